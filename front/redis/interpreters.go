@@ -11,11 +11,11 @@ import (
 	"github.com/arionkv/arion/internal/panics"
 )
 
-// interpreters bounds the scripts that run at once, and so their threads. Tables take turns, and one of them never
-// has all interpreters.
+// interpreters limits the number of scripts that run concurrently, and therefore the number of threads they
+// use. Tables are scheduled fairly, and a single table can never occupy all interpreters.
 type interpreters struct {
-	workers func() *overload.Workers[func()] // started for the first script
-	closing sync.Mutex                       // takes their place for the commands that are under way when the front closes
+	workers func() *overload.Workers[func()] // started when the first script runs
+	closing sync.Mutex                       // serialises the scripts still pending after the workers have been closed
 }
 
 func interpretersPerTable() int { return min(max(runtime.GOMAXPROCS(0), 4), 16) }
@@ -26,7 +26,8 @@ func (in *interpreters) init() {
 	})
 }
 
-// run waits for a table's turn and runs scripts. It reports false if they have not begun by the deadline, and never will.
+// run waits for a free interpreter for the table, and then calls scripts. If scripts has not started by the
+// deadline, run returns false and guarantees that it will never be called.
 func (in *interpreters) run(table int32, deadline time.Time, scripts func()) bool {
 	var claimed atomic.Bool
 	var relay panics.Relay
@@ -38,7 +39,8 @@ func (in *interpreters) run(table int32, deadline time.Time, scripts func()) boo
 			scripts()
 		}
 	}
-	// Redis's clients do not try again, so a slow queue rejects nothing before the deadline.
+	// Redis clients do not retry, so mark the task as vital: a slow queue then does not reject it before the
+	// deadline.
 	switch err := in.workers().Add(table, task, overload.Ticket{Vital: true}, time.Now()); {
 	case errors.Is(err, overload.ErrOverloaded):
 		return false
@@ -61,5 +63,5 @@ func (in *interpreters) run(table int32, deadline time.Time, scripts func()) boo
 	return true
 }
 
-// close does not wait for the scripts that run, which end by their limits.
+// close shuts the workers down without waiting for running scripts, which their limits will stop.
 func (in *interpreters) close() { go in.workers().Close() }

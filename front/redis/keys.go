@@ -9,7 +9,7 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// planEach plans a command that does the same to each of its keys.
+// planEach returns the planner for a command that applies the same operation to each of its keys.
 func planEach(code object.Code) planner {
 	return func(q *request, args [][]byte) string {
 		for _, key := range args[1:] {
@@ -19,8 +19,8 @@ func planEach(code object.Code) planner {
 	}
 }
 
-// answerMany is answer for a command on any number of keys. If it has failed for some of them, the
-// error says how far it got.
+// answerMany writes the reply to a command that takes any number of keys. If a write failed for only some of
+// the keys, the error reports how many were applied.
 func (q *request) answerMany(w *resp.Writer) {
 	begin := len(w.Buf)
 	if q.cmd.name == "mget" {
@@ -40,7 +40,7 @@ func (q *request) answerMany(w *resp.Writer) {
 			continue
 		}
 		switch r := s.next(); {
-		case r.Kind == object.Failure && r.Fault != object.WrongType: // a hash is a nil to MGET
+		case r.Kind == object.Failure && r.Fault != object.WrongType: // MGET returns nil for a hash
 			if failure == "" {
 				failure = q.cmd.faultText(r.Fault)
 			}
@@ -61,7 +61,8 @@ func (q *request) answerMany(w *resp.Writer) {
 	}
 }
 
-// partly words the error of a command that has succeeded for some of its keys.
+// partly returns the error reply for a multi-key command. If a write was applied to some keys, it wraps
+// failure in a PARTIAL error.
 func (q *request) partly(failure string, done, unknown int64) string {
 	if !q.op.Write() || done == 0 {
 		return failure
@@ -103,14 +104,16 @@ func planExpire(unit timeUnit) planner {
 	}
 }
 
-// planTTL plans a command that asks for the expiry of a key, which is rounded to the nearest unit.
+// planTTL returns the planner for TTL and similar commands, which read the expiry of a key. The result is
+// rounded to the nearest unit.
 func planTTL(unit timeUnit) planner {
 	return simple(object.ExpiryOf, unit.flags&object.Absolute, func(w *resp.Writer, _ *request, r result) {
 		w.Int(unit.fromMS(r.Int, unit.ms/2))
 	})
 }
 
-// fromMS converts an expiry, after adding rounding to it. What stands for none is unchanged.
+// fromMS converts an expiry from milliseconds to the unit, after adding the offset rounding. Negative values,
+// which mean no expiry or no key, are returned unchanged.
 func (u timeUnit) fromMS(ms, rounding int64) int64 {
 	if ms < 0 {
 		return ms

@@ -16,20 +16,24 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// Shards keep no count of keys. But keys are spread evenly over the slots, so those of the first slots tell how
-// many there are. Many clients send INFO when they connect, so the sample is taken in the background.
+// Shards do not count their keys, so the key counts in INFO are estimated. Keys are spread evenly over the
+// slots, so a sample of the first slots can be extrapolated to the whole table. Many clients send INFO
+// whenever they connect, so the sample is taken in the background.
 const (
-	// sampledKeys gives an error of about 3 %. A table with fewer keys is counted exactly.
+	// sampledKeys is the sample size, which gives an error of about 3 %. A table with fewer keys is counted
+	// exactly.
 	sampledKeys = 1000
-	// keyspaceLife is the age up to which an estimate is used, unless a client asks for that section by name.
+	// keyspaceLife is how long an estimate is cached. A client that explicitly requests the keyspace section
+	// gets a fresh estimate.
 	keyspaceLife = time.Second
-	// keyspaceWait is how long INFO waits for a new estimate before it takes the last one.
+	// keyspaceWait is how long INFO waits for a new estimate before it falls back to the previous one.
 	keyspaceWait = 250 * time.Millisecond
-	// keyspaceRest is the ratio of the pause after a slower estimate to its duration.
+	// An estimate that takes longer than keyspaceWait is followed by a pause of keyspaceRest times its
+	// duration.
 	keyspaceRest = 20
 )
 
-// keyspace is the estimates for all databases that could be read.
+// keyspace holds the estimated sizes of all databases that could be read.
 type keyspace struct {
 	databases []databaseSize
 	took      time.Duration
@@ -42,7 +46,8 @@ type databaseSize struct {
 	meanTTLMS      int64
 }
 
-// numberOf returns the database number of a table, if it has one.
+// numberOf returns the Redis database number of a table. It returns false if the table has none or has been
+// dropped.
 func numberOf(t *route.Description) (int, bool) {
 	n, err := strconv.Atoi(t.Envs[setting.RedisDatabase])
 	return n, err == nil && !t.Dropped
@@ -83,7 +88,8 @@ func (f *Front) estimate(number int, table string) (size databaseSize, ok bool) 
 	return databaseSize{number, table, scaled(keys), scaled(expiring), int64(1000 * seconds / max(expiring, 1))}, true
 }
 
-// keyspaceLines describes the databases that have keys and that the caller may read.
+// keyspaceLines returns the lines of INFO's keyspace section: one for each non-empty database that the caller
+// is allowed to read.
 func (s *session) keyspaceLines(maxAge time.Duration) (lines []string) {
 	value := &s.front.keyspace
 	if took := value.Last().took; took > keyspaceWait {
@@ -91,7 +97,7 @@ func (s *session) keyspaceLines(maxAge time.Duration) (lines []string) {
 	} else {
 		ctx, cancel := context.WithTimeout(context.Background(), keyspaceWait)
 		defer cancel()
-		_, _ = value.Fresh(ctx, maxAge) // after a failure the last one is used
+		_, _ = value.Fresh(ctx, maxAge) // on error, use the previous estimate
 	}
 	for _, d := range value.Last().databases {
 		if d.keys > 0 && s.guard.May(s.who, acl.Read, d.table) == nil {
@@ -101,13 +107,14 @@ func (s *session) keyspaceLines(maxAge time.Duration) (lines []string) {
 	return lines
 }
 
-// databaseCount is above the number of each database that the caller may know of. Tools visit all numbers below
-// it, and expect at least Redis's default.
+// databaseCount returns the value of the "databases" setting, which is greater than every database number
+// that the caller is allowed to see. Tools iterate over all numbers below it, and expect at least Redis's
+// default of 16.
 func (s *session) databaseCount() int {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	count := 16
-	tables, _ := s.front.o.Router.AllTables(ctx) // without the meta servers, the default is the best answer
+	tables, _ := s.front.o.Router.AllTables(ctx) // if the meta servers are unavailable, return the default
 	for _, t := range tables {
 		if n, ok := numberOf(t); ok && s.guard.May(s.who, 0, t.Name) == nil {
 			count = max(count, n+1)

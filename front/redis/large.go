@@ -11,21 +11,23 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// A transaction that reads a whole hash, as WATCH and HLEN do, would hold up its shard for as long as that takes.
-// So the front finds the large hashes first, and the router reads them under their locks; see kv.Part.Large.
+// A transaction that reads an entire hash, as WATCH and HLEN do, would block its shard for the whole read.
+// The front therefore identifies large hashes in advance, and the router reads them separately while holding
+// their locks; see kv.Part.Large.
 
-// LargeFields is the number of fields above which a hash is large. Only the simulation lowers it, before any
-// server starts.
+// LargeFields is the number of fields above which a hash is considered large. Only the simulation tests
+// change it, before any server starts.
 var LargeFields int64 = object.LargeFields
 
-// isLarge is false after an error, which is left to the transaction.
+// isLarge reports whether key is a hash with more than LargeFields fields. It returns false on error, leaving
+// the transaction to report the error.
 func (s *session) isLarge(key []byte) bool {
-	// The scan gives the name of the field that follows the first LargeFields, or nil.
+	// The scan skips LargeFields fields and returns the name of the next field, or nil if there is none.
 	results, err := s.callKey(reads, gate.Further, key, object.AppendOp(nil, object.ScanFields, object.NoNames|object.NoValues, LargeFields, nil))
 	return err == nil && results.Next().Kind == object.Array && results.Next().Kind == object.Text
 }
 
-// findLarge sets unit.large, and reports whether any unit is large.
+// findLarge sets unit.large for the units that read an entire large hash, and reports whether there are any.
 func (b *batch) findLarge(units []*unit) bool {
 	var walking []*unit
 	for _, u := range units {
@@ -37,7 +39,8 @@ func (b *batch) findLarge(units []*unit) bool {
 	return slices.ContainsFunc(units, func(u *unit) bool { return u.large })
 }
 
-// concurrently makes n calls, about maxInFlight at a time, and waits for them.
+// concurrently runs call(i) for every i from 0 to n-1, about maxInFlight at a time, and waits for all calls
+// to return.
 func concurrently(n int, call func(i int)) {
 	if n == 0 {
 		return
@@ -53,19 +56,21 @@ func concurrently(n int, call func(i int)) {
 		})
 	}
 	call(n - 1)
-	_ = calls.Wait() // none fails
+	_ = calls.Wait() // the calls never return an error
 	relay.Raise()
 }
 
-// mayLockFor reports whether operations on one large hash are better run as a transaction than as a kv.Edit. Below
-// release.LazySteps they are not if they change its expiry, since the transaction would rewrite each field.
+// mayLockFor reports whether ops, if they target a large hash, should run as a transaction instead of as a
+// kv.Edit. Below release.LazySteps, operations that change the key's expiry should not, because the
+// transaction would rewrite every field.
 func (s *session) mayLockFor(ops []byte) bool {
 	traits, _ := object.Check(ops)
 	return traits.Writes && s.front.o.Router.Transacts() && (!traits.Expires || release.LazySteps.In(s.front.o.Gate.ReleaseLevel()))
 }
 
-// runLockingLarge is runAtOnce, except that each large hash has a transaction of its own, for as long as there is
-// memory for their results. A kv.Edit has wider limits, and takes over at those.
+// runLockingLarge is like runAtOnce, but runs each unit on a large hash in its own transaction, as long as
+// there is memory for the results. A unit that exceeds the transaction limits falls back to a kv.Edit, which
+// has higher limits.
 func (b *batch) runLockingLarge(units []*unit) (resultBytes int) {
 	if !b.findLarge(slices.DeleteFunc(slices.Clone(units), func(u *unit) bool { return !b.s.mayLockFor(u.ops) })) {
 		return b.runAtOnce(units)

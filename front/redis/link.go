@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	// stalledAfter is how long a write may block before the link begins to read ahead.
+	// stalledAfter is how long a write may block before the link starts buffering incoming data.
 	stalledAfter = 20 * time.Millisecond
-	// maxBacklog bounds what is read ahead.
+	// maxBacklog is the maximum amount of incoming data that a link buffers.
 	maxBacklog = 256 << 20
 	readAhead  = 64 << 10
-	// writeTimeout is how long a client may take to read writeStep bytes of its replies.
+	// writeTimeout is the time limit for a client to read each writeStep bytes of its replies.
 	writeTimeout = time.Minute
 	writeStep    = 1 << 20
 )
@@ -23,13 +23,13 @@ const (
 var errBacklog = errors.New(
 	"the client is sending commands without reading the replies, and there is no memory to buffer more")
 
-// link is a connection that goes on receiving while a write is blocked. Many clients send a whole
-// pipeline before they read the first reply, so both sides would otherwise wait for each other.
-// Read and Write are for one goroutine.
+// A link is a client connection that keeps receiving data while a write is blocked. Many clients send a whole
+// pipeline before they read the first reply, so the client and the server would otherwise deadlock. Reads and
+// writes must all be made from one goroutine.
 type link struct {
 	nc     net.Conn
 	direct *socket.Direct
-	reader *socket.Direct // for poll
+	reader *socket.Direct // used by poll
 	spin   *socket.Spinner
 	memory *memory
 	stall  *time.Timer
@@ -37,10 +37,10 @@ type link struct {
 	mu       sync.Mutex
 	arrived  sync.Cond
 	writing  bool
-	draining bool     // drain reads nc, so Read must not
-	backlog  [][]byte // what it has read
-	bytes    int      // in the backlog
-	err      error    // what has ended it
+	draining bool     // drain is reading from nc, so Read must not
+	backlog  [][]byte // data that drain has read
+	bytes    int      // total size of backlog
+	err      error    // the error that stopped drain
 }
 
 func newLink(nc net.Conn, spinners *socket.Spinners, m *memory) *link {
@@ -53,7 +53,8 @@ func newLink(nc net.Conn, spinners *socket.Spinners, m *memory) *link {
 
 func (l *link) Read(b []byte) (int, error) { return l.receive(b, false) }
 
-// receive is Read. soon says that the client is likely to send at once; see socket.Spinner.
+// receive is like Read. soon is a hint that the client will probably send more data immediately; see
+// socket.Spinner.
 func (l *link) receive(b []byte, soon bool) (int, error) {
 	l.mu.Lock()
 	for l.draining && len(l.backlog) == 0 {
@@ -76,27 +77,27 @@ func (l *link) receive(b []byte, soon bool) (int, error) {
 	return n, nil
 }
 
-// polls reports whether poll may be called now.
+// polls reports whether it is currently safe to call poll.
 func (l *link) polls() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.reader.Usable() && !l.draining && len(l.backlog) == 0 && l.err == nil
 }
 
-// poll is Read without waiting. An error shows at the next Read.
+// poll is a non-blocking Read. Any error is reported by the next Read.
 func (l *link) poll(b []byte) int { return l.reader.Do(b) }
 
 // send writes all of b.
 func (l *link) send(b []byte) (err error) {
-	if l.direct.Usable() { // most replies fit into the socket's buffer
+	if l.direct.Usable() { // fast path: most replies fit in the socket buffer
 		if b = b[l.direct.Do(b):]; len(b) == 0 {
 			return nil
 		}
 	}
-	_ = l.setWriting(true) // a failure stays, and is looked at below
+	_ = l.setWriting(true) // the error is sticky, and is checked below
 	l.stall.Reset(stalledAfter)
 	for n := 0; len(b) > 0 && err == nil; b = b[n:] {
-		_ = l.nc.SetWriteDeadline(time.Now().Add(writeTimeout)) // fails on a closed connection only
+		_ = l.nc.SetWriteDeadline(time.Now().Add(writeTimeout)) // fails only on a closed connection
 		n, err = l.nc.Write(b[:min(len(b), writeStep)])
 	}
 	_ = l.nc.SetWriteDeadline(time.Time{})
@@ -114,7 +115,7 @@ func (l *link) setWriting(writing bool) error {
 	return l.err
 }
 
-// drain reads into the backlog for as long as a write is blocked.
+// drain reads incoming data into the backlog while a write is blocked.
 func (l *link) drain() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -129,7 +130,7 @@ func (l *link) drain() {
 		l.mu.Lock()
 		if l.err = err; l.bytes+n > maxBacklog || !l.memory.take(n) {
 			l.err = errBacklog
-			_ = socket.Raw(l.nc).Close() // which ends the write
+			_ = socket.Raw(l.nc).Close() // unblocks the write
 		} else if n > 0 {
 			l.backlog, l.bytes = append(l.backlog, append([]byte(nil), buf[:n]...)), l.bytes+n
 		}
@@ -139,7 +140,7 @@ func (l *link) drain() {
 	l.arrived.Broadcast()
 }
 
-// close closes the connection and waits for drain to end.
+// close closes the connection and waits for drain to return.
 func (l *link) close() {
 	_ = l.nc.Close()
 	l.mu.Lock()

@@ -6,14 +6,14 @@ import (
 	"github.com/arionkv/arion/internal/admission"
 )
 
-// memory is one connection's share of the front's budget. It is safe for concurrent use.
+// memory tracks one connection's use of the front's memory budget. It is safe for concurrent use.
 type memory struct {
 	budget *admission.Budget
 	held   atomic.Int64
-	proven atomic.Bool // the client is no stranger
+	proven atomic.Bool // the client has authenticated, or does not need to
 }
 
-// take reserves n bytes, or reports that they are not to be had.
+// take tries to reserve n bytes, and reports whether it succeeded.
 func (m *memory) take(n int) bool {
 	if !m.budget.TryAcquire(m.held.Load(), int64(n), m.proven.Load()) {
 		return false
@@ -24,7 +24,8 @@ func (m *memory) take(n int) bool {
 
 func (m *memory) release(n int) { m.add(-n) }
 
-// add accounts for bytes that exist anyway, so that other connections get less.
+// add charges n bytes that are already allocated to the budget, even if that exceeds it. Less memory is then
+// available to other connections.
 func (m *memory) add(n int) {
 	if n != 0 {
 		m.held.Add(int64(n))

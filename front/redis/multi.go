@@ -13,9 +13,10 @@ import (
 )
 
 const (
-	// maxQueued bounds the memory of a transaction's commands.
+	// maxQueued is the memory limit for the commands queued in one transaction.
 	maxQueued = 64 << 20
-	// maxArgumentBytes bounds the arguments of an atomic transaction. It leaves room for their encoding.
+	// maxArgumentBytes is the maximum total size of the arguments in an atomic transaction. It leaves room for
+	// encoding overhead.
 	maxArgumentBytes = kv.MaxBatchBytes - 4<<20
 )
 
@@ -28,22 +29,23 @@ const errQueueMemory limitError = "the server currently has no memory for a tran
 
 const (
 	errAborted = "EXECABORT Transaction discarded because of: "
-	// keyByKeyHint follows the reason why a transaction cannot be atomic.
+	// keyByKeyHint is appended to an error that explains why a transaction cannot run atomically.
 	keyByKeyHint = ". To run such transactions key by key, give the table the setting " + setting.RedisTransactions + "=key_by_key"
 )
 
-// transaction is the state of MULTI and WATCH. Commands are queued here, and sent as one batch by EXEC.
+// transaction holds a connection's MULTI and WATCH state. Commands are queued here until EXEC sends them as
+// one batch.
 type transaction struct {
 	open    bool
-	spoilt  bool // a command could not be queued
+	spoilt  bool // a command could not be queued, so EXEC will abort
 	queue   []queued
-	bytes   int // taken from the session's memory
+	bytes   int // bytes reserved from the session's memory
 	watches watches
 
 	argumentBytes  int
-	keys           keySet // of the first counted commands, without the watched ones
+	keys           keySet // distinct keys in queue[:counted], excluding watched keys
 	counted, words int
-	exceeded       error // the limit that has spoilt it
+	exceeded       error // the limit error that set spoilt, if any
 }
 
 type queued struct {
@@ -57,7 +59,8 @@ func (s *session) endTransaction() {
 	s.txn = transaction{}
 }
 
-// reject answers a command that is not executed, which spoils an open transaction. c may be nil.
+// reject replies with err to a command that is not executed. If a transaction is open, it is marked as
+// failed. c may be nil.
 func (s *session) reject(c *command, err string) {
 	if c != nil && c.name == "exec" {
 		s.endTransaction()
@@ -77,7 +80,8 @@ func (s *session) enqueue(c *command, args [][]byte) {
 		return
 	case s.txn.spoilt:
 	default:
-		// Some clients take any reply to EXEC for an array, and would wait for its elements. They raise this error.
+		// Report the limit now instead of at EXEC. Some clients assume that every reply to EXEC is an array and
+		// would wait for its elements, but they do raise an error here.
 		s.txn.exceeded = s.queueWithinLimits(c, args)
 		if s.txn.exceeded != nil {
 			s.noteLimit(rejectedTransaction, s.txn.exceeded.Error())
@@ -88,7 +92,8 @@ func (s *session) enqueue(c *command, args [][]byte) {
 	s.out.Status("QUEUED")
 }
 
-// queueWithinLimits adds a command to the transaction, and returns the limit that it has passed, if any.
+// queueWithinLimits adds a command to the open transaction. It returns an error if the transaction now
+// exceeds a limit.
 func (s *session) queueWithinLimits(c *command, args [][]byte) error {
 	txn, length := &s.txn, lengthOf(args)
 	size := unitCost + 24*len(args) + length
@@ -109,7 +114,8 @@ func (s *session) queueWithinLimits(c *command, args [][]byte) error {
 	return s.checkAtomicLimits()
 }
 
-// checkAtomicLimits returns the limit on keys or arguments that the open transaction has passed, if it is to be atomic.
+// checkAtomicLimits returns an error if the open transaction must be atomic and exceeds the limit on keys or
+// on argument size.
 func (s *session) checkAtomicLimits() error {
 	err := s.checkKeyCount(s.txn.countKeys())
 	if s.txn.argumentBytes > maxArgumentBytes {
@@ -131,7 +137,8 @@ func lengthOf(args [][]byte) (n int) {
 	return n
 }
 
-// countKeys returns the number of different keys, or 0 for as long as there cannot be too many.
+// countKeys returns the number of distinct keys in the transaction. To save work, it returns 0 while the
+// transaction is too short to exceed the key limit.
 func (t *transaction) countKeys() int {
 	if len(t.watches.keys)+t.words <= kv.MaxTransactionKeys {
 		return 0
@@ -190,7 +197,8 @@ func serveExec(s *session, _ [][]byte) {
 	}
 }
 
-// abort answers an EXEC that Redis would have run. Some caches swallow the error, so the operator is told too.
+// abort rejects an EXEC that Redis would have executed. Some caching libraries swallow the error, so it is
+// also reported to the operator as an incident.
 func (s *session) abort(reason string) {
 	s.out.Error(errAborted + reason)
 	s.noteLimit(rejectedTransaction, reason)
@@ -199,18 +207,18 @@ func (s *session) abort(reason string) {
 func (s *session) execAsBatch(txn *transaction) {
 	b := &s.batch
 	guard := b.guard(txn.watches.keys)
-	requests := make([]*request, len(txn.queue)) // nil for what the session answers itself
+	requests := make([]*request, len(txn.queue)) // nil for commands that the session answers itself
 	for i, c := range txn.queue {
 		if c.cmd.plan != nil {
 			requests[i] = b.plan(c.cmd, c.args)
 			b.add(requests[i])
-			if requests[i].err == errPlanMemory { // the others must not run without it
+			if requests[i].err == errPlanMemory { // the other commands must not run without this one
 				s.abort(errQueueMemory.Error())
 				return
 			}
 		}
 	}
-	s.memory.add(txn.argumentBytes) // their copies in the units
+	s.memory.add(txn.argumentBytes) // the units hold copies of the arguments
 	defer s.memory.release(txn.argumentBytes)
 	switch err := b.runGuarded(guard); {
 	case errors.Is(err, errConflict), txn.watches.endedBy(err):
@@ -234,7 +242,8 @@ func (s *session) execAsBatch(txn *transaction) {
 	}
 }
 
-// runGuarded runs the batch of a transaction. Unless it returns an error, the commands have replies of their own.
+// runGuarded runs the batch for an EXEC. guard checks the watched keys. If runGuarded returns nil, each
+// command has its own result.
 func (b *batch) runGuarded(guard *request) error {
 	if len(b.units) <= 1 {
 		if err := b.runOnOneKey(len(guard.steps) > 0); err != nil {
@@ -261,7 +270,8 @@ func (b *batch) runGuarded(guard *request) error {
 	return guard.verdict()
 }
 
-// readsValues reports whether a command may return much. A kv.Edit would store that with its outcome.
+// readsValues reports whether a command returns stored values, so that its result may be large. A kv.Edit
+// would persist that result as part of its outcome.
 func readsValues(q *request) bool {
 	switch q.cmd.name {
 	case "get", "mget", "getrange", "substr", "hget", "hmget", "hgetall", "hkeys", "hvals", "hrandfield", "hscan":
@@ -270,8 +280,9 @@ func readsValues(q *request) bool {
 	return q.op == swaps
 }
 
-// purposeOnOneKey is for a transaction that takes the place of a kv.Edit. Large results make it lock its key, so it
-// joins a convoy, unless a throttle or a quota has to count it by itself.
+// purposeOnOneKey returns the purpose of a single-key transaction that replaces a kv.Edit. Such a transaction
+// locks its key if its results are large, so it normally joins a convoy. It runs alone if a throttle or a
+// quota has to count it individually.
 func (s *session) purposeOnOneKey() purpose {
 	if s.limited() {
 		return alone
@@ -279,7 +290,8 @@ func (s *session) purposeOnOneKey() purpose {
 	return unconditional
 }
 
-// runOnOneKey runs a batch of at most one unit. A kv.Edit has wider limits than a transaction, and takes over at those.
+// runOnOneKey runs a batch that has at most one unit. If the unit exceeds the transaction limits, it falls
+// back to a kv.Edit, which has higher limits.
 func (b *batch) runOnOneKey(guarded bool) error {
 	if len(b.units) == 0 {
 		return nil
@@ -299,7 +311,8 @@ func (b *batch) runOnOneKey(guarded bool) error {
 	return nil
 }
 
-// verdict takes the results of a request of guards.
+// verdict consumes the results of a request that checks watched keys. It returns errConflict if any of them
+// has changed.
 func (q *request) verdict() error {
 	for i := range q.steps {
 		switch r := q.steps[i].next(); {

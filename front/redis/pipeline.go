@@ -12,36 +12,42 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// Commands that have arrived together must take effect in their order. One by one, each write would wait for the
-// disks. As one transaction they wait once or twice, and other clients see all of them at once, as they may with
-// Redis. If the transaction is rejected, for whatever reason, they run one by one and get their own replies.
+// Pipelined commands must take effect in order. If they ran one at a time, each write would wait for the
+// disks. Run as a single transaction, they wait only once or twice, and other clients see all of their
+// effects at once, which can also happen in Redis. If the transaction is rejected for any reason, the
+// commands run one at a time and each gets its own reply.
 const (
-	// maxSharedBytes bounds the keys and operations of such a transaction.
+	// maxSharedBytes is the maximum total size of the keys and operations in a pipeline's transaction.
 	maxSharedBytes = 256 << 10
-	// maxPause bounds pipeline.pause.
+	// maxPause is the upper limit for pipeline.pause.
 	maxPause = 63
-	// longPipeline is the number of writes from which waiting for a busy key is faster than running them one by one.
+	// longPipeline is the minimum number of writes for which waiting for a locked key is faster than running
+	// the writes one at a time.
 	longPipeline = 8
-	// maxCounting bounds the commands that are taken out of such a pipeline because they are on counters.
+	// maxCounting is the maximum number of commands on counters that are split out of a contended pipeline; see
+	// cutAtCounters.
 	maxCounting = 4
-	// contendedRounds is how many long pipelines count as contended from the start, after one has met a lock.
+	// contendedRounds is the number of long pipelines that are assumed to be contended after one has hit a
+	// locked key.
 	contendedRounds = 32
 )
 
-// pipeline is the commands that are held back so that they can share a transaction. The first is a write.
+// pipeline holds the commands that are deferred so that they can run in one transaction. The first command is
+// always a write.
 type pipeline struct {
 	requests    []*request
-	keys, bytes int  // a key counts each time that it is named
-	writes      int  // the log entries that the requests would take one by one
-	continues   bool // the last command had another behind it
+	keys, bytes int  // a key is counted each time it appears
+	writes      int  // number of log entries needed to run the requests one at a time
+	continues   bool // more input had already arrived after the last command
 
-	// pause is the number of transactions that are not tried after one has failed, and skips those that are left of
-	// it. It grows with each failure, so that connections which contend for a key do not keep locking it.
+	// After a pipeline's transaction fails, the next pause pipelines run without one; skips is the number that
+	// remain. pause grows with each failure, so that connections that contend for a key do not keep locking it.
 	pause, skips int
-	contended    int // what is left of contendedRounds
+	contended    int // remaining pipelines out of contendedRounds
 }
 
-// submit adds a command outside a transaction. Its arguments must stay unchanged until finish.
+// submit adds a command that is not inside MULTI. pipelined reports whether another command has already
+// arrived after it. args must not be modified until finish has been called.
 func (b *batch) submit(c *command, args [][]byte, pipelined bool) {
 	q, p := b.plan(c, args), &b.pipeline
 	if len(p.requests) > 0 && (!p.hasRoom(q) || !b.mayShare(q)) {
@@ -59,7 +65,7 @@ func (b *batch) submit(c *command, args [][]byte, pipelined bool) {
 	}
 }
 
-// finish runs all commands that have been submitted, and writes their replies.
+// finish runs all submitted commands and writes their replies.
 func (b *batch) finish() {
 	b.finishUnits()
 	p := &b.pipeline
@@ -91,14 +97,16 @@ func (p *pipeline) add(q *request) {
 	p.requests, p.keys, p.bytes = append(p.requests, q), p.keys+len(q.steps), p.bytes+q.size()
 }
 
-// joinsWith reports whether q shares an entry with the request before it even without a transaction; see unit.takes.
+// joinsWith reports whether q would share a log entry with the preceding request even without a transaction;
+// see unit.takes.
 func (q *request) joinsWith(before *request) bool {
 	return q.joins() && before.joins() && q.op == before.op && len(before.steps) == 1 &&
 		slices.Equal(q.steps[0].key, before.steps[0].key) && !q.session.keepsOldValues()
 }
 
-// mayShare reports whether q may be in the transaction of a pipeline. A read must be brief, since every replica
-// runs it, and must count by itself under a quota or a rule of the table for reads.
+// mayShare reports whether q can be part of a pipeline's transaction. A read qualifies only if it is cheap,
+// because every replica executes it. It does not qualify if a quota, or a table setting that restricts reads,
+// has to count it individually.
 func (b *batch) mayShare(q *request) bool {
 	t, err := b.s.selectedTable()
 	switch {
@@ -113,7 +121,8 @@ func (b *batch) mayShare(q *request) bool {
 		b.s.guard.Meter(b.s.who) == nil
 }
 
-// worthSharing reports whether a transaction is to be tried. Across shards it takes as many round trips as two writes.
+// worthSharing reports whether the pipeline should be attempted as a transaction. A transaction across shards
+// needs as many round trips as two separate writes.
 func (b *batch) worthSharing() bool {
 	p := &b.pipeline
 	switch {
@@ -126,7 +135,7 @@ func (b *batch) worthSharing() bool {
 	return true
 }
 
-// shardsOf returns the number of shards that requests seem to be for.
+// shardsOf returns the number of shards that requests access, according to this server's routing information.
 func (b *batch) shardsOf(requests []*request) int {
 	t, err := b.s.selectedTable()
 	if err != nil {
@@ -141,7 +150,8 @@ func (b *batch) shardsOf(requests []*request) int {
 	return len(shards)
 }
 
-// runPipeline answers the commands that are held back. Only a long pipeline waits for keys that others have locked.
+// runPipeline runs the deferred commands and writes their replies. Only a long pipeline waits for keys that
+// are locked by other transactions.
 func (b *batch) runPipeline() {
 	p := &b.pipeline
 	if !b.worthSharing() {
@@ -166,8 +176,9 @@ func (b *batch) runPipeline() {
 	}
 }
 
-// cutAtCounters divides requests so that each command on a key that they increment is alone, if those are few. Counters
-// are the keys that clients most often share, and a single command takes no lock.
+// cutAtCounters splits requests so that each command on a counter (a key that the pipeline increments) is in
+// its own piece. Counters are the keys that clients most often contend for, and a single command takes no
+// lock. If there are more than maxCounting such commands, requests is not split.
 func cutAtCounters(requests []*request) (pieces [][]*request) {
 	var counters keySet
 	for _, q := range requests {
@@ -188,7 +199,8 @@ func cutAtCounters(requests []*request) (pieces [][]*request) {
 	return append(pieces, requests[from:])
 }
 
-// share runs requests as a transaction, and answers them. After an error it has neither applied nor answered any.
+// share runs requests as one transaction and writes their replies. If it returns an error, none of the
+// requests has been applied or answered.
 func (b *batch) share(requests []*request, p purpose) error {
 	for _, q := range requests {
 		b.add(q)
@@ -199,14 +211,15 @@ func (b *batch) share(requests []*request, p purpose) error {
 	case isUnknown(err):
 		b.fail(err)
 	default:
-		b.requests = emptied(b.requests) // which are not to be reused yet
+		b.requests = emptied(b.requests) // keep clear from recycling the requests, which will be retried
 		return err
 	}
 	b.answer()
 	return nil
 }
 
-// afterSharing runs requests one by one if share has failed, and adjusts the pause.
+// afterSharing handles the result of share. It adjusts the pipeline's backoff and, if the transaction failed,
+// runs the requests one at a time.
 func (b *batch) afterSharing(requests []*request, failure error) {
 	p := &b.pipeline
 	if failure == nil {
@@ -218,7 +231,8 @@ func (b *batch) afterSharing(requests []*request, failure error) {
 	b.runOneByOne(requests)
 }
 
-// runOneByOne writes the replies as they come. If the session ends meanwhile, the remaining commands are rejected.
+// runOneByOne runs requests in order without a transaction, and writes each reply as it becomes available. If
+// the session ends meanwhile, the remaining commands are rejected.
 func (b *batch) runOneByOne(requests []*request) {
 	var flushed time.Time
 	for _, q := range requests {
@@ -234,8 +248,8 @@ func (b *batch) runOneByOne(requests []*request) {
 	b.finishUnits()
 }
 
-// placeWithoutStoring is place, except that a write which returns a value runs as a transaction. That takes one log
-// entry too if the value is small, and does not store a large one for retries.
+// placeWithoutStoring is like place, but runs a write that returns a value as a transaction. If the value is
+// small, this still needs only one log entry. If it is large, the transaction avoids storing it for retries.
 func (b *batch) placeWithoutStoring(q *request) {
 	if q.writes() && readsValues(q) && b.s.mayLockFor(q.ops) {
 		b.finishUnits()

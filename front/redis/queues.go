@@ -7,27 +7,32 @@ import (
 	"github.com/arionkv/arion/internal/panics"
 )
 
-// queues combine the work of connections that would otherwise contend for the same keys. The first member of a queue
-// does its own work together with the work of some members behind it, and then hands over to the next that is left.
-// A connection is in at most one queue, which bounds them. The zero value is ready for use.
+// queues combines work from connections that would otherwise contend for the same keys. The first member of a
+// queue executes its own work together with the work of some of the members after it, and then hands over to
+// the next remaining member. A connection is in at most one queue at a time, which limits their total length.
+// The zero value is ready to use.
 type queues[T any] struct {
 	mu     sync.Mutex
-	byName map[queueName]*queue[T] // no queue is empty
+	byName map[queueName]*queue[T] // never contains an empty queue
 }
 
-// queueName is a reason to join a queue. Only work of the same class can be combined.
+// queueName identifies the queue for a contended key. Only work of the same class can be combined.
 type queueName struct{ class, key string }
 
 type queue[T any] struct {
-	all     *queues[T] // whose mutex guards the rest
+	all     *queues[T] // its mutex guards the other fields
 	names   []queueName
 	members []T
-	turns   []chan bool // for each member: true once it is the first, false once another has done its work
+	// per member: receives true when it becomes first, or false when another member has done its work
+	turns []chan bool
 }
 
-// serve adds a member to the queue that has one of some names, or to a new one, and returns when its work is done.
-// If the member becomes the first, lead is called, and returns for how many members it has done the work.
-// It fails if the lead of another member has panicked, which may have done this member's work or not.
+// serve adds member to a queue that has any of the given names, or to a new queue, and blocks until the
+// member's work is done. If the member reaches the front of the queue, serve calls lead, which returns the
+// number of members whose work it has completed.
+//
+// serve returns an error if another member's lead function panicked. It is then unknown whether this member's
+// work was done.
 func (qs *queues[T]) serve(member T, names []queueName, lead func(*queue[T]) (done int)) error {
 	q, turn := qs.join(member, names)
 	first, open := <-turn
@@ -66,14 +71,14 @@ func (qs *queues[T]) join(member T, names []queueName) (q *queue[T], turn chan b
 	return q, turn
 }
 
-// waiting returns the present members in their order.
+// waiting returns a copy of the current members, in queue order.
 func (q *queue[T]) waiting() []T {
 	q.all.mu.Lock()
 	defer q.all.mu.Unlock()
 	return slices.Clone(q.members)
 }
 
-// rename replaces the names by which others find the queue.
+// rename replaces the names under which new members find the queue.
 func (q *queue[T]) rename(names []queueName) {
 	q.all.mu.Lock()
 	defer q.all.mu.Unlock()
@@ -98,7 +103,7 @@ func (q *queue[T]) renameLocked(names []queueName) {
 	q.names = names
 }
 
-// release removes the first members, whose work is done.
+// release removes the first done members, whose work is complete, and wakes the next member.
 func (q *queue[T]) release(done int) {
 	q.all.mu.Lock()
 	defer q.all.mu.Unlock()
@@ -114,7 +119,7 @@ func (q *queue[T]) release(done int) {
 	}
 }
 
-// abandon ends the queue, and fails all members that wait in it.
+// abandon removes the queue and fails all members that are waiting in it.
 func (q *queue[T]) abandon() {
 	q.all.mu.Lock()
 	defer q.all.mu.Unlock()

@@ -7,16 +7,21 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// The reads of a pipeline must take effect in their order, but one by one each would cost a round trip. So those that
-// find a call to another server under way are held back, and then sent at once. A leader tells for how long a key has
-// not been written. If that covers the round, the read counts as made by its beginning. The first read for which it does
-// not is later than those, and so in order too. Only the reads behind it are repeated.
+// The reads in a pipeline must take effect in order, but running them one at a time would cost a round trip
+// each. Reads that arrive while a call to another server is in progress are therefore queued, and then sent
+// concurrently in one round.
+//
+// With each result, the leader reports how long the key has been unchanged. If that period covers the whole
+// round, the read can be treated as having happened at the start of the round. The first read for which this
+// is not true happened after all of those, so it is still in order. Only the reads after it have to be
+// repeated.
 
-// wholeRounds repeat all reads that are left. Later rounds take twice as many as the last has answered, which bounds
-// the waste when most keys are busy.
+// wholeRounds is the number of initial rounds that send all remaining reads. Each later round sends twice as
+// many reads as the previous round answered, which limits the wasted work when most keys are being written.
 const wholeRounds = 3
 
-// holdRead adds q to the reads that wait for the batch's units, and reports whether it could.
+// holdRead tries to add q to the reads that wait until the batch's units have finished. It reports whether q
+// was queued.
 func (b *batch) holdRead(q *request) bool {
 	if len(b.units) == 0 || len(q.steps) != 1 || q.op.Write() || q.cmd.is(noMulti) || len(b.reads) == maxInFlight-1 {
 		return false
@@ -31,7 +36,8 @@ func (b *batch) holdRead(q *request) bool {
 	return true
 }
 
-// finishReads answers the reads that were held back. The batch has no requests, and at most the unit of the first read.
+// finishReads runs the queued reads and writes their replies. The batch must have no requests, and no units
+// except possibly the unit of the first read.
 func (b *batch) finishReads() {
 	left, width := b.reads, len(b.reads)
 	var flushed time.Time
@@ -52,8 +58,9 @@ func (b *batch) finishReads() {
 	b.reads = emptied(b.reads)
 }
 
-// readRound sends reads at once, and answers the first of them. A read may fail only because of the others, as for
-// lack of memory, so its error is answered only once it has run alone.
+// readRound sends requests concurrently, and replies to the longest prefix that is known to be in order. A
+// read may fail only because of the other reads, for example by running out of memory. Its error is therefore
+// returned to the client only after it has been retried alone.
 func (b *batch) readRound(requests []*request) (answered int, failed bool) {
 	defer b.clear()
 	for _, q := range requests[len(b.units):] {
@@ -64,7 +71,7 @@ func (b *batch) readRound(requests []*request) (answered int, failed bool) {
 	took, inOrder := time.Since(began), true
 	for i, u := range b.units {
 		if u.err == "" {
-			requests[i].stage = gate.Further // it has been counted
+			requests[i].stage = gate.Further // already counted; do not count it again if it is repeated
 		} else if inOrder {
 			failed, inOrder = true, len(requests) == 1
 		}

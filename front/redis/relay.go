@@ -16,28 +16,36 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// Each server has its own queue for the scripts on a key, and these queues would take turns by locks, for several round
-// trips each. So a script runs at the server that leads its only key, where it shares a read and a write with all others.
-// Only speed depends on that: a server that no longer leads runs the script as any server can. The script is a
-// rider of that write (kv.Riders), so its sender finds the reply even if that server dies.
+// Each server has its own queue for the scripts on a key. If several servers ran scripts on the same key,
+// their queues would take turns holding its lock, at a cost of several round trips each. A script with a
+// single key is therefore relayed to the server that leads that key, where it shares one read and one write
+// with all other scripts on the key.
 //
-//	question: an array of RESP: identity │ client's address │ database │ "true" for RESP3 │ id │ table's id │ the words of an EVAL
-//	answer:   the reply for the client, or nothing if the script has not run
+// Relaying is only an optimisation: a server that is no longer the leader runs the script like any other
+// server. The script's reply is stored with the write as a rider (see kv.Riders), so the sender can retrieve
+// it even if the leader dies.
+//
+// request: an array of RESP: identity │ client's address │ database │ "true" for RESP3 │ id │ table's id │ the
+// words of an EVAL
+//
+//	reply:   the reply for the client, or nothing if the script has not run
 const (
 	runScriptTopic = "redis run script"
-	// maxRelayed bounds the scripts that a server has at others, and maxRelayedBytes each of them. Further ones run
-	// where they have arrived, and leave the connections between servers to other calls.
+	// maxRelayed is the maximum number of scripts that a server has in flight on other servers, and
+	// maxRelayedBytes is the maximum size of each. Scripts beyond these limits run locally, which keeps the
+	// connections between servers free for other calls.
 	maxRelayed      = 256
 	maxRelayedBytes = 64 << 10
 )
 
-// relay is a server's state for the scripts that it sends and receives.
+// relay holds a server's state for relaying scripts to other servers and for receiving relayed scripts.
 type relay struct {
 	underWay  atomic.Int32
 	delegates auth.Delegates
 }
 
-// leaderOf returns the address of the server that leads a key, or "" if that is this server or is not known.
+// leaderOf returns the address of the leader for key k. It returns "" if the leader is this server or is
+// unknown.
 func (s *session) leaderOf(k []byte) string {
 	t, err := s.selectedTable()
 	if err != nil || s.pinned != 0 && t.ID != s.pinned {
@@ -46,12 +54,13 @@ func (s *session) leaderOf(k []byte) string {
 	return s.front.shardOf(t.ID, k).Leader
 }
 
-// shardOf returns what this server knows of the shard of a key.
+// shardOf returns this server's routing information for the shard that contains key k.
 func (f *Front) shardOf(table int32, k []byte) route.Shard {
 	return f.o.Router.ShardAt(table, key.SlotOf(key.Hash(k, nil)))
 }
 
-// send has the leader run a job that is a single script, and reports whether the job has its outcome. If not, it has not run.
+// send relays a job that consists of a single script to the leader of its key. It reports whether the job now
+// has an outcome. If it returns false, the script has not run.
 func (r *relay) send(j *job) bool {
 	if len(j.keys) != 1 {
 		return false
@@ -66,9 +75,11 @@ func (r *relay) send(j *job) bool {
 		return false
 	}
 	router := s.front.o.Router
-	ctx, cancel := context.WithDeadline(context.Background(), s.front.jobDeadline().Add(2*router.Patience())) // for its run and its write
+	// extra time to run the script and to write its changes
+	ctx, cancel := context.WithDeadline(context.Background(), s.front.jobDeadline().Add(2*router.Patience()))
 	defer cancel()
-	table, k := j.table.ID, slices.Clone(j.keys[0]) // the link may outlast the command
+	// copied, because the router may use it after the command has finished
+	table, k := j.table.ID, slices.Clone(j.keys[0])
 	reply, err := router.AskWhile(ctx, address, runScriptTopic, s.relayQuestion(step, table, id), func() bool { return s.front.shardOf(table, k).Leader == address })
 	if errors.Is(err, kv.ErrTimeout) {
 		var done bool
@@ -97,7 +108,7 @@ func (s *session) relayQuestion(step *jobStep, table int32, id kv.WriteID) []byt
 	return w.Buf
 }
 
-// runRelayed runs the script of another server's client, with the rights of that client.
+// runRelayed runs a script that another server has relayed, with the rights of the original client.
 func (f *Front) runRelayed(question []byte) []byte {
 	const head = 6
 	c := byName["eval"]
@@ -115,8 +126,9 @@ func (f *Front) runRelayed(question []byte) []byte {
 	s.memory.budget = f.budget
 	s.memory.proven.Store(true)
 	s.batch.init(s)
-	s.batch.borrowed = new(spares) // this session ends with its script, and would not return the front's spares
-	// After a swap the sender may know another table, in which it would not find a lost reply.
+	s.batch.borrowed = new(spares) // this session lasts for one script and would never return borrowed spares
+	// After a table swap, the sender may have a different table. It would then look for a lost reply in the
+	// wrong table, so do not run the script.
 	if t, err := s.selectedTable(); err != nil || strconv.Itoa(int(t.ID)) != string(words[5]) {
 		return nil
 	}
@@ -132,10 +144,11 @@ func (f *Front) runRelayed(question []byte) []byte {
 	return s.out.Buf
 }
 
-// errWithdrawn says that the sender of a script has given it up, and that nothing was written.
+// errWithdrawn means that the server that relayed a script has cancelled it. Nothing was written.
 var errWithdrawn = errors.New("a relayed script was cancelled by its sender")
 
-// ridersOf returns the scripts of other servers that have run in a group.
+// ridersOf returns the IDs and replies of the relayed scripts in group that have run, so that they can be
+// stored with the group's write.
 func ridersOf(group []*waitingJob) (riders kv.Riders) {
 	for _, j := range group {
 		if !j.s.relayed.IsZero() && !j.s.withdrawn && j.err == nil {
@@ -145,7 +158,8 @@ func ridersOf(group []*waitingJob) (riders kv.Riders) {
 	return riders
 }
 
-// withdraw hands the scripts of other servers back to them. It is not known which one has caused errWithdrawn.
+// withdraw returns all relayed scripts in group to their senders, because it is not known which of them
+// caused errWithdrawn.
 func withdraw(group []*waitingJob) {
 	for _, j := range group {
 		j.s.withdrawn = !j.s.relayed.IsZero()

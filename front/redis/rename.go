@@ -10,10 +10,11 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// This file has the commands whose writes to one key depend on another key. They run on views, as scripts do.
+// This file implements commands such as RENAME and COPY, whose writes to one key depend on another key. Like
+// scripts, they run on views.
 
-// composer runs such a command, and writes its reply unless it returns an error. A replyError is that of the command
-// alone, whose changes are then taken back.
+// A composer runs a command on views of its keys. It either writes the reply or returns an error. A
+// replyError affects only this command, whose changes are rolled back.
 type composer func(s *session, vs views, args [][]byte, w *resp.Writer) error
 
 func composeRename(_ *session, vs views, args [][]byte, w *resp.Writer) error {
@@ -103,7 +104,8 @@ func composeMSetNX(_ *session, vs views, args [][]byte, w *resp.Writer) error {
 	return nil
 }
 
-// composes reports whether the command has to run on views. Its planner, if it has one, is for one key.
+// composes reports whether the command must run on views for these arguments. If the command also has a
+// planner, that planner handles only the case of a single key.
 func (c *command) composes(args [][]byte) bool {
 	return c.compose != nil && (c.plan == nil || slices.ContainsFunc(c.keys(args), func(key []byte) bool { return !bytes.Equal(key, args[1]) }))
 }
@@ -111,13 +113,14 @@ func (c *command) composes(args [][]byte) bool {
 const errStringAndFields replyError = "ERR the key has both a string value and hash fields, so it was written by " +
 	"a non-Redis client"
 
-// copyTo replaces another key by this one, which must exist, with all expiries.
+// copyTo overwrites the key in view to with the contents of v, including all expiry times. The key in v must
+// exist.
 func (v *view) copyTo(to *view) error {
 	var records []namedRecord
 	if v.remote != nil {
 		return errKeyTooLarge
 	}
-	_ = v.records.Walk(nil, true, func(name []byte, r object.Record) bool { // a copy can always be read
+	_ = v.records.Walk(nil, true, func(name []byte, r object.Record) bool { // reading a local copy cannot fail
 		if !r.Over(v.env.NowMS) {
 			records = append(records, namedRecord{name, r})
 		}
@@ -137,7 +140,8 @@ func (v *view) copyTo(to *view) error {
 	}
 }
 
-// expiryOp gives a key an expiry, on a condition. With 0 it removes the one that a default_ttl has given it.
+// expiryOp returns an operation that sets a key's expiry to atMS if condition holds. If atMS is 0, the
+// operation instead removes any expiry that the table's default_ttl has added.
 func expiryOp(atMS int64, condition object.Flags) []byte {
 	if atMS == 0 {
 		return object.AppendOp(nil, object.Expire, object.Persist, 0)
@@ -145,10 +149,12 @@ func expiryOp(atMS int64, condition object.Flags) []byte {
 	return object.AppendOp(nil, object.Expire, unixMillis.flags|condition, atMS)
 }
 
-// writeFields fills an empty key. Setting its expiry rewrites all fields, so that is done after the first, and
-// the others inherit it. The first is one that lives longest.
+// writeFields writes fields to an empty key. Setting a key's expiry rewrites all of its fields, so the expiry
+// is set right after the first field, and the remaining fields inherit it. The field with the latest expiry
+// is written first.
 func (v *view) writeFields(fields []namedRecord) error {
-	slices.SortStableFunc(fields, func(a, b namedRecord) int { return cmp.Compare(b.OwnMS-1, a.OwnMS-1) }) // 0 wraps around
+	// 0 (no expiry) wraps around and sorts first
+	slices.SortStableFunc(fields, func(a, b namedRecord) int { return cmp.Compare(b.OwnMS-1, a.OwnMS-1) })
 	keyMS := int64(fields[0].KeyMS)
 	var ops, args [][]byte
 	for i, f := range fields {
@@ -159,9 +165,9 @@ func (v *view) writeFields(fields []namedRecord) error {
 			ops = append(ops, expiryOp(keyMS, 0))
 		}
 	}
-	// If the expiry has passed by the time that it is set, this removes the other fields again.
+	// If the expiry has already passed when it is applied, this operation removes the remaining fields too.
 	last := expiryOp(keyMS, object.IfEarlier)
 	err := v.write(append(ops, last)...)
-	v.ops = append(v.ops, last...) // also if it has had no effect here
+	v.ops = append(v.ops, last...) // send it even if it had no effect on the local copy
 	return err
 }

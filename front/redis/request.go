@@ -8,23 +8,23 @@ import (
 	"time"
 )
 
-// request is a command on keys, translated into one step for each key that it names. Its slices may
-// alias the command's arguments.
+// A request is a command on keys, translated to one step per key. Its slices may alias the command's
+// arguments.
 type request struct {
 	cmd     *command
-	op      load.Op // under which it is counted, and whose rights it needs
+	op      load.Op // operation type for accounting and rights checks
 	stage   gate.Stage
-	maxAge  time.Duration // unless 0, any replica that is so fresh may answer, for each key alone
+	maxAge  time.Duration // if not 0, each key may be read independently from any replica that is at most this stale
 	steps   []step
 	ops     []byte // the encoded operations of all steps
 	nowMS   func() int64
 	session *session
 
-	// err is the reply if the arguments are wrong.
+	// err is the error reply if the arguments are invalid.
 	err string
-	// reply writes the reply of a command on one key, unless its operation has failed.
+	// reply writes the reply to a single-key command. It is not called if the operation failed.
 	reply func(w *resp.Writer, q *request, r result)
-	// What reply needs to know of the arguments.
+	// Argument values that are saved for reply.
 	numbers [2]int64
 	pattern []byte
 	flags   object.Flags
@@ -33,25 +33,25 @@ type request struct {
 // step is an operation on one key.
 type step struct {
 	key      []byte
-	from, to int // in request.ops
+	from, to int // range of its encoded operation in request.ops
 	unit     *unit
 }
 
-// result is that of one operation, with the elements of an array.
+// result is the result of one operation. If the result is an array, items holds its elements.
 type result struct {
 	object.Result
 	items object.Results
 }
 
-// do adds a step.
+// do adds a step that applies the given operation to key.
 func (q *request) do(key []byte, code object.Code, flags object.Flags, number int64, args ...[]byte) {
 	from := len(q.ops)
 	q.ops = object.AppendOp(q.ops, code, flags, number, args...)
 	q.steps = append(q.steps, step{key: key, from: from, to: len(q.ops)})
 }
 
-// failAfterLookup is for wrong arguments that Redis notices only after it has looked at the key. Unless
-// the operation fails, reply writes the error.
+// failAfterLookup handles invalid arguments that Redis reports only after it has looked up the key. It adds a
+// read of the key, and replies with err unless that read fails or returns nil.
 func (q *request) failAfterLookup(key []byte, code object.Code, err string, args ...[]byte) {
 	q.op, q.pattern = load.MultiGet, []byte(err)
 	q.do(key, code, object.Lengths, 0, args...)
@@ -64,10 +64,11 @@ func (q *request) failAfterLookup(key []byte, code object.Code, err string, args
 	}
 }
 
-// next takes the result of a step. Steps must be asked in the order in which they were added to their unit.
+// next consumes and returns the step's result. It must be called on the steps of a unit in the order in which
+// they were added.
 func (s *step) next() result { return nextResult(&s.unit.results) }
 
-// nextResult takes the result of one operation.
+// nextResult consumes the result of one operation from results, including any array elements.
 func nextResult(results *object.Results) (r result) {
 	r.Result = results.Next()
 	if r.items = *results; r.Kind == object.Array {
@@ -78,7 +79,7 @@ func nextResult(results *object.Results) (r result) {
 	return r
 }
 
-// answer writes the reply, once the units of all steps have run.
+// answer writes the request's reply. The units of all of its steps must have finished.
 func (q *request) answer(w *resp.Writer) {
 	switch {
 	case q.err != "":
@@ -96,7 +97,7 @@ func (q *request) answer(w *resp.Writer) {
 	}
 }
 
-// replyPlain writes a result as it is.
+// replyPlain writes a result as the reply, without any conversion.
 func replyPlain(w *resp.Writer, _ *request, r result) {
 	if writeResult(w, r.Result); r.Kind == object.Array {
 		for range r.Int {
@@ -120,10 +121,11 @@ func writeResult(w *resp.Writer, r object.Result) {
 
 func replyOK(w *resp.Writer, _ *request, _ result) { w.OK() }
 
-// replyLength is for an operation with object.Lengths on one record.
+// replyLength replies with the length that an operation with object.Lengths returned for a single record.
 func replyLength(w *resp.Writer, _ *request, r result) { w.Int(r.only().Int) }
 
-// only returns the element of an array of one, or else the result itself.
+// only returns the single element of an array result. If the result is not an array, it returns the result
+// itself.
 func (r *result) only() object.Result {
 	if r.Kind == object.Array {
 		return r.items.Next()

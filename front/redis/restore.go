@@ -17,17 +17,19 @@ import (
 )
 
 const (
-	// maxRestored bounds a dump once it is decoded; see rdb.ParseDump.
+	// maxRestored is the maximum decoded size of a RESTORE payload; see rdb.ParseDump.
 	maxRestored = 256 << 20
-	// partBytes bounds the part of a hash that one log entry restores, counted as object.MaxWork is.
+	// partBytes is the maximum size of the part of a hash that is restored in one log entry. It is measured in
+	// the same way as object.MaxWork.
 	partBytes = 1 << 20
-	// nameRoom is what a part may have beyond the table's largest value. The gate allows for that and the key.
+	// nameRoom is the number of bytes by which a part may exceed the table's maximum value size, to make room
+	// for field names. The gate's request size limit allows for this and for the key.
 	nameRoom = 32 << 10
 
 	errBusyKey = "BUSYKEY Target key name already exists."
 )
 
-// restoration is the arguments of RESTORE.
+// restoration holds the parsed arguments of RESTORE.
 type restoration struct {
 	key      []byte
 	replace  bool
@@ -54,7 +56,8 @@ func planRestore(q *request, args [][]byte) string {
 	return r.planHash(q, fields)
 }
 
-// parse checks IDLETIME and FREQ, which have no effect since no key is evicted.
+// parse parses the arguments of RESTORE. IDLETIME and FREQ are validated but ignored, because Arion never
+// evicts keys.
 func (r *restoration) parse(q *request, args [][]byte) (err string) {
 	r.key = args[1]
 	absolute, hinted := false, false
@@ -99,7 +102,8 @@ func checkEvictionHint(name, value []byte) (err string) {
 	return ""
 }
 
-// decodeDump decodes a payload within the connection's memory. How far it expands shows only by trying.
+// decodeDump decodes a RESTORE payload within the connection's memory budget. The decoded size is not known
+// in advance, so it retries with a growing limit.
 func (q *request) decodeDump(payload []byte) (rdb.Type, []rdb.Field, string) {
 	const growth = 4
 	for held, limit := 0, growth*len(payload)+idleBuffer; ; held, limit = limit, growth*limit {
@@ -119,7 +123,7 @@ func (q *request) decodeDump(payload []byte) (rdb.Type, []rdb.Field, string) {
 	}
 }
 
-// expiring returns the flags for an expiry in Unix milliseconds, which may be none.
+// expiring returns the operation flags for an expiry time in Unix milliseconds, where 0 means no expiry.
 func expiring(ms int64) object.Flags {
 	if ms == 0 {
 		return 0
@@ -142,8 +146,9 @@ func (r *restoration) planString(q *request, value []byte) {
 	}
 }
 
-// planHash makes a step of the first part of a hash, and has the reply write the other parts. All that could
-// refuse a field is checked before, because by then the old key is gone.
+// planHash plans the restore of a hash. The request's step writes the first part, and its reply function
+// writes the remaining parts. All fields are validated in advance, because the old key has already been
+// deleted by the time a later part could be rejected.
 func (r *restoration) planHash(q *request, fields []rdb.Field) (err string) {
 	table, failed := q.session.findTable(q.session.database)
 	if failed != nil {
@@ -171,14 +176,15 @@ func (r *restoration) planHash(q *request, fields []rdb.Field) (err string) {
 	return ""
 }
 
-// hashParts is a hash that is being restored.
+// hashParts is the state of a hash that is being restored in several parts.
 type hashParts struct {
 	restoration
-	left     []rdb.Field // in the order of their expiries, since an operation has only one
+	left     []rdb.Field // remaining fields, sorted by expiry because each operation sets only one expiry
 	maxBytes int
 }
 
-// appendPart appends the operations that write some more fields and give the key its expiry, on a condition.
+// appendPart appends to ops the operations that write the next part of the hash. It also sets the key's
+// expiry, subject to condition.
 func (h *hashParts) appendPart(ops []byte, condition object.Flags) []byte {
 	var args [][]byte
 	for size := 0; len(h.left) > 0; {
@@ -202,12 +208,14 @@ func (h *hashParts) cost(f rdb.Field) int {
 	return rdb.FieldCost + len(h.key) + len(f.Name) + len(f.Value)
 }
 
-// finish is the reply once the first operation has succeeded.
+// finish writes the remaining parts of the hash, and then the reply. It is the request's reply function, so
+// it runs after the first operation has succeeded.
 func (h *hashParts) finish(w *resp.Writer, q *request, _ result) {
 	s, err := q.session, q.cmd.firstFailure(q.steps[0].unit.results)
 	defer s.pin(q.steps[0].unit.table)()
 	for err == "" && len(h.left) > 0 {
-		// New fields inherit the key's expiry. If it has passed meanwhile, IfEarlier removes them again.
+		// New fields inherit the key's expiry. If the key has expired in the meantime, IfEarlier removes the new
+		// fields too.
 		edit := &kv.Edit{HashKey: h.key, Ops: h.appendPart(nil, object.IfEarlier)}
 		c := route.Call{Op: q.op, Stage: gate.Further, Write: edit}
 		if s.do(&c) != nil || c.Status != kv.OK {
@@ -223,7 +231,7 @@ func (h *hashParts) finish(w *resp.Writer, q *request, _ result) {
 	}
 }
 
-// firstFailure returns the error for the first operation that has failed, or "".
+// firstFailure returns the error reply for the first failed operation in results, or "" if none failed.
 func (c *command) firstFailure(results object.Results) string {
 	for len(results) > 0 {
 		if r := results.Next(); r.Kind == object.Failure {

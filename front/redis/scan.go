@@ -21,19 +21,21 @@ import (
 )
 
 const (
-	// maxPageKeys bounds the COUNT of a scan.
+	// maxPageKeys is the upper limit for a scan's COUNT option.
 	maxPageKeys = 10_000
-	// minPageFields lets HSCAN return a small hash at once, as Redis does.
+	// minPageFields is the minimum page size for HSCAN, so that a small hash is returned in one call, as in
+	// Redis.
 	minPageFields = 512
-	// maxPages bounds the shards that one SCAN asks.
+	// maxPages is the maximum number of pages that one SCAN call reads, which limits the number of shards it
+	// contacts.
 	maxPages = 16
-	// maxPattern bounds the time that matching takes for each byte of a name.
+	// maxPattern is the maximum length of a MATCH pattern. It limits the matching time per byte of a name.
 	maxPattern     = 1024
 	errLongPattern = "ERR a pattern may be at most 1024 bytes long"
 	errStopping    = "ERR the server is stopping"
 )
 
-// scanOptions are those of SCAN and HSCAN.
+// scanOptions holds the parsed options of SCAN and HSCAN.
 type scanOptions struct {
 	pattern  []byte // nil matches all
 	count    int64
@@ -81,7 +83,7 @@ func parseCursor(arg []byte) (uint64, bool) {
 	return cursor, err == nil
 }
 
-// stageAt returns the stage of a scan that is given a cursor.
+// stageAt returns the admission stage for a scan call: new if cursor is 0, and resumed otherwise.
 func stageAt(cursor uint64) gate.Stage {
 	if cursor == 0 {
 		return gate.Fresh
@@ -89,13 +91,14 @@ func stageAt(cursor uint64) gate.Stage {
 	return gate.Resumed
 }
 
-// A cursor of SCAN has a slot, so it is valid on every server and for ever, also across splits, and no key is returned
-// twice. From release.Scans on it also names its table. It fits a signed integer of 32 bits.
+// A SCAN cursor contains a slot number. It is therefore valid on every server, never expires, survives shard
+// splits, and never causes a key to be returned twice. From release.Scans on, it also identifies its table.
+// It fits in a signed 32-bit integer.
 //
 //	taggedCursor │ tableTag │ 16 bits of the slot
 const taggedCursor = key.SlotCount << tableTagBits
 
-// scanCursor returns the cursor for going on at a slot of the pinned table.
+// scanCursor returns the SCAN cursor that continues at the given slot of the pinned table.
 func (s *session) scanCursor(slot uint64) uint64 {
 	return taggedCursor + tableTag(s.pinned)*key.SlotCount + slot
 }
@@ -116,7 +119,7 @@ func serveScan(s *session, args [][]byte) {
 	}
 }
 
-// scan writes the reply of SCAN, unless it returns an error.
+// scan runs one SCAN call. It either writes the reply or returns an error reply.
 func (s *session) scan(cursor uint64, o *scanOptions) (err string) {
 	slot, tagged := cursor, cursor/taggedCursor == 1
 	if tagged {
@@ -126,7 +129,7 @@ func (s *session) scan(cursor uint64, o *scanOptions) (err string) {
 	switch {
 	case err != "":
 		return err
-	case tagged && cursor != s.scanCursor(slot): // only now has a leader confirmed the pinned table
+	case tagged && cursor != s.scanCursor(slot): // checked after the read, in which a leader confirmed the pinned table
 		return errReplacedCursor
 	case next >= key.SlotCount:
 		next = 0
@@ -139,7 +142,8 @@ func (s *session) scan(cursor uint64, o *scanOptions) (err string) {
 	return ""
 }
 
-// matchingKeys returns the keys of one SCAN, and the slot with which to go on.
+// matchingKeys returns the matching keys for one SCAN call that starts at slot, and the slot at which the
+// next call continues.
 func (s *session) matchingKeys(slot uint64, o *scanOptions) (keys [][]byte, next uint64, err string) {
 	seen, pages := int64(0), 0
 	visit := func(k listedKey) {
@@ -165,15 +169,15 @@ func writeStrings(w *resp.Writer, all [][]byte) {
 	}
 }
 
-// listedKey is what a page tells of a key.
+// listedKey holds the name, type and expiry of a key that a scan has found.
 type listedKey struct {
 	name   []byte
 	is     object.Type
 	expire uint32 // see kv.Record
 }
 
-// pages visits the keys from a slot on, about count() of them in each page. After each page it yields the slot
-// with which to go on, or the text of an error.
+// pages scans the keys starting at slot and calls visit for each, in pages of about count() keys. After each
+// page it yields the slot at which to continue, or an error reply.
 func (s *session) pages(slot uint64, count func() int, visit func(listedKey)) iter.Seq2[uint64, string] {
 	return func(yield func(next uint64, err string) bool) {
 		if slot >= key.SlotCount {
@@ -204,10 +208,10 @@ func (s *session) pages(slot uint64, count func() int, visit func(listedKey)) it
 	}
 }
 
-// errNoPage says that a call has brought no page; callError gives the reason.
+// errNoPage means that a call did not return a page. Use callError to get the cause.
 var errNoPage = errors.New("no page")
 
-// readSlots visits the keys of one page. The Next of its result is a slot.
+// readSlots reads one page and calls visit for each key. The Next field of the result is a slot number.
 func (s *session) readSlots(c *route.Call, visit func(listedKey)) (kv.Rows, error) {
 	if s.do(c) != nil || c.Status != kv.OK && len(c.Next) < key.SlotLen {
 		return kv.Rows{}, errNoPage
@@ -223,7 +227,9 @@ func (s *session) readSlots(c *route.Call, visit func(listedKey)) (kv.Rows, erro
 		return kv.Rows{}, nil
 	}
 	next := uint64(binary.BigEndian.Uint16(c.Next))
-	if n := len(c.Rows); n > 0 { // a page has whole slots, but for a user with a part of the table Next may follow the last key
+	// pages contain whole slots, but for a user limited to part of the table, Next may be just after the last
+	// key
+	if n := len(c.Rows); n > 0 {
 		next = max(next, uint64(binary.BigEndian.Uint16(c.Rows[n-1].Key))+1)
 	}
 	if next == key.SlotCount {
@@ -232,7 +238,7 @@ func (s *session) readSlots(c *route.Call, visit func(listedKey)) (kv.Rows, erro
 	return kv.Rows{Status: kv.Incomplete, Next: binary.BigEndian.AppendUint16(nil, uint16(next))}, nil
 }
 
-// eachKey visits all keys of the table, until visit returns an error.
+// eachKey calls visit for every key in the table. It stops at the first error.
 func (s *session) eachKey(visit func(name []byte) (err string)) (err string) {
 	if s.stopped.Load() {
 		return errStopping
@@ -344,7 +350,8 @@ func planHScan(q *request, args [][]byte) string {
 	return ""
 }
 
-// replyFieldPage answers HSCAN. The request's first number is the cursor whose table is to be checked, or 0.
+// replyFieldPage writes the reply to HSCAN. If q.numbers[0] is not 0, it is the client's cursor, which must
+// belong to the table that served the read.
 func replyFieldPage(w *resp.Writer, q *request, r result) {
 	table := cmp.Or(q.steps[0].unit.table, q.session.pinned)
 	if q.numbers[0] != 0 && !cursorFits(uint64(q.numbers[0]), table) {

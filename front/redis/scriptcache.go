@@ -13,37 +13,40 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// Behind a load balancer, a client loads a script at one server and calls it at another. So a server that does not
-// know a digest asks the others for the source. Nothing is stored: clients load a script again after NOSCRIPT.
+// Behind a load balancer, a client may load a script on one server and call it on another. A server that
+// receives an unknown digest therefore asks the other servers for the source. Scripts are not persisted,
+// because clients reload a script when they get NOSCRIPT.
 const (
-	// findScriptTopic takes the asker's last flush and a digest. Earlier releases know only findAnyScriptTopic, which
-	// takes a digest.
+	// A findScriptTopic request contains the sender's last flush and a digest. Older releases support only
+	// findAnyScriptTopic, whose request contains just the digest.
 	findScriptTopic    = "redis find script since flush"
 	findAnyScriptTopic = "redis find script"
 	flushScriptsTopic  = "redis flush scripts"
-	// maxScriptBytes bounds each generation of scripts.
+	// maxScriptBytes is the size limit for each generation of cached scripts.
 	maxScriptBytes = 8 << 20
-	// busyPause is the time after which a busy server is asked again.
+	// busyPause is the delay before retrying a request to a busy server.
 	busyPause = 20 * time.Millisecond
 )
 
-// scriptCache has the scripts that a server knows.
+// scriptCache caches the compiled scripts on one server.
 type scriptCache struct {
 	o         *Options
-	compiling sync.Mutex // one source at a time, which bounds the memory of compilers
+	compiling sync.Mutex // only one script is compiled at a time, to limit memory use
 
 	mu sync.Mutex
-	// They are apart so that a client which sends ever new scripts with EVAL does not displace the loaded ones.
+	// Scripts from SCRIPT LOAD and from EVAL are cached separately, so that a client that keeps sending new
+	// scripts with EVAL cannot evict the loaded ones.
 	loaded, evaluated scriptGenerations
-	// relayed scripts are kept only to save compiling. A call that was relayed during a flush must not load its script.
+	// Relayed scripts are cached only to avoid recompiling them. They cannot be called by digest, because a
+	// call that was relayed during a flush must not load its script again.
 	relayed scriptGenerations
 	flushes flushHistory
 }
 
-// scriptGenerations forget the scripts that have not been used for longest.
+// scriptGenerations is a two-generation cache that evicts the least recently used scripts.
 type scriptGenerations struct {
 	recent, older map[string]*script.Script
-	bytes         int // of recent
+	bytes         int // size of recent
 }
 
 func (g *scriptGenerations) add(s *script.Script) {
@@ -81,7 +84,7 @@ func (c *scriptCache) init(o *Options) {
 
 func (c *scriptCache) answerFind(digest []byte) []byte {
 	if s := c.known(string(digest)); s != nil {
-		return append([]byte{1}, s.Source...) // which may be empty
+		return append([]byte{1}, s.Source...) // the marker byte distinguishes an empty source from a miss
 	}
 	return nil
 }
@@ -95,7 +98,7 @@ func (c *scriptCache) known(digest string) *script.Script {
 	return c.evaluated.get(digest)
 }
 
-// compile returns the script of a source, and compiles it only if it is not cached.
+// compile returns the compiled script for source, from the cache if possible.
 func (c *scriptCache) compile(source []byte) (*script.Script, error) {
 	if s := c.compiled(script.Digest(source)); s != nil {
 		return s, nil
@@ -111,7 +114,8 @@ func (c *scriptCache) compiled(digest string) *script.Script {
 	return cmp.Or(c.loaded.get(digest), c.evaluated.get(digest), c.relayed.get(digest))
 }
 
-// add compiles a source unless it is known, and keeps the script in one of c's generations.
+// add compiles source, unless it is already cached, and stores the script in to, which must be one of c's
+// caches.
 func (c *scriptCache) add(to *scriptGenerations, source []byte) (*script.Script, error) {
 	s, err := c.compile(source)
 	if err != nil {
@@ -123,7 +127,8 @@ func (c *scriptCache) add(to *scriptGenerations, source []byte) (*script.Script,
 	return s, nil
 }
 
-// find returns the script of a digest in lower case, or nil if no server has it.
+// find returns the script with the given lower-case digest, asking the other servers if necessary. It returns
+// nil if no server has the script.
 func (c *scriptCache) find(ctx context.Context, digest string) *script.Script {
 	if s := c.known(digest); s != nil || len(digest) != 2*sha1.Size {
 		return s
@@ -144,7 +149,8 @@ func (c *scriptCache) find(ctx context.Context, digest string) *script.Script {
 	return nil
 }
 
-// addFetched compiles a source from another server. It keeps the script unless there has been a later flush.
+// addFetched compiles a source that was fetched from another server. It caches the script, unless a flush has
+// happened since askedAfter.
 func (c *scriptCache) addFetched(source []byte, askedAfter scriptFlush) *script.Script {
 	s, err := c.compile(source)
 	if err != nil {
@@ -158,7 +164,8 @@ func (c *scriptCache) addFetched(source []byte, askedAfter scriptFlush) *script.
 	return s
 }
 
-// askAll asks the other servers at once, until ctx ends. The answer of one that has given none is nil.
+// askAll calls ask for all other servers concurrently, retrying busy servers until ctx is done. It returns a
+// channel of replies and the number of servers. A server that fails to reply yields nil.
 func (c *scriptCache) askAll(ctx context.Context, ask func(address string) ([]byte, error)) (<-chan []byte, int) {
 	if c.o.Peers == nil || ctx.Err() != nil {
 		return nil, 0

@@ -8,25 +8,27 @@ import (
 	"time"
 )
 
-// SCRIPT FLUSH reaches the servers at different moments, and misses those that are cut off. A server that has forgotten
-// a script must not fetch it back from one that has not. So each request for a script names the asker's last flush,
-// and a server that has missed this flush carries it out before it answers.
+// SCRIPT FLUSH reaches the servers at different times, and misses servers that are unreachable. A server that
+// has flushed a script must not fetch it back from a server that has not. Each request for a script therefore
+// includes the sender's last flush. A server that has missed that flush applies it before replying.
 //
 //	flush: random id u64 │ age in nanoseconds u64
 const (
 	flushLen = 16
-	// rememberedFlushes bounds the ids that a server keeps, to recognise concurrent flushes in any order.
+	// rememberedFlushes is the number of flush IDs that a server keeps, so that it recognises concurrent
+	// flushes in whatever order they arrive.
 	rememberedFlushes = 64
 )
 
-// scriptFlush is a moment at which a server had no scripts. The id is 0 for its start, and for a flush through a server
-// of an earlier release.
+// scriptFlush identifies a point in time at which a server's script cache was empty. The id is 0 for server
+// startup, and for a flush sent by a server that runs an older release.
 type scriptFlush struct {
 	id uint64
 	at time.Time
 }
 
-// encode sends the age instead of the time, so that the servers' clocks need not agree.
+// encode encodes the flush for another server. It sends the age instead of the time, so that the servers'
+// clocks do not have to agree.
 func (f scriptFlush) encode() []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, f.id), uint64(time.Since(f.at)))
 }
@@ -39,7 +41,7 @@ func cutFlush(question []byte) (_ scriptFlush, rest []byte) {
 	return scriptFlush{id: binary.BigEndian.Uint64(question), at: time.Now().Add(-age)}, question[flushLen:]
 }
 
-// flushHistory has the flushes that a server has carried out.
+// flushHistory records the flushes that a server has applied.
 type flushHistory struct {
 	last scriptFlush
 	ids  []uint64
@@ -51,12 +53,13 @@ func (h *flushHistory) add(f scriptFlush) {
 	h.ids = h.ids[max(0, len(h.ids)-rememberedFlushes):]
 }
 
-// hasMissed reports whether the server may have scripts from before a flush.
+// hasMissed reports whether the server has missed flush f, and may therefore still have scripts from before
+// it.
 func (h *flushHistory) hasMissed(f scriptFlush) bool {
 	return f.id != 0 && !slices.Contains(h.ids, f.id) && h.last.at.Before(f.at)
 }
 
-// flush forgets all scripts, also at the other servers that can be reached.
+// flush removes all cached scripts on this server and on all other reachable servers.
 func (c *scriptCache) flush(ctx context.Context) {
 	flush := scriptFlush{id: rand.Uint64() | 1, at: time.Now()}
 	answers, count := c.askAll(ctx, func(address string) ([]byte, error) {
@@ -74,7 +77,7 @@ func (c *scriptCache) lastFlush() scriptFlush {
 	return c.flushes.last
 }
 
-// catchUp carries out another server's last flush, if this server has missed it.
+// catchUp applies f, another server's last flush, if this server has missed it.
 func (c *scriptCache) catchUp(f scriptFlush) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

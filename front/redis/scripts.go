@@ -31,30 +31,32 @@ func scriptCommands() []*command {
 			"load":   {3, withScriptRight(serveScriptLoad)},
 			"exists": {-3, withScriptRight(serveScriptExists)},
 			"flush":  {-2, withScriptRight(serveScriptFlush)},
-			// Redis takes it once a script has run for five seconds. Here the script has been ended by then.
+			// Redis accepts SCRIPT KILL only after a script has run for five seconds. In Arion, the script's time
+			// limit has stopped it by then.
 			"kill": {2, func(s *session, _ [][]byte) { s.out.Error("NOTBUSY No scripts in execution right now.") }},
 			"help": {2, serveScriptHelp},
 		}),
 	}
 }
 
-// eval is a call of a script.
+// eval is one invocation of a script.
 type eval struct {
 	s          *session
 	script     *script.Script
 	keys, args [][]byte
 	readOnly   bool
-	err        string // the reply if it cannot run
+	err        string // the error reply if the script cannot run
 
-	// unsupported is the reply to the run's last command that Redis might have carried out, and Arion has not.
+	// unsupported is the error reply to the last command in this run that Arion rejected but Redis might have
+	// executed.
 	unsupported []byte
-	// unknown has the names of the last run's commands that Arion lacks.
+	// unknown lists the unsupported commands that the script called in its last run.
 	unknown []string
-	// ended is the limit that has ended the last run, or nil.
+	// ended is the limit error that aborted the last run, or nil.
 	ended error
 }
 
-// scriptArguments splits the arguments of EVAL or one of its relatives.
+// scriptArguments splits the arguments of EVAL or a related command into keys and other arguments.
 func scriptArguments(args [][]byte) (keys, others [][]byte, err string) {
 	switch n, ok := object.ParseInteger(args[2]); {
 	case !ok:
@@ -95,8 +97,9 @@ func (s *session) newEval(c *command, args [][]byte) *eval {
 	return e
 }
 
-// run writes the script's reply, given the views of its keys. As in Redis, an error of its own leaves its earlier
-// writes in place. They are taken back if it ends by a limit or a refusal that Redis does not have.
+// run executes the script on the views of its keys, and writes its reply. As in Redis, if the script itself
+// raises an error, its earlier writes are kept. They are rolled back if the script fails because of a limit
+// or restriction that Redis does not have.
 func (e *eval) run(vs views, w *resp.Writer) {
 	if e.err != "" {
 		w.Error(e.err)
@@ -118,7 +121,7 @@ func (e *eval) run(vs views, w *resp.Writer) {
 	}
 }
 
-// command answers redis.call.
+// command executes a command that the script invoked with redis.call, and writes the reply to w.
 func (e *eval) command(vs views, args [][]byte, w *resp.Writer) error {
 	refuse := func(format string, subject []byte) {
 		w.Error(fmt.Sprintf(format, quoted(subject)))
@@ -155,7 +158,7 @@ func (e *eval) command(vs views, args [][]byte, w *resp.Writer) error {
 	return nil
 }
 
-// allows answers redis.acl_check_cmd.
+// allows implements redis.acl_check_cmd.
 func (e *eval) allows(args [][]byte) []byte {
 	var w resp.Writer
 	switch c := findCommand(args[0]); {
@@ -163,14 +166,15 @@ func (e *eval) allows(args [][]byte) []byte {
 		w.Error("ERR Invalid command passed to redis.acl_check_cmd()")
 	case !c.takes(len(args)):
 		w.Error("ERR Wrong number of args for redis.acl_check_cmd()")
-	default: // a script reads each key that it uses
+	default: // a script needs read access to every key that it uses
 		parts, err := e.s.guard.Parts(e.s.who, acl.Read|gate.RightsFor(c.op), e.s.selected.Name)
 		writeBool(&w, !slices.ContainsFunc(c.keys(args), func(key []byte) bool { return err != nil || !parts.Has(key) }))
 	}
 	return w.Buf
 }
 
-// scriptRefusal audits and answers a user who lacks the right to run scripts. tables is what to grant it on.
+// scriptRefusal writes an audit log entry and returns the error reply for a user who is not allowed to run
+// scripts. where describes the denied tables, and tables is the argument for the suggested grant command.
 func (s *session) scriptRefusal(where, tables string) string {
 	s.guard.Audit(s.who, auth.Event{Remote: s.peer, Call: "script on " + where, Err: acl.ErrRefused})
 	return fmt.Sprintf("NOPERM the user %[1]s lacks the right %[2]v on %[3]s; to grant it, run `role set scripts "+
@@ -178,7 +182,8 @@ func (s *session) scriptRefusal(where, tables string) string {
 		s.guard.Name(s.who), acl.Script, where, tables)
 }
 
-// withScriptRight wraps a subcommand of SCRIPT. All tables share the scripts, so the right on any will do.
+// withScriptRight wraps a SCRIPT subcommand with a rights check. All tables share one script cache, so the
+// script right on any table is sufficient.
 func withScriptRight(serve func(context.Context, *session, [][]byte)) func(*session, [][]byte) {
 	return func(s *session, args [][]byte) {
 		if !s.guard.MayAnywhere(s.who, acl.Script) {
