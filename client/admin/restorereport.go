@@ -132,7 +132,8 @@ func (r *restore) noteChanges(p *pick, known *plan.Known) {
 		}
 	}
 	if archive := known.Envs[setting.ArchiveChanges]; archive != "" && now.Changes.Keep > 0 && (p.preview.Envs[setting.ArchiveChanges] == "" || then.Changes.Keep == 0) {
-		r.note("the changes of %s are not archived, since that was turned on after the backup; set its %s and %s again, and make a backup",
+		r.note("the changes of %s are not archived, because archiving was enabled after the backup; set its %s and %s "+
+			"again, and make a backup",
 			p.name, setting.KeepChanges, setting.ArchiveChanges)
 	}
 }

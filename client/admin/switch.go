@@ -153,8 +153,8 @@ func (h *handover) stopped(err error) error {
 			Cause:  err,
 			Advice: "run dup ls to see how far the other cluster is behind"}
 	}
-	giveUp := "to abandon the switch, run envs del " + setting.DenyClients + " --table " + word(h.from.Name) +
-		" gives it up"
+	giveUp := "or run envs del " + setting.DenyClients + " --table " + word(h.from.Name) +
+		" to abandon the switch"
 	if errors.Is(err, client.ErrDenied) {
 		giveUp += "; both may have to be run by a user who has the missing right"
 	}

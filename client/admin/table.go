@@ -117,7 +117,7 @@ func (a *Admin) CreateTable(ctx context.Context, name string, o CreateOptions) (
 		envs[setting.ModelName], o.Envs = o.Model, envs
 	}
 	// Known clients place keys by bit masks, and the Go client of Pegasus refuses single partitions.
-	least, hint := 2, ", at least 2: the Go client of Pegasus opens no table of one partition"
+	least, hint := 2, " and at least 2, because the Pegasus Go client cannot open a table with one partition"
 	if m := o.Envs[setting.ModelName]; m != "" && m != "records" {
 		least, hint = 1, ""
 	}
