@@ -41,10 +41,11 @@ func refusal(reason, advice string) error {
 // nothing. A copy that would be unsafe or incomplete is refused with an *admin.Failure.
 func (c *Copy) Plan(ctx context.Context) (plan []Table, dropped []admin.Table, err error) {
 	if c.From == nil || c.To == nil || c.Lanes < 0 || c.Replicas < 0 {
-		return nil, nil, refusal("a copy needs a source and a target, and no negative numbers", "")
+		return nil, nil, refusal("a copy requires a source and a target, and Lanes and Replicas must not be negative", "")
 	}
 	if c.Replicas > admin.MaxReplicas {
-		return nil, nil, refusal(fmt.Sprintf("a table has at most %d replicas, not %d", admin.MaxReplicas, c.Replicas), "")
+		return nil, nil,
+			refusal(fmt.Sprintf("a table can have at most %d replicas (got %d)", admin.MaxReplicas, c.Replicas), "")
 	}
 	if err := c.checkDistinct(ctx); err != nil {
 		return nil, nil, err
@@ -84,8 +85,9 @@ func (c *Copy) checkReplicas(ctx context.Context, plan []Table) error {
 	}
 	for _, t := range plan {
 		if (t.Action == Create || t.Action == Replace) && t.Replicas > len(nodes) {
-			return refusal(fmt.Sprintf("table %q would have %d replicas, but the target has servers for only %d", t.Name, t.Replicas, len(nodes)),
-				"ask for fewer with --replica_count, or add replica servers")
+			return refusal(fmt.Sprintf("table %q would have %d replicas, but the target has enough servers for only %d",
+				t.Name, t.Replicas, len(nodes)),
+				"request fewer replicas with --replica_count, or add replica servers")
 		}
 	}
 	return nil
@@ -95,13 +97,13 @@ func (c *Copy) checkReplicas(ctx context.Context, plan []Table) error {
 func (c *Copy) checkDistinct(ctx context.Context) error {
 	theirs, err := c.From.ListNodes(ctx)
 	if err != nil {
-		return fmt.Errorf("the source: %w", err)
+		return fmt.Errorf("source cluster: %w", err)
 	}
 	ours, err := c.To.ListNodes(ctx)
 	for _, n := range ours {
 		if n.Alive && slices.ContainsFunc(theirs, func(o admin.Node) bool { return o.Alive && o.Addr == n.Addr }) {
 			return refusal("source and target are the same cluster: both have the server "+n.Addr,
-				"name the new cluster with --meta, and the old one as the argument")
+				"specify the new cluster with --meta, and the old cluster as the argument")
 		}
 	}
 	return err
@@ -110,7 +112,7 @@ func (c *Copy) checkDistinct(ctx context.Context) error {
 func (c *Copy) sources(ctx context.Context) (live, dropped []admin.Table, err error) {
 	all, err := c.From.ListTables(ctx, admin.StatusUnknown)
 	if err != nil {
-		return nil, nil, fmt.Errorf("the source: %w", err)
+		return nil, nil, fmt.Errorf("source cluster: %w", err)
 	}
 	var available []string
 	for _, t := range all {
@@ -122,17 +124,19 @@ func (c *Copy) sources(ctx context.Context) (live, dropped []admin.Table, err er
 		case t.Status == admin.StatusDropped || t.Status == admin.StatusDropping:
 			dropped = append(dropped, t)
 		case t.Status != admin.StatusAvailable:
-			return nil, nil, refusal(fmt.Sprintf("table %q of the source is %s", t.Name, t.Status), "wait until it is available")
+			return nil, nil, refusal(fmt.Sprintf("source table %q is %s", t.Name, t.Status), "wait until it is available")
 		case t.Model() != "records":
-			return nil, nil, refusal(fmt.Sprintf("table %q of the source has the model %s, which Pegasus's protocol cannot read", t.Name, t.Model()),
-				"name the tables of the model records after the source, and bring the others by backup restore")
+			return nil, nil, refusal(fmt.Sprintf(
+				"source table %q has the model %s, which cannot be read through the Pegasus protocol", t.Name, t.Model()),
+				"list the tables of model records after the source address, and transfer the others with backup restore")
 		default:
 			live = append(live, t)
 		}
 	}
 	for _, name := range c.Only {
 		if !slices.Contains(available, name) {
-			return nil, nil, refusal(fmt.Sprintf("the source has no table %q; it has %q", name, slices.Sorted(slices.Values(available))), "recall a dropped table there first")
+			return nil, nil, refusal(fmt.Sprintf("the source has no table %q; its tables are %q", name,
+				slices.Sorted(slices.Values(available))), "if the table was dropped, recall it in the source cluster first")
 		}
 	}
 	return live, dropped, nil
@@ -152,13 +156,16 @@ func (c *Copy) actionFor(ctx context.Context, source admin.Table, target *admin.
 		}
 		return Resume, nil
 	}
-	const advice = "rename or drop it, or name the other tables after the source; to go on with an interrupted copy, give its --cursor_file"
+	const advice = "rename or drop that table, or list only the other tables after the source address; to resume an " +
+		"interrupted copy, pass its --cursor_file"
 	if target.Model() != "records" {
-		return "", refusal(fmt.Sprintf("the target has a table %q of the model %s", target.Name, target.Model()), advice)
+		return "",
+			refusal(fmt.Sprintf("the target already has a table %q with the model %s", target.Name, target.Model()), advice)
 	}
 	empty, err := isEmpty(ctx, c.To.Client().Table(target.Name))
 	if err == nil && !empty {
-		err = refusal(fmt.Sprintf("the target has a table %q with records that this copy did not write", target.Name), advice)
+		err = refusal(fmt.Sprintf("the target already has a table %q with records that this copy did not write",
+			target.Name), advice)
 	}
 	return Replace, err
 }

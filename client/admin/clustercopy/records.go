@@ -28,7 +28,7 @@ const (
 func (c *Copy) copyRecords(ctx context.Context, table string, p *Progress) error {
 	from, err := pin(ctx, c.From, table, p.Source)
 	if err != nil {
-		return fmt.Errorf("the source: %w", err)
+		return fmt.Errorf("source cluster: %w", err)
 	}
 	to, err := pin(ctx, c.To, table, p.Target)
 	if err != nil {
@@ -103,8 +103,8 @@ func checkExpiry(ctx context.Context, from *client.Table, rows []client.Row) err
 	case errors.Is(err, client.ErrNotFound):
 		return nil
 	case err == nil && ttl != client.NoTTL:
-		return fmt.Errorf("a record of table %q has a TTL that the scan did not report: either it is still being written, "+
-			"or the source's scans do not return expiry times", from.Name())
+		return fmt.Errorf("a record of table %q has a TTL that the scan did not report: either the table is still being "+
+			"written to, or the source's scans do not return expiry times", from.Name())
 	}
 	return err
 }

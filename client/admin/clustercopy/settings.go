@@ -17,13 +17,14 @@ var whileCopying = map[string]string{setting.MaxValueSize: strconv.Itoa(setting.
 
 // notCopied has the reasons to leave out valid settings, by the beginning of their names.
 var notCopied = map[string]string{
-	"replica.deny_client_request": "the new table serves its clients",
-	"manual_compact.once.":        "it asked for a compaction of the source",
+	"replica.deny_client_request": "the new table must accept client requests",
+	"manual_compact.once.":        "it requested a compaction of the source table",
 	"duplicate.":                  "add the duplication again with dup add",
-	"changes.archive":             "each cluster needs an archive of its own",
-	"placement.":                  "it names zones of the source",
+	"changes.archive":             "each cluster needs its own archive",
+	"placement.":                  "it refers to zones of the source cluster",
 	"storage.":                    "it describes how the source stored the table",
-	"replica_access_controller.":  "it would not restrict access here, so secure the cluster and use grant (docs/operating/security.md)",
+	"replica_access_controller.": "it would not restrict access in Arion; secure the cluster and use grant instead " +
+		"(docs/operating/security.md)",
 }
 
 // settingsFor divides the settings of a source table into those that its copy gets, and notes on the others.
@@ -42,7 +43,7 @@ func settingsFor(t Table) (envs map[string]string, notes []string) {
 		switch {
 		case name == setting.ModelName: // the default, as Plan has checked
 		case reason != "":
-			notes = append(notes, fmt.Sprintf("setting %s=%s is left out: %s", name, value, reason))
+			notes = append(notes, fmt.Sprintf("setting %s=%s is not copied: %s", name, value, reason))
 		default:
 			envs[name] = value
 		}
@@ -54,7 +55,9 @@ func settingsFor(t Table) (envs map[string]string, notes []string) {
 func (t Table) Notes() []string {
 	_, notes := settingsFor(t)
 	if t.Partitions != t.Source.Partitions {
-		notes = append(notes, fmt.Sprintf("it has %d partitions instead of %d, since their number must be a power of two from 2", t.Partitions, t.Source.Partitions))
+		notes = append(notes, fmt.Sprintf(
+			"it has %d partitions instead of %d, because the count must be a power of two and at least 2", t.Partitions,
+			t.Source.Partitions))
 	}
 	return notes
 }
@@ -66,7 +69,8 @@ func (c *Copy) finishSettings(ctx context.Context, t Table, largest int) (notes 
 	usual, _ := setting.Parse(nil) // the defaults
 	if envs[setting.MaxValueSize] == "" && largest > usual.MaxValueSize {
 		envs[setting.MaxValueSize] = strconv.Itoa(largest)
-		notes = append(notes, fmt.Sprintf("setting %s=%d is added, the size of its largest value", setting.MaxValueSize, largest))
+		notes = append(notes,
+			fmt.Sprintf("setting %s=%d is added to allow for the table's largest value", setting.MaxValueSize, largest))
 	}
 	if len(envs) > 0 {
 		if err := c.To.SetEnvs(ctx, t.Name, envs); err != nil {

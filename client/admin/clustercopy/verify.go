@@ -17,9 +17,12 @@ func (c *Copy) verify(ctx context.Context, t Table) (Result, error) {
 	case err != nil:
 		return Result{}, err
 	case found.OtherRecords != found.Records:
-		return Result{}, fmt.Errorf("%w: table %q has %d records there and %d here", ErrDiffers, table, found.Records, found.OtherRecords)
+		return Result{}, fmt.Errorf("%w: table %q has %d records in the source and %d in the target", ErrDiffers, table,
+			found.Records, found.OtherRecords)
 	case !found.Equal:
-		return Result{}, fmt.Errorf("%w: table %q has %d records on both sides, but some keys, values or expiry times are not the same", ErrDiffers, table, found.Records)
+		return Result{}, fmt.Errorf(
+			"%w: table %q has %d records in both clusters, but some keys, values or expiry times differ", ErrDiffers, table,
+			found.Records)
 	default:
 		return Result{Records: found.Records + found.Expiring, Expiring: found.Expiring}, nil
 	}
