@@ -13,15 +13,15 @@ import (
 	"github.com/arionkv/arion/client/admin"
 )
 
-// Action is what Run does with a table.
+// Action specifies what Run does with a table.
 type Action string
 
-// The actions.
+// The possible actions.
 const (
-	Create  Action = "create"  // the target has no such table
-	Replace Action = "replace" // it has an empty one, or a copy that was found to differ
-	Resume  Action = "resume"  // an earlier run was interrupted
-	Compare Action = "compare" // an earlier run has finished it; it is not written, since clients may use it
+	Create  Action = "create"  // the table does not exist in the target
+	Replace Action = "replace" // the target table is empty, or is a copy that failed verification
+	Resume  Action = "resume"  // an earlier run was interrupted while copying the table
+	Compare Action = "compare" // an earlier run finished the copy; it is only compared, because clients may be using it
 )
 
 // Table is the plan for one table.
@@ -32,13 +32,14 @@ type Table struct {
 	Action               Action
 }
 
-// refusal says why a copy cannot begin.
+// refusal returns the error for a copy that cannot be started.
 func refusal(reason, advice string) error {
 	return &admin.Failure{Kind: client.ErrInvalidArgument, What: reason, Advice: advice}
 }
 
-// Plan returns the tables to copy, and the dropped tables of the source, which cannot be read. It changes
-// nothing. A copy that would be unsafe or incomplete is refused with an *admin.Failure.
+// Plan returns the tables to copy. It also returns the source's dropped tables, which cannot be read and are
+// not copied. It makes no changes. If the copy would be unsafe or incomplete, Plan fails with an
+// *admin.Failure.
 func (c *Copy) Plan(ctx context.Context) (plan []Table, dropped []admin.Table, err error) {
 	if c.From == nil || c.To == nil || c.Lanes < 0 || c.Replicas < 0 {
 		return nil, nil, refusal("a copy requires a source and a target, and Lanes and Replicas must not be negative", "")
@@ -67,7 +68,7 @@ func (c *Copy) Plan(ctx context.Context) (plan []Table, dropped []admin.Table, e
 		if err != nil {
 			return nil, nil, err
 		}
-		// Pegasus allows any count, Arion only powers of two from 2.
+		// Pegasus allows any partition count, but Arion requires a power of two that is at least 2.
 		partitions := 1 << bits.Len(uint(max(source.Partitions, 2)-1))
 		plan = append(plan, Table{source.Name, source, partitions, cmp.Or(c.Replicas, source.Replicas), action})
 	}
@@ -77,7 +78,7 @@ func (c *Copy) Plan(ctx context.Context) (plan []Table, dropped []admin.Table, e
 	return plan, dropped, nil
 }
 
-// checkReplicas refuses a plan with a new table for which the target has too few replica servers.
+// checkReplicas rejects a plan if the target has too few replica servers for one of the new tables.
 func (c *Copy) checkReplicas(ctx context.Context, plan []Table) error {
 	nodes, err := c.To.ListNodes(ctx)
 	if err != nil {
@@ -93,7 +94,8 @@ func (c *Copy) checkReplicas(ctx context.Context, plan []Table) error {
 	return nil
 }
 
-// checkDistinct goes by the replica servers, because one cluster can be reached by many lists of meta servers.
+// checkDistinct fails if the source and the target are the same cluster. It compares their replica servers,
+// because different lists of meta servers can lead to the same cluster.
 func (c *Copy) checkDistinct(ctx context.Context) error {
 	theirs, err := c.From.ListNodes(ctx)
 	if err != nil {
@@ -142,7 +144,8 @@ func (c *Copy) sources(ctx context.Context) (live, dropped []admin.Table, err er
 	return live, dropped, nil
 }
 
-// actionFor never lets a copy write into a table that holds somebody else's records. target is nil if there is none.
+// actionFor chooses the action for one table. It never lets the copy write into a table that contains records
+// from elsewhere. target is nil if the table does not exist in the target cluster.
 func (c *Copy) actionFor(ctx context.Context, source admin.Table, target *admin.Table) (Action, error) {
 	if target == nil {
 		return Create, nil

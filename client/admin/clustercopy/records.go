@@ -17,14 +17,16 @@ import (
 )
 
 const (
-	// saveEvery bounds the work that a killed run loses.
+	// saveEvery is the interval at which the state is saved. It limits the work that is lost if a run is
+	// killed.
 	saveEvery = time.Second
-	// writeBytes bounds one write. Records of one hash key are sent together, and must stay below the table's limit.
+	// writeBytes is the maximum size of one write. Records with the same hash key are sent together, and must
+	// stay below the table's size limit.
 	writeBytes = 4 << 20
 )
 
-// copyRecords runs the scans that have not ended. A cursor advances only when its page is written,
-// so an interrupted page is written again, which does no harm.
+// copyRecords runs the scans that have not finished yet. A cursor advances only after its page has been
+// written, so an interrupted page is written again, which is harmless.
 func (c *Copy) copyRecords(ctx context.Context, table string, p *Progress) error {
 	from, err := pin(ctx, c.From, table, p.Source)
 	if err != nil {
@@ -66,16 +68,16 @@ func (c *Copy) copyRecords(ctx context.Context, table string, p *Progress) error
 	return lanes.Wait()
 }
 
-// pin returns a handle that stays with the table of an identity.
+// pin returns a handle that is pinned to the table with the given identity.
 func pin(ctx context.Context, a *admin.Admin, name string, want identity) (*client.Table, error) {
 	t := a.Client().Table(name).Pinned()
-	if _, err := t.Exist(ctx, []byte(name), nil); err != nil { // any answer ties the handle to its table
+	if _, err := t.Exist(ctx, []byte(name), nil); err != nil { // any reply binds the handle to its table
 		return nil, err
 	}
 	return t, checkIdentity(ctx, a, name, want)
 }
 
-// eachPage reads a scanner to its end and closes it.
+// eachPage calls f for each remaining page of a scanner, and then closes the scanner.
 func eachPage(ctx context.Context, s *client.Scanner, f func([]client.Row) error) error {
 	defer s.Close()
 	for {
@@ -92,8 +94,8 @@ func eachPage(ctx context.Context, s *client.Scanner, f func([]client.Row) error
 	}
 }
 
-// checkExpiry notices a source whose scans leave expiry times out, as old releases of Pegasus may.
-// Its records would become permanent, and the comparison, which also scans, would not show it.
+// checkExpiry detects a source whose scans omit expiry times, as old Pegasus releases may. The copied records
+// would then never expire, and the comparison would not reveal this, because it also uses scans.
 func checkExpiry(ctx context.Context, from *client.Table, rows []client.Row) error {
 	if len(rows) == 0 || slices.ContainsFunc(rows, func(r client.Row) bool { return !r.Expires.IsZero() }) {
 		return nil

@@ -11,11 +11,12 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// whileCopying are the only settings of a table until it is verified. A default TTL, a throttle or a
-// compaction rule would change or slow the copy, and the source may hold values above the usual limit.
+// whileCopying contains the only settings that a table has until it is verified. A default TTL, a throttle or
+// a compaction rule would alter or slow down the copy, and the source may contain values that exceed the
+// default size limit.
 var whileCopying = map[string]string{setting.MaxValueSize: strconv.Itoa(setting.LargestValue)}
 
-// notCopied has the reasons to leave out valid settings, by the beginning of their names.
+// notCopied maps name prefixes of valid settings that are not copied to the reason for omitting them.
 var notCopied = map[string]string{
 	"replica.deny_client_request": "the new table must accept client requests",
 	"manual_compact.once.":        "it requested a compaction of the source table",
@@ -27,7 +28,8 @@ var notCopied = map[string]string{
 		"(docs/operating/security.md)",
 }
 
-// settingsFor divides the settings of a source table into those that its copy gets, and notes on the others.
+// settingsFor returns the settings of a source table that are copied, and a note for each setting that is
+// not.
 func settingsFor(t Table) (envs map[string]string, notes []string) {
 	envs = map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(t.Source.Envs)) {
@@ -41,7 +43,7 @@ func settingsFor(t Table) (envs map[string]string, notes []string) {
 			}
 		}
 		switch {
-		case name == setting.ModelName: // the default, as Plan has checked
+		case name == setting.ModelName: // Plan has checked that the model is the default
 		case reason != "":
 			notes = append(notes, fmt.Sprintf("setting %s=%s is not copied: %s", name, value, reason))
 		default:
@@ -51,7 +53,7 @@ func settingsFor(t Table) (envs map[string]string, notes []string) {
 	return envs, notes
 }
 
-// Notes says, in sentences, in what the copy of the table will differ from the source.
+// Notes returns human-readable descriptions of how the copy of the table will differ from the source.
 func (t Table) Notes() []string {
 	_, notes := settingsFor(t)
 	if t.Partitions != t.Source.Partitions {
@@ -62,7 +64,8 @@ func (t Table) Notes() []string {
 	return notes
 }
 
-// finishSettings gives the table its own settings. The limit on values stays high enough to write the largest one again.
+// finishSettings applies the table's final settings. It keeps the value size limit high enough for the
+// largest copied value to be written again.
 func (c *Copy) finishSettings(ctx context.Context, t Table, largest int) (notes []string, err error) {
 	envs, _ := settingsFor(t)
 	notes = t.Notes()

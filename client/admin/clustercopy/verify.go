@@ -7,7 +7,8 @@ import (
 	"github.com/arionkv/arion/client/admin"
 )
 
-// verify reads both tables again, and compares keys, values and expiry times. That also shows whether the source was written meanwhile.
+// verify reads both tables again, and compares their keys, values and expiry times. This also detects writes
+// to the source during the copy.
 func (c *Copy) verify(ctx context.Context, t Table) (Result, error) {
 	table, target := t.Name, admin.Table{Name: t.Name}
 	if p := c.State[table]; p != nil {
