@@ -38,7 +38,9 @@ func Backup(ctx context.Context, url string, o Options) (r Result, err error) {
 	}
 	if name, ok := strings.CutPrefix(url, "file:"); ok && !strings.HasPrefix(name, "/") {
 		return r, &admin.Failure{Kind: client.ErrInvalidArgument,
-			What: url + " is relative to the servers' backup.dir, but this command reads from this machine: give file:///DIR/" + name + " with that directory"}
+			What: url +
+				" is relative to the servers' backup.dir, but this command reads from the local machine: use file:///DIR/" +
+				name + " with that directory as DIR"}
 	}
 	at, err := store.Options{Dir: "/", Key: key}.Open(url)
 	if r.ID = o.ID; err == nil && r.ID == "" {
