@@ -1,6 +1,6 @@
-// Package verify checks a backup by reading it from its store. It needs no cluster, but the program must
-// have access to the store and to the encryption key. It is apart from package admin so that other
-// programs do not compile a client of S3.
+// Package verify checks a backup by reading it from its store. It does not need a cluster, but the program
+// must have access to the store and to the encryption key. It is separate from package admin so that other
+// programs do not have to compile an S3 client.
 package verify
 
 import (
@@ -9,16 +9,16 @@ import (
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/store"
-	_ "github.com/arionkv/arion/backup/store/s3" // backups may lie there
+	_ "github.com/arionkv/arion/backup/store/s3" // registers the driver for backups in S3
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 )
 
-// Options say which backup to read, and how. All are optional.
+// Options select the backup to read, and how to read it. All fields are optional.
 type Options struct {
-	ID      string // the default is the newest
+	ID      string // the backup's ID; the default is the newest backup
 	KeyFile string // the servers' backup.key_file, if backups are encrypted
-	// Progress is told how many bytes have been read, and how many there are.
+	// Progress is called with the number of bytes read so far and the total number of bytes.
 	Progress func(read, total int64)
 }
 
@@ -28,9 +28,10 @@ type Result struct {
 	Bytes int64
 }
 
-// Backup reads all files of a backup in the store at url, and the changes archived since. It returns all
-// that is wrong with them in one error. It proves that the store has what was uploaded, and not that the
-// replicas were sound. A directory is named by its absolute path, as in file:///srv/backups.
+// Backup reads all files of a backup in the store at url, and the changes that were archived after it. It
+// returns all the problems that it finds in a single error. Success proves that the store contains what was
+// uploaded, but not that the replicas were intact when they were backed up. A directory must be given as an
+// absolute path, as in file:///srv/backups.
 func Backup(ctx context.Context, url string, o Options) (r Result, err error) {
 	key, err := store.ReadKey(o.KeyFile)
 	if err != nil {
