@@ -37,7 +37,9 @@ func Open(ctx context.Context, c *client.Client, table string) (*Table, error) {
 	}
 	t := &Table{t: c.Table(table), primary: found.Envs[setting.PrimaryKey], partitioning: found.Envs[setting.PartitioningKey]}
 	if t.primary == "" {
-		return nil, fmt.Errorf("table %s does not say which field is the primary key of its documents: `arion --table %s envs set %s NAME` does", table, table, setting.PrimaryKey)
+		return nil, fmt.Errorf(
+			"table %s has no primary key field configured for its documents: set one with `arion --table %s envs set %s NAME`",
+			table, table, setting.PrimaryKey)
 	}
 	return t, nil
 }
@@ -51,10 +53,10 @@ func (t *Table) Ping(ctx context.Context) error {
 func (t *Table) keyOf(d Document) ([]byte, error) {
 	value := d[t.primary]
 	if len(value) == 0 {
-		return nil, fmt.Errorf("the document has no field %q, which is the primary key", t.primary)
+		return nil, fmt.Errorf("the document is missing the primary key field %q", t.primary)
 	}
 	if t.partitioning != "" && len(d[t.partitioning]) == 0 {
-		return nil, fmt.Errorf("the document has no field %q, which is the partitioning key", t.partitioning)
+		return nil, fmt.Errorf("the document is missing the partitioning key field %q", t.partitioning)
 	}
 	return value, nil
 }

@@ -32,7 +32,7 @@ type Log struct {
 func NewLog(level string, to io.Writer) (Log, error) {
 	i := slices.Index(logLevels, strings.ToLower(level))
 	if i < 0 {
-		return Log{}, fmt.Errorf("log level %s is none of error, warn, info, debug and trace", level)
+		return Log{}, fmt.Errorf("unknown log level %s; the valid levels are error, warn, info, debug and trace", level)
 	}
 	return Log{logError + i, to}, nil
 }
@@ -53,7 +53,7 @@ func (l Log) Errors() func(error) {
 	return func(err error) {
 		if err.Error() != last {
 			last = err.Error()
-			l.write(logError, "following continues after this error: %s", last)
+			l.write(logError, "error while following the table's changes, will retry: %s", last)
 		}
 	}
 }
