@@ -10,7 +10,7 @@ import (
 	"github.com/arionkv/arion/client"
 )
 
-// logLevels are IKV's, in the order of the constants below.
+// logLevels are the names of IKV's log levels, in the order of the constants below.
 var logLevels = []string{"error", "warn", "info", "debug", "trace"}
 
 const (
@@ -21,14 +21,15 @@ const (
 	logTrace
 )
 
-// Log writes what a reader or writer does, up to one of IKV's levels. The zero Log writes to the standard error at
-// the level info.
+// Log records the activity of a reader or writer, up to one of IKV's log levels. The zero value writes to
+// standard error at level info.
 type Log struct {
 	level int
 	to    io.Writer
 }
 
-// NewLog returns a Log of a level, which is named in any case. to gets each line in one call, from several goroutines.
+// NewLog returns a Log for the given level name, which is case-insensitive. Each line is written to the
+// writer to in a single call, possibly from several goroutines.
 func NewLog(level string, to io.Writer) (Log, error) {
 	i := slices.Index(logLevels, strings.ToLower(level))
 	if i < 0 {
@@ -43,11 +44,12 @@ func (l Log) write(level int, format string, args ...any) {
 		to = os.Stderr
 	}
 	if level <= l.level {
-		_, _ = fmt.Fprintf(to, format+"\n", args...) // there is nowhere else to report it
+		_, _ = fmt.Fprintf(to, format+"\n", args...) // there is nowhere to report a logging error
 	}
 }
 
-// Errors returns a function for embedded.Options.OnError. It logs at every level, but an error that repeats only once.
+// Errors returns a callback for embedded.Options.OnError. It logs errors at every log level, but suppresses
+// consecutive repetitions of the same error.
 func (l Log) Errors() func(error) {
 	var last string
 	return func(err error) {
@@ -58,14 +60,15 @@ func (l Log) Errors() func(error) {
 	}
 }
 
-// Progress returns a function for embedded.Options.OnProgress, which logs from the level info on.
+// Progress returns a callback for embedded.Options.OnProgress that logs at level info.
 func (l Log) Progress(table string) func(received uint64) {
 	return func(received uint64) {
 		l.write(logInfo, "catching up with %s: %d records and changes so far", table, received)
 	}
 }
 
-// ClientOptions make a client log its connections and routes from the level debug on, and each call at the level trace.
+// ClientOptions returns options that make a client log its connections and routing updates at level debug,
+// and every call at level trace.
 func (l Log) ClientOptions() []client.Option {
 	if l.level < logDebug {
 		return nil

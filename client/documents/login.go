@@ -6,9 +6,10 @@ import (
 	"github.com/arionkv/arion/client"
 )
 
-// Login returns the options with which a client of IKV proves who it is. If cert is the file of the cluster's authority,
-// the account and passkey log in as a user and password. If it is the directory of a client's certificate, that
-// alone counts. If it is empty, the connection has no TLS, and the passkey is not sent.
+// Login returns the client options that authenticate an IKV client. If cert is the file of the cluster's CA
+// certificate, account and passkey are used as the user name and password. If cert is the directory of a
+// client certificate, only that certificate is used. If cert is empty, the connection does not use TLS and
+// the passkey is not sent.
 func Login(cert, account, passkey string) []client.Option {
 	if cert == "" {
 		return nil
