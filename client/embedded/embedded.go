@@ -62,7 +62,7 @@ func openComplete(dir, table string) (*Reader, error) {
 		return nil, err
 	}
 	if r.until() == 0 {
-		return nil, fmt.Errorf("%s holds no copy of a table yet: it is being made", dir)
+		return nil, fmt.Errorf("%s does not contain a complete copy of a table yet: the copy is still being made", dir)
 	}
 	if err := r.generation().head.checkTable(dir, table); err != nil { // it may have been completed just now
 		return nil, err
@@ -77,7 +77,7 @@ func openReader(dir, table string) (*Reader, error) {
 	}
 	h, err := openHead(dir)
 	if err != nil {
-		return nil, fmt.Errorf("%s holds no copy of a table: %w", dir, err)
+		return nil, fmt.Errorf("%s does not contain a copy of a table: %w", dir, err)
 	}
 	r := &Reader{dir: dir, table: table}
 	if _, err = r.newest(h); err != nil {
@@ -100,7 +100,7 @@ func (r *Reader) generation() *generation {
 	return g // which is whole, if old
 }
 
-var errAbandoned = errors.New("the directory was removed, and holds no other copy yet")
+var errAbandoned = errors.New("the directory was removed, and does not contain a new copy yet")
 
 // newest maps the generation that the file "current" names and installs it in r.gen. h is used only
 // if r has no generation yet. If the directory was removed and recreated, the reader switches over

@@ -91,7 +91,7 @@ func (f *follower) run() {
 	}
 }
 
-var errRemoved = errors.New("the directory of the copy was removed: it begins anew")
+var errRemoved = errors.New("the directory of the local copy was removed: copying the table again")
 
 // reopen begins a copy where another one was removed.
 func (f *follower) reopen() error {

@@ -82,13 +82,13 @@ func mapFile(path string, writable bool) ([]byte, error) {
 
 func checkHead(b []byte, magic, path string) error {
 	if len(b) < logHeader || string(b[:8]) != magic {
-		return fmt.Errorf("%s is no file of a copy", path)
+		return fmt.Errorf("%s is not part of a local table copy", path)
 	}
 	if n := binary.LittleEndian.Uint64(b[8:]); n != formatNumber {
-		return fmt.Errorf("%s has format %d, this build knows %d", path, n, formatNumber)
+		return fmt.Errorf("%s has format %d, but this build supports format %d", path, n, formatNumber)
 	}
 	if magic == currentMagic && len(b) < currentSize || magic == indexMagic && len(b) < indexHeader {
-		return fmt.Errorf("%s is cut short: remove the directory, and the table is copied anew", path)
+		return fmt.Errorf("%s is truncated: remove the directory so that the table is copied again", path)
 	}
 	return nil
 }

@@ -60,7 +60,8 @@ func Open(ctx context.Context, metas []string, table, dir string, o Options) (*R
 			err = r.Close()
 		}
 		if late {
-			return nil, errors.Join(fmt.Errorf("the copy that another process keeps has not caught up after %v", o.StartTimeout), err)
+			return nil,
+				errors.Join(fmt.Errorf("the copy that another process maintains has not caught up after %v", o.StartTimeout), err)
 		}
 		select {
 		case <-time.After(lookAgain):
@@ -208,6 +209,7 @@ func (f *follower) giveUp(freeBefore int64) error {
 		return err
 	}
 	f.w.sweep(f.w.load(generationAt))
-	return fmt.Errorf("the disk cannot hold table %s: its copy has at least %d MB, making it takes up to twice its size, and %d MB were free in %s: %w",
+	return fmt.Errorf("not enough disk space for table %s: its copy needs at least %d MB, and up to twice that while "+
+		"it is being made, but only %d MB were free in %s: %w",
 		f.table, f.w.live>>20, freeBefore>>20, f.w.dir, err)
 }

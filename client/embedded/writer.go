@@ -386,7 +386,7 @@ func (w *writer) wipe(gone func(hashKey, sortKey []byte, written time.Time) bool
 func (w *writer) append(r *record) error {
 	size := uint64(recordHeader+len(r.key)+len(r.value)+alignment-1) &^ (alignment - 1)
 	if size > maxRecordSize {
-		return fmt.Errorf("record of %d bytes is too large for a copy", size)
+		return fmt.Errorf("a record of %d bytes is too large for a local copy", size)
 	}
 	if w.end+size+alignment > uint64(len(w.gen.log)) || 100*(w.used+2) > maxUsed*uint64(len(w.gen.slots)) {
 		if err := w.grow(size); err != nil {
@@ -426,7 +426,7 @@ func (w *writer) append(r *record) error {
 func (w *writer) write(r *record, slot *uint64, tag uint64) error {
 	w.buf = appendRecord(w.buf[:0], r)
 	if _, err := w.file.WriteAt(w.buf, int64(w.end)); err != nil {
-		return fmt.Errorf("copy of the table: %w", err)
+		return fmt.Errorf("write the local copy of the table: %w", err)
 	}
 	at := w.end
 	w.end += uint64(len(w.buf))
