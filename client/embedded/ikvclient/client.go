@@ -119,7 +119,7 @@ func keyOf(primaryKey any) ([]byte, error) {
 	case []byte:
 		return k, nil
 	}
-	return nil, fmt.Errorf("a primary key is a string or []byte, not %T", primaryKey)
+	return nil, fmt.Errorf("a primary key must be a string or []byte, not %T", primaryKey)
 }
 
 func (r *reader) GetBytesValue(primaryKey any, fieldName string) (bool, []byte, error) {

@@ -125,7 +125,7 @@ func (o *ClientOptions) check() error {
 	case o.account == "" || o.passkey == "":
 		return errors.New("account id or passkey is missing")
 	case len(o.metas) == 0:
-		return errors.New("no cluster is named: use WithMetaServers, or set ARION_META to host:port,…")
+		return errors.New("no cluster is specified: use WithMetaServers, or set ARION_META to host:port,…")
 	}
 	return nil
 }
