@@ -2,18 +2,18 @@
 
 package ikvclient
 
-// DefaultIKVReader is the type of the readers that this package makes.
+// DefaultIKVReader is the concrete type of the readers that this package creates.
 type DefaultIKVReader = reader
 
-// DefaultIKVWriter is the type of the writers that this package makes.
+// DefaultIKVWriter is the concrete type of the writers that this package creates.
 type DefaultIKVWriter = writer
 
-// NewDefaultIKVReader is IKVClientFactory.CreateNewReader.
+// NewDefaultIKVReader is equivalent to IKVClientFactory.CreateNewReader.
 func NewDefaultIKVReader(o *ClientOptions) (IKVReader, error) {
 	return IKVClientFactory{}.CreateNewReader(o)
 }
 
-// NewDefaultIKVWriter is IKVClientFactory.CreateNewWriter with the concrete type as its result.
+// NewDefaultIKVWriter is like IKVClientFactory.CreateNewWriter, but returns the concrete type.
 func NewDefaultIKVWriter(o *ClientOptions) (*DefaultIKVWriter, error) {
 	if err := o.check(); err != nil {
 		return nil, err
