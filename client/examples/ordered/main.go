@@ -17,7 +17,7 @@ import (
 )
 
 func main() {
-	meta := flag.String("meta", "127.0.0.1:34601", "a meta server")
+	meta := flag.String("meta", "127.0.0.1:34601", "address of a meta server")
 	flag.Parse()
 	if err := run(context.Background(), *meta, os.Stdout); err != nil {
 		log.Fatal(err)
