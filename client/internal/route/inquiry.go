@@ -58,7 +58,7 @@ func (q *inquiry) run(ctx context.Context) error {
 			return q.withDoubt(v.err)
 		}
 		if !backoff.Wait(ctx) {
-			return fmt.Errorf("%w: no meta server answered: %w", ctx.Err(), q.withDoubt(v.err))
+			return fmt.Errorf("%w: no meta server responded: %w", ctx.Err(), q.withDoubt(v.err))
 		}
 	}
 }
@@ -68,7 +68,7 @@ func (q *inquiry) withDoubt(err error) error {
 	if err == nil || q.unanswered == nil || errors.Is(err, ErrUnanswered) {
 		return err
 	}
-	return fmt.Errorf("%w; before: %w", err, q.unanswered)
+	return fmt.Errorf("%w; earlier attempt: %w", err, q.unanswered)
 }
 
 // round asks each known server at most once, and those that they refer to. Without hedge only one
@@ -149,7 +149,7 @@ func (q *inquiry) take(a answer) verdict {
 	if v.retry {
 		q.metas.troubled()
 	}
-	v.err = fmt.Errorf("meta %s: %w", a.addr, v.err)
+	v.err = fmt.Errorf("meta server %s: %w", a.addr, v.err)
 	if q.unanswered == nil && errors.Is(v.err, ErrUnanswered) {
 		q.unanswered = v.err
 	}

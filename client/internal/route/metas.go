@@ -126,7 +126,7 @@ func (m *Metas) query(ctx context.Context, request *admin.QueryCfgRequest) (*adm
 	}
 	err := q.run(ctx)
 	if code.Of(err) == code.HandlerNotFound { // every meta server has this call
-		err = code.Errorf(code.HandlerNotFound, "there is a server at %s, but no meta server", strings.Join(m.order(), ", "))
+		err = code.Errorf(code.HandlerNotFound, "the server at %s is not a meta server", strings.Join(m.order(), ", "))
 	}
 	if err != nil {
 		return nil, err

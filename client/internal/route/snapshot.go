@@ -62,17 +62,18 @@ func (t *Table) snapshot(q *admin.QueryCfgResponse) (*Snapshot, error) {
 	entries := make([]Partition, len(q.Partitions))
 	for i, p := range q.Partitions {
 		if p.Pid == nil || p.Pid.PartitionIndex < 0 || p.Pid.PartitionIndex >= s.Count {
-			return nil, fmt.Errorf("%w: routing of partition %v", wire.ErrMalformed, p.Pid)
+			return nil, fmt.Errorf("%w: routing contains the invalid partition %v", wire.ErrMalformed, p.Pid)
 		}
 		entries[i] = t.partition(p)
 		s.Partitions[p.Pid.PartitionIndex] = entries[i]
 	}
 	if q.EntryOf != nil && len(q.EntryOf) != len(s.Partitions) {
-		return nil, fmt.Errorf("%w: routing that places %d of %d partitions", wire.ErrMalformed, len(q.EntryOf), s.Count)
+		return nil, fmt.Errorf("%w: routing covers %d of %d partitions", wire.ErrMalformed, len(q.EntryOf), s.Count)
 	}
 	for i, entry := range q.EntryOf {
 		if entry < 0 || int(entry) >= len(entries) {
-			return nil, fmt.Errorf("%w: routing of partition %d by entry %d of %d", wire.ErrMalformed, i, entry, len(entries))
+			return nil, fmt.Errorf("%w: routing for partition %d refers to entry %d, but there are %d entries",
+				wire.ErrMalformed, i, entry, len(entries))
 		}
 		s.Partitions[i] = entries[entry]
 	}
