@@ -6,29 +6,31 @@ import (
 	"github.com/arionkv/arion/internal/mux/wheel"
 )
 
-// Clock is the cluster's time, in Unix milliseconds, at which the client's monotonic clock began. It is 0 if that is
-// not known.
+// Clock is the cluster's time, in Unix milliseconds, at the moment when the client's monotonic clock started.
+// It is 0 if unknown.
 type Clock int64
 
-// UnixMS returns the cluster's time at a moment.
+// UnixMS converts a reading of the client's monotonic clock to the cluster's time in Unix milliseconds.
 func (c Clock) UnixMS(now wheel.Time) uint64 {
 	return uint64(int64(c) + time.Duration(now).Milliseconds())
 }
 
-// Clock returns what a server has told last.
+// Clock returns the cluster clock, based on the time that a server reported most recently.
 func (t *Table) Clock() Clock { return Clock(t.clock.Load()) }
 
-// SetClock takes the time that a server has just told.
+// SetClock updates the cluster clock from a time that a server has just reported, and returns it.
 func (t *Table) SetClock(unixMS int64) Clock {
 	began := unixMS - time.Duration(t.o.Pool.Now()).Milliseconds()
 	t.clock.Store(began)
 	return Clock(began)
 }
 
-// recheckAfter is how long a client may go on without the features of a cluster that has been finalized.
+// recheckAfter is the minimum interval between checks for a higher release level. It is therefore about how
+// long a client may take to start using new features after an upgrade is finalized.
 const recheckAfter = time.Minute
 
-// Recheck refreshes the routing of an Arion cluster now and then, in order to learn of a higher release level.
+// Recheck refreshes the routing of an Arion table at most once every recheckAfter, in order to detect a
+// higher release level.
 func (t *Table) Recheck(s *Snapshot) {
 	now, last := int64(t.o.Pool.Now()), t.rechecked.Load()
 	if s.Number != 0 && now-last > int64(recheckAfter) && t.rechecked.CompareAndSwap(last, now) {

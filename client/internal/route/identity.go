@@ -10,22 +10,27 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 )
 
-// A client stays with one cluster, whoever gets the addresses of its servers. Only the meta servers' addresses that
-// the caller has given can say which cluster that is, and a single one of them may have changed hands too:
+// A client stays connected to one cluster, even if its servers' addresses are reassigned to other servers.
+// Only the meta server addresses that the caller has given determine which cluster that is, and any one of
+// them may have been reassigned too. The rules are:
 //
-//   - At first, the cluster with the most of the given addresses is chosen. Until that cluster has answered at most of
-//     them, it gives way to one that does.
-//   - Another cluster replaces it at once if it has all known addresses of meta servers, as a recreated one has.
-//   - Otherwise the other cluster needs most of the given addresses, and no meta server of the present one may answer.
-//   - A name can lead to a stranger for as long as its former IP address is cached. So the cluster that the client has
-//     left, or one that advertises the given name itself, needs only to answer at most of the given addresses.
-//   - A cluster without nodes replaces none. Its meta servers may only have lost their directories, while the nodes
-//     of the present cluster still serve.
+//   - Initially, the client chooses the cluster that has the largest number of the given addresses. Until
+//     that cluster has responded on a majority of them, any cluster that does respond on a majority replaces
+//     it.
+//   - Another cluster replaces it immediately if it has all known meta server addresses, as a recreated
+//     cluster does.
+//   - Otherwise, another cluster needs a majority of the given addresses, and no meta server of the current
+//     cluster may be responding.
+//   - A host name can lead to a different cluster while its former IP address is still cached. The cluster
+//     that the client has left, or a cluster that itself advertises the given name, therefore only needs to
+//     respond on a majority of the given addresses.
+//   - A cluster without nodes never replaces another. Its meta servers may merely have lost their data
+//     directories, while the nodes of the current cluster are still serving.
 //
-// A cluster has an address if it has answered there, or if it names that address among its meta servers and no other
-// cluster has answered there.
+// A cluster "has" an address if it has responded on that address, or if it lists the address among its meta
+// servers and no other cluster has responded there.
 
-// claim is what a server has last said of its cluster.
+// claim is the information about its cluster that a server reported most recently.
 type claim struct {
 	cluster  int64
 	metas    []string
@@ -37,14 +42,15 @@ func (c claim) advertisesName(addr string) bool {
 	return !numeric.IsValid() && slices.Contains(c.metas, addr)
 }
 
-// For recheckFor after a doubtful choice of the cluster, the given addresses are dialled anew every recheckEvery.
+// After an uncertain choice of cluster, the client reconnects to the given addresses every recheckEvery, for
+// a period of recheckFor.
 const (
 	recheckFor   = 10 * time.Minute
 	recheckEvery = 2 * time.Second
 )
 
-// recheck looks for the cluster that the client has left, or for the majority that its choice lacks. It reports whether
-// that is still worth doing.
+// recheck probes the given addresses again if the client has recently left a cluster, or chose its cluster
+// without a majority. It reports whether further rechecks are needed.
 func (m *Metas) recheck(ctx context.Context) bool {
 	m.mu.Lock()
 	doubtful := m.left != 0 || !m.confirmed
@@ -57,20 +63,21 @@ func (m *Metas) recheck(ctx context.Context) bool {
 	defer cancel()
 	var calls sync.WaitGroup
 	for _, addr := range given {
-		calls.Go(func() { _ = m.pool.Recheck(ctx, addr) }) // Admit sees the answer
+		calls.Go(func() { _ = m.pool.Recheck(ctx, addr) }) // the reply is processed by Admit
 	}
 	calls.Wait()
 	return true
 }
 
-// Cluster returns the id of the client's cluster, or 0 if it is not known.
+// Cluster returns the ID of the client's cluster, or 0 if it is unknown.
 func (m *Metas) Cluster() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.cluster
 }
 
-// Resume starts from what an earlier client has learnt, unless cluster is 0. It must precede all other calls.
+// Resume initialises m with the cluster ID and meta servers of an earlier client. It does nothing if cluster
+// is 0. It must be called before any other method.
 func (m *Metas) Resume(cluster int64, metas []string) {
 	m.cluster, m.confirmed = cluster, cluster != 0
 	if cluster != 0 && len(metas) > 0 {
@@ -78,7 +85,7 @@ func (m *Metas) Resume(cluster int64, metas []string) {
 	}
 }
 
-// Admit implements mux.Options.Admit. It admits a server that does not name its cluster.
+// Admit implements mux.Options.Admit. A server that does not report a cluster ID is always admitted.
 func (m *Metas) Admit(addr string, server *arion.MetasResponse) bool {
 	said := claim{server.ClusterID, server.Metas[:min(len(server.Metas), maxMetas)], len(server.Servers) > 0}
 	m.mu.Lock()
@@ -102,7 +109,8 @@ func (m *Metas) Admit(addr string, server *arion.MetasResponse) bool {
 	return !foreign
 }
 
-// decidesLocked reports whether the claim of the server at addr is enough to choose its cluster.
+// decidesLocked reports whether the claim of the server at addr is sufficient for the client to choose that
+// server's cluster.
 func (m *Metas) decidesLocked(addr string, said claim) bool {
 	given := m.addrs[:m.given]
 	switch {
@@ -117,19 +125,20 @@ func (m *Metas) decidesLocked(addr string, said claim) bool {
 	return m.countLocked(said, m.addrs) == len(m.addrs)
 }
 
-// hasAnsweredMostLocked reports whether a cluster has answered at most of the given addresses.
+// hasAnsweredMostLocked reports whether a cluster has responded on a majority of the given addresses.
 func (m *Metas) hasAnsweredMostLocked(cluster int64) bool {
 	return 2*m.countLocked(claim{cluster: cluster}, m.addrs[:m.given]) > m.given
 }
 
-// Undecided reports whether servers have named their clusters, but none of those has most of the given addresses yet.
+// Undecided reports whether some servers have reported their cluster IDs, but no cluster has a majority of
+// the given addresses yet.
 func (m *Metas) Undecided() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.cluster == 0 && len(m.claims) > 0
 }
 
-// Settle chooses a cluster by the answers so far, unless one is chosen already.
+// Settle chooses a cluster based on the replies so far, unless one has already been chosen.
 func (m *Metas) Settle() {
 	m.mu.Lock()
 	best, count := m.rivalLocked()
@@ -140,8 +149,10 @@ func (m *Metas) Settle() {
 	m.joinAndUnlock(best.cluster)
 }
 
-// followSuccessor is called when no meta server of the client's cluster answers. A successor may have fewer meta
-// servers than there are given addresses. Most of its own are then enough, unless nodes of the client's cluster answer.
+// followSuccessor switches to a cluster that has replaced the client's cluster, if there is one. It is called
+// when no meta server of the client's cluster responds. The successor may have fewer meta servers than there
+// are given addresses. A majority of its own meta servers is then sufficient, unless nodes of the client's
+// cluster are still responding.
 func (m *Metas) followSuccessor(nodesAnswer bool) {
 	m.mu.Lock()
 	best, count := m.rivalLocked()
@@ -156,8 +167,8 @@ func (m *Metas) followSuccessor(nodesAnswer bool) {
 	m.joinAndUnlock(best.cluster)
 }
 
-// rivalLocked returns the other cluster that has the most given addresses, and their count. The earlier address
-// breaks a tie.
+// rivalLocked returns the cluster, other than the current one, that has the largest number of the given
+// addresses, and that number. Ties go to the cluster at the earlier address.
 func (m *Metas) rivalLocked() (best claim, most int) {
 	given := m.addrs[:m.given]
 	for _, addr := range given {
@@ -170,7 +181,7 @@ func (m *Metas) rivalLocked() (best claim, most int) {
 	return best, most
 }
 
-// countLocked counts those of addrs that the cluster of a claim has.
+// countLocked returns how many of addrs belong to the cluster that the claim describes.
 func (m *Metas) countLocked(said claim, addrs []string) (count int) {
 	for _, addr := range addrs {
 		there, answered := m.claims[addr]
@@ -181,7 +192,7 @@ func (m *Metas) countLocked(said claim, addrs []string) (count int) {
 	return count
 }
 
-// joinAndUnlock chooses a cluster, and ends the connections to all others.
+// joinAndUnlock switches to the given cluster, and closes the connections to all other clusters.
 func (m *Metas) joinAndUnlock(cluster int64) {
 	if cluster == m.left {
 		m.left = 0

@@ -15,22 +15,23 @@ import (
 	"github.com/arionkv/arion/internal/mux"
 )
 
-// Meta servers can be replaced one by one while a client runs and has nothing to ask them. Every
-// server tells where they are now, so the client asks meta and replica servers alike: soon after its
-// start, whenever a meta server fails, and at long intervals.
+// The meta servers can all be replaced, one by one, while a client is running but has no reason to contact
+// them. Every server can report the current meta servers, so the client polls both meta and replica servers:
+// soon after it starts, whenever a meta server fails, and otherwise at long intervals.
 
 const (
-	// learnGap is the least time between two rounds of questions, and learnEvery the most.
+	// learnGap is the minimum time between two rounds of polling, and learnEvery is the maximum.
 	learnGap   = time.Second
 	learnEvery = 10 * time.Minute
-	// learnTimeout bounds the wait for the servers that are asked together.
+	// learnTimeout is the timeout for a group of servers that are queried in parallel.
 	learnTimeout = time.Second
-	// maxServers bounds the replica servers that are remembered, and serversAsked those of a round.
+	// maxServers is the maximum number of replica servers that are cached, and serversAsked the maximum number
+	// that are queried in one round.
 	maxServers   = 32
 	serversAsked = 3
 )
 
-// Follow keeps the set up to date until ctx ends.
+// Follow keeps the set of meta servers up to date until ctx is done.
 func (m *Metas) Follow(ctx context.Context) {
 	for {
 		select {
@@ -58,18 +59,18 @@ func (m *Metas) troubled() {
 	}
 }
 
-// Learn asks for the present meta servers, adds them to the set, and returns those that answer. It
-// returns nil if no server tells, as those of Apache Pegasus and of earlier releases do not.
+// Learn discovers the current meta servers, adds them to the set, and returns those that respond. It returns
+// nil if no server reports them, as is the case with Apache Pegasus and earlier Arion releases.
 //
-// An address is added only once the server there has named the same cluster. From behind a tunnel or
-// a NAT it may lead to another one.
+// An address is added only after the server at that address has reported the same cluster ID, because from
+// behind a tunnel or a NAT the address may lead to a different cluster.
 func (m *Metas) Learn(ctx context.Context) []string {
 	m.mu.Lock()
 	servers := slices.Clone(m.servers)
 	m.mu.Unlock()
 	asked := m.order()
 	if slices.ContainsFunc(asked, func(addr string) bool { return strings.HasPrefix(addr, mux.Local) }) {
-		return nil // a client of a local socket has no rights elsewhere
+		return nil // a client on a local socket has no rights on other servers
 	}
 	told := m.ask(ctx, asked)
 	var named []string
@@ -99,8 +100,8 @@ func (m *Metas) Learn(ctx context.Context) []string {
 	return members
 }
 
-// adopt adds members to the set, and forgets the learnt addresses that are no longer named. lost says
-// that none of the set has answered, so that a member is to be asked first.
+// adopt adds members to the set, and removes previously discovered addresses that are no longer in named.
+// lost means that no server in the set responded, in which case one of members is tried first from now on.
 func (m *Metas) adopt(members, named []string, lost bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -116,8 +117,8 @@ func (m *Metas) adopt(members, named []string, lost bool) {
 	m.addrs, m.first = next, slices.Index(next, first)
 }
 
-// ask puts the question to servers in parallel, and returns the answers from this client's cluster by
-// address.
+// ask queries the given servers in parallel for the current meta servers. It returns the replies from this
+// client's cluster, keyed by address.
 func (m *Metas) ask(ctx context.Context, addrs []string) map[string]*arion.MetasResponse {
 	ctx, cancel := context.WithTimeout(ctx, learnTimeout)
 	defer cancel()
@@ -132,7 +133,7 @@ func (m *Metas) ask(ctx context.Context, addrs []string) map[string]*arion.Metas
 	}
 	calls.Wait()
 	for i, addr := range addrs {
-		if answers[i].ClusterID != 0 { // the server may have joined its cluster, or got its first node
+		if answers[i].ClusterID != 0 { // since connecting, the server may have joined a cluster or gained its first node
 			m.Admit(addr, &answers[i])
 		}
 	}
@@ -150,7 +151,7 @@ func (m *Metas) ask(ctx context.Context, addrs []string) map[string]*arion.Metas
 	return told
 }
 
-// noteLeaders remembers the replica servers of a routing reply.
+// noteLeaders caches the addresses of the leaders in a routing reply.
 func (m *Metas) noteLeaders(r *admin.QueryCfgResponse) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -161,7 +162,7 @@ func (m *Metas) noteLeaders(r *admin.QueryCfgResponse) {
 	}
 }
 
-// noteServersLocked keeps the servers that were named last.
+// noteServersLocked adds replica servers to the cache, which keeps only the most recently reported ones.
 func (m *Metas) noteServersLocked(addrs ...string) {
 	for _, addr := range addrs[:min(len(addrs), maxServers)] {
 		m.servers = append(slices.DeleteFunc(m.servers, func(known string) bool { return known == addr }), addr)

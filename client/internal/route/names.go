@@ -6,7 +6,8 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-// noteNames passes the host names in a meta server's reply to the pool, which falls back to them; see mux.Pool.SetName.
+// noteNames passes the host names in a meta server's reply to the connection pool, which uses them as a
+// fallback for IP addresses; see mux.Pool.SetName.
 func (m *Metas) noteNames(reply frame.Message) {
 	switch r := reply.(type) {
 	case *admin.ConfigurationListNodesResponse:

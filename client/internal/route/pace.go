@@ -9,32 +9,33 @@ import (
 )
 
 const (
-	// A failover takes up to a second. For electionTime the gap between refreshes therefore stays at or
-	// below electionGap, so that the new leader is found soon after it is elected.
+	// A failover takes up to a second. During the first electionTime of an outage, the interval between
+	// refreshes therefore stays at or below electionGap, so that a new leader is found soon after its election.
 	electionTime = 1200 * time.Millisecond
 	electionGap  = 50 * time.Millisecond
-	// maxGap gives about two refreshes a second, with jitter.
+	// maxGap is the maximum interval between refreshes. With jitter, it results in about two refreshes per
+	// second.
 	maxGap = 600 * time.Millisecond
-	// calmTime without a refresh ends an outage.
+	// calmTime is the time without a refresh after which an outage is considered over.
 	calmTime = 2 * time.Second
 )
 
-// pacer spaces the refreshes of a table. During an outage every failed call asks for one, and all clients
-// do so together, so the gap doubles for as long as the routing stays the same.
+// pacer limits how often a table's routing is refreshed. During an outage, every failed call of every client
+// requests a refresh. The interval therefore doubles for as long as the routing stays the same.
 type pacer struct {
 	minGap time.Duration
 
-	last     time.Time     // when the last refresh ended
-	since    time.Time     // when the first refresh of the outage ended; zero if there is none
-	gap      time.Duration // before jitter
-	wait     time.Duration // from last to the next refresh
+	last     time.Time     // when the last refresh finished
+	since    time.Time     // when the first refresh of the outage finished; zero if there is no outage
+	gap      time.Duration // the current interval, before jitter
+	wait     time.Duration // the time from last until the next refresh
 	suspects []*mux.Node   // the leaders that have failed during the outage
 }
 
-// next returns the earliest time of the next refresh.
+// next returns the earliest time at which the next refresh may start.
 func (p *pacer) next() time.Time { return p.last.Add(max(p.wait, p.minGap)) }
 
-// refreshed records the end of a refresh, and whether the cached routing has stayed the same.
+// refreshed records that a refresh has finished. same reports whether the routing was unchanged.
 func (p *pacer) refreshed(now time.Time, same bool) {
 	p.last = now
 	if !same {
@@ -52,8 +53,8 @@ func (p *pacer) refreshed(now time.Time, same bool) {
 	p.wait = retry.Jitter(p.gap)
 }
 
-// suspect records that a leader has failed. A leader that had not failed before starts the backoff again,
-// so that a long outage of one server does not slow the failover from another.
+// suspect records that a leader has failed. If that leader had not already failed during this outage, the
+// backoff restarts, so that a long outage of one server does not delay the failover from another.
 func (p *pacer) suspect(now time.Time, leader *mux.Node) (restarted bool) {
 	if now.Sub(p.last) > calmTime {
 		p.endOutage()
@@ -67,5 +68,5 @@ func (p *pacer) suspect(now time.Time, leader *mux.Node) (restarted bool) {
 
 func (p *pacer) endOutage() { *p = pacer{minGap: p.minGap, last: p.last} }
 
-// stalled reports whether the outage has lasted longer than a failover.
+// stalled reports whether the outage has lasted longer than a normal failover.
 func (p *pacer) stalled() bool { return p.gap > electionGap }

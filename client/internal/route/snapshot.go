@@ -13,39 +13,39 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// maxPartitions bounds what a reply may make us allocate.
+// maxPartitions limits the memory that a routing reply can make the client allocate.
 const maxPartitions = 1 << 20
 
-// Partition is where one partition lives.
+// Partition lists the servers that hold one partition.
 type Partition struct {
-	Leader    *mux.Node // nil = none known
+	Leader    *mux.Node // nil if no leader is known
 	Followers []*mux.Node
 }
 
-// Snapshot is one answer of a meta server. It is never changed.
+// Snapshot is the routing of a table from one meta server reply. It is immutable.
 type Snapshot struct {
 	TableID, Count int32
 	Partitions     []Partition
-	// Number tells this table from others that have had its name, and NameTag makes servers refuse
-	// requests once it has another name. Both are 0 if the meta server does not tell the number.
+	// Number distinguishes this table from others that have had the same name. NameTag makes servers reject
+	// requests once the table has been renamed. Both are 0 if the meta server does not report a table number.
 	Number  int64
 	NameTag uint32
-	// Model is that of the table; empty if the meta server does not tell it.
+	// Model is the table's model, or empty if the meta server does not report it.
 	Model string
-	// Level is the cluster's release level; 0 if the meta server does not tell it.
+	// Level is the cluster's release level, or 0 if the meta server does not report it.
 	Level int32
-	// SealKey encrypts page tokens; nil if the meta server does not tell it.
+	// SealKey is the key that encrypts page tokens, or nil if the meta server does not provide one.
 	SealKey []byte
-	// Simulated says that the cluster tells its time without a release level, as only package fakekv does. It counts
-	// TTLs by that time, which may jump, and knows no write ids.
+	// Simulated is set if the cluster reports its time but no release level, which only package fakekv does.
+	// Such a cluster computes TTLs from its own clock, which may jump, and does not support write IDs.
 	Simulated bool
 }
 
-// Pick places a partition hash.
+// Pick returns the index of the partition to which a hash belongs.
 func (s *Snapshot) Pick(hash uint64) int32 { return key.PartitionIndex(hash, s.Count) }
 
-// snapshot validates a meta server's reply and converts it. A partition that the reply omits has no
-// leader.
+// snapshot validates a meta server's routing reply and converts it to a Snapshot. A partition that the reply
+// omits has no leader.
 func (t *Table) snapshot(q *admin.QueryCfgResponse) (*Snapshot, error) {
 	if q.PartitionCount < 1 || q.PartitionCount > maxPartitions || len(q.Partitions) == 0 {
 		return nil, fmt.Errorf("%w: routing with %d partitions", wire.ErrMalformed, q.PartitionCount)
@@ -96,7 +96,8 @@ func (t *Table) partition(p *admin.PartitionConfiguration) (at Partition) {
 	return at
 }
 
-// AddressOf returns a server's IPv4 address or, if it has none, its name; "" if there is no server.
+// AddressOf returns a server's IPv4 address or, if it has none, its host name. It returns "" if neither is
+// set.
 func AddressOf(packed *base.RPCAddress, named *base.HostPort) string {
 	switch {
 	case !packed.IsZero():
@@ -107,14 +108,14 @@ func AddressOf(packed *base.RPCAddress, named *base.HostPort) string {
 	return ""
 }
 
-// agrees reports whether two snapshots are of the same table and name the same leaders for the given
-// partitions, which must be those of s.
+// agrees reports whether two snapshots describe the same table and have the same leaders for the given
+// partitions, which must be valid indexes in s.
 func (s *Snapshot) agrees(other *Snapshot, partitions []int32) bool {
 	return s.sameTable(other) &&
 		!slices.ContainsFunc(partitions, func(i int32) bool { return s.Partitions[i].Leader != other.Partitions[i].Leader })
 }
 
-// sameLeaders is agrees for all partitions. It is false if either snapshot is nil.
+// sameLeaders is like agrees for all partitions. It returns false if either snapshot is nil.
 func (s *Snapshot) sameLeaders(other *Snapshot) bool {
 	return s != nil && other != nil && s.sameTable(other) &&
 		slices.EqualFunc(s.Partitions, other.Partitions, func(a, b Partition) bool { return a.Leader == b.Leader })
