@@ -7,13 +7,14 @@ import (
 	"os"
 )
 
-// Is is os.IsTimeout, but sees through wrappers.
+// Is is like os.IsTimeout, but also examines wrapped errors.
 func Is(err error) bool {
 	var timed interface{ Timeout() bool }
 	return errors.Is(err, context.DeadlineExceeded) || (errors.As(err, &timed) && timed.Timeout())
 }
 
-// Expose returns err, in a form that os.IsTimeout recognises if it wraps a timeout.
+// Expose returns err in a form that os.IsTimeout recognises if err wraps a timeout. Otherwise it returns err
+// unchanged.
 func Expose(err error) error {
 	if !Is(err) {
 		return err
@@ -21,7 +22,7 @@ func Expose(err error) error {
 	return Mark(err)
 }
 
-// Mark returns err, which must not be nil, in a form that os.IsTimeout recognises.
+// Mark returns err in a form that os.IsTimeout recognises as a timeout. err must not be nil.
 func Mark(err error) error {
 	if os.IsTimeout(err) {
 		return err
