@@ -78,7 +78,7 @@ func (a *aggregation[R]) decode(result client.AggregateResult) ([]R, error) {
 // selectFields adds the tags of a struct to q. It returns the fields of q.GroupBy, followed by those of q.Aggregates.
 func selectFields(t reflect.Type, q *client.Query) ([]reflect.StructField, error) {
 	if t.Kind() != reflect.Struct {
-		return nil, fmt.Errorf("%v is no struct", t)
+		return nil, fmt.Errorf("%v is not a struct", t)
 	}
 	var keys, values []reflect.StructField
 	for field := range t.Fields() {

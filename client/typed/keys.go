@@ -28,7 +28,7 @@ func ParseIntKey(key string) (int64, error) {
 		n |= math.MinInt64
 	}
 	if err != nil || IntKey(n) != key {
-		return 0, fmt.Errorf("%q was not made by IntKey", key)
+		return 0, fmt.Errorf("%q is not a key created by IntKey", key)
 	}
 	return n, nil
 }

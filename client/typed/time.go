@@ -19,7 +19,7 @@ func Now() Time { return Time{time.Now().UTC()} }
 func (t Time) AppendText(b []byte) ([]byte, error) {
 	text := TimeKey(t.Time)
 	if len(text) != len(timeLayout) {
-		return nil, fmt.Errorf("the time %s lies outside the years 0 to 9999", text)
+		return nil, fmt.Errorf("the time %s is outside the years 0 to 9999", text)
 	}
 	return append(b, text...), nil
 }

@@ -28,7 +28,8 @@ type Tx[V any] struct {
 func (t *Table[V]) In(tx *client.Tx) Tx[V] {
 	view := Tx[V]{t: t, raw: tx}
 	if other := tx.Table(); other.Name() != t.raw.Name() || other.Client() != t.raw.Client() {
-		view.err = fmt.Errorf("transaction %s: %w: it cannot include %s, which is another table or belongs to another client",
+		view.err = fmt.Errorf(
+			"transaction %s: %w: it cannot include %s, which is a different table or belongs to a different client",
 			other.Name(), client.ErrInvalidArgument, t.raw.Name())
 		tx.Abort(view.err)
 	}
