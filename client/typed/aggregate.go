@@ -12,11 +12,12 @@ import (
 	"github.com/arionkv/arion/kv/query"
 )
 
-// ErrSkipped means that an aggregate has left out values of another type, such as texts in a sum.
+// ErrSkipped means that an aggregate ignored values of the wrong type, such as strings in a sum.
 var ErrSkipped = errors.New("values were skipped")
 
-// Aggregate has the servers fold the records of q, and returns an R for each group. R is a struct whose tags say what
-// to compute. A tag is either a path to group by, or count(*), or one of count, sum, min, max and avg of a path:
+// Aggregate computes aggregates over the records that match q on the servers, and returns one R for each
+// group. R must be a struct whose field tags specify what to compute. Each tag is a field path to group by,
+// count(*), or one of count, sum, min, max and avg applied to a path:
 //
 //	type Sales struct {
 //		Status string `select:"status"`
@@ -25,8 +26,9 @@ var ErrSkipped = errors.New("values were skipped")
 //	}
 //	sales, err := typed.Aggregate[Sales](ctx, orders, typed.Query{Scan: true, OrderBy: []string{"sum(total) desc"}})
 //
-// q.OrderBy and q.Limit apply to the groups. A field without a result stays zero, and a result that does not fit its
-// field is ErrCodec. With ErrSkipped, the groups are returned too.
+// q.OrderBy and q.Limit apply to the groups. A field without a result keeps its zero value. If a result
+// cannot be stored in its field, Aggregate fails with ErrCodec. If the error is ErrSkipped, the groups are
+// returned as well.
 func Aggregate[R, V any](ctx context.Context, t *Table[V], q Query) ([]R, error) {
 	a, err := newAggregation[R](t.raw.Name(), t.rawQuery(q))
 	if err != nil {
@@ -39,7 +41,7 @@ func Aggregate[R, V any](ctx context.Context, t *Table[V], q Query) ([]R, error)
 	return a.decode(result)
 }
 
-// aggregation is a query whose groups are of type R.
+// aggregation is an aggregate query whose groups are decoded into values of type R.
 type aggregation[R any] struct {
 	table  string
 	query  client.Query
@@ -75,7 +77,8 @@ func (a *aggregation[R]) decode(result client.AggregateResult) ([]R, error) {
 	return groups, nil
 }
 
-// selectFields adds the tags of a struct to q. It returns the fields of q.GroupBy, followed by those of q.Aggregates.
+// selectFields fills in q.GroupBy and q.Aggregates from the tags of a struct type. It returns the struct
+// fields for q.GroupBy, followed by those for q.Aggregates.
 func selectFields(t reflect.Type, q *client.Query) ([]reflect.StructField, error) {
 	if t.Kind() != reflect.Struct {
 		return nil, fmt.Errorf("%v is not a struct", t)

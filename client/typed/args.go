@@ -12,10 +12,12 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 )
 
-// A []byte or a Time is stored in another form than a parameter has by itself. A parameter that meets such a field must
-// take the field's form, or a filter would find nothing and an update would garble the field.
+// Fields of type []byte or Time are stored in a different form than the default encoding of a query
+// parameter. A parameter that is compared with or assigned to such a field must be converted to the field's
+// form. Otherwise a filter would match nothing, and an update would corrupt the field.
 
-// argsFor returns the parameters of an expression on documents of the type V.
+// argsFor wraps the parameters of an expression so that each is encoded like the field of V that it is used
+// with.
 func argsFor[V any](given []any) []any {
 	convert := func(members []string, arg any) any { return inFormOfField(reflect.TypeFor[V](), members, arg) }
 	args := make([]any, len(given))
@@ -25,7 +27,7 @@ func argsFor[V any](given []any) []any {
 	return args
 }
 
-// inFormOfField converts a parameter for the field of a document to which some members lead.
+// inFormOfField converts a parameter to the stored form of the document field at the path members.
 func inFormOfField(document reflect.Type, members []string, arg any) any {
 	switch v := arg.(type) {
 	case []byte:
@@ -52,12 +54,13 @@ func inFormOfField(document reflect.Type, members []string, arg any) any {
 	return arg
 }
 
-// unknownType stands for a field that the document's type lacks.
+// unknownType is used for a field that does not exist in the document's type.
 var unknownType = reflect.TypeFor[any]()
 
-// typeAt returns the type to which some members lead. An array counts as its elements.
+// typeAt returns the type of the field at the path members within t. For an array or slice, it returns the
+// element type.
 func typeAt(t reflect.Type, members []string) reflect.Type {
-	for range expr.MaxNesting { // a type can be its own element
+	for range expr.MaxNesting { // bounded, because a recursive type can be its own element type
 		kind := t.Kind()
 		switch {
 		case kind == reflect.Pointer, kind == reflect.Array, kind == reflect.Slice && !isBytes(t):
@@ -75,7 +78,7 @@ func typeAt(t reflect.Type, members []string) reflect.Type {
 	return unknownType
 }
 
-// isBytes reports whether encoding/json writes a type in base64.
+// isBytes reports whether encoding/json encodes the type as base64.
 func isBytes(t reflect.Type) bool {
 	if t.Kind() != reflect.Slice || t.Elem().Kind() != reflect.Uint8 {
 		return false
@@ -84,7 +87,8 @@ func isBytes(t reflect.Type) bool {
 	return !p.Implements(reflect.TypeFor[json.Marshaler]()) && !p.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
 
-// memberType returns the type of the field that has a name in JSON. The least deeply embedded field wins.
+// memberType returns the type of the struct field with the given JSON name. If several fields have that name,
+// it uses the least deeply embedded one.
 func memberType(t reflect.Type, name string) reflect.Type {
 	seen := map[reflect.Type]bool{t: true}
 	for structs := []reflect.Type{t}; len(structs) > 0; structs = structs[1:] {

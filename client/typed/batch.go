@@ -6,11 +6,12 @@ import (
 	"github.com/arionkv/arion/client"
 )
 
-// Key names a record.
+// Key identifies a record.
 type Key struct{ HashKey, SortKey string }
 
-// BatchGet reads records of any hash keys at the same time, though not atomically. The result lacks those that do not
-// exist. If any other cannot be read or decoded, there is only an error.
+// BatchGet reads records under any number of hash keys concurrently, but not atomically. Records that do not
+// exist are omitted from the result. If any other record cannot be read or decoded, BatchGet returns only an
+// error.
 func (t *Table[V]) BatchGet(ctx context.Context, keys []Key) (map[Key]V, error) {
 	results, err := t.raw.BatchGet(ctx, rawKeys(keys))
 	if err != nil {

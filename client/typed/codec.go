@@ -2,15 +2,16 @@ package typed
 
 import "encoding/json"
 
-// Codec converts between values and the bytes that are stored. It must be safe for concurrent use.
-// Package protocodec has one for Protocol Buffers.
+// Codec converts between values and their stored bytes. It must be safe for concurrent use. Package
+// protocodec provides a Codec for Protocol Buffers.
 type Codec[V any] interface {
 	Marshal(value V) ([]byte, error)
-	// Unmarshal may keep data.
+	// Unmarshal may retain data.
 	Unmarshal(data []byte) (V, error)
 }
 
-// JSON stores values as encoding/json writes them. An integer is thus decimal text, which Incr can change.
+// JSON returns a Codec that uses encoding/json. An integer is therefore stored as decimal text, which Incr
+// can modify.
 func JSON[V any]() Codec[V] { return jsonCodec[V]{} }
 
 type jsonCodec[V any] struct{}
@@ -22,10 +23,10 @@ func (jsonCodec[V]) Unmarshal(data []byte) (value V, err error) {
 	return value, err
 }
 
-// Bytes stores byte slices as they are.
+// Bytes returns a Codec that stores byte slices unchanged.
 func Bytes() Codec[[]byte] { return plainCodec[[]byte]{} }
 
-// String stores strings as they are.
+// String returns a Codec that stores strings unchanged.
 func String() Codec[string] { return plainCodec[string]{} }
 
 type plainCodec[V string | []byte] struct{}

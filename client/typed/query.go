@@ -7,15 +7,16 @@ import (
 	"github.com/arionkv/arion/client"
 )
 
-// Page is a page of a query's records.
+// Page is one page of the results of a query.
 type Page[V any] struct {
 	Records []Record[V]
-	// Cursor is the token of the next page, and is empty after the last; see client.QueryPage.
+	// Cursor is the token for the next page, and is empty on the last page; see client.QueryPage.
 	Cursor string
 }
 
-// Query is Find for a client.Query. With q.Fields, the other fields of V stay zero, and with q.NoValue
-// all do. A record that cannot be decoded fails the page with ErrCodec.
+// Query is like Find, but takes a client.Query. If q.Fields is set, the other fields of V are left at their
+// zero values, and if q.NoValue is set, all of them are. If a record cannot be decoded, the whole page fails
+// with ErrCodec.
 func (t *Table[V]) Query(ctx context.Context, q client.Query) (Page[V], error) {
 	q.Args = argsFor[V](q.Args)
 	raw, err := t.raw.Query(ctx, q)
@@ -36,7 +37,7 @@ func (t *Table[V]) pageOf(raw client.QueryPage, noValue bool) (_ Page[V], err er
 	return page, nil
 }
 
-// QueryAll is FindAll for a client.Query.
+// QueryAll is like FindAll, but takes a client.Query.
 func (t *Table[V]) QueryAll(ctx context.Context, q client.Query) iter.Seq2[Record[V], error] {
 	q.Args = argsFor[V](q.Args)
 	return func(yield func(Record[V], error) bool) {

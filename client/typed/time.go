@@ -6,16 +6,19 @@ import (
 	"time"
 )
 
-// Time is a time for the fields of documents that filters compare or indexes sort. Its JSON is a TimeKey.
+// Time is a time type for document fields that are compared in filters or sorted in indexes. It is encoded in
+// JSON in the format of TimeKey.
 //
-// The JSON of a time.Time does not sort, because it has a zone and a varying number of decimals. A Time reads that form
-// too, but such records sort rightly only once they are written again.
+// The JSON encoding of a time.Time does not sort chronologically, because it includes a time zone and a
+// variable number of decimal places. Time can decode that format too, but such records sort correctly only
+// after they have been rewritten.
 type Time struct{ time.Time }
 
-// Now returns the present time by this machine's clock.
+// Now returns the current time according to the local clock.
 func Now() Time { return Time{time.Now().UTC()} }
 
-// AppendText implements encoding.TextAppender. It fails outside the years 0 to 9999, which would not sort.
+// AppendText implements encoding.TextAppender. It fails for times outside the years 0 to 9999, which would
+// not sort correctly.
 func (t Time) AppendText(b []byte) ([]byte, error) {
 	text := TimeKey(t.Time)
 	if len(text) != len(timeLayout) {

@@ -9,7 +9,8 @@ import (
 	"github.com/arionkv/arion/client"
 )
 
-// Tx is the view that a Table has of a transaction. Views with different types may share one transaction:
+// Tx is a typed view of a transaction, for the values of one Table. Views with different value types can
+// share one transaction:
 //
 //	err := t.Transact(ctx, func(tx *client.Tx) error {
 //		users.In(tx).Set("user:7", "profile", user)
@@ -17,14 +18,14 @@ import (
 //		return nil
 //	})
 //
-// A write that is invalid, such as one of a value that cannot be encoded, aborts the transaction with its error.
+// An invalid write, for example of a value that cannot be encoded, aborts the transaction with that error.
 type Tx[V any] struct {
 	t   *Table[V]
 	raw *client.Tx
-	err error // the transaction is on another table
+	err error // set if the transaction belongs to a different table
 }
 
-// In returns the table's view of tx. If tx is on another table or client, it is aborted.
+// In returns a typed view of tx for this table. If tx belongs to a different table or client, In aborts it.
 func (t *Table[V]) In(tx *client.Tx) Tx[V] {
 	view := Tx[V]{t: t, raw: tx}
 	if other := tx.Table(); other.Name() != t.raw.Name() || other.Client() != t.raw.Client() {
@@ -36,12 +37,13 @@ func (t *Table[V]) In(tx *client.Tx) Tx[V] {
 	return view
 }
 
-// Transact is client.Table.Transact for a function that needs only values of this type.
+// Transact is like client.Table.Transact, for a function that only uses values of this table's type.
 func (t *Table[V]) Transact(ctx context.Context, f func(tx Tx[V]) error) error {
 	return t.raw.Transact(ctx, func(tx *client.Tx) error { return f(t.In(tx)) })
 }
 
-// Get reads a value, and sees the transaction's own writes. A record that does not exist is client.ErrNotFound.
+// Get reads a value, taking the transaction's own writes into account. It returns client.ErrNotFound if the
+// record does not exist.
 func (tx Tx[V]) Get(ctx context.Context, hashKey, sortKey string) (V, error) {
 	value, _, err := tx.get(ctx, hashKey, sortKey)
 	return value, err
@@ -58,7 +60,7 @@ func (tx Tx[V]) get(ctx context.Context, hashKey, sortKey string) (value V, expi
 	return value, r.Expires, err
 }
 
-// Set writes a value that never expires, unless the table has a default TTL.
+// Set writes a value without a TTL. The table's default TTL applies, if it has one.
 func (tx Tx[V]) Set(hashKey, sortKey string, value V) { tx.SetTTL(hashKey, sortKey, value, 0) }
 
 // SetTTL writes a value that expires after ttl, rounded up to whole seconds.
@@ -68,10 +70,10 @@ func (tx Tx[V]) SetTTL(hashKey, sortKey string, value V, ttl time.Duration) {
 	tx.raw.SetTTL([]byte(hashKey), []byte(sortKey), data, ttl)
 }
 
-// Del deletes a record. It is no error if there is none.
+// Del deletes a record. It is not an error if the record does not exist.
 func (tx Tx[V]) Del(hashKey, sortKey string) { tx.raw.Del([]byte(hashKey), []byte(sortKey)) }
 
-// Update is Table.Update as a part of the transaction. The record keeps its expiry time.
+// Update is like Table.Update, but runs as part of the transaction. The record keeps its expiry time.
 func (tx Tx[V]) Update(ctx context.Context, hashKey, sortKey string, change func(old V, found bool) (V, error)) (zero V, _ error) {
 	value, expires, err := tx.get(ctx, hashKey, sortKey)
 	if err != nil && !errors.Is(err, client.ErrNotFound) {
@@ -89,27 +91,28 @@ func (tx Tx[V]) Update(ctx context.Context, hashKey, sortKey string, change func
 	return value, nil
 }
 
-// Raw returns the transaction, for Table.In and for a Unique.
+// Raw returns the underlying transaction, for use with Table.In or a Unique.
 func (tx Tx[V]) Raw() *client.Tx { return tx.raw }
 
-// If makes the transaction end with client.ErrConditionFailed unless a record, as it was before, passes a filter.
+// If makes the transaction fail with client.ErrConditionFailed unless the record, as it was before the
+// transaction, matches a filter.
 func (tx Tx[V]) If(hashKey, sortKey, filter string, args ...any) {
 	tx.raw.If([]byte(hashKey), client.Matches([]byte(sortKey), filter, argsFor[V](args)...))
 }
 
-// Create is Set on the condition that the record does not exist; see client.Tx.Create.
+// Create is like Set, but requires that the record does not exist; see client.Tx.Create.
 func (tx Tx[V]) Create(hashKey, sortKey string, value V) {
 	data, err := tx.t.encode(hashKey, sortKey, value)
 	tx.raw.Abort(err)
 	tx.raw.Create([]byte(hashKey), []byte(sortKey), data)
 }
 
-// Incr adds to a record that holds a decimal integer; see client.Tx.Incr.
+// Incr increments a record that holds a decimal integer; see client.Tx.Incr.
 func (tx Tx[V]) Incr(hashKey, sortKey string, by int64) {
 	tx.raw.Incr([]byte(hashKey), []byte(sortKey), by)
 }
 
-// UpdateFields changes fields of a JSON value, which starts as {} if there is none; see client.Tx.Update.
+// UpdateFields changes fields of a JSON value. A missing record is treated as {}; see client.Tx.Update.
 func (tx Tx[V]) UpdateFields(hashKey, sortKey, actions string, args ...any) {
 	tx.raw.Update([]byte(hashKey), []byte(sortKey), actions, argsFor[V](args)...)
 }
