@@ -42,7 +42,7 @@ const (
 
 var pipelineBuffers = sync.Pool{New: func() any { return new([pipelineBuffer]byte) }}
 
-var errNoMemory = errors.New("the server has no memory for so large a command now")
+var errNoMemory = errors.New("the server currently has no memory for a command this large")
 
 // session is one connection. Only the methods of listen.Session are for other goroutines than Run's.
 type session struct {

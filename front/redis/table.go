@@ -12,10 +12,10 @@ import (
 // A swap can give the session's database to another table at any time. A single call follows the database. A command
 // that takes several calls pins the table instead, and begins again if the table is replaced before any write.
 
-const errReplaced replyError = "ERR another table has taken this database's place; nothing was applied"
+const errReplaced replyError = "ERR this database now refers to a different table; nothing was applied"
 
 const (
-	errReplacedCursor = "ERR invalid cursor: another table has taken this database's place; scan again from 0"
+	errReplacedCursor = "ERR invalid cursor: this database now refers to a different table; scan again from 0"
 
 	// tableTries bounds the tables on which one command is tried.
 	tableTries = 4

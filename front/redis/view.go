@@ -128,7 +128,7 @@ func (vs views) runSteps(s *session, c *command, args [][]byte, w *resp.Writer) 
 	return nil
 }
 
-var errLargeReply = fmt.Errorf("a reply in a script or its transaction may have %d MB", object.MaxResults>>20)
+var errLargeReply = fmt.Errorf("a reply in a script or its transaction may be at most %d MB", object.MaxResults>>20)
 
 // run carries out one operation.
 func (v *view) run(op []byte) (object.Results, error) {

@@ -21,8 +21,9 @@ type replyError string
 func (e replyError) Error() string { return string(e) }
 
 const (
-	errKeyTooLarge replyError = "ERR the key is too large for a script or a command like RENAME, which work on a copy of it; nothing was applied"
-	errDiverged    replyError = "PARTIAL a write has failed at the leader, and the others were applied"
+	errKeyTooLarge replyError = "ERR the key is too large for a script or a command like RENAME, which need to copy " +
+		"it; nothing was applied"
+	errDiverged replyError = "PARTIAL a write has failed at the leader, and the others were applied"
 )
 
 // errConflict says that a key has changed since it was read, and that nothing was written.

@@ -92,7 +92,7 @@ func (j *job) run(vs views) (replyBytes int) {
 	return replyBytes
 }
 
-const errSlowScripts limitError = "the scripts of the transaction have run for too long"
+const errSlowScripts limitError = "the transaction's scripts ran for too long"
 
 // noteEndedScripts follows the outcome, so that a script counts once however often it has run.
 func (j *job) noteEndedScripts() {

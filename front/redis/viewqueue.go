@@ -20,7 +20,8 @@ const (
 	groupReplyBytes = 1 << 20
 
 	errContended   replyError = "ERR other commands keep changing the keys; nothing was applied"
-	errScriptsBusy replyError = "ERR too many scripts are waiting, or too many commands on these keys; nothing was applied"
+	errScriptsBusy replyError = "ERR too many scripts are waiting, or too many commands are queued on these keys; " +
+		"nothing was applied"
 )
 
 // jobDeadline returns until when a job that arrives now waits in queues and is tried again.
