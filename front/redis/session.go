@@ -22,21 +22,24 @@ import (
 )
 
 const (
-	// firstBuffer is the size of the buffer for commands until a read fills it.
+	// firstBuffer is the initial size of the input buffer. The buffer grows once a read fills it.
 	firstBuffer = 1 << 10
-	// idleBuffer is the size of the buffers of a connection between large commands.
+	// idleBuffer is the size to which a connection's buffers shrink after a large command.
 	idleBuffer = 16 << 10
-	// pipelineBuffer is the size of the buffer for commands that arrive faster than they run.
+	// pipelineBuffer is the size of the input buffer when commands arrive faster than they are executed.
 	pipelineBuffer = 64 << 10
-	// maxGrowth bounds the step by which the buffer grows, so that little of the memory for a large command is unused.
+	// maxGrowth is the maximum amount by which the input buffer grows at a time, so that a large command wastes
+	// little memory.
 	maxGrowth = 4 << 20
-	// flushAt is the length at which replies are sent although more commands are waiting.
+	// flushAt is the size at which buffered replies are sent even though more commands are waiting.
 	flushAt = 64 << 10
-	// flushAfter is the same as a time, for slow commands. It also shows soon whether the client is still there.
+	// flushAfter is the time after which buffered replies are sent even though more commands are waiting.
+	// Flushing also detects promptly that the client has disconnected.
 	flushAfter = 100 * time.Millisecond
-	// commandTimeout is how long a client may pause in the middle of a command that has outgrown idleBuffer.
+	// commandTimeout is how long a client may pause in the middle of sending a command that is larger than
+	// idleBuffer.
 	commandTimeout = time.Minute
-	// findTimeout bounds the wait for the meta servers to say which table has a number.
+	// findTimeout is the timeout for asking the meta servers which table has a given database number.
 	findTimeout = 5 * time.Second
 )
 
@@ -44,7 +47,8 @@ var pipelineBuffers = sync.Pool{New: func() any { return new([pipelineBuffer]byt
 
 var errNoMemory = errors.New("the server currently has no memory for a command this large")
 
-// session is one connection. Only the methods of listen.Session are for other goroutines than Run's.
+// session is one client connection. Only the methods of listen.Session may be called from goroutines other
+// than the one that executes Run.
 type session struct {
 	front  *Front
 	guard  *auth.Guard
@@ -56,28 +60,29 @@ type session struct {
 	opened time.Time
 
 	stopped   atomic.Bool
-	restingAt atomic.Int64 // since when it waits for a command, in nanoseconds after opened; 0 while it works
+	restingAt atomic.Int64 // when it started waiting for a command, in nanoseconds after opened; 0 while busy
 
-	in       []byte // received and not yet executed
-	small    []byte // the buffer of in between large commands
-	deadline bool   // one is set for reads
+	in       []byte // input that was received but not yet executed
+	small    []byte // backing array for in, except during large commands
+	deadline bool   // a read deadline is set
 	parser   resp.Parser
 	args     [][]byte
 	out      resp.Writer
-	quit     bool // the connection ends once out is sent
+	quit     bool // close the connection after sending out
 	sendErr  error
-	left     bool // the client has closed the connection, so only its writes are still worth running
+	left     bool // the client has disconnected; its pending writes still run, but reads are skipped
 
-	// relayed is the id of another server's script that the session runs, and withdrawn says that it is not to run here.
+	// relayed is the ID of the script that this session runs on behalf of another server. withdrawn is set if
+	// that script must not run here after all.
 	relayed    kv.WriteID
 	withdrawn  bool
-	riders     kv.Riders // of the group that it commits
-	anyReplica bool      // after READONLY
+	riders     kv.Riders // replies of the relayed scripts in the group that this session is committing
+	anyReplica bool      // set by READONLY
 	who        *auth.Caller
 	slot       auth.Slot
 	database   string
-	selected   *route.Description // its table, until the next read; nil if not looked up
-	pinned     int32              // the id of the table that the present command stays with, or 0
+	selected   *route.Description // cached table for database, reset on each socket read; nil if not looked up
+	pinned     int32              // ID of the table to which the current command is pinned, or 0
 	client     struct{ name, library, version string }
 	batch      batch
 	txn        transaction
@@ -92,14 +97,14 @@ func newSession(f *Front, nc net.Conn, first []byte) *session {
 	s.link = newLink(nc, &f.spinners, &s.memory)
 	if s.link.polls() {
 		s.resizeSmall(firstBuffer)
-	} else { // a small buffer would cut the first pipeline in two
+	} else { // without polling, a small buffer would split the first pipeline
 		s.resizeSmall(idleBuffer)
 	}
 	s.batch.init(s)
 	return s
 }
 
-// resizeSmall moves what has been received to a new small buffer.
+// resizeSmall replaces the small input buffer with one of the given size, keeping the pending input.
 func (s *session) resizeSmall(size int) {
 	s.small = make([]byte, size)
 	s.in = s.small[:copy(s.small, s.in)]
@@ -123,12 +128,13 @@ func (s *session) Run() {
 	s.end(err)
 }
 
-// end tells the client and the operator why the server closes the connection, if it does.
+// end handles the error that ended the session. If the server is closing the connection, it reports the
+// reason to the client and in the log.
 func (s *session) end(err error) {
 	var violation resp.Error
 	reason := ""
 	switch {
-	case errors.Is(err, resp.ErrHTTP): // which is not answered, or the page would learn what listens here
+	case errors.Is(err, resp.ErrHTTP): // do not reply, or a web page could identify this service
 		reason = "http"
 	case errors.As(err, &violation):
 		reason = "protocol"
@@ -148,8 +154,8 @@ func (s *session) end(err error) {
 	}
 }
 
-// linger discards what the client is still sending, for a moment. To close a socket with unread data
-// resets the connection, and the client might not see the last reply.
+// linger briefly discards any further input before the connection is closed. Closing a socket with unread
+// data resets the connection, and the client might then miss the last reply.
 func (s *session) linger() {
 	if half, ok := s.nc.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
 		_ = s.nc.SetReadDeadline(time.Now().Add(time.Second))
@@ -157,7 +163,7 @@ func (s *session) linger() {
 	}
 }
 
-// executeAll executes the whole commands that have been received, and sends their replies.
+// executeAll executes all complete commands in the input buffer, and sends their replies.
 func (s *session) executeAll() (err error) {
 	rest := s.in
 	var flushed time.Time
@@ -186,7 +192,8 @@ func (s *session) executeAll() (err error) {
 	return err
 }
 
-// keep moves the beginning of an incomplete command to the front of the buffer.
+// keep moves rest, the start of an incomplete command, to the front of the input buffer. It releases a large
+// buffer that is no longer needed.
 func (s *session) keep(rest []byte) {
 	switch {
 	case len(rest) == len(s.in):
@@ -201,15 +208,17 @@ func (s *session) keep(rest []byte) {
 	}
 }
 
-// flushIfLong keeps replies from piling up. An error shows at the next flush.
+// flushIfLong sends the buffered replies if they have reached flushAt bytes. Any error is reported by the
+// next flush.
 func (s *session) flushIfLong() {
 	if len(s.out.Buf) >= flushAt {
 		_ = s.flush()
 	}
 }
 
-// flushIfSlow sends the replies of a pipeline every flushAfter, and ends a slow one if the server is stopping. It takes
-// and returns the time from which that counts, which is zero at first.
+// flushIfSlow sends a pipeline's buffered replies at intervals of flushAfter. At that point it also ends the
+// session if the server is stopping. since is the start of the current interval, or zero on the first call;
+// the result is the value for the next call.
 func (s *session) flushIfSlow(since time.Time) time.Time {
 	now := s.front.o.Now()
 	switch {
@@ -223,8 +232,8 @@ func (s *session) flushIfSlow(since time.Time) time.Time {
 	return now
 }
 
-// flush sends the replies so far. It discards them if the client has left, and also after any other error,
-// which ends the session.
+// flush sends the buffered replies. It discards them if the client has disconnected, or if an earlier send
+// error has ended the session.
 func (s *session) flush() error {
 	if len(s.out.Buf) > 0 && s.sendErr == nil && !s.left {
 		if err := s.link.send(s.out.Buf); errors.Is(err, errBacklog) || errors.Is(err, os.ErrDeadlineExceeded) {
@@ -239,7 +248,7 @@ func (s *session) flush() error {
 	return s.sendErr
 }
 
-// receive waits for more bytes.
+// receive blocks until more input has arrived.
 func (s *session) receive() error {
 	if len(s.in) == cap(s.in) {
 		more := min(cap(s.in), maxGrowth, resp.MaxCommand+idleBuffer-cap(s.in))
@@ -249,7 +258,7 @@ func (s *session) receive() error {
 		s.in = append(make([]byte, 0, cap(s.in)+more), s.in...)
 	}
 	s.setDeadline()
-	if s.stopped.Load() { // after the deadline, or that of Stop might be overwritten
+	if s.stopped.Load() { // check after setDeadline, which may have overwritten the deadline set by Stop
 		return net.ErrClosed
 	}
 	if len(s.in) == 0 && !s.txn.open {
@@ -265,8 +274,8 @@ func (s *session) receive() error {
 	return err
 }
 
-// receiveMore follows a read. If that has filled the small buffer, it adds what else has arrived, so that more commands
-// can share a transaction.
+// receiveMore is called after a read. If the read filled the small buffer, it grows the buffer and reads any
+// further input that has already arrived, so that more commands can share a transaction.
 func (s *session) receiveMore() {
 	if len(s.in) == firstBuffer && cap(s.in) == firstBuffer {
 		s.resizeSmall(idleBuffer)
@@ -278,14 +287,15 @@ func (s *session) receiveMore() {
 	}
 }
 
-// poll adds what has arrived, if the link can tell without waiting.
+// poll reads any input that has already arrived, if the link supports non-blocking reads.
 func (s *session) poll() {
 	if s.link.polls() {
 		s.in = s.in[:len(s.in)+s.link.poll(s.in[len(s.in):cap(s.in)])]
 	}
 }
 
-// setDeadline limits the wait for a client that has not logged in, or that ties up memory.
+// setDeadline sets a read deadline if the client has not authenticated, or is holding a large input buffer.
+// Otherwise it clears the deadline.
 func (s *session) setDeadline() {
 	stranger := s.guard.On() && s.guard.Stranger(s.who)
 	s.memory.proven.Store(!stranger)
@@ -299,10 +309,11 @@ func (s *session) setDeadline() {
 		return
 	}
 	s.deadline = !at.IsZero()
-	_ = s.nc.SetReadDeadline(at) // fails on a closed connection only
+	_ = s.nc.SetReadDeadline(at) // fails only on a closed connection
 }
 
-// execute answers a command, or adds it to the batch. pipelined says that another has arrived behind it.
+// execute runs a command or adds it to the batch. pipelined reports whether more input has already arrived
+// after the command.
 func (s *session) execute(args [][]byte, pipelined bool) {
 	c := findCommand(args[0])
 	if c != nil {
@@ -327,7 +338,8 @@ func (s *session) execute(args [][]byte, pipelined bool) {
 	}
 }
 
-// refusal returns the error for a command that may not even be queued, or "".
+// refusal returns the error reply for a command that must be rejected immediately, even inside MULTI. It
+// returns "" if the command is acceptable.
 func (s *session) refusal(c *command, args [][]byte) string {
 	switch {
 	case c == nil:
@@ -363,11 +375,11 @@ func (s *session) Resting() time.Duration {
 // Stop implements listen.Session.
 func (s *session) Stop() {
 	s.stopped.Store(true)
-	_ = s.nc.SetReadDeadline(time.Now()) // fails on a closed connection only
+	_ = s.nc.SetReadDeadline(time.Now()) // fails only on a closed connection
 }
 
 // Abort implements listen.Session.
 func (s *session) Abort(listen.Reason) {
 	s.stopped.Store(true)
-	_ = socket.Raw(s.nc).Close() // Run ends either way
+	_ = socket.Raw(s.nc).Close() // Run returns even if Close fails
 }

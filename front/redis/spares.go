@@ -1,14 +1,14 @@
 package redis
 
-// spares are requests and units that can be used again. A connection gives them to the front while it waits for
-// commands. An idle connection thus keeps none, and thousands of busy ones share a few, which stay in the
-// processor's cache.
+// spares holds requests and units for reuse. A connection returns its spares to the front's pool while it
+// waits for commands. Idle connections therefore hold none, and thousands of busy connections share a few,
+// which stay in the CPU cache.
 type spares struct {
 	requests []*request
 	units    []*unit
 }
 
-// spare returns the spares of the batch, and borrows them first if it has none.
+// spare returns the batch's spares, borrowing them from the front's pool if necessary.
 func (b *batch) spare() *spares {
 	if b.borrowed == nil {
 		b.borrowed, _ = b.s.front.spares.Get().(*spares)
@@ -19,7 +19,8 @@ func (b *batch) spare() *spares {
 	return b.borrowed
 }
 
-// returnSpares must not be called while a result of the batch is in use.
+// returnSpares returns the batch's spares to the front's pool. It must not be called while any result of the
+// batch is still in use.
 func (b *batch) returnSpares() {
 	if b.borrowed != nil {
 		b.s.front.spares.Put(b.borrowed)

@@ -8,11 +8,12 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// planner translates the arguments of a command, the first of which is its name, into q. It returns
-// the error if they are wrong.
+// A planner translates a command's arguments to the steps of request q. args[0] is the command name. It
+// returns an error reply if the arguments are invalid, and "" otherwise.
 type planner func(q *request, args [][]byte) (err string)
 
-// simple plans a command whose arguments behind the key are those of one operation. A nil reply is replyPlain.
+// simple returns the planner for a command that maps to a single operation, which takes the arguments after
+// the key unchanged. If reply is nil, replyPlain is used.
 func simple(code object.Code, flags object.Flags, reply func(*resp.Writer, *request, result)) planner {
 	return func(q *request, args [][]byte) string {
 		if q.do(args[1], code, flags, 0, args[2:]...); reply != nil {
@@ -22,7 +23,7 @@ func simple(code object.Code, flags object.Flags, reply func(*resp.Writer, *requ
 	}
 }
 
-// stringOptions are those of SET and GETEX.
+// stringOptions holds the parsed options of SET and GETEX.
 type stringOptions struct {
 	flags    object.Flags
 	unit     timeUnit
@@ -46,8 +47,8 @@ var (
 
 const errDigest = "ERR conditions on digests are not supported by Arion"
 
-// parse reads options with a time, and those of a table. An option may be repeated, but not combined
-// with another of its group.
+// parse parses the expiry options and the flag options in table. An option may be repeated, but it cannot be
+// combined with a different option from the same group.
 func (o *stringOptions) parse(args [][]byte, table map[string]object.Flags) (err string) {
 	for ; len(args) > 0; args = args[1:] {
 		flag, known := option(table, args[0])
@@ -135,7 +136,8 @@ func planGetEx(q *request, args [][]byte) string {
 	return ""
 }
 
-// planDelEx plans a DEL of one key that may depend on its value, with which a lock is released.
+// planDelEx plans DELEX, which deletes one key, optionally only if a condition on its value holds. Clients
+// use it to release locks.
 func planDelEx(q *request, args [][]byte) string {
 	if len(args) == 2 {
 		q.op = load.Remove
@@ -185,7 +187,7 @@ func planGetRange(q *request, args [][]byte) string {
 	return ""
 }
 
-// substring returns the bytes from first to last. Negative offsets count from the end.
+// substring returns the bytes of s from first to last, inclusive. Negative offsets count from the end.
 func substring(s []byte, first, last int64) []byte {
 	if first < 0 && last < 0 && first > last {
 		return nil
@@ -203,7 +205,8 @@ func substring(s []byte, first, last int64) []byte {
 	return s[first : last+1]
 }
 
-// planIncr plans a command that adds its last argument, or 1 without one, times sign.
+// planIncr returns the planner for INCR, DECR, INCRBY and DECRBY. The amount is the last argument, or 1 if
+// there is none, multiplied by sign.
 func planIncr(sign int64) planner {
 	return func(q *request, args [][]byte) string {
 		n, ok := int64(1), true
@@ -235,14 +238,15 @@ func planMSet(q *request, args [][]byte) string {
 		q.do(args[i], object.SetString, 0, 0, args[i+1])
 		largest = max(largest, len(args[i+1]))
 	}
-	// At the leader, a value that is too large would fail alone.
+	// Reject an oversized value here. At the leader, only that key would fail, and the command would not be
+	// atomic.
 	if s := q.session; len(q.steps) > 1 && s.checkKeyCount(len(q.steps)) == nil && s.atomicAcrossKeys() && largest > s.selected.Settings.MaxValueSize {
 		return faultText(object.TooLarge)
 	}
 	return ""
 }
 
-// planMSetNX is for one key, which may be repeated.
+// planMSetNX plans an MSETNX that has only one distinct key, which may appear more than once.
 func planMSetNX(q *request, args [][]byte) string {
 	if len(args)%2 == 0 {
 		return errArity(q.cmd.name)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// subcommands are the forms of a command, by its second word.
+// subcommands maps the second word of a command, in lower case, to its subcommand.
 type subcommands map[string]subcommand
 
 type subcommand struct {
@@ -13,7 +13,8 @@ type subcommand struct {
 	serve func(*session, [][]byte)
 }
 
-// withSubcommands makes c serve those of a table. Its own serve is for a call that has no second word.
+// withSubcommands makes c dispatch to the subcommands in table. The existing c.serve, if any, handles calls
+// without a subcommand.
 func (c *command) withSubcommands(table subcommands) *command {
 	alone := c.serve
 	c.subcommands = table
@@ -31,7 +32,8 @@ func (c *command) withSubcommands(table subcommands) *command {
 	return c
 }
 
-// checkSubcommand returns the error for a subcommand that is unknown or has the wrong number of arguments.
+// checkSubcommand returns an error reply if the subcommand is unknown or has the wrong number of arguments,
+// and "" otherwise.
 func (c *command) checkSubcommand(args [][]byte) (err string) {
 	if c.subcommands == nil || len(args) == 1 {
 		return ""

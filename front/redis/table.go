@@ -9,21 +9,22 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// A swap can give the session's database to another table at any time. A single call follows the database. A command
-// that takes several calls pins the table instead, and begins again if the table is replaced before any write.
+// A table swap can map the session's database number to a different table at any time. A single call simply
+// uses whichever table currently has the number. A command that needs several calls pins the table instead,
+// and restarts if the table is replaced before anything has been written.
 
 const errReplaced replyError = "ERR this database now refers to a different table; nothing was applied"
 
 const (
 	errReplacedCursor = "ERR invalid cursor: this database now refers to a different table; scan again from 0"
 
-	// tableTries bounds the tables on which one command is tried.
+	// tableTries is the maximum number of attempts at a command whose table keeps being replaced.
 	tableTries = 4
 )
 
 func (s *session) table() route.TableRef { return route.WithSetting(setting.RedisDatabase, s.database) }
 
-// findTable returns the table that has a database number.
+// findTable returns the table that has the given Redis database number.
 func (s *session) findTable(database string) (*route.Description, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), findTimeout)
 	defer cancel()
@@ -41,20 +42,21 @@ func (s *session) selectedTable() (t *route.Description, err error) {
 	return s.selected, nil
 }
 
-// address makes c a call of the session's client on its table.
+// address sets the caller and the table of c from the session.
 func (s *session) address(c *route.Call) {
 	c.Who, c.Peer = s.who, s.peer
 	c.Table = s.table()
 	c.OnlyTable(s.pinned)
 }
 
-// do addresses a call and runs it.
+// do runs c on the session's table on behalf of the session's client.
 func (s *session) do(c *route.Call) error {
 	s.address(c)
 	return s.front.o.Router.Do(context.Background(), c)
 }
 
-// pin makes the session's calls fail with errReplaced rather than reach another table. The id 0 changes nothing.
+// pin restricts the session's calls to the table with the given ID, until unpin is called. Calls that would
+// reach a different table fail with errReplaced. An ID of 0 leaves the current pin unchanged.
 func (s *session) pin(table int32) (unpin func()) {
 	former := s.pinned
 	s.pinned = cmp.Or(table, former)
@@ -64,8 +66,8 @@ func (s *session) pin(table int32) (unpin func()) {
 	return func() { s.pinned = former }
 }
 
-// servePinTable serves CLIENT PIN-TABLE, by which Arion's shell keeps a job with the table that has a number. The pin
-// lasts until SELECT or RESET.
+// servePinTable handles CLIENT PIN-TABLE, which pins the connection to the table with the given table number.
+// Arion's shell uses it to keep a long-running job on one table. The pin lasts until SELECT or RESET.
 func servePinTable(s *session, args [][]byte) {
 	number, err := strconv.ParseInt(string(args[2]), 10, 64)
 	switch {
@@ -87,8 +89,8 @@ func servePinTable(s *session, args [][]byte) {
 	s.out.OK()
 }
 
-// onOneTable runs a command with its table pinned, and returns its error reply or "". After errReplaced it runs the
-// command again on the new table, unless the caller had pinned the former one.
+// onOneTable runs command with the session's table pinned, and returns its error reply or "". If the command
+// fails with errReplaced, it is retried on the new table, unless the table was already pinned.
 func (s *session) onOneTable(command func() (failure string)) (failure string) {
 	if s.pinned != 0 {
 		return command()
@@ -109,7 +111,7 @@ func (s *session) onOneTable(command func() (failure string)) (failure string) {
 	return failure
 }
 
-// runOnOneTable is onOneTable for the units of one command or EXEC that runs key by key.
+// runOnOneTable is like onOneTable, but for the units of a command or EXEC that runs key by key.
 func (b *batch) runOnOneTable(run func()) {
 	failure := b.s.onOneTable(func() (failure string) {
 		for _, u := range b.units {
@@ -121,7 +123,7 @@ func (b *batch) runOnOneTable(run func()) {
 			case u.err == string(errReplaced):
 				failure = u.err
 			case u.call.Op.Write() && (u.err == "" || u.unknown):
-				return "" // it cannot be repeated, so the replies tell which part was applied
+				return "" // a write may have been applied, so do not retry; the replies show which keys succeeded
 			}
 		}
 		return failure
@@ -131,8 +133,9 @@ func (b *batch) runOnOneTable(run func()) {
 	}
 }
 
-// tableTagBits is the size of a tableTag.
+// tableTagBits is the number of bits in a tableTag.
 const tableTagBits = 14
 
-// tableTag is what the cursor of a scan has of its table's id.
+// tableTag returns the low bits of a table ID. Scan cursors include them to detect that the table was
+// replaced.
 func tableTag(table int32) uint64 { return uint64(table) % (1 << tableTagBits) }

@@ -14,7 +14,8 @@ func (s *session) limited() bool {
 	return err == nil && t.Settings.Throttling != (setting.Throttling{}) || s.guard.Meter(s.who) != nil
 }
 
-// runWith runs the units of one command or EXEC key by key.
+// runWith runs the units of one command or EXEC key by key, without a transaction, using runSome to execute
+// each group of units.
 func (b *batch) runWith(runSome func(*batch, []*unit) (resultBytes int)) {
 	if len(b.units) < 2 {
 		b.runGroups(b.units, runSome)
@@ -23,8 +24,9 @@ func (b *batch) runWith(runSome func(*batch, []*unit) (resultBytes int)) {
 	b.runOnOneTable(func() { b.runCountingOnce(runSome) })
 }
 
-// runCountingOnce runs several units. Under a limit the first key goes ahead and decides for all, so that the command
-// counts once and is not rejected in part.
+// runCountingOnce runs the units of a multi-key command. If a throttle or a quota applies, the first unit
+// runs alone, and the others run only if it was admitted. The command is then counted once and is never
+// partially rejected.
 func (b *batch) runCountingOnce(runSome func(*batch, []*unit) (resultBytes int)) {
 	if !b.s.limited() {
 		b.runGroups(b.units, runSome)
@@ -36,7 +38,7 @@ func (b *batch) runCountingOnce(runSome func(*batch, []*unit) (resultBytes int))
 		b.fail(replyError(first.err))
 		return
 	}
-	for _, u := range b.units { // the first too, since a read may be repeated
+	for _, u := range b.units { // including the first unit, because a read may be repeated
 		u.call.Stage = gate.Further
 	}
 	b.runGroups(b.units[1:], runSome)

@@ -9,25 +9,30 @@ import (
 	"github.com/sirupsen/logrus"
 )
 
-// Some libraries swallow the error of a command that Arion lacks, so that a rate limit lets everything through. Such
-// commands are therefore incidents, which are reported by name.
+// Some client libraries swallow the error from a command that Arion does not support. A rate limiter built on
+// such a command would then silently allow everything. Unsupported commands are therefore reported to the
+// operator by name.
 
 const (
-	// maxUnknownNames bounds the pairs of table and name that a server reports at a time.
+	// maxUnknownNames is the maximum number of distinct pairs of table and command name that a server reports
+	// at a time.
 	maxUnknownNames = 100
-	// maxUnknownOfScript bounds the names that one run of a script reports.
+	// maxUnknownOfScript is the maximum number of unsupported command names that are reported for one run of a
+	// script.
 	maxUnknownOfScript = 8
-	// otherCommands stands for further names, and for words that cannot be the name of a command.
+	// otherCommands is the label for commands beyond maxUnknownNames, and for words that do not look like a
+	// command name.
 	otherCommands = "other"
 )
 
-// probes are the commands with which clients and monitors find out what a server has. They expect an error.
+// probes lists the commands that clients and monitoring tools send to detect a server's features. They expect
+// an error, so these commands are not reported.
 var probes = []string{
 	"CLIENT CAPA", "CLIENT MAINT_NOTIFICATIONS", "CLUSTER", "COMMAND DOCS", "LATENCY", "MODULE", "SENTINEL", "SLOWLOG",
 }
 
-// commandName has no digits, like the names of Redis's commands. That keeps most passwords and tokens out of the log
-// and the metrics, if somebody types one in place of a command.
+// commandName matches words that look like a Redis command name. It allows no digits, which keeps most
+// passwords and tokens out of the log and the metrics if someone types one instead of a command.
 var commandName = regexp.MustCompile(`^[A-Za-z][A-Za-z._-]{0,31}$`)
 
 // reportedName returns the name under which a command, or a command and its subcommand, is reported.
@@ -38,7 +43,8 @@ func reportedName(words ...[]byte) string {
 	return strings.ToUpper(string(bytes.Join(words, []byte(" "))))
 }
 
-// noteIfUnknown reports a command that Arion lacks, or whose subcommand it lacks. c is nil in the first case.
+// noteIfUnknown reports the command in args if it, or its subcommand, is not supported. c is nil if the
+// command itself is unknown.
 func (s *session) noteIfUnknown(c *command, args [][]byte) {
 	if c == nil {
 		s.noteUnknown(reportedName(args[0]), "")
@@ -49,12 +55,13 @@ func (s *session) noteIfUnknown(c *command, args [][]byte) {
 	}
 }
 
-// noteUnknown counts and logs an unknown command. script is the digest of the script that has called it, if any.
+// noteUnknown counts and logs an unsupported command. script is the digest of the script that called it, if
+// any.
 func (s *session) noteUnknown(name, script string) {
 	if slices.Contains(probes, name) || (script == "" && s.unproven()) {
 		return
 	}
-	table := "" // if the database has none
+	table := "" // stays empty if no table has this database number
 	if t, err := s.selectedTable(); err == nil {
 		table = t.Name
 	}
@@ -66,7 +73,8 @@ func (s *session) noteUnknown(name, script string) {
 	s.front.throttle.Log(log, logrus.WarnLevel, "unknown "+name, "unsupported command from a Redis client")
 }
 
-// rememberUnknown keeps a name until the outcome of the script, which may run several times.
+// rememberUnknown records an unsupported command that the script called. It is reported only after the
+// script's final run, because a script may be retried.
 func (e *eval) rememberUnknown(name string) {
 	if len(e.unknown) < maxUnknownOfScript && !slices.Contains(e.unknown, name) {
 		e.unknown = append(e.unknown, name)

@@ -10,8 +10,9 @@ import (
 
 var memoryCommands = subcommands{"usage": {-3, serveMemoryUsage}}
 
-// serveMemoryUsage gives the bytes of a key's records before compression: the key, name and value of each.
-// As in Redis, the size of a large hash is estimated from some of its fields, unless SAMPLES is 0.
+// serveMemoryUsage handles MEMORY USAGE. It reports the uncompressed size of a key's records, counting the
+// key, field name and value of each. As in Redis, the size of a large hash is estimated from a sample of its
+// fields, unless SAMPLES is 0.
 func serveMemoryUsage(s *session, args [][]byte) {
 	samples := int64(minPageFields)
 	for rest := args[3:]; len(rest) > 0; rest = rest[2:] {
@@ -66,7 +67,7 @@ func (s *session) sizeOf(key []byte, samples int64) (size int64, found bool, err
 	return int64(float64(size) / float64(seen) * float64(r.Int)), r.Int > 0, err
 }
 
-// inspect runs one operation that reads, outside of a batch.
+// inspect runs a single read operation on key, outside any batch.
 func (s *session) inspect(stage gate.Stage, key []byte, code object.Code, flags object.Flags, number int64, args ...[]byte) (r result, err string) {
 	query := &kv.Inspect{Ops: object.AppendOp(nil, code, flags, number, args...), Want: kv.Want{HashKey: key}}
 	c := route.Call{Op: load.MultiGet, Stage: stage, Query: query}

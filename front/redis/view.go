@@ -11,18 +11,19 @@ import (
 	evaluator "github.com/arionkv/arion/replica/eval"
 )
 
-// view is a copy of a key, on which commands run as they would at the leader. It notes the
-// operations that change it. viewio.go reads the copy, and has the leader repeat those operations unless the key has changed.
+// A view is a local copy of a key, on which commands run exactly as they would at the leader. It records the
+// operations that change it. The code in viewio.go reads the copy, and later replays those operations at the
+// leader, provided that the key has not changed in the meantime.
 type view struct {
 	key         []byte
-	fingerprint int64 // of the records as they were read
+	fingerprint int64 // fingerprint of the records when they were read
 	env         object.Env
 	records     *evaluator.Buffer
-	remote      *remoteKey // in place of the copy, if the key is too large for one
-	large       bool       // it had more than LargeFields when it was read
+	remote      *remoteKey // used instead of a copy if the key is too large
+	large       bool       // the key had more than LargeFields fields when it was read
 
-	ops  []byte // the operations that have changed it
-	work *int   // about what the changes of the present job cost the leader; all its views share it
+	ops  []byte // the operations that have changed the view
+	work *int   // estimated work at the leader for the current job's changes; shared by all of its views
 }
 
 type namedRecord struct {
@@ -30,15 +31,16 @@ type namedRecord struct {
 	object.Record
 }
 
-// maxViewWork bounds view.work, also for all jobs of a group together. It keeps the leader's run within object.MaxWork and object.MaxResults.
+// maxViewWork is the limit for view.work, both for one job and for all jobs in a group together. It keeps the
+// replay at the leader within object.MaxWork and object.MaxResults.
 const maxViewWork = 16 << 20
 
 var errViewWork = limitError(fmt.Sprintf("the command writes or deletes more than %d MB", maxViewWork>>20))
 
-// views are those of a job, in the order of their keys.
+// views holds the views of a job, sorted by key.
 type views []*view
 
-// of returns the view of a key, or nil if it is not among them.
+// of returns the view of key, or nil if vs has none.
 func (vs views) of(key []byte) *view {
 	i, found := slices.BinarySearchFunc(vs, key, func(v *view, key []byte) int { return bytes.Compare(v.key, key) })
 	if !found {
@@ -47,7 +49,8 @@ func (vs views) of(key []byte) *view {
 	return vs[i]
 }
 
-// only returns the views of some of their keys, so that the cost of a command does not grow with its transaction.
+// only returns the subset of vs for the given keys, so that the cost of one command does not depend on the
+// size of its transaction.
 func (vs views) only(keys [][]byte) (some views) {
 	for _, key := range sortedKeys(keys) {
 		some = append(some, vs.of(key))
@@ -55,7 +58,7 @@ func (vs views) only(keys [][]byte) (some views) {
 	return some
 }
 
-// save returns a function that takes back all later changes.
+// save takes a savepoint of all views. The returned function rolls back every change made after it.
 func (vs views) save() (restore func()) {
 	saved, points := make([]view, len(vs)), make([]evaluator.Savepoint, len(vs))
 	for i, v := range vs {
@@ -71,7 +74,7 @@ func (vs views) save() (restore func()) {
 	}
 }
 
-// opBytes returns the size of their changes.
+// opBytes returns the total size of the operations recorded in the views.
 func (vs views) opBytes() (n int) {
 	for _, v := range vs {
 		n += len(v.ops)
@@ -79,7 +82,7 @@ func (vs views) opBytes() (n int) {
 	return n
 }
 
-// work returns what the changes of the present job cost the leader.
+// work returns the estimated work at the leader for the current job's changes.
 func (vs views) work() int {
 	if len(vs) == 0 {
 		return 0
@@ -87,8 +90,8 @@ func (vs views) work() int {
 	return *vs[0].work
 }
 
-// execute runs a command that names no other keys, and writes its reply. After an error the
-// views must be restored.
+// execute runs a command on the views and writes its reply. vs must contain all of the command's keys. After
+// an error, the caller must roll the views back.
 func (vs views) execute(s *session, c *command, args [][]byte, w *resp.Writer) error {
 	if c.composes(args) {
 		return vs.only(c.keys(args)).compose(s, c, args, w)
@@ -130,7 +133,7 @@ func (vs views) runSteps(s *session, c *command, args [][]byte, w *resp.Writer) 
 
 var errLargeReply = fmt.Errorf("a reply in a script or its transaction may be at most %d MB", object.MaxResults>>20)
 
-// run carries out one operation.
+// run applies one operation to the view, and records it if it changed anything.
 func (v *view) run(op []byte) (object.Results, error) {
 	before := v.records.Savepoint()
 	results, work, err := object.Run(nil, v.records, op, v.env)
@@ -145,7 +148,8 @@ func (v *view) run(op []byte) (object.Results, error) {
 	return results, nil
 }
 
-// write runs operations whose results do not matter. The first that fails ends them with a replyError.
+// write applies operations to the view and discards their results. It stops at the first one that fails, and
+// returns a replyError.
 func (v *view) write(ops ...[]byte) error {
 	for _, op := range ops {
 		results, err := v.run(op)
@@ -163,10 +167,10 @@ func (v *view) write(ops ...[]byte) error {
 	return nil
 }
 
-// integer returns the result of an operation that reads a number.
+// integer runs a read operation and returns its integer result.
 func (v *view) integer(code object.Code, flags object.Flags) int64 {
 	results, err := v.run(object.AppendOp(nil, code, flags, 0))
-	if err != nil { // only a remoteKey fails, which keeps the error
+	if err != nil { // only a remoteKey can fail, and it records the error itself
 		return 0
 	}
 	return results.Next().Int
@@ -174,10 +178,12 @@ func (v *view) integer(code object.Code, flags object.Flags) int64 {
 
 func (v *view) exists() bool { return object.Type(v.integer(object.TypeOf, 0)) != object.Absent }
 
-// commitOps are the operations for the leader: a guard, and the changes.
+// commitOps returns the operations to send to the leader: a guard on the key's fingerprint, followed by the
+// recorded changes.
 func (v *view) commitOps() []byte {
 	ops := slices.Concat(object.AppendOp(nil, object.Guard, 0, v.fingerprint), v.ops)
-	// An absolute expiry may be over when the leader sets it. The next operation would then make the key anew, for good.
+	// An absolute expiry may already have passed when the leader sets it. The next operation would then
+	// recreate the key without an expiry, so set the expiry again at the end.
 	if atMS := v.integer(object.ExpiryOf, object.Absolute); atMS > 0 && len(v.ops) > 0 {
 		ops = object.AppendOp(ops, object.Expire, object.Timed|object.Absolute|object.IfAbsent, atMS)
 	}

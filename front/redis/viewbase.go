@@ -9,15 +9,16 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// viewBase is the stored records below a view: a copy, or a remoteKey.
+// viewBase provides the stored records that a view reads from: either a local copy or a remoteKey.
 type viewBase struct {
 	object.Source
-	lazy bool // the leader deletes a large hash at a fixed cost
+	lazy bool // the leader can delete a large hash in constant time
 }
 
 func (viewBase) Fieldless() bool { return false }
 
-// EagerLimit is 0 for the expiry of a copy, which has all fields anyway.
+// EagerLimit returns the number of records above which a delete or an expiry change is applied lazily, or 0
+// for never. An expiry change on a local copy is never lazy, because the copy already has all fields.
 func (b viewBase) EagerLimit(expiry bool) int {
 	const records = 1024
 	switch _, remote := b.Source.(*remoteKey); {
@@ -29,14 +30,14 @@ func (b viewBase) EagerLimit(expiry bool) int {
 	return records
 }
 
-// remoteKey reads a hash that is too large for a copy, as far as it is asked for. The key must be locked, so that all
-// reads see one moment.
+// remoteKey reads fields on demand from a hash that is too large to copy. The key must be locked, so that all
+// reads see the same state.
 type remoteKey struct {
 	s     *session
 	key   []byte
 	keyMS uint64
-	known map[string]*object.Record // nil for a record that is absent
-	err   error                     // the first; the job then fails, even if its script goes on
+	known map[string]*object.Record // cache of records read so far; nil for a missing record
+	err   error                     // the first error, which fails the job even if its script continues
 }
 
 func (k *remoteKey) call(ops []byte) (object.Results, error) {
@@ -57,7 +58,8 @@ func (k *remoteKey) Get(name []byte) (object.Record, bool, error) {
 		if err != nil {
 			return object.Record{}, false, err
 		}
-		_, value, _, expiry := results.Next(), results.Next(), results.Next(), results.Next() // two arrays of one element
+		// two arrays with one element each
+		_, value, _, expiry := results.Next(), results.Next(), results.Next(), results.Next()
 		if value.Kind == object.Text {
 			r = new(fieldOf(value.Text, expiry, k.keyMS))
 		}
@@ -66,7 +68,8 @@ func (k *remoteKey) Get(name []byte) (object.Record, bool, error) {
 	return *cmp.Or(r, &object.Record{}), r != nil, nil
 }
 
-// Walk reads pages that begin small, since most walks end at their first field.
+// Walk visits the records in order, starting at from. It begins with small pages, because most walks stop at
+// the first field.
 func (k *remoteKey) Walk(from []byte, values bool, visit func([]byte, object.Record) bool) error {
 	if str := k.known[""]; len(from) == 0 && str != nil && !visit(nil, *str) {
 		return nil
@@ -87,14 +90,15 @@ func (k *remoteKey) Walk(from []byte, values bool, visit func([]byte, object.Rec
 			return nil
 		}
 		expiries, err := k.call(expiriesOp(nil, fields))
-		for errors.Is(err, errKeyTooLarge) && len(fields) > 1 { // the leader reads their values too
+		// too large, because the leader also reads the values; halve the page
+		for errors.Is(err, errKeyTooLarge) && len(fields) > 1 {
 			fields, count, k.err = fields[:len(fields)/2], int64(len(fields)/2), nil
 			expiries, err = k.call(expiriesOp(nil, fields))
 		}
 		if err != nil {
 			return err
 		}
-		expiries.Next() // the head of the array
+		expiries.Next() // skip the array header
 		for _, f := range fields {
 			if !visit(f[0], fieldOf(f[1], expiries.Next(), k.keyMS)) {
 				return nil
@@ -104,7 +108,7 @@ func (k *remoteKey) Walk(from []byte, values bool, visit func([]byte, object.Rec
 	}
 }
 
-// expiriesOp appends the operation that reads the expiries of fields.
+// expiriesOp appends to ops an operation that reads the expiry times of fields.
 func expiriesOp(ops []byte, fields [][2][]byte) []byte {
 	names := make([][]byte, len(fields))
 	for i, f := range fields {

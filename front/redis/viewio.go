@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// replyError is an error whose text is a whole error reply, with its code.
+// A replyError is an error whose text is a complete Redis error reply, including the error code.
 type replyError string
 
 func (e replyError) Error() string { return string(e) }
@@ -26,10 +26,10 @@ const (
 	errDiverged replyError = "PARTIAL a write has failed at the leader, and the others were applied"
 )
 
-// errConflict says that a key has changed since it was read, and that nothing was written.
+// errConflict means that a key has changed since it was read. Nothing was written.
 var errConflict = errors.New("a key has changed")
 
-// errorReply words an error of a transaction, of a view or of a script's limits.
+// errorReply converts an error from a transaction, a view or a script limit to a Redis error reply.
 func errorReply(err error) string {
 	if reply, ok := errors.AsType[replyError](err); ok {
 		return string(reply)
@@ -37,7 +37,7 @@ func errorReply(err error) string {
 	return "ERR " + err.Error() + "; nothing was applied"
 }
 
-// callKey runs operations at the leader of a key. The error is errConflict if a guard fails.
+// callKey runs ops on key at its leader. It returns errConflict if a guard operation fails.
 func (s *session) callKey(op load.Op, stage gate.Stage, key, ops []byte) (object.Results, error) {
 	c := &route.Call{Op: op, Stage: stage, Afford: s.batch.onAfford}
 	if op.Write() {
@@ -58,7 +58,8 @@ func (s *session) callKey(op load.Op, stage gate.Stage, key, ops []byte) (object
 	return results, failureIn(results, op.Write())
 }
 
-// failureIn returns the error for results that begin with a guard or a fingerprint.
+// failureIn returns the error for the first failure in results, or nil. The first result must come from a
+// guard or a fingerprint operation. wrote reports whether the operations were writes.
 func failureIn(results object.Results, wrote bool) error {
 	switch fault := results.Next().Fault; fault {
 	case object.None:
@@ -80,8 +81,11 @@ func failureIn(results object.Results, wrote bool) error {
 	return nil
 }
 
-// readViews copies the keys of a job, each at its own moment. The memory that they take is held until the session's
-// batch is cleared. A script reads a key that is too large for that under its lock, which errConflict asks for.
+// readViews reads a copy of each of the job's keys. The keys are not read from a common snapshot. The memory
+// for the copies is held until the session's batch is cleared.
+//
+// A script can use a key that is too large to copy only while the key is locked. If locked is false,
+// readViews then returns errConflict, which makes the caller retry with locks.
 func (j *job) readViews(locked bool) (views, error) {
 	vs, errs := make(views, len(j.keys)), make([]error, len(j.keys))
 	if j.oversized == nil {
@@ -117,17 +121,18 @@ func (j *job) readView(v *view, i int, locked bool) (err error) {
 
 var (
 	fingerprintOp = object.AppendOp(nil, object.Fingerprint, 0, 0)
-	// headOps read the expiry and the string.
+	// headOps reads a key's expiry and its string value.
 	headOps = slices.Concat(object.AppendOp(nil, object.ExpiryOf, object.Absolute, 0), object.AppendOp(nil, object.ExpiryOf, 0, 0), object.AppendOp(nil, object.GetString, 0, 0))
-	// readOps read all of a key but the expiries of single fields.
+	// readOps reads an entire key, except for the expiry times of individual fields.
 	readOps = object.AppendOp(slices.Concat(fingerprintOp, headOps), object.AllFields, 0, 0)
 )
 
-// takeHead takes the results of headOps, and sets the view's time. str is nil if there is no string.
+// takeHead consumes the results of headOps and sets the view's current time. str is nil if the key has no
+// string value.
 func (s *session) takeHead(v *view, results *object.Results) (keyMS uint64, str *object.Record) {
 	v.env.NowMS = uint64(s.batch.nowMS())
 	if atMS, leftMS := results.Next().Int, results.Next().Int; atMS > 0 {
-		keyMS, v.env.NowMS = uint64(atMS), uint64(atMS-leftMS) // the leader's time
+		keyMS, v.env.NowMS = uint64(atMS), uint64(atMS-leftMS) // use the leader's clock
 	}
 	if r := results.Next(); r.Kind == object.Text {
 		str = &object.Record{Value: r.Text, Expiry: object.Expiry{OwnMS: keyMS}}
@@ -137,7 +142,7 @@ func (s *session) takeHead(v *view, results *object.Results) (keyMS uint64, str 
 
 func (s *session) openRemotely(v *view) (object.Source, error) {
 	k := &remoteKey{s: s, key: v.key}
-	fingerprint, _ := k.call(fingerprintOp) // alone, so that the leader makes no copy either
+	fingerprint, _ := k.call(fingerprintOp) // sent on its own, so that the leader does not copy the hash either
 	head, err := k.call(headOps)
 	if err != nil {
 		return nil, err
@@ -171,27 +176,28 @@ func (s *session) copyKey(stage gate.Stage, v *view) (object.Source, error) {
 	return copied, s.addFields(v, copied, fields.fields(fields.Int, 0), keyMS)
 }
 
-// addFields reads the expiries of fields, and puts them into the copy.
+// addFields reads the expiry times of fields, and adds the fields to copied.
 func (s *session) addFields(v *view, copied *object.Copy, fields [][2][]byte, keyMS uint64) error {
 	results, err := s.callKey(reads, gate.Further, v.key, expiriesOp(object.AppendOp(nil, object.Guard, 0, v.fingerprint), fields))
 	if err != nil {
 		return err
 	}
-	_, _ = results.Next(), results.Next() // of the guard, and the head of the array
+	_, _ = results.Next(), results.Next() // skip the guard's result and the array header
 	for _, f := range fields {
 		r := fieldOf(f[1], results.Next(), keyMS)
 		copied.Add(f[0], r)
 		if r.OwnMS != 0 {
-			v.env.NowMS = min(v.env.NowMS, r.OwnMS) // the leader has seen it alive
+			v.env.NowMS = min(v.env.NowMS, r.OwnMS) // the field had not expired when the leader read it
 		}
 	}
 	return nil
 }
 
-// planViews reads views and changes them.
+// planViews reads a job's views and applies its commands to them. locked reports whether the keys are locked.
 type planViews func(locked bool) (views, error)
 
-// commit makes the changes of views, if all their keys are as they were read.
+// commit calls plan and writes the resulting changes, provided that none of the keys has changed since it was
+// read. Otherwise it returns errConflict.
 func (s *session) commit(plan planViews) error {
 	vs, err := plan(false)
 	switch {
@@ -201,7 +207,7 @@ func (s *session) commit(plan planViews) error {
 		return committed(s.transactAs(s.asClient().Confirming(), &kv.Transaction{Parts: vs.parts()}))
 	case len(vs) > 1:
 		return committed(s.transact(&kv.Transaction{Parts: vs.parts()}))
-	case vs.opBytes() == 0: // there is nothing to confirm, since one view is its key at one moment
+	case vs.opBytes() == 0: // nothing to validate: a single view is a consistent snapshot of its key
 		return nil
 	case vs[0].large && s.mayLockFor(vs[0].ops):
 		if err := committed(s.transact(&kv.Transaction{Parts: vs.parts()})); !isLimit(err) {
@@ -215,8 +221,8 @@ func (s *session) commit(plan planViews) error {
 	return err
 }
 
-// commitLocked is commit with locks on the keys, for which it waits its turn. plan may be called more than once.
-// A conflict is still possible, since locks do not stop an expiry or FLUSHDB.
+// commitLocked is like commit, but first waits for locks on the keys. plan may be called more than once. A
+// conflict is still possible, because locks do not prevent expiry or FLUSHDB.
 func (s *session) commitLocked(ctx context.Context, keys [][]byte, plan planViews) error {
 	var failure error
 	v, err := s.front.o.Router.TransactLocked(ctx, s.asClient(), keys, func() ([]kv.Part, error) {
@@ -246,7 +252,8 @@ func (vs views) parts() []kv.Part {
 	return parts
 }
 
-// committed returns the error of a transaction whose parts are those of views.
+// committed returns the error of a transaction that committed views: err if it is not nil, and otherwise the
+// first failure in results.
 func committed(results []kv.PartResult, err error) error {
 	for i := 0; i < len(results) && err == nil; i++ {
 		err = failureIn(results[i].Results, true)

@@ -12,29 +12,31 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// job is commands that run atomically on views: a script, a command like RENAME, or a transaction that has one of
-// these. Its session waits until it is done, so another goroutine may run it.
+// A job is a list of commands that run atomically on views: a script, a command such as RENAME, or a MULTI
+// transaction that contains either. The job's session blocks until the job is done, so another goroutine can
+// safely run it.
 type job struct {
 	s         *session
 	table     *route.Description
 	steps     []jobStep
 	watches   []watch
-	keys      [][]byte // sorted, and each once
-	scripted  bool     // a step is
-	oversized []bool   // for each key, whether it has turned out too large for a copy
+	keys      [][]byte // sorted, without duplicates
+	scripted  bool     // at least one step runs a script
+	oversized []bool   // for each key, whether it was found to be too large to copy
 
-	// The outcome, beside the replies of the steps.
+	// The job's outcome, in addition to the replies in steps.
 	err     error
-	changed bool // a watched key
+	changed bool // a watched key has changed
 }
 
 type jobStep struct {
 	queued
-	eval  *eval  // if the command runs a script
+	eval  *eval  // set if the command runs a script
 	reply []byte // nil for a command that the session answers itself
 }
 
-// newJob checks commands as far as that needs no records. The error is a limitError or a replyError.
+// newJob creates a job for the commands in queue, and performs all validation that does not require reading
+// records. The error is a limitError or a replyError.
 func (s *session) newJob(queue []queued, watches []watch) (*job, error) {
 	table, err := s.selectedTable()
 	if err != nil {
@@ -52,7 +54,8 @@ func (s *session) newJob(queue []queued, watches []watch) (*job, error) {
 		if j.steps[i].queued = q; q.cmd.is(scripted) {
 			j.steps[i].eval = s.newEval(q.cmd, q.args)
 		} else if j.scripted && q.cmd.name == "script" && is(q.args[1], "load") {
-			_, _ = s.front.scripts.add(&s.front.scripts.loaded, q.args[2]) // for the steps behind it; it is answered later
+			// load it now for later steps; the reply is written afterwards
+			_, _ = s.front.scripts.add(&s.front.scripts.loaded, q.args[2])
 		}
 		j.keys = append(j.keys, q.cmd.keys(q.args)...)
 	}
@@ -62,7 +65,8 @@ func (s *session) newJob(queue []queued, watches []watch) (*job, error) {
 	return j, s.checkKeyCount(len(j.keys))
 }
 
-// run carries out the steps. If it sets err or changed, it leaves the views as they were.
+// run executes the job's steps on vs and returns the total size of the replies. If it sets j.err or
+// j.changed, the views are left unchanged.
 func (j *job) run(vs views) (replyBytes int) {
 	for _, v := range vs {
 		*v.work = 0
@@ -94,7 +98,8 @@ func (j *job) run(vs views) (replyBytes int) {
 
 const errSlowScripts limitError = "the transaction's scripts ran for too long"
 
-// noteEndedScripts follows the outcome, so that a script counts once however often it has run.
+// noteEndedScripts reports the job's unsupported commands and aborted scripts as incidents. It is called once
+// the outcome is final, so that a script is counted once even if it was retried.
 func (j *job) noteEndedScripts() {
 	for _, step := range j.steps {
 		e := step.eval
@@ -113,7 +118,7 @@ func (j *job) noteEndedScripts() {
 	}
 }
 
-// serveJob answers a command that runs on views, outside a transaction.
+// serveJob handles a command that runs on views and is not inside MULTI.
 func (s *session) serveJob(c *command, args [][]byte) {
 	defer s.batch.clear()
 	if err := s.onOneTable(func() string { return s.tryJob(c, args) }); err != "" {
@@ -121,7 +126,7 @@ func (s *session) serveJob(c *command, args [][]byte) {
 	}
 }
 
-// tryJob writes the reply of such a command, unless it returns an error.
+// tryJob makes one attempt to run a command on views. It either writes the reply or returns an error reply.
 func (s *session) tryJob(c *command, args [][]byte) (failure string) {
 	j, err := s.newJob([]queued{{c, args}}, nil)
 	switch {
@@ -141,7 +146,7 @@ func (s *session) tryJob(c *command, args [][]byte) (failure string) {
 	return ""
 }
 
-// execOnViews answers an EXEC that has such a command.
+// execOnViews handles an EXEC whose transaction contains a script or another command that runs on views.
 func (s *session) execOnViews(txn *transaction) {
 	var j *job
 	failure := s.onOneTable(func() string {

@@ -11,11 +11,13 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 )
 
-// Jobs on the same keys would undo each other's attempts. So they wait in a queue, whose head runs all that have
-// arrived on the same views, and commits them with one write. If others have changed a key meanwhile, it tries
-// again with locks, for which all writers of the keys take turns.
+// Concurrent jobs on the same keys would keep invalidating each other's reads. They therefore wait in a
+// queue. The job at the head runs all queued jobs on the same views, and commits them in one write. If
+// another writer has changed a key in the meantime, the head retries with the keys locked, so that all
+// writers take turns.
 const (
-	// groupTime and groupReplyBytes end a group, so that its first jobs are not kept waiting.
+	// A group of jobs is closed after groupTime or groupReplyBytes, so that its first jobs are not delayed for
+	// too long.
 	groupTime       = 50 * time.Millisecond
 	groupReplyBytes = 1 << 20
 
@@ -24,10 +26,11 @@ const (
 		"nothing was applied"
 )
 
-// jobDeadline returns until when a job that arrives now waits in queues and is tried again.
+// jobDeadline returns the deadline for a job that arrives now. The job may wait in queues and be retried
+// until then.
 func (f *Front) jobDeadline() time.Time { return time.Now().Add(2 * f.o.Router.Patience()) }
 
-// jobQueues are the queues of a server.
+// jobQueues holds all of a server's job queues, and the interpreters that run their scripts.
 type jobQueues struct {
 	interpreters interpreters
 	queues[*waitingJob]
@@ -38,8 +41,9 @@ type waitingJob struct {
 	deadline time.Time
 }
 
-// queueName is the same for jobs that may share views. A group reads and writes in the name of its head, so they
-// must be of one user, and have all the rights that it may use.
+// queueName returns the name of the queue for j. Jobs with the same name can share views. A group reads and
+// writes with the identity of its first job, so its jobs must belong to the same user, and each must have
+// read and write rights on all of the keys.
 func (j *job) queueName() string {
 	s := j.s
 	parts, err := s.guard.Parts(s.who, acl.Read|acl.Write, j.table.Name)
@@ -49,7 +53,7 @@ func (j *job) queueName() string {
 	return fmt.Sprintf("%s %d %q %q", s.database, s.pinned, s.guard.Name(s.who), j.keys)
 }
 
-// run returns once j has its outcome.
+// run queues j and blocks until it has an outcome.
 func (q *jobQueues) run(j *job) {
 	defer j.noteEndedScripts()
 	self := &waitingJob{j, j.s.front.jobDeadline()}
@@ -61,18 +65,19 @@ func (q *jobQueues) run(j *job) {
 	}
 }
 
-// runGroup gives an outcome to the head of a queue and to some of the jobs behind it, and returns their number.
+// runGroup runs head, the first job in a queue, together with some of the jobs after it. It returns the
+// number of jobs that now have an outcome.
 func (q *jobQueues) runGroup(jobs *queue[*waitingJob], head *waitingJob) (done int) {
 	s := head.s
 	if time.Now().After(head.deadline) {
 		head.err = errScriptsBusy
 		return 1
 	}
-	var group []*waitingJob // those that the last plan has run, or has failed
-	most := math.MaxInt     // of the jobs in a group
+	var group []*waitingJob // the jobs that the last call of plan ran or failed
+	most := math.MaxInt     // maximum number of jobs in the group
 	plan := func(locked bool) (views, error) {
 		s.batch.clear()
-		group = jobs.waiting() // before the read, which must not be older than any of them
+		group = jobs.waiting() // collected before the read, so that no job sees data from before it arrived
 		group = group[:min(most, len(group))]
 		vs, err := head.readViews(locked)
 		if err == nil {
@@ -87,9 +92,9 @@ func (q *jobQueues) runGroup(jobs *queue[*waitingJob], head *waitingJob) (done i
 		switch {
 		case errors.Is(err, errWithdrawn):
 			withdraw(group)
-			most = len(group) // a server with a wrong clock could send a new rider that is refused for each attempt
+			most = len(group) // admit no new jobs: a server with a wrong clock could add a rejected rider to every attempt
 			err = s.commit(plan)
-		case !errors.Is(err, errConflict): // the head alone may be within the limit
+		case !errors.Is(err, errConflict): // the head job alone may fit within the limit
 			most = 1
 			err = s.commit(plan)
 		case time.Now().After(head.deadline) || s.stopped.Load():
@@ -110,7 +115,7 @@ func (q *jobQueues) runGroup(jobs *queue[*waitingJob], head *waitingJob) (done i
 	return len(group)
 }
 
-// runInTurn is runJobs with an interpreter, if the group needs one.
+// runInTurn calls runJobs, first waiting for an interpreter if any job in the group runs a script.
 func (q *jobQueues) runInTurn(vs views, group []*waitingJob) ([]*waitingJob, error) {
 	if !slices.ContainsFunc(group, func(j *waitingJob) bool { return j.scripted }) {
 		return runJobs(vs, group), nil
@@ -121,8 +126,8 @@ func (q *jobQueues) runInTurn(vs views, group []*waitingJob) ([]*waitingJob, err
 	return group, nil
 }
 
-// runJobs runs the first jobs of a group for as long as they fit into a write that every table takes, and returns
-// those. The first may be of any size.
+// runJobs runs jobs from the start of group for as long as their changes fit in a write that every table
+// accepts. It returns the jobs that it ran. The first job always runs, whatever its size.
 func runJobs(vs views, group []*waitingJob) []*waitingJob {
 	began, replyBytes, work, done := time.Now(), 0, 0, 0
 	for _, j := range group {

@@ -9,15 +9,16 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// watches are the keys as WATCH has seen them. They hold nothing at the leaders, and survive a change of leaders.
+// watches holds the fingerprints of the keys that a connection is watching with WATCH. The leaders keep no
+// state for a watch, so it survives a leader change.
 type watches struct {
 	database string
-	table    int32 // the id of the table in which the first key was seen
-	swapped  bool  // a later key was seen in another table
+	table    int32 // ID of the table from which the first key was read
+	swapped  bool  // a later key was read from a different table
 	keys     []watch
 	names    keySet
-	bytes    int    // taken from the session's memory
-	obstacle string // why EXEC cannot keep the promise of some WATCH
+	bytes    int    // bytes reserved from the session's memory
+	obstacle string // why a WATCH cannot be honoured, which makes EXEC abort
 }
 
 type watch struct {
@@ -25,7 +26,7 @@ type watch struct {
 	fingerprint int64
 }
 
-// watchCost is about the memory that the watch of a key takes.
+// watchCost returns the approximate memory needed to watch key.
 func watchCost(key []byte) int { return 64 + 2*len(key) }
 
 // keySet is a set of keys. The zero value is empty.
@@ -77,12 +78,13 @@ func serveWatch(s *session, args [][]byte) {
 	s.out.OK()
 }
 
-// sortedKeys returns each key once, in a new slice.
+// sortedKeys returns a sorted copy of keys without duplicates.
 func sortedKeys(keys [][]byte) [][]byte {
 	return slices.CompactFunc(slices.SortedFunc(slices.Values(keys), bytes.Compare), bytes.Equal)
 }
 
-// look takes the fingerprints of keys, and watches them.
+// look reads the fingerprints of keys and adds them to the session's watches. It returns "" or an error
+// reply.
 func (s *session) look(keys [][]byte) (err string) {
 	w, b := &s.txn.watches, &s.batch
 	defer b.clear()
@@ -111,7 +113,8 @@ func (s *session) look(keys [][]byte) (err string) {
 	return ""
 }
 
-// check returns why a transaction in a database cannot depend on the watches, or "".
+// check returns the reason why the watches cannot be honoured for a transaction in the given database, or ""
+// if they can.
 func (w *watches) check(database string) string {
 	if w.obstacle == "" && len(w.keys) > 0 && w.database != database {
 		return errWatchedDatabase
@@ -119,10 +122,12 @@ func (w *watches) check(database string) string {
 	return w.obstacle
 }
 
-// endedBy reports whether err says that the table of the watched keys was replaced, which counts as a change of them.
+// endedBy reports whether err means that the table of the watched keys was replaced. That is treated as a
+// change to the watched keys.
 func (w *watches) endedBy(err error) bool { return len(w.keys) > 0 && errors.Is(err, errReplaced) }
 
-// guard adds the steps that compare watched keys, and returns their request.
+// guard adds steps to the batch that check that the watched keys are unchanged, and returns the request that
+// contains them.
 func (b *batch) guard(watched []watch) *request {
 	q := reuse(&b.spare().requests)
 	*q = request{cmd: &fingerprintCommand, op: fingerprintCommand.op}
