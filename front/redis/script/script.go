@@ -74,7 +74,7 @@ func Digest(source []byte) string {
 // Compile checks a source without running it. Its errors are worded as clients know them from Redis.
 func Compile(source []byte) (*Script, error) {
 	if len(source) > MaxSource {
-		return nil, fmt.Errorf("a script may have %d bytes", MaxSource)
+		return nil, fmt.Errorf("a script may be at most %d bytes long", MaxSource)
 	}
 	s := &Script{Digest: Digest(source), Source: string(source)}
 	body, problem := s.readHeader()
@@ -179,7 +179,7 @@ func (s *Script) Run(c Call) (reply []byte, err error) {
 		}
 	}
 	if errors.Is(err, lua.ErrElapsed) {
-		err = fmt.Errorf("the script and its commands have run for more than %v", limit)
+		err = fmt.Errorf("the script and its commands ran for more than %v", limit)
 	}
 	return nil, err
 }
