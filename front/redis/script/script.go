@@ -1,11 +1,12 @@
-// Package script runs the Lua scripts of Redis's clients in the sandbox of package lua. They are written for
-// Lua 5.1, which translate.go and lua51.lua provide on top of it. The other .lua files are Redis's libraries.
+// Package script runs Redis Lua scripts in the sandbox provided by package lua. The scripts are written for
+// Lua 5.1, which translate.go and lua51.lua emulate on top of the sandbox. The other .lua files implement
+// Redis's Lua libraries.
 //
-// It stores nothing and knows no command: redis.call suspends the script, and the caller of Run answers it.
-// Every run has an interpreter of its own. See docs/design/0048-redis-scripts.md.
+// The package stores no data and implements no Redis commands. redis.call suspends the script, and the caller
+// of Run supplies the reply. Every run uses a new interpreter. See docs/design/0048-redis-scripts.md.
 //
-// Between Go and Lua numbers are big-endian, a block is its length, u32, and its bytes, and a list is a
-// count, u32, and that many blocks:
+// Go and Lua exchange the following messages. Numbers are big-endian. A block is a u32 length followed by
+// that many bytes. A list is a u32 count followed by that many blocks.
 //
 //	start:   version of RESP u8 │ seed i64 │ digest, block │ source, block │ KEYS, list │ ARGV, list
 //	request: '2' or '3' │ a block for each word of a command; answered in that version of RESP
@@ -32,10 +33,11 @@ import (
 	"github.com/arionkv/arion/internal/lua"
 )
 
-// MaxSource bounds the length of a script, which is compiled for each run.
+// MaxSource is the maximum length of a script, in bytes. The script is compiled again for every run.
 const MaxSource = 1 << 20
 
-// limits hold for each run. A string has room for the largest value.
+// limits are the resource limits for each run of a script. The string size limit is large enough for the
+// largest record value.
 var limits = lua.Limits{Steps: 50_000_000, CPU: 2 * time.Second, Bytes: 64 << 20, StringBytes: 17 << 20}
 
 var errRequest = errors.New("the script has made a malformed request")
@@ -43,10 +45,10 @@ var errRequest = errors.New("the script has made a malformed request")
 //go:embed *.lua
 var files embed.FS
 
-// chunks are the compiled .lua files by their names.
+// chunks returns the compiled .lua files, keyed by name without the extension.
 var chunks = sync.OnceValue(func() map[string]lua.Chunk {
 	all := map[string]lua.Chunk{}
-	entries, _ := files.ReadDir(".") // embedded
+	entries, _ := files.ReadDir(".") // cannot fail: the files are embedded
 	for _, e := range entries {
 		source, _ := files.ReadFile(e.Name())
 		all[strings.TrimSuffix(e.Name(), ".lua")] = lua.MustCompile(string(source))[0]
@@ -54,24 +56,24 @@ var chunks = sync.OnceValue(func() map[string]lua.Chunk {
 	return all
 })
 
-// Script is a script that compiles. It is safe for concurrent use.
+// Script is a Lua script that has been checked for compile errors. It is safe for concurrent use.
 type Script struct {
 	Digest string
 	Source string
-	// ReadOnly says that its first line has the flag no-writes.
+	// ReadOnly is true if the script's shebang line has the no-writes flag.
 	ReadOnly bool
 
 	translated string
 	chunks     []lua.Chunk
 }
 
-// Digest is the name by which clients know a script: its SHA-1 in lower case.
+// Digest returns the SHA-1 hash of source in lower-case hexadecimal. Clients use it to identify the script.
 func Digest(source []byte) string {
 	sum := sha1.Sum(source)
 	return hex.EncodeToString(sum[:])
 }
 
-// Compile checks a source without running it. Its errors are worded as clients know them from Redis.
+// Compile compiles a script without running it. Its errors use the same wording as Redis.
 func Compile(source []byte) (*Script, error) {
 	if len(source) > MaxSource {
 		return nil, fmt.Errorf("a script may be at most %d bytes long", MaxSource)
@@ -81,7 +83,7 @@ func Compile(source []byte) (*Script, error) {
 	if problem != "" {
 		return nil, errors.New(problem)
 	}
-	// The variable prevents tail calls, after which an error would have no line.
+	// The to-be-closed variable disables tail calls, which would lose the line number in error messages.
 	s.translated, s.chunks = "local _<close> = nil "+translate(body), librariesFor(body)
 	state, err := lua.Open(limits, s.chunks)
 	if err != nil {
@@ -94,10 +96,11 @@ func Compile(source []byte) (*Script, error) {
 	return s, nil
 }
 
-// Size is about the memory that the script takes.
+// Size returns the approximate memory used by the script, in bytes.
 func (s *Script) Size() int { return 512 + len(s.Source) + len(s.translated) }
 
-// readHeader reads a first line such as "#!lua flags=no-writes", and returns the source without its text.
+// readHeader parses an optional shebang line such as "#!lua flags=no-writes". It returns the source with that
+// line blanked, or an error message.
 func (s *Script) readHeader() (body, problem string) {
 	if !strings.HasPrefix(s.Source, "#!") {
 		return s.Source, ""
@@ -128,7 +131,8 @@ func (s *Script) readHeader() (body, problem string) {
 	return s.Source[len(line):], ""
 }
 
-// librariesFor leaves out the libraries that a source cannot reach, since loading them takes longer than most scripts.
+// librariesFor returns the Lua libraries to load for source. It omits those that the source cannot access,
+// because loading them takes longer than most scripts take to run.
 func librariesFor(source string) []lua.Chunk {
 	all := chunks()
 	needed := []lua.Chunk{all["lua51"], all["redis"], all["tables"]}
@@ -140,23 +144,26 @@ func librariesFor(source string) []lua.Chunk {
 	return needed
 }
 
-// Call is what a run of a script is given.
+// Call holds the inputs and callbacks for one run of a script.
 type Call struct {
 	Keys, Args [][]byte
 	// V3 selects RESP3 for the script's reply.
 	V3 bool
-	// MaxDuration bounds the run together with its commands, also on a busy machine. 0 stands for 5 seconds.
+	// MaxDuration limits the wall-clock time of the run, including the commands that it calls. If it is 0, the
+	// limit is 5 seconds.
 	MaxDuration time.Duration
-	// Command returns the reply to a command, in RESP3 if v3 is set. It may keep args. An error ends the run.
+	// Command executes a Redis command for the script and returns the reply, in RESP3 if v3 is set. It may
+	// retain args. If it returns an error, the run is aborted.
 	Command func(args [][]byte, v3 bool) ([]byte, error)
-	// Allows replies with 1 if the user has the rights for a command, and otherwise with 0 or an error.
+	// Allows implements redis.acl_check_cmd. It returns the RESP reply 1 if the user is allowed to run the
+	// command, and otherwise 0 or an error.
 	Allows func(args [][]byte) []byte
 }
 
 const defaultDuration = 5 * time.Second
 
-// Run runs the script and returns its reply, which is an error reply if the script has raised one. The error
-// is that of a limit or of c.Command.
+// Run runs the script and returns its reply. If the script raises an error, the reply is an error reply. err
+// is set if the script exceeded a limit or if c.Command failed.
 func (s *Script) Run(c Call) (reply []byte, err error) {
 	state, err := lua.Open(limits, s.chunks)
 	if err != nil {

@@ -5,15 +5,18 @@ import (
 	"strings"
 )
 
-// translate rewrites a source of Lua 5.1 so that Lua 5.4 gives it the same meaning, and keeps its lines:
+// translate rewrites Lua 5.1 source code so that it has the same meaning in Lua 5.4. Line numbers are
+// preserved.
 //
-//   - A numeral becomes a float, since 5.1 has no integers.
-//   - a * b becomes a * __float ^ b, since lengths and indexes are still integers, which would wrap around; likewise a % b.
-//   - a .. b becomes a & __join << b, since 5.4 would write 5 as "5.0"; see lua51.lua.
-//   - A backslash is dropped before a character that 5.1 does not know as an escape.
-//   - A function with a variable number of arguments gets its table arg.
+//   - Every numeral becomes a float, because 5.1 has no integers.
+//   - a * b becomes a * __float ^ b, because lengths and indexes are still integers and could overflow. The
+//     same applies to a % b.
+//   - a .. b becomes a & __join << b, because 5.4 would format 5 as "5.0"; see lua51.lua.
+//   - A backslash is removed if it does not start a valid 5.1 escape sequence.
+//   - A variadic function gets the implicit table arg.
 //
-// What is malformed is copied, and the compiler reports it. Safety does not depend on any of this.
+// Malformed code is copied unchanged, and the Lua compiler reports the error. The security of the sandbox
+// does not depend on this translation.
 func translate(source string) string {
 	var tokens []string
 	for rest := source; rest != ""; {
@@ -67,8 +70,8 @@ func declareArg(tokens []string) {
 	}
 }
 
-// shieldComparisons passes an index that has a comparison through a table. Lua before 5.4.8 compiles t[a > b]
-// wrongly if t belongs to an enclosing function.
+// shieldComparisons works around a bug in Lua before 5.4.8, which miscompiles t[a > b] if t is an upvalue. It
+// wraps every index expression that contains a comparison in a temporary table.
 func shieldComparisons(tokens []string) {
 	const shield = "[({("
 	var open []int
@@ -93,7 +96,7 @@ const (
 	wordBytes = digits + "_abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 )
 
-// span is the length of the beginning of s that consists of the bytes in set.
+// span returns the length of the longest prefix of s that consists only of bytes in set.
 func span(s, set string) (n int) {
 	for n < len(s) && strings.IndexByte(set, s[n]) >= 0 {
 		n++
@@ -103,7 +106,8 @@ func span(s, set string) (n int) {
 
 func only(s, set string) bool { return span(s, set) == len(s) }
 
-// tokenLen is the length of the comment, string, numeral, name or run of dots with which s begins, or else 1.
+// tokenLen returns the length of the comment, string, numeral, name or run of dots at the start of s. For
+// anything else it returns 1.
 func tokenLen(s string) int {
 	switch {
 	case strings.HasPrefix(s, "--"):
@@ -132,7 +136,8 @@ func tokenLen(s string) int {
 	return max(span(s, wordBytes), 1)
 }
 
-// longStringLen is the length of the string in long brackets with which s begins, or 0.
+// longStringLen returns the length of the Lua long string, such as [[text]], at the start of s. It returns 0
+// if there is none.
 func longStringLen(s string) int {
 	if !strings.HasPrefix(s, "[") {
 		return 0
