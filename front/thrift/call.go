@@ -19,7 +19,7 @@ import (
 // maxPooledBytes bounds the answers whose buffers are used again.
 const maxPooledBytes = 64 << 10
 
-var errClosing = gateway.Unavailable.Because("the server is closing the connection; connect again")
+var errClosing = gateway.Unavailable.Because("the server is closing the connection; reconnect")
 
 var (
 	encoders    = sync.Pool{New: func() any { return new(dialect.Encoder) }}
@@ -61,7 +61,7 @@ func (c *call) prepare(m message) {
 	if a, ok := m.args.(interface{ GetTable() string }); ok {
 		c.request.Table = a.GetTable()
 		if c.request.Table == "" {
-			c.refusal = cmp.Or(c.refusal, gateway.Invalid.Because("the table's name is missing"))
+			c.refusal = cmp.Or(c.refusal, gateway.Invalid.Because("the table name is missing"))
 		}
 	}
 	if a, ok := m.args.(interface{ GetHashKey() []byte }); ok {

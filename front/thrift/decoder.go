@@ -105,7 +105,7 @@ func (d *decoder) frameSize(limit int) (int, error) {
 func (d *decoder) header() (dialect.Header, error) {
 	name, kind, sequence, err := d.ReadMessageBegin(context.Background())
 	if err == nil && kind != thrift.CALL {
-		err = errors.New("the message is not a call that expects an answer")
+		err = errors.New("the message is not a call that expects a reply")
 	}
 	return dialect.Header{Method: name, Sequence: sequence}, err
 }
@@ -154,7 +154,7 @@ func (d *decoder) ReadFieldBegin(ctx context.Context) (name string, kind thrift.
 // Skip refuses the call. The field that generated code would ignore might be a condition or a filter.
 func (d *decoder) Skip(ctx context.Context, kind thrift.TType) error {
 	if d.refusal == nil {
-		d.refusal = gateway.NotSupported.Because("the call has a field %d of type %v that this server does not know; "+
+		d.refusal = gateway.NotSupported.Because("the call has a field %d of type %v that this server does not support; "+
 			"generate the client from the store.thrift of the server's release", d.field, kind)
 	}
 	return d.TProtocol.Skip(ctx, kind)
@@ -183,7 +183,7 @@ func (d *decoder) ReadListBegin(ctx context.Context) (thrift.TType, int, error) 
 	return kind, size, d.in.charge(size * itemBytes)
 }
 
-var errPastLimit = errors.New("a value reaches beyond the end of the message")
+var errPastLimit = errors.New("a value extends past the end of the message")
 
 // input is the transport of a decoder. It bounds the bytes of a call, and charges for them as they arrive.
 type input struct {

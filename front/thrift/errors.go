@@ -53,7 +53,7 @@ func unknownMethod(name string) error {
 }
 
 func protocolError(cause error) error {
-	text := "the call cannot be decoded, and was not carried out: " + textOf(cause)
+	text := "the call cannot be decoded, and was not executed: " + textOf(cause)
 	return thrift.NewTApplicationException(thrift.PROTOCOL_ERROR, text)
 }
 

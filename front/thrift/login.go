@@ -27,7 +27,7 @@ func (s *session) admit(m *message) error {
 		return gateway.Unauthenticated.Because("this cluster requires a login or a client certificate, over TLS")
 	}
 	if err := s.guard.Occupy(&s.slot, s.who); err != nil {
-		return gateway.Throttled.Because("too many connections of this user: %v", err)
+		return gateway.Throttled.Because("too many connections from this user: %v", err)
 	}
 	return nil
 }
@@ -40,7 +40,7 @@ func (c *call) login(a *store.StoreLoginArgs) error {
 	case given.Token == nil && given.User != nil && given.Password != nil:
 		proof = secrets.Basic(*given.User, *given.Password)
 	default:
-		return gateway.Invalid.Because("give either a user and a password, or a token")
+		return gateway.Invalid.Because("specify either a user and a password, or a token")
 	}
 	if s := c.session; s.guard.On() {
 		who, err := s.gateway.LogIn(s.nc, proof)

@@ -145,7 +145,7 @@ func narrow(s *gateway.Selection, r *store.Range) error {
 	case r.Stop != nil && len(r.Stop) == 0:
 		return gateway.Invalid.Because("stop is empty; leave it unset to read to the end")
 	case len(r.Suffix) > 0 && len(r.Substring) > 0:
-		return gateway.Invalid.Because("give only one of suffix and substring")
+		return gateway.Invalid.Because("specify only one of suffix and substring")
 	case len(r.Suffix) > 0:
 		s.SortKeys = kv.Filter{Match: kv.MatchSuffix, Pattern: r.Suffix}
 	case len(r.Substring) > 0:

@@ -10,7 +10,7 @@ import (
 	"github.com/arionkv/arion/replica/gateway"
 )
 
-var errScanner = gateway.Invalid.Because("the scanner is damaged, or was made for another table")
+var errScanner = gateway.Invalid.Because("the scanner is corrupt, or belongs to another table")
 
 // scanner is a share of one table. Clients hold it as a query.Token, for its version and checksum, whose Bound is:
 //

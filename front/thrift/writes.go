@@ -159,7 +159,7 @@ func (c *call) expiryOf(o *store.WriteOptions) (expire, ttl uint32, _ error) {
 
 func checkNoTTL(o *store.WriteOptions) error {
 	if o != nil && o.TTLSeconds != nil {
-		return gateway.Invalid.Because("a removal takes no ttl_seconds")
+		return gateway.Invalid.Because("ttl_seconds is not allowed when removing records")
 	}
 	return nil
 }
@@ -177,7 +177,7 @@ func (c *call) write(
 	switch {
 	case !hasRequestID(o):
 	case *o.RequestID == "" || len(*o.RequestID) > kv.MaxTransactionIDLen:
-		return gateway.Invalid.Because("request_id must have 1 to %d bytes", kv.MaxTransactionIDLen)
+		return gateway.Invalid.Because("request_id must be 1 to %d bytes long", kv.MaxTransactionIDLen)
 	case !release.WriteIDs.In(level):
 		return gateway.NotSupported.Because("request_id needs release level %d: upgrade all servers, "+
 			"then run cluster finalize", release.WriteIDs.Level())
