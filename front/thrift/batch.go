@@ -11,11 +11,12 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// maxJoinedBytes bounds the puts that are joined into one write, well below the default limit on a write.
+// maxJoinedBytes is the maximum total size of the puts that are merged into one write. It is well below the
+// default size limit for a write.
 const maxJoinedBytes = 256 << 10
 
-// batchLen returns how many calls from the head of a queue can run together. A scan concerns any hash key, so it never
-// runs beside a write.
+// batchLen returns the number of calls at the head of queue that can run concurrently. A scan may read any
+// hash key, so it never runs concurrently with a write.
 func batchLen(queue []*call) int {
 	var writes, scans bool
 	for i, c := range queue {
@@ -28,7 +29,8 @@ func batchLen(queue []*call) int {
 	return len(queue)
 }
 
-// runBatch runs calls concurrently, so that their writes share log entries, and answers them in order.
+// runBatch runs calls concurrently, so that their writes can share log entries, and sends the replies in
+// request order.
 func (s *session) runBatch(batch []*call) {
 	defer s.flush()
 	if len(batch) == 1 {
@@ -54,8 +56,9 @@ func (s *session) runBatch(batch []*call) {
 	}
 }
 
-// lanesOf divides a batch into lanes, whose calls must run in order. A hash key that is written has one lane. Any other
-// call has its own.
+// lanesOf splits a batch into lanes. The calls in a lane run in order, and different lanes run concurrently.
+// If the batch writes to a hash key, all calls on that hash key share one lane. Every other call gets its own
+// lane.
 func lanesOf(batch []*call) (lanes [][]*call) {
 	type target struct{ table, hashKey string }
 	written := map[target][]*call{}
@@ -92,8 +95,9 @@ func runLane(lane []*call) {
 	}
 }
 
-// joinablePuts returns the puts at the head of a lane that can be one write. Each would otherwise wait for the log
-// entry of the one before it. A put with a request id needs an outcome of its own.
+// joinablePuts returns the puts at the head of lane that can be merged into one write. Otherwise each would
+// have to wait for the previous put's log entry. A put with a request ID is never merged, because it needs
+// its own stored outcome.
 func joinablePuts(lane []*call) (puts []kv.Mutation) {
 	var size int64
 	for _, c := range lane {
@@ -111,8 +115,8 @@ func joinablePuts(lane []*call) (puts []kv.Mutation) {
 	return puts
 }
 
-// runJoined writes puts together, and finishes their calls. It reports false after a refusal that may not apply to each
-// of them.
+// runJoined executes puts as one write and finishes their calls. It returns false, without finishing the
+// calls, if the write was rejected for a reason that may apply to only some of the puts.
 func runJoined(calls []*call, puts []kv.Mutation) bool {
 	err := calls[0].guarded(func(c *call) error {
 		return c.do(operation{op: load.MultiPut, write: &kv.Mutate{HashKey: c.hashKey, Mutations: puts}}, checkAccepted)

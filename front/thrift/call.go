@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// maxPooledBytes bounds the answers whose buffers are used again.
+// maxPooledBytes is the maximum size of a reply whose encoder buffer is returned to the pool.
 const maxPooledBytes = 64 << 10
 
 var errClosing = gateway.Unavailable.Because("the server is closing the connection; reconnect")
@@ -26,7 +26,7 @@ var (
 	routerCalls = sync.Pool{New: func() any { return new(route.Call) }}
 )
 
-// call is one call of a client, from its first byte until its answer is sent.
+// call is the state of one client call, from the arrival of its first byte until its reply has been sent.
 type call struct {
 	message
 	memory
@@ -37,13 +37,13 @@ type call struct {
 
 	encoder *dialect.Encoder
 	answer  []byte
-	done    chan struct{} // in a batch, it is closed once there is an answer
+	done    chan struct{} // used in a batch; closed when the reply is ready
 }
 
 func (s *session) newCall() *call {
 	s.openCalls.Add(1)
 	c := &call{memory: memory{session: s, stranger: s.needsLogin()}}
-	if !c.growLocked(callBytes, s.heldBytes.Load()) { // while memory is short, a connection has one call at a time
+	if !c.growLocked(callBytes, s.heldBytes.Load()) { // when memory is low, a connection runs one call at a time
 		s.awaitIdle()
 		c.resize(callBytes)
 	}
@@ -51,7 +51,8 @@ func (s *session) newCall() *call {
 	return c
 }
 
-// prepare takes the decoded message, checks the arguments that most methods have, and starts the call's timeout.
+// prepare stores the decoded message in c, validates the arguments that are common to most methods, and
+// starts the call's timeout.
 func (c *call) prepare(m message) {
 	c.message = m
 	c.ctx, c.cancel = gateway.WithRequestTimeout(c.session.ctx)
@@ -73,7 +74,7 @@ func (c *call) prepare(m message) {
 	}
 }
 
-// run carries out the call and encodes its answer.
+// run executes the call and encodes its reply.
 func (c *call) run() {
 	err := c.refusal
 	if err == nil {
@@ -82,19 +83,20 @@ func (c *call) run() {
 	c.finish(err)
 }
 
-// guarded turns a panic into the error of one call.
+// guarded calls work and converts a panic into an error, so that only this call fails.
 func (c *call) guarded(work func(*call) error) (err error) {
 	defer panics.Contain("thrift", func() { err = panics.ErrInternal })
 	return work(c)
 }
 
-// reply encodes the answer at once, so result may refer to borrowed memory.
+// reply encodes result as the call's reply. It does so immediately, so result may refer to borrowed memory.
 func (c *call) reply(result thrift.TStruct) {
 	c.encoder = encoders.Get().(*dialect.Encoder)
 	c.answer = c.encoder.Encode(c.session.decoder.dialect, c.Header, result)
 }
 
-// finish follows reply, or else has the error. From now on the call holds only its answer.
+// finish completes the call. If err is nil, reply must already have been called; otherwise finish encodes err
+// as the reply. It then releases all of the call's memory except for the reply.
 func (c *call) finish(err error) {
 	if err != nil {
 		c.reply(resultOf(err, c.effect))
@@ -107,7 +109,7 @@ func (c *call) finish(err error) {
 	}
 }
 
-// release ends a call whose answer has been copied or sent.
+// release frees the call's remaining resources after its reply has been buffered or sent.
 func (c *call) release() {
 	if len(c.answer) <= maxPooledBytes {
 		encoders.Put(c.encoder)
@@ -118,7 +120,7 @@ func (c *call) release() {
 	c.session.openCalls.Add(-1)
 }
 
-// operation is what a call asks of one shard. It has a key, a query or a write.
+// operation is a call's request to one shard. Exactly one of key, query and write is set.
 type operation struct {
 	op    load.Op
 	key   []byte
@@ -127,7 +129,8 @@ type operation struct {
 	id    kv.WriteID
 }
 
-// do runs an operation at its leader, and lends the result to use.
+// do runs operation o at the shard's leader and passes the result to use. The result is valid only until use
+// returns.
 func (c *call) do(o operation, use func(*route.Result) error) error {
 	routed := routerCalls.Get().(*route.Call)
 	routed.Op, routed.Key = o.op, o.key
@@ -138,6 +141,6 @@ func (c *call) do(o operation, use func(*route.Result) error) error {
 		err = use(&routed.Result)
 	}
 	routed.Query, routed.Write = nil, nil
-	routerCalls.Put(routed) // not after a panic, when the router may still have it
+	routerCalls.Put(routed) // not deferred: after a panic, the router may still be using it
 	return err
 }

@@ -18,15 +18,19 @@ import (
 )
 
 const (
-	// maxCallBytes has room for the largest value, 16 MiB, and for its keys.
+	// maxCallBytes is the maximum size of a call. It is large enough for the largest value (16 MiB) and its
+	// keys.
 	maxCallBytes = 20 << 20
-	// maxHeaderBytes bounds the name of a method, which its answer repeats.
+	// maxHeaderBytes is the maximum size of a message header. It limits the method name, which is echoed in the
+	// reply.
 	maxHeaderBytes = 1 << 10
-	// maxItems bounds a list.
+	// maxItems is the maximum number of items in a list.
 	maxItems = 10_000
-	// itemBytes is the memory that an item of a list takes beyond its bytes, decoded and as a kv.Mutation.
+	// itemBytes is the memory overhead of a list item in addition to its data. It covers both the decoded item
+	// and its kv.Mutation.
 	itemBytes = 160
-	// bufferBytes is the size of a connection's buffers. It must exceed maxItems; see ReadListBegin.
+	// bufferBytes is the size of a connection's read and write buffers. It must be greater than maxItems; see
+	// ReadListBegin.
 	bufferBytes = 16 << 10
 )
 
@@ -35,27 +39,30 @@ var (
 	errTooManyItems = gateway.TooLarge.Because("a list has more than %d items", maxItems)
 )
 
-// message is a call as it has arrived.
+// message is a decoded Thrift call.
 type message struct {
 	dialect.Header
 	method
 	args thrift.TStruct
-	// refusal, unless nil, is the answer. The arguments may be incomplete then.
+	// refusal, if not nil, is the error to reply with instead of running the call. args may be incomplete in
+	// that case.
 	refusal error
 }
 
-// decoder reads the calls of a connection. It is the protocol that generated code reads from, and adds the checks which
-// that code lacks. Apache's protocols bound the depth, and let strings grow as their bytes arrive.
+// decoder reads calls from a connection. It wraps the Thrift protocol that the generated code reads from, and
+// adds the checks that the generated code lacks. Apache Thrift's protocols already limit nesting depth, and
+// allocate strings only as their bytes arrive.
 type decoder struct {
 	thrift.TProtocol
 	dialect dialect.Dialect
 	in      input
-	field   int16        // the id of the last field
-	items   thrift.TType // the type of the items in the call's list
-	refusal error        // of a call that can still be read to its end
+	field   int16        // ID of the last field read
+	items   thrift.TType // expected item type of the call's list argument
+	refusal error        // error for a call that is invalid but can still be read to its end
 }
 
-// next reads a call of at most limit bytes. inStep is false if the start of the following call cannot be found.
+// next reads the next call, which may be at most limit bytes long. inStep is false if the start of the
+// following call cannot be found, so that the connection must be closed.
 func (d *decoder) next(limit int) (m message, inStep bool) {
 	if d.TProtocol == nil {
 		d.TProtocol = d.dialect.Protocol(&d.in)
@@ -79,7 +86,7 @@ func (d *decoder) next(limit int) (m message, inStep bool) {
 		m.refusal = d.refusal
 		return m, true
 	}
-	d.TProtocol = nil // the compact protocol has state
+	d.TProtocol = nil // recreate it for the next call: the compact protocol is stateful
 	m.refusal = d.explain(err)
 	if !d.dialect.Framed {
 		return m, false
@@ -88,7 +95,8 @@ func (d *decoder) next(limit int) (m message, inStep bool) {
 	return m, err == nil
 }
 
-// frameSize returns the size of the next frame, or limit for a transport without frames.
+// frameSize reads the frame header and returns the size of the frame. For an unframed transport, it returns
+// limit.
 func (d *decoder) frameSize(limit int) (int, error) {
 	if !d.dialect.Framed {
 		return limit, nil
@@ -126,7 +134,8 @@ func (d *decoder) arguments(m *message) (err error) {
 	return err
 }
 
-// itemTypeOf returns the type of the items in a call's only list. Generated code would read any other as this one.
+// itemTypeOf returns the expected item type of a call's list argument; a call has at most one. The generated
+// code does not check the type, and would misread items of any other type.
 func itemTypeOf(args thrift.TStruct) thrift.TType {
 	if _, ok := args.(*store.StoreMultiPutArgs); ok {
 		return thrift.STRUCT
@@ -134,7 +143,7 @@ func itemTypeOf(args thrift.TStruct) thrift.TType {
 	return thrift.STRING
 }
 
-// explain returns the answer to a call whose arguments could not be read.
+// explain converts an error from reading a call's arguments to the error that is sent to the client.
 func (d *decoder) explain(err error) error {
 	if failure, ok := errors.AsType[gateway.Failure](err); ok {
 		return failure
@@ -145,13 +154,14 @@ func (d *decoder) explain(err error) error {
 	return protocolError(err)
 }
 
-// ReadFieldBegin remembers the field for Skip.
+// ReadFieldBegin reads a field header and saves the field ID for the error message in Skip.
 func (d *decoder) ReadFieldBegin(ctx context.Context) (name string, kind thrift.TType, id int16, err error) {
 	name, kind, d.field, err = d.TProtocol.ReadFieldBegin(ctx)
 	return name, kind, d.field, err
 }
 
-// Skip refuses the call. The field that generated code would ignore might be a condition or a filter.
+// Skip skips an unknown field and marks the call as rejected. The generated code would silently ignore the
+// field, but it might be a condition or a filter.
 func (d *decoder) Skip(ctx context.Context, kind thrift.TType) error {
 	if d.refusal == nil {
 		d.refusal = gateway.NotSupported.Because("the call has a field %d of type %v that this server does not support; "+
@@ -160,7 +170,8 @@ func (d *decoder) Skip(ctx context.Context, kind thrift.TType) error {
 	return d.TProtocol.Skip(ctx, kind)
 }
 
-// ReadListBegin waits until a byte has arrived for each item, because generated code allocates by the result.
+// ReadListBegin reads and validates a list header. The generated code allocates memory for the declared size,
+// so ReadListBegin first waits until at least one byte per item has arrived.
 func (d *decoder) ReadListBegin(ctx context.Context) (thrift.TType, int, error) {
 	kind, size, err := d.TProtocol.ReadListBegin(ctx)
 	switch {
@@ -185,9 +196,10 @@ func (d *decoder) ReadListBegin(ctx context.Context) (thrift.TType, int, error) 
 
 var errPastLimit = errors.New("a value extends past the end of the message")
 
-// input is the transport of a decoder. It bounds the bytes of a call, and charges for them as they arrive.
+// input is the Thrift transport that a decoder reads from. It limits the size of a call, and reserves memory
+// for the bytes as they arrive.
 type input struct {
-	thrift.TRichTransport // nil; it stands in for the methods that write
+	thrift.TRichTransport // always nil; embedded only to provide the unused write methods
 
 	from        *bufio.Reader
 	charge      func(bytes int) error
@@ -205,7 +217,7 @@ func (in *input) Read(b []byte) (int, error) {
 		return 0, err
 	}
 	if err := in.charge(n); err != nil {
-		return 0, err // io.ReadFull would drop an error that comes with all of its bytes
+		return 0, err // return 0, because io.ReadFull ignores an error once it has all the bytes
 	}
 	return n, nil
 }

@@ -30,7 +30,7 @@ var errorCodes = map[gateway.Code]store.ErrorCode{
 	gateway.NotSupported:    store.ErrorCode_NOT_SUPPORTED,
 }
 
-// resultOf returns the answer to a call that has failed.
+// resultOf converts the error of a failed call to its Thrift reply.
 func resultOf(err error, e effect) thrift.TStruct {
 	if exception, ok := errors.AsType[thrift.TApplicationException](err); ok {
 		return exception
@@ -41,10 +41,11 @@ func resultOf(err error, e effect) thrift.TStruct {
 	case store.ErrorCode_OUTCOME_UNKNOWN, store.ErrorCode_RESULT_LOST, store.ErrorCode_INTERNAL_ERROR:
 		failure.MaybeApplied = e == writesKey
 	}
-	return &store.StorePutResult{Failure: failure} // the results of all methods have this field
+	return &store.StorePutResult{Failure: failure} // every method's result struct has the same Failure field
 }
 
-// textOf returns a message that every client can decode, even if it quotes a binary key.
+// textOf returns the message of err, truncated and converted to valid UTF-8. Every client can then decode it,
+// even if it quotes a binary key.
 func textOf(err error) string { return strings.ToValidUTF8(fmt.Sprintf("%.1000s", err.Error()), "?") }
 
 func unknownMethod(name string) error {
@@ -57,7 +58,8 @@ func protocolError(cause error) error {
 	return thrift.NewTApplicationException(thrift.PROTOCOL_ERROR, text)
 }
 
-// checkGiven refuses an argument that the client has left out. An empty one arrives as an empty slice.
+// checkGiven returns an error if the client omitted a binary argument. An omitted argument is nil, whereas an
+// empty one is an empty non-nil slice.
 func checkGiven(name string, value []byte) error {
 	if value == nil {
 		return gateway.Invalid.Because("%s is null or missing", name)
@@ -65,7 +67,7 @@ func checkGiven(name string, value []byte) error {
 	return nil
 }
 
-// checkNotEmpty refuses a key or a list without content.
+// checkNotEmpty returns an error if a key or a list is empty.
 func checkNotEmpty[T any](name string, value []T) error {
 	if len(value) == 0 {
 		return gateway.Invalid.Because("%s cannot be empty in this call", name)
@@ -73,7 +75,7 @@ func checkNotEmpty[T any](name string, value []T) error {
 	return nil
 }
 
-// checkRange refuses a number that is set and does not lie from 1 to most.
+// checkRange returns an error if an optional number is set and is not between 1 and most, inclusive.
 func checkRange[T int32 | int64](name string, value *T, most T) error {
 	if value != nil && (*value < 1 || *value > most) {
 		return gateway.Invalid.Because("%s must be from 1 to %d, not %d", name, most, *value)

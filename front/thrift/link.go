@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// link is a connection with timeouts. Setting a deadline fails only on a closed connection, where the read or write
-// that follows fails too.
+// link wraps a connection with read and write timeouts. Errors from setting a deadline are ignored: they
+// occur only on a closed connection, where the following read or write fails too.
 type link struct {
 	conn    net.Conn
 	stopped atomic.Bool
 
 	timeout  time.Duration
-	deadline time.Time // of reads, as it is set on conn
-	renew    bool      // the next read starts the timeout
+	deadline time.Time // the read deadline currently set on conn
+	renew    bool      // the next read must update the deadline
 }
 
-// limitReads gives the following reads a timeout for all of them together, or none for 0. A call that has arrived whole
-// needs no read, and so no timer.
+// limitReads sets a total timeout for all subsequent reads, or removes it if timeout is 0. The deadline is
+// set lazily by the next read, so a call that is already fully buffered needs no timer.
 func (l *link) limitReads(timeout time.Duration) {
 	l.timeout = timeout
 	l.renew = timeout != 0 || !l.deadline.IsZero()
@@ -32,7 +32,7 @@ func (l *link) Read(b []byte) (int, error) {
 		}
 		_ = l.conn.SetReadDeadline(l.deadline)
 	}
-	if l.stopped.Load() { // only now, since the deadline of stop may just have been replaced
+	if l.stopped.Load() { // checked last, because the code above may have overwritten the deadline set by stop
 		return 0, net.ErrClosed
 	}
 	return l.conn.Read(b)
@@ -43,7 +43,7 @@ func (l *link) Write(b []byte) (int, error) {
 	return l.conn.Write(b)
 }
 
-// stop ends reading. Any goroutine may call it.
+// stop interrupts any pending read and makes later reads fail. It may be called from any goroutine.
 func (l *link) stop() {
 	l.stopped.Store(true)
 	_ = l.conn.SetReadDeadline(time.Now())

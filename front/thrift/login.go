@@ -10,12 +10,13 @@ import (
 	"github.com/arionkv/arion/replica/gateway"
 )
 
-// needsLogin reports whether the client can do nothing but log in.
+// needsLogin reports whether the client must log in before it can make any other call.
 func (s *session) needsLogin() bool {
 	return s.guard.On() && (s.guard.Stranger(s.who) || s.guard.Lapsed(s.who))
 }
 
-// admit checks that the connection's user may call this server at all. The leader checks the rights on the table.
+// admit checks that the connection's user is authenticated and within the connection limit. Rights on the
+// table are checked later, by the leader.
 func (s *session) admit(m *message) error {
 	switch {
 	case s.guard.Starting():

@@ -10,30 +10,33 @@ import (
 )
 
 const (
-	// callBytes is what each call holds from the start. It covers small arguments and answers.
+	// callBytes is the memory that each call reserves initially. It is enough for small arguments and replies.
 	callBytes = 2 << 10
-	// memoryTimeout bounds a wait for the memory that other connections hold, and memoryPoll is its step.
+	// memoryTimeout is how long a call waits for other connections to free memory. memoryPoll is the polling
+	// interval during that wait.
 	memoryTimeout = 5 * time.Second
 	memoryPoll    = 10 * time.Millisecond
 )
 
-// memory is one call's share of the front's budget. It implements gateway.Memory.
+// memory tracks one call's use of the front's memory budget. It implements gateway.Memory.
 //
-// Answers keep their memory until all earlier ones are sent. Only a connection's oldest call may therefore wait for
-// memory, and what the later ones hold does not count against it.
+// A reply holds its memory until all earlier replies on the connection have been sent. To avoid deadlock,
+// only a connection's oldest call may wait for memory, and the memory held by later calls is not counted
+// against it.
 type memory struct {
 	session  *session
 	stranger bool
-	oldest   chan struct{} // in a batch, it is closed once all earlier calls are answered
-	arrived  int64         // bytes of the arguments
-	lacking  atomic.Int64  // bytes that the answer would have taken when Reserve last failed
+	oldest   chan struct{} // used in a batch; closed once all earlier calls have been answered
+	arrived  int64         // size of the arguments received so far
+	lacking  atomic.Int64  // reply size that was needed when Reserve last failed
 
 	mu       sync.Mutex // not needed while the call is being decoded
 	held     int64
-	reserved int64 // for the answer
+	reserved int64 // bytes reserved for the reply
 }
 
-// chargeArrival pays for arguments that have arrived. The holding doubles, as the decoder's buffers do.
+// chargeArrival reserves memory for newly received argument bytes. The reservation doubles when it is
+// exhausted, as the decoder's buffers do.
 func (m *memory) chargeArrival(bytes int) error {
 	m.arrived += int64(bytes)
 	if m.arrived <= m.held {
@@ -54,7 +57,7 @@ func (m *memory) Reserve(bytes int) bool {
 	return m.reserveLocked(m.reserved + int64(bytes))
 }
 
-// reserveInAll is Reserve for the whole answer, including what has been reserved so far.
+// reserveInAll is like Reserve, but bytes is the total size of the reply, including any earlier reservations.
 func (m *memory) reserveInAll(bytes int) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -87,15 +90,16 @@ func (m *memory) ReserveAnew(ctx context.Context, bytes int64) error {
 	return m.await(ctx, min(bytes, m.session.o.MaxBytes/2))
 }
 
-// reserveOrAwaitTurn precedes a write in a batch whose answer may have so many bytes, and cannot be refused afterwards.
-// While memory is short, the call waits until it is the oldest, so that its connection holds only one such answer.
+// reserveOrAwaitTurn is called before a write in a batch whose reply may need up to the given number of
+// bytes. The reply cannot be rejected once the write is applied. If memory is low, the call therefore waits
+// until it is the oldest, so that its connection holds only one such reply at a time.
 func (m *memory) reserveOrAwaitTurn(bytes int) {
 	if m.session.budget.Tight() || !m.Reserve(bytes) {
 		<-m.oldest
 	}
 }
 
-// await takes more memory for the connection's oldest call.
+// await waits until it can reserve more bytes. Only the connection's oldest call may use it.
 func (m *memory) await(ctx context.Context, more int64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -110,7 +114,8 @@ func (m *memory) await(ctx context.Context, more int64) error {
 	}
 }
 
-// growLocked takes more memory if at least keepFree bytes of the budget remain. A negative number allows a debt.
+// growLocked tries to reserve more bytes while leaving at least keepFree bytes of the budget free. A negative
+// keepFree allows the budget to be exceeded by that amount.
 func (m *memory) growLocked(more, keepFree int64) bool {
 	if !m.session.budget.TryAcquire(keepFree, more, !m.stranger) {
 		return false
@@ -120,7 +125,8 @@ func (m *memory) growLocked(more, keepFree int64) bool {
 	return true
 }
 
-// resize ends all reservations, and accounts for bytes that exist anyway.
+// resize cancels the reply reservation and sets the call's charged memory to bytes. It cannot fail, because
+// that memory is already allocated.
 func (m *memory) resize(bytes int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

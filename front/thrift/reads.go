@@ -16,7 +16,8 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// multiGetBytes end the result of a multi_get, well below the 16 MB that Apache's clients accept in a frame.
+// multiGetBytes is the size at which a multi_get result is cut off. It is well below the frame size limit of
+// 16 MB in Apache Thrift's clients.
 const multiGetBytes = 4 << 20
 
 func (c *call) get(a *store.StoreGetArgs) error {
@@ -47,7 +48,7 @@ func (c *call) multiGet(a *store.StoreMultiGetArgs) error {
 		return err
 	}
 	lookup := &kv.Lookup{Prefix: c.storedKey(nil), Keys: a.SortKeys}
-	// Each record of the answer repeats the hash key, which MaxBytes does not count.
+	// Every record in the reply repeats the hash key, which MaxBytes does not count, so limit the rows too.
 	lookup.Want = kv.Want{HashKey: a.HashKey, MaxBytes: multiGetBytes, MaxRows: gateway.PageBytes / len(a.HashKey)}
 	return c.read(operation{op: load.MultiGet, query: lookup}, func(r *route.Result) thrift.TStruct {
 		result, left := new(store.MultiGetReply), a.SortKeys
@@ -63,7 +64,8 @@ func (c *call) multiGet(a *store.StoreMultiGetArgs) error {
 	})
 }
 
-// read answers with the result of one operation. If there is no memory for that, it waits for some and reads again.
+// read runs a read operation and replies with the converted result. If there is not enough memory for the
+// result, it waits for memory and retries the read.
 func (c *call) read(o operation, convert func(*route.Result) thrift.TStruct) error {
 	answer := func(r *route.Result) error {
 		if err := checkAccepted(r); err != nil {
@@ -73,14 +75,14 @@ func (c *call) read(o operation, convert func(*route.Result) thrift.TStruct) err
 		for _, row := range r.Rows {
 			size += len(c.hashKey) + len(row.Key) + len(row.Value)
 		}
-		if !c.reserveInAll(size) { // a shard does not ask before it returns a small result, or the first record
+		if !c.reserveInAll(size) { // a shard returns a small result, or the first record, without reserving memory
 			return gateway.ErrNoMemory
 		}
 		c.reply(convert(r))
 		return nil
 	}
 	var size int64
-	for { // the result may grow between attempts, which end with the call's timeout
+	for { // loop because the result may grow between attempts; the call's timeout ends it
 		err := c.do(o, answer)
 		lacking := c.lacking.Swap(0)
 		if err == nil || lacking == 0 {
@@ -114,7 +116,7 @@ func (c *call) multiGetRange(a *store.StoreMultiGetRangeArgs) error {
 	return c.page(&gateway.Selection{Query: query.Query{HashKey: a.HashKey}}, a.Selection)
 }
 
-// page answers with a page of the records of s that lie in a range.
+// page replies with one page of the records in selection s that are within range r.
 func (c *call) page(s *gateway.Selection, r *store.Range) error {
 	if err := narrow(s, cmp.Or(r, new(store.Range))); err != nil {
 		return err
@@ -134,12 +136,12 @@ func (c *call) page(s *gateway.Selection, r *store.Range) error {
 		if cursor != "" {
 			page.Cursor = &cursor
 		}
-		c.reply(&store.StoreScanResult{Success: page}) // multi_get_range has the same result
+		c.reply(&store.StoreScanResult{Success: page}) // multi_get_range uses the same result encoding
 		return nil
 	})
 }
 
-// narrow adds the conditions and limits of a range to s.
+// narrow applies the bounds, filters and limits of range r to selection s.
 func narrow(s *gateway.Selection, r *store.Range) error {
 	switch {
 	case r.Stop != nil && len(r.Stop) == 0:
@@ -176,7 +178,8 @@ func ttlOf(r *kv.Record, nowSec uint32) *int64 {
 	return nil
 }
 
-// present keeps an empty value from being sent as an unset one.
+// present returns an empty slice if value is nil. Thrift would otherwise send an empty value as an unset
+// field.
 func present(value []byte) []byte {
 	if value == nil {
 		return []byte{}

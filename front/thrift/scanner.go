@@ -12,11 +12,12 @@ import (
 
 var errScanner = gateway.Invalid.Because("the scanner is corrupt, or belongs to another table")
 
-// scanner is a share of one table. Clients hold it as a query.Token, for its version and checksum, whose Bound is:
+// A scanner identifies the part of a table that one scan covers. Clients receive it as a query.Token, which
+// adds a version and a checksum. The token's Bound contains:
 //
 //	table id uvarint │ part uvarint │ parts uvarint │ hash key, if any
 //
-// It grants nothing: rights are checked for each page.
+// A scanner grants no access: rights are checked for each page.
 type scanner struct {
 	tableID     int32
 	part, parts int

@@ -18,33 +18,37 @@ import (
 )
 
 const (
-	// maxQueued bounds the calls of a connection that wait, and so those that run together.
+	// maxQueued is the maximum number of queued calls per connection, and therefore also the maximum size of a
+	// batch.
 	maxQueued = 128
-	// transferTimeout is how long a client may take to send a call once it has begun, and to read an answer.
+	// transferTimeout is the time limit for a client to finish sending a call that it has started, and to read
+	// a reply.
 	transferTimeout = time.Minute
-	// lingerTimeout bounds the wait for a client that is still sending when the server ends its connection.
+	// lingerTimeout is how long the server discards input from a client that is still sending when its
+	// connection is being closed.
 	lingerTimeout = 2 * time.Second
 )
 
-// session is one connection. Run's goroutine decodes calls and queues them, while another one works off the queue.
+// session is one client connection. The goroutine that executes Run decodes calls and queues them, while a
+// second goroutine executes the queued calls.
 type session struct {
 	*Front
 	guard  *auth.Guard
 	nc     net.Conn
 	peer   string
 	opened time.Time
-	ctx    context.Context // ends when no answer can be delivered any more
+	ctx    context.Context // cancelled when replies can no longer be delivered
 	cancel context.CancelFunc
 
 	link    link
 	decoder decoder
-	out     *bufio.Writer // belongs to whoever has set running
+	out     *bufio.Writer // owned by the goroutine that is executing the queue
 	who     *auth.Caller
 	slot    auth.Slot
 
-	heldBytes atomic.Int64 // of the front's budget
+	heldBytes atomic.Int64 // bytes reserved from the front's budget
 	openCalls atomic.Int32
-	answered  atomic.Int64 // the time of the last answer, in nanoseconds after opened
+	answered  atomic.Int64 // time of the last reply, in nanoseconds after opened
 
 	mu      sync.Mutex
 	changed sync.Cond
@@ -68,18 +72,20 @@ func (s *session) Run() {
 	defer func() {
 		s.cancel()
 		s.guard.Vacate(&s.slot)
-		_ = s.nc.Close() // nothing can be done about a failure
+		_ = s.nc.Close() // a failure to close cannot be handled
 	}()
 	sending := s.receiveAll() || s.openCalls.Load() > 0
 	s.awaitIdle()
-	// Closing a socket with unread data resets it, and the client might lose its last answers.
+	// Drain the input first. Closing a socket with unread data resets the connection, and the client might lose
+	// its last replies.
 	if half, ok := s.nc.(interface{ CloseWrite() error }); sending && ok && half.CloseWrite() == nil {
 		_ = s.nc.SetReadDeadline(time.Now().Add(lingerTimeout))
 		_, _ = io.Copy(io.Discard, s.nc)
 	}
 }
 
-// receiveAll reads calls until the connection has to end. It reports whether that was in the middle of one.
+// receiveAll reads calls until the connection must be closed. It reports whether it stopped in the middle of
+// a call.
 func (s *session) receiveAll() (midway bool) {
 	in := s.decoder.in.from
 	var err error
@@ -101,7 +107,7 @@ func (s *session) receiveAll() (midway bool) {
 	return false
 }
 
-// receive reads and submits one call, and reports whether another can follow.
+// receive reads and submits one call, and reports whether the connection can be used for further calls.
 func (s *session) receive() bool {
 	c := s.newCall()
 	limit, timeout := maxCallBytes, transferTimeout
@@ -120,16 +126,17 @@ func (s *session) receive() bool {
 		m.refusal = errClosing
 	}
 	c.prepare(m)
-	if c.stranger || m.effect == setsUser { // the next call may have another user
+	if c.stranger || m.effect == setsUser { // this call may change the user of the next call
 		s.awaitIdle()
 		s.submit(c, true)
-	} else { // TLS hands over one record at a time, which hides a pipeline
+	} else { // TLS delivers one record at a time, so an empty buffer does not rule out a pipeline
 		s.submit(c, s.decoder.in.from.Buffered() == 0 && !cert.Encrypted(s.nc))
 	}
 	return inStep
 }
 
-// submit queues a call. If it is alone and the connection is idle, it runs on this goroutine, which saves a switch.
+// submit queues a call. If no other call is expected to follow (alone) and the connection is idle, the call
+// runs on the current goroutine, which saves a context switch.
 func (s *session) submit(c *call, alone bool) {
 	s.mu.Lock()
 	for len(s.queue) >= maxQueued {
@@ -152,7 +159,8 @@ func (s *session) work() {
 	}
 }
 
-// takeBatch takes calls off the queue. If there are none, the connection is idle from now on.
+// takeBatch removes the next batch of calls from the queue. If the queue is empty, it marks the connection as
+// idle.
 func (s *session) takeBatch() []*call {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -171,9 +179,9 @@ func (s *session) awaitIdle() {
 	}
 }
 
-// send buffers the answer of a call, and ends the call.
+// send writes a call's reply to the output buffer, and releases the call.
 func (s *session) send(c *call) {
-	_, _ = s.out.Write(c.answer) // flush gets the error too
+	_, _ = s.out.Write(c.answer) // any error is reported again by flush
 	c.release()
 }
 
@@ -197,5 +205,5 @@ func (s *session) Stop() { s.link.stop() }
 // Abort implements listen.Session.
 func (s *session) Abort(listen.Reason) {
 	s.cancel()
-	_ = socket.Raw(s.nc).Close() // Run ends either way
+	_ = socket.Raw(s.nc).Close() // Run returns even if Close fails
 }

@@ -146,7 +146,7 @@ func (c *call) putOf(item *store.Item, o *store.WriteOptions) (kv.Mutation, erro
 	return put, cmp.Or(checkGiven("sort_key", item.SortKey), checkGiven("value", item.Value), err)
 }
 
-// expiryOf returns the Expire and the TTL of a kv.Put.
+// expiryOf converts the TTL in the write options to the Expire and TTL fields of a kv.Put.
 func (c *call) expiryOf(o *store.WriteOptions) (expire, ttl uint32, _ error) {
 	if o == nil || o.TTLSeconds == nil {
 		return 0, 0, nil
@@ -166,7 +166,8 @@ func checkNoTTL(o *store.WriteOptions) error {
 
 func (c *call) storedKey(sortKey []byte) []byte { return key.AppendStored(nil, c.hashKey, sortKey) }
 
-// write runs w. Its request id belongs to the record with the sort key, or to the hash key if none is given.
+// write executes w and passes the result to use. If the call has a request ID, that ID is scoped to the
+// record with sortKey, or to the whole hash key if no sort key is given.
 func (c *call) write(
 	op load.Op, w kv.Write, o *store.WriteOptions, use func(*route.Result) error, sortKey ...[]byte,
 ) error {
@@ -194,12 +195,13 @@ func (c *call) write(
 
 func hasRequestID(o *store.WriteOptions) bool { return o != nil && o.RequestID != nil }
 
-// writeID returns the id for a request id. Shards store it, so it must not change between releases. Its fingerprint is
-// a hash of the call in the binary protocol, whichever protocol the client uses.
+// writeID derives a kv.WriteID from a client's request ID. Shards store the result, so the derivation must
+// not change between releases. The fingerprint is a hash of the call encoded in the binary protocol,
+// regardless of which protocol the client uses.
 func (c *call) writeID(requestID string, sortKey ...[]byte) kv.WriteID {
 	ctx, hash := context.Background(), sha256.New()
 	p := dialect.Dialect{}.Protocol(thrift.NewStreamTransportW(hash))
-	// Writes to a hash do not fail.
+	// Writing to a hash function cannot fail.
 	_ = p.WriteString(ctx, c.Method)
 	_ = c.args.Write(ctx, p)
 	_ = p.Flush(ctx)
@@ -207,11 +209,11 @@ func (c *call) writeID(requestID string, sortKey ...[]byte) kv.WriteID {
 	return kv.NamedID(name, binary.BigEndian.Uint64(hash.Sum(nil)))
 }
 
-// acknowledge answers a write that returns nothing.
+// acknowledge replies to a write that has no return value.
 func (c *call) acknowledge(r *route.Result) error {
 	err := checkAccepted(r)
 	if err == nil {
-		c.reply(&store.StorePutResult{}) // all such results are encoded alike
+		c.reply(&store.StorePutResult{}) // all void results have the same encoding
 	}
 	return err
 }
