@@ -23,7 +23,7 @@ func (e replyError) Error() string { return string(e) }
 const (
 	errKeyTooLarge replyError = "ERR the key is too large for a script or a command like RENAME, which need to copy " +
 		"it; nothing was applied"
-	errDiverged replyError = "PARTIAL a write has failed at the leader, and the others were applied"
+	errDiverged replyError = "PARTIAL one write failed at the leader, but the others were applied"
 )
 
 // errConflict means that a key has changed since it was read. Nothing was written.
