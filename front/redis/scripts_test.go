@@ -235,7 +235,7 @@ func TestTheCommandsOfAScriptCountTowardsItsDuration(t *testing.T) {
 			time.Sleep(2 * time.Second)
 			return []byte("+PONG\r\n"), nil
 		}})
-		require.ErrorContains(t, err, "have run for more than 5s")
+		require.ErrorContains(t, err, "ran for more than 5s")
 		require.Equal(t, 3, commands)
 	})
 }
