@@ -731,7 +731,7 @@ func TestReplicaServerIsNoMetaServer(t *testing.T) {
 		if len(metas) == 1 {
 			require.ErrorIs(t, err, client.ErrNotSupported)
 			require.NotErrorIs(t, err, client.ErrTimeout)
-			require.ErrorContains(t, err, "at "+replica+", but no meta server")
+			require.ErrorContains(t, err, "at "+replica+" is not a meta server")
 		} else {
 			require.NoError(t, err)
 		}
