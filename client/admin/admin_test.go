@@ -43,7 +43,7 @@ func TestLifeOfATable(t *testing.T) {
 	_, err = a.CreateTable(ctx, "odd", admin.CreateOptions{Partitions: 3})
 	require.ErrorIs(t, err, client.ErrInvalidArgument)
 	_, err = a.CreateTable(ctx, "single", admin.CreateOptions{Partitions: 1})
-	require.ErrorContains(t, err, "the Go client of Pegasus opens no table of one partition")
+	require.ErrorContains(t, err, "the Pegasus Go client cannot open a table with one partition")
 
 	tab, err := a.GetTable(ctx, "users")
 	require.NoError(t, err)
