@@ -174,7 +174,7 @@ func TestCopy(t *testing.T) {
 		itself.From = to
 		for reason, c := range map[string]*clustercopy.Copy{
 			"did not write": p.newCopy("taken"), "no table": p.newCopy("misspelt"), "model bins": p.newCopy(), "same cluster": itself,
-			"needs a source": {To: to},
+			"requires a source": {To: to},
 		} {
 			_, _, err := c.Plan(ctx)
 			require.ErrorAs(t, err, new(*admin.Failure))
