@@ -75,7 +75,7 @@ func TestNothingNamedIsNothingDone(t *testing.T) {
 	table, txns, wipes := open(t)
 	ctx, keyless := t.Context(), documents.Document{"city": []byte("Turin")}
 	for _, err := range []error{table.Upsert(ctx, keyless), table.Delete(ctx, keyless), table.DeleteFields(ctx, keyless, "city")} {
-		require.ErrorContains(t, err, `no field "id"`)
+		require.ErrorContains(t, err, `missing the primary key field "id"`)
 	}
 	require.ErrorContains(t, table.Upsert(ctx, documents.Document{"id": {1}, "": {1}}), "no name")
 	require.NoError(t, table.DeleteFields(ctx, documents.Document{"id": {1}}))
