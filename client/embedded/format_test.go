@@ -47,9 +47,9 @@ func FuzzRecord(f *testing.F) {
 
 func TestForeignFilesAreRefusedAndKept(t *testing.T) {
 	for content, want := range map[string]string{
-		"the notes of somebody else":                                  "no file of a copy",
+		"the notes of somebody else":                                  "not part of a local table copy",
 		currentMagic + "\x02" + strings.Repeat("\x00", currentSize-9): "has format 2",
-		currentMagic + "\x01" + strings.Repeat("\x00", 7):             "cut short",
+		currentMagic + "\x01" + strings.Repeat("\x00", 7):             "is truncated",
 	} {
 		path := filepath.Join(t.TempDir(), "current")
 		require.NoError(t, os.WriteFile(path, []byte(content), 0o644))

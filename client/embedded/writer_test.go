@@ -296,7 +296,7 @@ func TestRenamedDirectoryIsCopiedAnew(t *testing.T) {
 	require.Empty(t, w.cursor)
 	require.Empty(t, contents(r))
 	_, err := OpenReadOnly(after)
-	require.ErrorContains(t, err, "it is being made")
+	require.ErrorContains(t, err, "the copy is still being made")
 	require.NoError(t, w.close())
 }
 
