@@ -30,7 +30,8 @@ func (t *Table[V]) Update(ctx context.Context, hashKey, sortKey string, change f
 		case written:
 			return value, nil
 		case attempt == retry.MaxConflicts:
-			return zero, fmt.Errorf("update %s %q %q: %w: others have changed it %d times meanwhile", t.raw.Name(), hashKey, sortKey, client.ErrConflict, attempt)
+			return zero, fmt.Errorf("update %s %q %q: %w: other writers changed the record %d times during the update",
+				t.raw.Name(), hashKey, sortKey, client.ErrConflict, attempt)
 		}
 		backoff.Wait(ctx) // if ctx has ended, the next read reports it
 	}
