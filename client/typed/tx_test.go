@@ -48,7 +48,7 @@ func TestInvalidWriteAbortsTheTransaction(t *testing.T) {
 		require.ErrorContains(t, numbers.Raw().Transact(t.Context(), func(tx *client.Tx) error {
 			other.In(tx).Set("a", "", "text")
 			return nil
-		}), "another table")
+		}), "a different table")
 		require.Zero(t, cluster.Len("temp"))
 	})
 }
