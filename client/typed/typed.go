@@ -4,12 +4,14 @@
 //	err := users.Set(ctx, "ada", "profile", User{Name: "Ada"})
 //	user, err := users.Get(ctx, "ada", "profile")
 //
-// It is the API for JSON documents. [Table.Find] and [Aggregate] run a [Query], [Table.UpdateFields] and
-// [Table.UpdateWhere] change fields at the servers, [Table.Transact] changes several records at once, and
-// [Table.Consume] follows the changes. Store times as [Time], so that they sort.
+// It is the API for working with JSON documents. [Table.Find] and [Aggregate] run a [Query],
+// [Table.UpdateFields] and [Table.UpdateWhere] change fields on the servers, [Table.Transact] changes several
+// records atomically, and [Table.Consume] processes the change feed. Store times as [Time] so that they sort
+// correctly.
 //
-// Errors are those of package client, and ErrCodec. Except for loops and feeds, each call of a Table has a form that
-// ends in Async. It encodes its arguments before it returns, and client.Client.Drain waits for it.
+// Calls return the errors of package client, or ErrCodec. Each method of Table, except for iterators and
+// feeds, has an asynchronous version whose name ends in Async. That version encodes its arguments before it
+// returns, and client.Client.Drain waits for it.
 package typed
 
 import (
@@ -22,11 +24,13 @@ import (
 	"github.com/arionkv/arion/client"
 )
 
-// ErrCodec means that a value could not be encoded or decoded. Nothing has been written then, except by UpdateFields.
+// ErrCodec means that a value could not be encoded or decoded. Nothing has been written in that case, unless
+// the call was UpdateFields.
 var ErrCodec = errors.New("the value does not fit the codec")
 
-// Table is a table of the model records whose values are of type V. It is safe for concurrent use.
-// Several Tables with different types may share one table, each for its own keys.
+// Table is a handle on a table of model records whose values have type V. It is safe for concurrent use.
+// Several Tables with different value types may share one underlying table, as long as each uses its own
+// keys.
 type Table[V any] struct {
 	raw   *client.Table
 	codec Codec[V]
@@ -35,10 +39,10 @@ type Table[V any] struct {
 // New returns a handle on t that converts values with codec. It does no I/O.
 func New[V any](t *client.Table, codec Codec[V]) *Table[V] { return &Table[V]{t, codec} }
 
-// Raw returns the table for the operations that this package lacks.
+// Raw returns the underlying client.Table, for operations that this package does not provide.
 func (t *Table[V]) Raw() *client.Table { return t.raw }
 
-// Get reads a value. A record that does not exist is client.ErrNotFound.
+// Get reads a value. It returns client.ErrNotFound if the record does not exist.
 func (t *Table[V]) Get(ctx context.Context, hashKey, sortKey string) (value V, err error) {
 	data, err := t.raw.Get(ctx, []byte(hashKey), []byte(sortKey))
 	if err != nil {
@@ -47,7 +51,7 @@ func (t *Table[V]) Get(ctx context.Context, hashKey, sortKey string) (value V, e
 	return t.decode(hashKey, sortKey, data)
 }
 
-// Set writes a value that never expires, unless the table has a default TTL.
+// Set writes a value without a TTL. The table's default TTL applies, if it has one.
 func (t *Table[V]) Set(ctx context.Context, hashKey, sortKey string, value V) error {
 	return t.SetTTL(ctx, hashKey, sortKey, value, 0)
 }
@@ -61,31 +65,32 @@ func (t *Table[V]) SetTTL(ctx context.Context, hashKey, sortKey string, value V,
 	return t.raw.SetTTL(ctx, []byte(hashKey), []byte(sortKey), data, ttl)
 }
 
-// Del deletes a record. It is no error if there is none.
+// Del deletes a record. It is not an error if the record does not exist.
 func (t *Table[V]) Del(ctx context.Context, hashKey, sortKey string) error {
 	return t.raw.Del(ctx, []byte(hashKey), []byte(sortKey))
 }
 
-// Record is what Scan, All and ParallelScan deliver.
+// Record is a decoded record, as returned by Scan, All and ParallelScan.
 type Record[V any] struct {
 	HashKey, SortKey string
 	Value            V
 }
 
-// Range selects records of a hash key. The zero value selects all, in ascending order of their sort keys.
+// Range selects records under one hash key. The zero value selects all records, in ascending order of sort
+// key.
 type Range struct {
-	From    string // the lowest sort key
-	Below   string // the sort key above the last; empty = no bound
-	Prefix  string // with which the sort keys begin
-	Reverse bool   // the highest sort key comes first
-	Limit   int    // the most records; 0 = all
+	From    string // the inclusive lower bound of the sort keys
+	Below   string // the exclusive upper bound of the sort keys; empty means no bound
+	Prefix  string // the prefix that sort keys must have
+	Reverse bool   // return the records in descending order
+	Limit   int    // the maximum number of records; 0 means no limit
 }
 
-// maxPage is the most records that a scan fetches at a time.
+// maxPage is the maximum number of records that a scan fetches in one request.
 const maxPage = 500
 
-// Scan iterates over records of a hash key. A record that cannot be decoded comes with its keys and
-// ErrCodec, and the iteration may go on. Any other error ends it.
+// Scan returns an iterator over the records under a hash key. A record that cannot be decoded is yielded with
+// its keys and ErrCodec, and the iteration can continue. Any other error stops the iteration.
 func (t *Table[V]) Scan(ctx context.Context, hashKey string, r Range) iter.Seq2[Record[V], error] {
 	return func(yield func(Record[V], error) bool) {
 		if r.Limit < 0 {
@@ -99,8 +104,8 @@ func (t *Table[V]) Scan(ctx context.Context, hashKey string, r Range) iter.Seq2[
 	}
 }
 
-// All iterates over the whole table. The records of a hash key come together and in order, and the hash keys
-// in no useful order. Errors are as with Scan.
+// All returns an iterator over the whole table. The records of each hash key are contiguous and sorted, but
+// the hash keys are in no particular order. It reports errors in the same way as Scan.
 func (t *Table[V]) All(ctx context.Context) iter.Seq2[Record[V], error] {
 	return func(yield func(Record[V], error) bool) {
 		parts, err := t.ParallelScan(ctx, 1)
@@ -112,9 +117,10 @@ func (t *Table[V]) All(ctx context.Context) iter.Seq2[Record[V], error] {
 	}
 }
 
-// ParallelScan divides All into at most n parts, to be iterated on goroutines of their own. Each record belongs to
-// exactly one part, together with the other records of its hash key. A part can be iterated once, and holds no
-// resources before or after that. Errors are as with Scan.
+// ParallelScan splits a scan of the whole table into at most n iterators, which can run on separate
+// goroutines. Each record belongs to exactly one iterator, together with the other records of its hash key.
+// An iterator can be used only once, and holds resources only while it is running. Errors are reported in the
+// same way as by Scan.
 func (t *Table[V]) ParallelScan(ctx context.Context, n int) ([]iter.Seq2[Record[V], error], error) {
 	scanners, err := t.raw.UnorderedScanners(ctx, n, client.ScanOptions{})
 	if err != nil {
@@ -130,7 +136,7 @@ func (t *Table[V]) ParallelScan(ctx context.Context, n int) ([]iter.Seq2[Record[
 	return parts, nil
 }
 
-// deliver decodes the rows of s, at most limit of them unless that is 0.
+// deliver decodes and yields the rows of s. It stops after limit rows, unless limit is 0.
 func (t *Table[V]) deliver(ctx context.Context, s *client.Scanner, limit int, yield func(Record[V], error) bool) {
 	n := 0
 	for row, err := range s.Rows(ctx) {

@@ -8,14 +8,16 @@ import (
 	"github.com/arionkv/arion/client"
 )
 
-// ErrTaken means that a value of a Unique has another owner.
+// ErrTaken means that a value of a Unique has already been claimed by another owner.
 var ErrTaken = errors.New("already taken")
 
-// Unique gives each value, such as an e-mail address, to at most one owner. An index cannot, since its entries lie in
-// many shards. Claim the value in the transaction that stores it, and release it in the one that changes or deletes it.
+// Unique enforces that each value, such as an email address, belongs to at most one owner. An index cannot
+// enforce this, because its entries are spread over many shards. Claim the value in the transaction that
+// stores it, and release it in the transaction that changes or deletes it.
 //
-// A claim is a record with the hash key prefix + value, the sort key "owner", and the owner as its value. It gets the
-// table's default TTL, if there is one. Two clusters that duplicate to each other can both grant a value.
+// A claim is stored as a record with the hash key prefix + value, the sort key "owner", and the owner as its
+// value. The table's default TTL applies to it, if there is one. Uniqueness is not enforced between two
+// clusters that duplicate to each other: both can grant the same value.
 type Unique struct {
 	owners *Table[string]
 	prefix string
@@ -23,15 +25,17 @@ type Unique struct {
 
 const ownerKey = "owner"
 
-// NewUnique returns a handle on the claims under a prefix, with which no other hash keys of t may begin. It does no I/O.
+// NewUnique returns a handle on the claims that are stored under prefix. No other hash keys in t may start
+// with that prefix. It does no I/O.
 func NewUnique(t *client.Table, prefix string) *Unique { return &Unique{New(t, String()), prefix} }
 
-// Owner returns who has claimed a value, or client.ErrNotFound.
+// Owner returns the owner of a value, or client.ErrNotFound if the value is unclaimed.
 func (u *Unique) Owner(ctx context.Context, value string) (string, error) {
 	return u.owners.Get(ctx, u.prefix+value, ownerKey)
 }
 
-// Claim gives a value to an owner when tx commits. It returns ErrTaken if another owner has it.
+// Claim assigns a value to an owner when tx commits. It returns ErrTaken if the value belongs to another
+// owner.
 func (u *Unique) Claim(ctx context.Context, tx *client.Tx, value, owner string) error {
 	owners := u.owners.In(tx)
 	switch present, err := owners.Get(ctx, u.prefix+value, ownerKey); {
@@ -45,7 +49,7 @@ func (u *Unique) Claim(ctx context.Context, tx *client.Tx, value, owner string) 
 	return nil
 }
 
-// Release frees a value when tx commits. It does nothing unless this owner has it.
+// Release frees a value when tx commits. It does nothing if the value does not belong to the given owner.
 func (u *Unique) Release(ctx context.Context, tx *client.Tx, value, owner string) error {
 	owners := u.owners.In(tx)
 	switch present, err := owners.Get(ctx, u.prefix+value, ownerKey); {

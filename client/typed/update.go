@@ -9,18 +9,20 @@ import (
 	"github.com/arionkv/arion/internal/retry"
 )
 
-// Update replaces a value with what change makes of it, and returns the new value. If there is no record,
-// change gets the zero value and found is false. The record keeps its expiry time. The hash key must not be empty.
-// The whole value is encoded anew, which drops members of a document that V lacks; see UpdateFields.
+// Update reads a value, calls change with it, writes the result, and returns the new value. If the record
+// does not exist, change receives the zero value and found is false. The record keeps its expiry time. The
+// hash key must not be empty. The whole value is re-encoded, so any document fields that V does not have are
+// lost; UpdateFields preserves them.
 //
-// If another writer comes in between, change is called again with the newer value, so it should have no side
-// effects. Its error is returned as it is, and nothing is written. After 100 conflicts the error is
-// client.ErrConflict. change is not run again after an unknown outcome; see client.IsUnknownOutcome.
+// If another writer changes the record in the meantime, change is called again with the newer value, so it
+// should have no side effects. If change returns an error, nothing is written and Update returns that error
+// unchanged. After 100 conflicts, Update fails with client.ErrConflict. change is not called again after a
+// write with an unknown outcome; see client.IsUnknownOutcome.
 func (t *Table[V]) Update(ctx context.Context, hashKey, sortKey string, change func(old V, found bool) (V, error)) (V, error) {
 	var zero V
 	backoff := retry.Conflicts()
 	for attempt := 1; ; attempt++ {
-		pinned := New(t.raw.Pinned(), t.codec) // a version means nothing in another table
+		pinned := New(t.raw.Pinned(), t.codec) // record versions are only meaningful within one table
 		value, written, err := pinned.tryUpdate(ctx, hashKey, sortKey, change)
 		replaced := errors.Is(err, client.ErrTableReplaced) && !client.IsUnknownOutcome(err)
 		switch {
@@ -33,7 +35,7 @@ func (t *Table[V]) Update(ctx context.Context, hashKey, sortKey string, change f
 			return zero, fmt.Errorf("update %s %q %q: %w: other writers changed the record %d times during the update",
 				t.raw.Name(), hashKey, sortKey, client.ErrConflict, attempt)
 		}
-		backoff.Wait(ctx) // if ctx has ended, the next read reports it
+		backoff.Wait(ctx) // if ctx is done, the next read reports the error
 	}
 }
 
@@ -58,14 +60,16 @@ func (t *Table[V]) tryUpdate(ctx context.Context, hashKey, sortKey string, chang
 	}
 	unchanged := client.HasVersion(sort, old.Version)
 	r, err := t.raw.Txn(hash).If(unchanged).Then(client.ReplaceMutation(sort, data)).Commit(ctx)
-	if errors.Is(err, client.ErrInvalidArgument) && !client.IsUnknownOutcome(err) { // for an earlier release
+	// retry in the form that older servers accept
+	if errors.Is(err, client.ErrInvalidArgument) && !client.IsUnknownOutcome(err) {
 		r, err = t.raw.Txn(hash).If(unchanged).Then(client.PutUntilMutation(sort, data, old.Expires)).Commit(ctx)
 	}
 	return value, r.Held, err
 }
 
-// UpdateFields is client.Table.Update for a JSON value, and always returns the new value. Unlike Update it takes one
-// round trip, never conflicts, and keeps the members that V lacks. After ErrCodec, the update has been applied.
+// UpdateFields is like client.Table.Update for a JSON value, and always returns the new value. Unlike Update,
+// it needs only one round trip, never conflicts, and preserves document fields that V does not have. If it
+// fails with ErrCodec, the update has still been applied.
 func (t *Table[V]) UpdateFields(ctx context.Context, hashKey, sortKey string, u client.Update) (zero V, _ error) {
 	r, err := t.raw.Update(ctx, []byte(hashKey), []byte(sortKey), t.rawUpdate(u))
 	if err != nil {
