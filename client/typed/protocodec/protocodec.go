@@ -1,5 +1,5 @@
-// Package protocodec stores the values of a typed.Table as Protocol Buffers. It is a package of its own, so
-// that other programs do not compile that library.
+// Package protocodec stores the values of a typed.Table as Protocol Buffers. It is a separate package so that
+// other programs do not have to compile the protobuf library.
 package protocodec
 
 import (
@@ -16,7 +16,7 @@ type codec[M proto.Message] struct{}
 func (codec[M]) Marshal(m M) ([]byte, error) { return proto.Marshal(m) }
 
 func (codec[M]) Unmarshal(data []byte) (M, error) {
-	var none M // a nil pointer, which still knows its type
+	var none M // a nil pointer is enough to obtain the message type
 	m := none.ProtoReflect().Type().New().Interface().(M)
 	return m, proto.Unmarshal(data, m)
 }
