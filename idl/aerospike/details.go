@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// DetailLevel is how much a client wants to know about a failure. Each level includes the lower ones.
+// DetailLevel is the amount of error detail that a client requests. Each level includes the lower levels.
 type DetailLevel uint8
 
 // The levels of detail.
@@ -16,32 +16,33 @@ const (
 	DetailTrace
 )
 
-// info4DetailShift is the position of the two bits of Info4 that hold a DetailLevel.
+// info4DetailShift is the position of the two bits in Info4 that hold the DetailLevel.
 const info4DetailShift = 5
 
 // DetailLevel returns the level of detail that a request asks for.
 func (m *Message) DetailLevel() DetailLevel { return DetailLevel(m.Info4 >> info4DetailShift & 3) }
 
-// RaiseDetailLevel makes a request ask for at least the given level.
+// RaiseDetailLevel raises the detail level of a request to at least the given level.
 func (m *Message) RaiseDetailLevel(level DetailLevel) {
 	m.Info4 = m.Info4&^(3<<info4DetailShift) | byte(max(level, m.DetailLevel()))<<info4DetailShift
 }
 
-// Details explains a result code. It is the content of FieldErrorDetails.
+// Details provides additional information about a result code. It is the content of FieldErrorDetails.
 type Details struct {
-	// Subcode narrows the result code down. Zero means that there is none.
+	// Subcode makes the result code more specific. Zero means that there is no subcode.
 	Subcode uint8
 	Message string
-	// InExpression is true if an expression could not be compiled. Text implies it.
+	// InExpression is true if an expression could not be compiled. A non-nil Text implies the same.
 	InExpression bool
-	// Text locates the mistake in an expression that was sent as text.
+	// Text is the location of the error in an expression that was sent as text.
 	Text *TextSpan
 }
 
-// TextSpan is a range of bytes in a text.
+// TextSpan is a range of bytes in the text of an expression.
 type TextSpan struct{ Offset, Length int }
 
-// maxDetailMessage keeps the encoded details within the 1,024 bytes that clients accept.
+// maxDetailMessage is the maximum length of a message. It keeps the encoded details within the 1,024 bytes
+// that clients accept.
 const maxDetailMessage = 960
 
 // The keys of the MessagePack map that holds the details.
@@ -51,7 +52,7 @@ const (
 	detailTrace   = 3
 )
 
-// The keys of the trace, which is a nested map, and the values that Arion sends.
+// The keys of the trace, which is a nested map, followed by the values that Arion sends in it.
 const (
 	tracePhase    = 1
 	traceLanguage = 8
@@ -69,7 +70,7 @@ const (
 	packStr16  = 0xda
 )
 
-// Encode returns the parts of d that the level includes, or nil if there are none.
+// Encode encodes the parts of d that the given level includes. It returns nil if there are none.
 func (d *Details) Encode(level DetailLevel) []byte {
 	b := []byte{packFixMap}
 	if level >= DetailSubcode && d.Subcode != 0 {
