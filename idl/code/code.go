@@ -9,9 +9,9 @@ import "github.com/arionkv/arion/idl/pegasus/code"
 type (
 	// Code is the outcome of a call.
 	Code = code.Code
-	// Class says what a caller can do about a Code.
+	// Class indicates how a caller should react to a Code.
 	Class = code.Class
-	// Status is the storage engine's answer inside a data reply.
+	// Status is the storage engine's result, which is included in the reply to a data request.
 	Status = code.Status
 	// Error is a Code with the server's explanation.
 	Error = code.Error
@@ -23,7 +23,7 @@ func Errorf(c Code, format string, args ...any) error { return code.Errorf(c, fo
 // Of returns the Code that err carries.
 func Of(err error) Code { return code.Of(err) }
 
-// Parse finds a Code by its name on the wire.
+// Parse looks up a Code by its name on the wire.
 func Parse(name string) (Code, bool) { return code.Parse(name) }
 
 // The classes.
