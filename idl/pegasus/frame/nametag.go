@@ -2,13 +2,13 @@ package frame
 
 import "hash/crc32"
 
-// A request addresses its table by an id, which stays with the table when its name passes to
-// another. Arion's client therefore adds a tag of the name that it means. It sends none to Apache
-// Pegasus, and earlier servers of Arion ignore it.
+// A request addresses its table by an ID, which stays with the table when the table's name is given to
+// another. Arion's client therefore adds a tag derived from the name that it intends to use. It sends no tag
+// to Apache Pegasus, and earlier Arion servers ignore the tag.
 const (
-	nameTagAt    = 20  // in a header of version 0: the body's crc, which no peer checks
-	nameTagField = 101 // in request_meta
+	nameTagAt    = 20  // the offset in a version 0 header; it reuses the body's CRC field, which no peer checks
+	nameTagField = 101 // the field ID in request_meta
 )
 
-// TagOf returns the Header.NameTag of a table's name. It is never 0.
+// TagOf returns the Header.NameTag for a table name. The tag is never 0.
 func TagOf(table string) uint32 { return max(crc32.ChecksumIEEE([]byte(table)), 1) }

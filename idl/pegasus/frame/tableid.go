@@ -2,12 +2,13 @@ package frame
 
 import "math"
 
-// threadHashFactor is what Pegasus's clients multiply a table's id by, before they add the partition, to get the
-// ThreadHash of a request.
+// threadHashFactor is used by Pegasus clients to compute the ThreadHash of a request: they multiply the
+// table's ID by this factor and add the partition index.
 const threadHashFactor = 7919
 
-// MaxTableID returns the highest id that Pegasus's Python and Node clients can use for a table with so many
-// partitions. They fail if the thread hash does not fit its signed 32 bits, whereas the other clients let it wrap.
+// MaxTableID returns the highest table ID that the Pegasus Python and Node clients can use for a table with
+// the given number of partitions. These clients fail if the thread hash overflows a signed 32-bit integer,
+// whereas the other clients let it wrap around.
 func MaxTableID(partitions int32) int32 {
 	return (math.MaxInt32 - max(partitions-1, 0)) / threadHashFactor
 }

@@ -2,8 +2,8 @@ package frame
 
 import "encoding/binary"
 
-// Arion's own clients may put a trailer behind the body of a request. A body of Thrift always ends with a zero byte,
-// so the last byte tells whether there is one:
+// Arion's own clients may append a trailer to the body of a request. A Thrift body always ends with a zero
+// byte, so the last byte of the frame shows whether a trailer is present:
 //
 //	body │ trailer │ its length u32 │ trailerMark
 const (
@@ -11,14 +11,16 @@ const (
 	trailerEnd  = 5
 )
 
-// FinishTrailer ends a request of version 0 to which a trailer has been appended at an offset.
+// FinishTrailer completes a version 0 request to which a trailer has been appended at offset at. It adds the
+// trailer's length and mark, and updates the body length in the header.
 func FinishTrailer(b []byte, at int) []byte {
 	b = append(binary.BigEndian.AppendUint32(b, uint32(len(b)-at)), trailerMark)
 	binary.BigEndian.PutUint32(b[16:], uint32(len(b)-thft0Len))
 	return b
 }
 
-// CutTrailer divides the arguments of a request from its trailer, which is empty if there is none.
+// CutTrailer splits the body of a request into its arguments and its trailer. The trailer is empty if the
+// request has none.
 func (h *Header) CutTrailer(b []byte) (args, trailer []byte) {
 	end := len(b) - trailerEnd
 	if h.NameTag == 0 || end < 0 || b[len(b)-1] != trailerMark {
