@@ -1,8 +1,9 @@
-// Package glob matches the patterns of Redis's SCAN and KEYS.
+// Package glob matches the glob patterns of the Redis commands SCAN and KEYS.
 package glob
 
-// Match reports whether s matches a pattern with *, ?, [a-z], [^a-z] and \ as an escape. After a
-// mismatch only the last star takes another byte, so the time is at most the product of the lengths.
+// Match reports whether s matches a pattern, which may contain *, ?, [a-z], [^a-z] and the escape character
+// \. After a mismatch, Match backtracks only to the last *, so its running time is at most proportional to
+// the product of the two lengths.
 func Match(pattern, s []byte) bool {
 	var afterStar, retry []byte
 	starred := false
@@ -28,7 +29,7 @@ func Match(pattern, s []byte) bool {
 	return len(pattern) == 0
 }
 
-// matchByte takes the first element off a pattern, and reports whether c matches it.
+// matchByte reports whether c matches the first element of a pattern, and returns the rest of the pattern.
 func matchByte(pattern []byte, c byte) (rest []byte, ok bool) {
 	switch {
 	case len(pattern) == 0:
@@ -43,7 +44,8 @@ func matchByte(pattern []byte, c byte) (rest []byte, ok bool) {
 	return pattern[1:], pattern[0] == c
 }
 
-// matchClass is matchByte behind an opening bracket. The end of the pattern closes it too.
+// matchClass is like matchByte for a character class, where p starts after the opening bracket. The end of
+// the pattern also terminates the class.
 func matchClass(p []byte, c byte) (rest []byte, ok bool) {
 	negated := len(p) > 0 && p[0] == '^'
 	if negated {
