@@ -40,7 +40,7 @@ func (d *decoder) fail(err error) {
 	}
 }
 
-var errTruncated = errors.New("the data end too early")
+var errTruncated = errors.New("unexpected end of data")
 
 // take returns from 1 to n bytes, which are valid until the next read, or nil after an error.
 func (d *decoder) take(n uint64) []byte {
@@ -105,14 +105,14 @@ func (d *decoder) length() (n uint64, special bool) {
 	case low <= 1:
 		return d.bigEndian(4 << low), false
 	}
-	d.fail(fmt.Errorf("no length begins with %#x", first))
+	d.fail(fmt.Errorf("invalid first byte %#x in a length", first))
 	return 0, false
 }
 
 func (d *decoder) number() uint64 {
 	n, special := d.length()
 	if special {
-		d.fail(errors.New("a string stands in place of a number"))
+		d.fail(errors.New("found a string where a number was expected"))
 	}
 	return n
 }

@@ -98,7 +98,7 @@ func NewReader(in io.Reader) (*Reader, error) {
 	r := &Reader{d: decoder{in: bufio.NewReaderSize(in, chunk), maxString: MaxString}}
 	var ok bool
 	if r.d.version, ok = versionOf(r.d.bytes(magicLen)); !ok && r.d.err == nil {
-		return nil, errors.New("the file does not begin as an RDB file does")
+		return nil, errors.New("the file does not start with an RDB header")
 	}
 	return r, r.d.err
 }
@@ -235,7 +235,7 @@ func ParseDump(payload []byte, maxBytes int) (Type, []Field, error) {
 	t := v.begin(d, encoding)
 	fields, err := v.all(d, maxBytes)
 	if err == nil && d.offset != int64(end) {
-		return t, nil, errors.New("bytes follow the value")
+		return t, nil, errors.New("unexpected bytes after the value")
 	}
 	return t, fields, err
 }

@@ -126,7 +126,7 @@ func (d *decoder) skipModuleValues() {
 		case text:
 			d.skipString()
 		default:
-			d.fail(fmt.Errorf("a module's value is of the unknown kind %d", kind))
+			d.fail(fmt.Errorf("a module's value has the unknown kind %d", kind))
 		}
 	}
 }

@@ -106,7 +106,7 @@ func (v *value) nextPacked(d *decoder) (f Field, err error) {
 		f.ExpiryMS, err = strconv.ParseInt(string(p.next()), 10, 64)
 	}
 	if p.damaged || err != nil || f.ExpiryMS < 0 {
-		d.fail(errors.New("a small hash is damaged"))
+		d.fail(errors.New("the packed encoding of a small hash is damaged"))
 	}
 	return f, d.err
 }
