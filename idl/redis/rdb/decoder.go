@@ -11,17 +11,18 @@ import (
 	"strconv"
 )
 
-// chunk is how much is read at once.
+// chunk is the number of bytes that are read at a time.
 const chunk = 64 << 10
 
-// jones is the table of Redis's CRC-64, whose polynomial is named after its author.
+// jones is the table for the CRC-64 that Redis uses, which has the Jones polynomial.
 var jones = crc64.MakeTable(0x95ac9329ac4bc9b5)
 
-// checksum continues a sum. Unlike package crc64, Redis does not invert it at the beginning and the end.
+// checksum updates sum with the bytes of b. Unlike package crc64, Redis does not invert the sum before and
+// after the computation.
 func checksum(sum uint64, b []byte) uint64 { return ^crc64.Update(^sum, jones, b) }
 
-// decoder reads the numbers and strings of the format. After the first error all reads give zeros, so callers
-// check it once.
+// decoder reads the numbers and strings of the RDB format. After the first error, all reads return zero
+// values, so callers only need to check err once.
 type decoder struct {
 	in        *bufio.Reader
 	version   uint64
@@ -42,7 +43,7 @@ func (d *decoder) fail(err error) {
 
 var errTruncated = errors.New("unexpected end of data")
 
-// take returns from 1 to n bytes, which are valid until the next read, or nil after an error.
+// take returns between 1 and n bytes, or nil after an error. The bytes are valid until the next read.
 func (d *decoder) take(n uint64) []byte {
 	if d.err != nil {
 		return nil
@@ -56,7 +57,7 @@ func (d *decoder) take(n uint64) []byte {
 		return nil
 	}
 	d.offset, d.checksum = d.offset+int64(len(b)), checksum(d.checksum, b)
-	_, _ = d.in.Discard(len(b)) // they are in the buffer
+	_, _ = d.in.Discard(len(b)) // cannot fail: the bytes are already buffered
 	return b
 }
 
@@ -66,7 +67,7 @@ func (d *decoder) skip(n uint64) {
 	}
 }
 
-// bytes returns a copy of the next n bytes. It is not nil.
+// bytes returns a copy of the next n bytes. The result is never nil.
 func (d *decoder) bytes(n uint64) []byte {
 	b := make([]byte, 0, min(n, chunk))
 	for uint64(len(b)) < n && d.err == nil {
@@ -90,7 +91,8 @@ func (d *decoder) bigEndian(size uint64) uint64 {
 	return binary.BigEndian.Uint64(b[:])
 }
 
-// length reads a number, or with special set the number of a string's encoding.
+// length reads a length-encoded number. If special is true, n instead identifies the special encoding of a
+// string.
 //
 //	00nnnnnn │ 01nnnnnn nnnnnnnn │ 0x80, u32 BE │ 0x81, u64 BE │ 11nnnnnn special
 func (d *decoder) length() (n uint64, special bool) {
@@ -130,11 +132,12 @@ func (d *decoder) each(element func()) {
 	}
 }
 
-// compressed is the special encoding of a string that LZF has compressed. Those below it are integers of one,
-// two and four bytes.
+// compressed is the special encoding of an LZF-compressed string. The special encodings with lower numbers
+// are integers of one, two and four bytes.
 const compressed = 3
 
-// string reads a string, which is not nil. One that is longer than maxString is skipped, and does not fit.
+// string reads a string. If the string is longer than maxString, it is skipped and fits is false. Otherwise
+// the result is never nil.
 func (d *decoder) string() (s []byte, fits bool) { return d.stringUpTo(uint64(d.maxString)) }
 
 func (d *decoder) skipString() { d.stringUpTo(0) }
@@ -163,17 +166,18 @@ func (d *decoder) stringUpTo(limit uint64) (s []byte, fits bool) {
 	return s, true
 }
 
-// signed extends the sign of a number that has so many bits.
+// signed sign-extends a number with the given width in bits.
 func signed(n uint64, bits int) int64 { return int64(n) << (64 - bits) >> (64 - bits) }
 
 func decimal(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 
-// decompress undoes LZF. It returns nil unless the result has the given size.
+// decompress decompresses LZF data. It returns nil unless the result has exactly the given size. The input is
+// a sequence of literal runs and back references:
 //
-//	000nnnnn, n+1 bytes as they are
-//	nnnddddd, [more n if that is 7], dddddddd: n+2 bytes from d+1 before the end of the output
+//	000nnnnn, then n+1 literal bytes
+//	nnnddddd, [a byte added to n if n is 7], dddddddd: copy n+2 bytes from d+1 bytes back in the output
 func decompress(in []byte, size int) []byte {
-	const maxRatio = 88 // three bytes repeat up to 264
+	const maxRatio = 88 // three input bytes expand to at most 264
 	out := make([]byte, 0, min(size, maxRatio*len(in)))
 	for len(in) > 0 {
 		n, low := int(in[0]>>5), int(in[0]&0x1f)

@@ -5,8 +5,8 @@ import (
 	"math/bits"
 )
 
-// packed reads a listpack or its predecessor, a ziplist. Both keep the elements of a small collection in one
-// string, and store those that look like integers as such.
+// packed reads a listpack or its predecessor, a ziplist. Both formats store the elements of a small
+// collection in a single string, and encode elements that look like integers as integers.
 //
 //	listpack: size u32 LE │                  count u16 LE │ elements │ 0xff
 //	ziplist:  size u32 LE │ last at u32 LE │ count u16 LE │ elements │ 0xff
@@ -50,7 +50,7 @@ func (p *packed) littleEndian(size int) uint64 {
 
 func (p *packed) integer(size int) []byte { return decimal(signed(p.littleEndian(size), 8*size)) }
 
-// next returns an element as text.
+// next returns the next element. Integers are returned as decimal text.
 func (p *packed) next() []byte {
 	if p.ziplist {
 		return p.nextOfZiplist()
@@ -80,8 +80,8 @@ func (p *packed) nextOfListpack() []byte {
 	return nil
 }
 
-// skipTrailer steps over the bytes in which a listpack repeats the size of an element, seven bits in each.
-// Older servers put a zero in front of a size that just fits, such as 16383.
+// skipTrailer skips the bytes after a listpack element that repeat the element's size, seven bits per byte.
+// Older servers add a leading zero byte if the size is the largest that fits, such as 16383.
 func (p *packed) skipTrailer(size int) {
 	if len(p.rest) > 0 && p.rest[0] == 0 {
 		p.take(1)

@@ -1,8 +1,9 @@
-// Package rdb reads the format in which Redis and Valkey save their data: whole files with a [Reader], and
-// the value of one key, as DUMP gives it, with [ParseDump]. It decodes strings and hashes, and steps over
-// the other types.
+// Package rdb reads the RDB format, in which Redis and Valkey save their data. Use a [Reader] for a whole
+// file, and [ParseDump] for the value of one key as returned by DUMP. The package decodes strings and hashes,
+// and skips the other types.
 //
-// The input may be hostile. Memory is allocated for bytes that have arrived, never for a stated length.
+// The input may be untrusted. Memory is allocated only for bytes that have actually been read, never on the
+// basis of a declared length.
 package rdb
 
 import (
@@ -15,43 +16,44 @@ import (
 	"strconv"
 )
 
-// MaxString is the length of the longest name or value that a Reader returns. It also bounds a small hash,
-// which is stored as one string.
+// MaxString is the maximum length of a name or value that a Reader returns. It also limits the total size of
+// a small hash, which is stored as one string.
 const MaxString = 32 << 20
 
 var (
-	// ErrTooLarge is for data beyond MaxString, or beyond the limit given to ParseDump.
+	// ErrTooLarge is returned for data that exceeds MaxString, or the limit passed to ParseDump.
 	ErrTooLarge = errors.New("too large")
-	// ErrChecksum is for data that do not match their checksum.
+	// ErrChecksum is returned for data that does not match its checksum.
 	ErrChecksum = errors.New("the checksum does not match")
 )
 
-// Type is the type of a key, as Redis's TYPE names it.
+// Type is the type of a key, as reported by the Redis command TYPE.
 type Type string
 
-// The types that have fields.
+// The types whose values this package decodes into fields.
 const (
 	String Type = "string"
 	Hash   Type = "hash"
 )
 
-// Key is a key without its value. Keys and fields are returned even if they have expired.
+// Key describes a key, without its value. Keys and fields are returned even if they have expired.
 type Key struct {
 	Database int
 	Name     []byte
 	Type     Type
-	ExpiryMS int64 // Unix milliseconds; 0 = none
+	ExpiryMS int64 // in Unix milliseconds; 0 if the key does not expire
 }
 
-// Field is a field of a hash. A string is one Field with a nil Name. The bytes belong to the caller.
+// Field is a field of a hash. A string value is returned as a single Field with a nil Name. The caller owns
+// the byte slices.
 type Field struct {
 	Name, Value []byte
-	ExpiryMS    int64 // the field's own, in Unix milliseconds; 0 = none
+	ExpiryMS    int64 // the field's own expiry time in Unix milliseconds; 0 if it has none
 }
 
-// The bytes that stand in place of an encoding, and begin something other than a key.
+// The opcodes. An opcode appears in place of a key's encoding byte, and starts an item other than a key.
 const (
-	opKeyMetadata  = 243 // in Valkey: a job that imports slots
+	opKeyMetadata  = 243 // in Valkey, this opcode describes a slot import job
 	opSlotInfo     = 244
 	opFunctions    = 245
 	opModuleData   = 247
@@ -66,9 +68,9 @@ const (
 )
 
 const (
-	magicLen = 9 // with the version
-	// firstWithChecksum and firstOfValkey are versions of the format. From the latter on, Valkey gives some
-	// numbers another meaning than Redis.
+	magicLen = 9 // including the version digits
+	// firstWithChecksum is the first format version that has a checksum. firstOfValkey is the first
+	// Valkey-specific version, in which some numbers have a different meaning than in Redis.
 	firstWithChecksum = 5
 	firstOfValkey     = 80
 )
@@ -83,17 +85,18 @@ func versionOf(head []byte) (version uint64, ok bool) {
 	return 0, false
 }
 
-// Reader reads the keys of a file in order, and holds no more than one field of a large hash.
+// Reader reads the keys of an RDB file in order. It holds at most one field of a large hash in memory.
 //
-// After ErrTooLarge it can go on behind the key or field. Every other error is final, and names the offset.
+// After ErrTooLarge, reading can continue with the next key or field. Every other error is permanent, and
+// includes the file offset.
 type Reader struct {
 	d        decoder
-	value    value // of the current key
+	value    value // the value of the current key
 	database int
 	ended    bool
 }
 
-// NewReader reads the header of a file.
+// NewReader reads the header of an RDB file and returns a Reader for its keys.
 func NewReader(in io.Reader) (*Reader, error) {
 	r := &Reader{d: decoder{in: bufio.NewReaderSize(in, chunk), maxString: MaxString}}
 	var ok bool
@@ -106,15 +109,15 @@ func NewReader(in io.Reader) (*Reader, error) {
 // Offset returns the number of bytes that have been consumed.
 func (r *Reader) Offset() int64 { return r.d.offset }
 
-// Trailing reports, after Next has returned io.EOF, whether more bytes follow. In an append-only file these
-// are the commands since the snapshot.
+// Trailing reports whether more bytes follow the RDB data. Call it after Next has returned io.EOF. In an
+// append-only file, these bytes are the commands that were executed after the snapshot.
 func (r *Reader) Trailing() bool {
 	_, err := r.d.in.Peek(1)
 	return err == nil
 }
 
-// Next skips what is left of the current key and returns the following one. It returns io.EOF at the end of
-// the file, once the checksum has been verified.
+// Next skips the rest of the current key and returns the next key. At the end of the file, it verifies the
+// checksum and returns io.EOF.
 func (r *Reader) Next() (Key, error) {
 	d := &r.d
 	r.value.skip(d)
@@ -141,7 +144,7 @@ func (r *Reader) Next() (Key, error) {
 	return Key{}, io.EOF
 }
 
-// begin reads the name of a key and the head of its value.
+// begin reads the name of a key and the header of its value.
 func (r *Reader) begin(k Key, encoding byte) (Key, error) {
 	d := &r.d
 	name, fits := d.string()
@@ -164,12 +167,14 @@ func (r *Reader) end() {
 		return
 	}
 	computed := d.checksum
-	if stated := d.littleEndian(8); stated != 0 && stated != computed { // 0 if the server has rdbchecksum off
+	// the stored checksum is 0 if the server has rdbchecksum disabled
+	if stated := d.littleEndian(8); stated != 0 && stated != computed {
 		d.fail(ErrChecksum)
 	}
 }
 
-// skipMetadata steps over what op begins, and returns true, unless op is the encoding of a key.
+// skipMetadata skips the item that the opcode op starts, and returns true. It returns false if op is the
+// encoding of a key instead.
 func (d *decoder) skipMetadata(op byte) bool {
 	switch op {
 	case opKeyMetadata:
@@ -208,11 +213,11 @@ func (d *decoder) skipKeyMetadata() {
 	})
 }
 
-// FieldCost is what ParseDump counts for a field beside its bytes.
+// FieldCost is the overhead in bytes that ParseDump counts for each field, in addition to its name and value.
 const FieldCost = 64
 
-// ParseDump decodes the reply of DUMP. Other types than String and Hash have no fields. It fails with
-// ErrTooLarge if the fields take more than maxBytes.
+// ParseDump decodes the reply to a DUMP command. It returns fields only for the types String and Hash. It
+// fails with ErrTooLarge if the fields need more than maxBytes.
 //
 //	┌─────────────┬───────┬────────────────┬─────────────────┐
 //	│ encoding u8 │ value │ version u16 LE │ checksum u64 LE │

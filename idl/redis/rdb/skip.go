@@ -2,11 +2,11 @@ package rdb
 
 import "fmt"
 
-// Values do not state their size, so stepping over one takes a knowledge of its encoding.
+// Values are not prefixed with their size, so skipping a value requires parsing its encoding.
 
-// skipValue steps over a value that is neither a string nor a hash, and returns its type.
+// skipValue skips a value that is neither a string nor a hash, and returns its type.
 func (d *decoder) skipValue(encoding byte) Type {
-	const lastShared = 21 // the later encodings are Redis's alone
+	const lastShared = 21 // higher encodings are specific to Redis
 	if v, ok := otherValues[encoding]; ok && (encoding <= lastShared || !d.valkey()) {
 		v.skip(d)
 		return v.is
@@ -22,7 +22,8 @@ func (d *decoder) skipValue(encoding byte) Type {
 
 const moduleValue = 7
 
-// otherValues has the built-in types by their encodings.
+// otherValues maps the encodings of the other built-in types to the type's name and a function that skips the
+// value.
 var otherValues = map[byte]struct {
 	is   Type
 	skip func(*decoder)
@@ -49,16 +50,16 @@ var otherValues = map[byte]struct {
 func (d *decoder) skipStrings() { d.each(d.skipString) }
 
 func (d *decoder) skipScoreText() {
-	const firstSpecial = 253 // not a number, and the infinities
+	const firstSpecial = 253 // bytes from 253 up stand for NaN and the infinities
 	if size := d.byte(); size < firstSpecial {
 		d.skip(uint64(size))
 	}
 }
 
-// The sizes of a stream's raw ids and times. Elsewhere an id is two numbers.
+// The sizes of the raw IDs and times in a stream. Elsewhere, an ID is stored as two length-encoded numbers.
 const streamIDLen, timeLen = 16, 8
 
-// skipStream steps over a stream in one of the five generations of its encoding.
+// skipStream skips a stream. generation selects one of the five versions of the stream encoding.
 func (d *decoder) skipStream(generation int) {
 	d.each(func() { d.skipString(); d.skipString() }) // blocks of entries
 	d.skipNumbers(3)                                  // length, last id
@@ -66,7 +67,7 @@ func (d *decoder) skipStream(generation int) {
 		d.skipNumbers(5) // first id, highest deleted id, entries added
 	}
 	d.each(func() { d.skipConsumerGroup(generation) })
-	if generation >= 4 { // what makes producers idempotent
+	if generation >= 4 { // the state for idempotent producers
 		d.skipNumbers(2)
 		d.each(func() {
 			d.skipString()
@@ -92,7 +93,7 @@ func (d *decoder) skipConsumerGroup(generation int) {
 		skipIDs()
 	})
 	if generation >= 5 {
-		skipIDs() // entries that were handed back
+		skipIDs() // entries that consumers have released back to the group
 	}
 }
 
@@ -112,7 +113,8 @@ func (d *decoder) skipArray() {
 	}
 }
 
-// skipModuleValues steps over what a module has saved: values that each begin with their kind, and then a 0.
+// skipModuleValues skips the data that a module has saved. The data is a sequence of values, each preceded by
+// its kind, and is terminated by a 0.
 func (d *decoder) skipModuleValues() {
 	const signedInteger, unsignedInteger, float, double, text = 1, 2, 3, 4, 5
 	for kind := d.number(); kind != 0 && d.err == nil; kind = d.number() {
@@ -131,7 +133,8 @@ func (d *decoder) skipModuleValues() {
 	}
 }
 
-// moduleType returns the name in a module's id: nine characters of six bits, before ten bits of version.
+// moduleType extracts the type name from a module ID, which consists of nine 6-bit characters followed by a
+// 10-bit version.
 func moduleType(id uint64) Type {
 	const characters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 	var name [9]byte

@@ -7,28 +7,29 @@ import (
 	"strconv"
 )
 
-// The encodings of strings and hashes. skip.go has those of the other types.
+// The encodings of strings and hashes. The encodings of the other types are in skip.go.
 const (
 	plainString          = 0
 	plainHash            = 4  // count, then names and values
 	ziplistHash          = 13 // one string with all names and values
 	listpackHash         = 16
-	expiringHashOfValkey = 22 // as plainHash, with an expiry behind each value
-	expiringHash         = 24 // the earliest expiry, then as plainHash with a distance from it before each name
-	expiringListpackHash = 25 // the earliest expiry, then as listpackHash with an expiry behind each value
+	expiringHashOfValkey = 22 // like plainHash, with an expiry time after each value
+	// the earliest expiry time, then like plainHash, with an offset from that time before each name
+	expiringHash         = 24
+	expiringListpackHash = 25 // the earliest expiry time, then like listpackHash, with an expiry time after each value
 )
 
 var errLargeValue = fmt.Errorf("a value is %w", ErrTooLarge)
 
-// value is the part of a string or a hash that has not been read yet.
+// value tracks the part of a string or a hash that has not been read yet.
 type value struct {
 	encoding   byte
-	left       uint64 // fields that are still in the input; a ziplist or a listpack counts as one
+	left       uint64 // the number of unread fields in the input; a ziplist or a listpack counts as one
 	earliestMS int64
-	packed     *packed // once it has been taken from the input
+	packed     *packed // set once the ziplist or listpack has been read from the input
 }
 
-// begin reads the head of a string or a hash, or the whole of any other value.
+// begin reads the header of a string or a hash. A value of any other type is skipped entirely.
 func (v *value) begin(d *decoder, encoding byte) Type {
 	*v = value{encoding: encoding, left: 1}
 	switch {
@@ -66,7 +67,7 @@ func (v *value) next(d *decoder) (f Field, err error) {
 	return f, err
 }
 
-// read takes a field from the input.
+// read reads the next field from the input.
 func (v *value) read(d *decoder) (f Field, err error) {
 	nameFits := true
 	var valueFits bool
@@ -88,7 +89,7 @@ func (v *value) read(d *decoder) (f Field, err error) {
 		}
 		f.Name, nameFits = d.string()
 		if f.Value, valueFits = d.string(); v.encoding == expiringHashOfValkey {
-			f.ExpiryMS = max(int64(d.littleEndian(8)), 0) // -1 is none
+			f.ExpiryMS = max(int64(d.littleEndian(8)), 0) // -1 means no expiry
 		}
 	}
 	if !nameFits || !valueFits {
@@ -111,16 +112,16 @@ func (v *value) nextPacked(d *decoder) (f Field, err error) {
 	return f, d.err
 }
 
-// skip steps over the fields that are still in the input, without holding them in memory.
+// skip skips the remaining fields in the input, without holding them in memory.
 func (v *value) skip(d *decoder) {
 	limit := d.maxString
 	for d.maxString = 0; v.left > 0 && d.err == nil; v.left-- {
-		_, _ = v.read(d) // what matters is in d.err
+		_, _ = v.read(d) // any relevant error is recorded in d.err
 	}
 	d.maxString, v.packed = limit, nil
 }
 
-// all returns the remaining fields, unless they take more than maxBytes.
+// all returns the remaining fields. It fails if they need more than maxBytes.
 func (v *value) all(d *decoder, maxBytes int) (fields []Field, err error) {
 	for {
 		f, err := v.next(d)
