@@ -7,12 +7,13 @@ import (
 	"strings"
 )
 
-// httpLine matches the first line of an HTTP request with any method, and a header that all have.
+// httpLine matches the request line of an HTTP request with any method, and the Host header, which every
+// request has.
 var httpLine = regexp.MustCompile(`(?i) HTTP/\d(\.\d)?\s*$|^\s*(host:|post\s)`)
 
 const blanks = " \t\r\n\v\f"
 
-// parseInline is Parser.Parse for a line of words.
+// parseInline implements Parser.Parse for an inline command, which is a line of words.
 func parseInline(args [][]byte, b []byte) (_ [][]byte, n int, err error) {
 	end := bytes.IndexByte(b[:min(len(b), MaxInline)], '\n')
 	switch {
@@ -35,7 +36,7 @@ func parseInline(args [][]byte, b []byte) (_ [][]byte, n int, err error) {
 	return words, end + 1, nil
 }
 
-// cutWord takes the first word off a line, and undoes its quotes in place.
+// cutWord splits the first word from a line, and unquotes the word in place.
 func cutWord(line []byte) (word, rest []byte, ok bool) {
 	i := bytes.IndexAny(line, blanks+`"'`)
 	if i < 0 {
@@ -56,7 +57,8 @@ func cutWord(line []byte) (word, rest []byte, ok bool) {
 	return nil, nil, false
 }
 
-// unescape returns the byte for which the first n bytes of quoted text stand.
+// unescape decodes the first character of quoted text. It returns the byte and the number of input bytes
+// consumed.
 func unescape(b []byte, quote byte) (c byte, n int) {
 	if b[0] != '\\' || len(b) == 1 || quote == '\'' && b[1] != quote {
 		return b[0], 1

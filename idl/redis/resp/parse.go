@@ -1,7 +1,7 @@
-// Package resp is the server's side of the Redis serialisation protocol, versions 2 and 3: it parses
-// commands and writes replies.
+// Package resp implements the server side of the Redis serialisation protocol (RESP), versions 2 and 3. It
+// parses commands and writes replies.
 //
-// A command is an array of byte strings, or a line of words ("inline"):
+// A command is either an array of byte strings or an "inline" line of words:
 //
 //	*2\r\n$3\r\nGET\r\n$1\r\nk\r\n          GET k\r\n
 package resp
@@ -12,39 +12,39 @@ import (
 	"strconv"
 )
 
-// The limits of a command.
+// The size limits of a command.
 const (
-	MaxArgs    = 1 << 20  // strings, including the name
-	MaxCommand = 32 << 20 // bytes as sent: twice the largest value of any table
-	MaxInline  = 64 << 10 // bytes of an inline command
+	MaxArgs    = 1 << 20  // the number of strings, including the command name
+	MaxCommand = 32 << 20 // bytes on the wire: twice the largest value that any table allows
+	MaxInline  = 64 << 10 // bytes in an inline command
 )
 
-// maxHeader bounds a line that gives a count or a length.
+// maxHeader is the maximum length of a line that contains a count or a length.
 const maxHeader = 32
 
-// Error is a violation of the protocol. Its text is for the client, whose connection must then be
+// Error is a protocol violation. Its text should be sent to the client, and the connection must then be
 // closed.
 type Error string
 
 func (e Error) Error() string { return "Protocol error: " + string(e) }
 
-// ErrHTTP marks a line of an HTTP request. A web page can make a browser send one to any port, and
-// must not be able to smuggle commands in it.
+// ErrHTTP is returned for a line that belongs to an HTTP request. A web page can make a browser send an HTTP
+// request to any port, and must not be able to smuggle Redis commands inside it.
 const ErrHTTP = Error("this is an HTTP request")
 
-// Parser finds commands in the bytes of one connection. It remembers how far it has come in an
-// incomplete command, so a long one is not parsed again with each read. The zero Parser is ready.
+// Parser parses the commands that arrive on one connection. It keeps its position within an incomplete
+// command, so that a long command is not parsed again after each read. The zero value is ready to use.
 type Parser struct {
-	count  int      // of the strings of the command at hand; 0 between commands
-	at     int      // where its next string begins
-	bounds []uint32 // begin and end of each string so far
+	count  int      // the number of strings in the current command; 0 between commands
+	at     int      // the offset of the current command's next string
+	bounds []uint32 // the start and end offsets of the strings parsed so far
 }
 
-// Parse appends the strings of the first command in b to args, and returns its length in bytes. The
-// strings alias b, which the quotes of an inline command change. There are none for an empty command.
+// Parse appends the strings of the first command in b to args, and returns the command's length in bytes. The
+// strings point into b, and unquoting an inline command modifies b. An empty command appends no strings.
 //
-// If the command is incomplete, n is 0, and the next call must pass the same bytes with more behind
-// them. Errors are of type Error. A command that would exceed maxBytes is one.
+// If the command is incomplete, n is 0, and the next call must pass the same bytes followed by more data. All
+// errors have the type Error. A command that would exceed maxBytes is an error.
 func (p *Parser) Parse(args [][]byte, b []byte, maxBytes int) (_ [][]byte, n int, err error) {
 	if len(b) == 0 {
 		return args, 0, nil
@@ -77,7 +77,7 @@ func (p *Parser) Parse(args [][]byte, b []byte, maxBytes int) (_ [][]byte, n int
 	return args, p.at, nil
 }
 
-// bulk takes the string at p.at, if all of it is there.
+// bulk consumes the bulk string at p.at if it has been received completely, and reports whether it has.
 func (p *Parser) bulk(b []byte, maxBytes int) (whole bool, err error) {
 	if p.at == len(b) {
 		return false, nil
@@ -106,7 +106,8 @@ func (p *Parser) bulk(b []byte, maxBytes int) (whole bool, err error) {
 	return true, nil
 }
 
-// header reads a line of a type byte and a number. n is its length, or 0 if it is incomplete.
+// header parses a line that consists of a type byte and a number. n is the length of the line, or 0 if the
+// line is incomplete.
 func header(b []byte) (number int64, n int, ok bool) {
 	end := bytes.IndexByte(b[:min(len(b), maxHeader)], '\n')
 	if end < 0 {

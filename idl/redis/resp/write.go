@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// Writer appends replies to a buffer. An aggregate is its header, followed by its elements.
+// Writer appends replies to a buffer. To write an aggregate, write its header and then its elements.
 type Writer struct {
 	Buf []byte
-	// V3 selects version 3. In version 2 the types that it has added are written as older ones.
+	// V3 selects RESP3. In RESP2, the types that RESP3 added are written as the equivalent older types.
 	V3 bool
 }
 
@@ -20,16 +20,16 @@ func (w *Writer) number(kind byte, n int64) {
 	w.Buf = append(strconv.AppendInt(append(w.Buf, kind), n, 10), '\r', '\n')
 }
 
-// Status writes a simple string, which must have no line break.
+// Status writes a simple string, which must not contain a line break.
 func (w *Writer) Status(text string) { w.line('+', text) }
 
-// OK writes the usual status.
+// OK writes the status reply "OK".
 func (w *Writer) OK() { w.Status("OK") }
 
 var oneLine = strings.NewReplacer("\r", " ", "\n", " ")
 
-// Error writes an error, whose first word is its code. Line breaks become blanks, so the text may
-// quote the client.
+// Error writes an error reply, whose first word is the error code. Line breaks are replaced with spaces, so
+// the text may safely include client input.
 func (w *Writer) Error(text string) { w.line('-', oneLine.Replace(text)) }
 
 // Int writes an integer.
@@ -47,7 +47,7 @@ func (w *Writer) String(s string) {
 	w.Buf = append(append(w.Buf, s...), '\r', '\n')
 }
 
-// Text writes a string that is meant to be shown to people as it is.
+// Text writes a string that is meant to be displayed verbatim.
 func (w *Writer) Text(s string) {
 	if !w.V3 {
 		w.String(s)
@@ -58,10 +58,10 @@ func (w *Writer) Text(s string) {
 	w.Buf = append(append(append(w.Buf, format...), s...), '\r', '\n')
 }
 
-// Null writes the absence of a string.
+// Null writes a null string.
 func (w *Writer) Null() { w.null('$') }
 
-// NullArray writes the absence of an array.
+// NullArray writes a null array.
 func (w *Writer) NullArray() { w.null('*') }
 
 func (w *Writer) null(kind byte) {
@@ -72,10 +72,10 @@ func (w *Writer) null(kind byte) {
 	}
 }
 
-// Array begins an array of n elements.
+// Array writes the header of an array of n elements.
 func (w *Writer) Array(n int) { w.number('*', int64(n)) }
 
-// Map begins a map of n names, each followed by its value.
+// Map writes the header of a map of n entries. Each entry is a key followed by its value.
 func (w *Writer) Map(n int) {
 	if w.V3 {
 		w.number('%', int64(n))
@@ -84,7 +84,7 @@ func (w *Writer) Map(n int) {
 	}
 }
 
-// Set begins a set of n elements.
+// Set writes the header of a set of n elements.
 func (w *Writer) Set(n int) {
 	if w.V3 {
 		w.number('~', int64(n))
