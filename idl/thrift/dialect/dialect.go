@@ -1,8 +1,9 @@
-// Package dialect recognises the transport and the protocol of a plain Thrift client, and encodes answers in them.
+// Package dialect detects the transport and protocol that a plain Thrift client uses, and encodes replies
+// accordingly. The first bytes of a connection identify the combination:
 //
 //	80 01 …                 buffered, binary
 //	82 …                    buffered, compact
-//	length u32 │ letter …   buffered, binary without a version; it begins with the method's name
+//	length u32 │ letter …   buffered, binary without a version; it starts with the method name
 //	length u32 │ 80 01 …    framed, binary
 //	length u32 │ 82 …       framed, compact
 //	length u32 │ 00 …       framed, binary without a version
@@ -20,27 +21,28 @@ import (
 )
 
 const (
-	// FrameHeaderBytes is the size of the length that precedes a frame.
+	// FrameHeaderBytes is the size of the length prefix of a frame.
 	FrameHeaderBytes = 4
 
 	binaryID  = thrift.VERSION_1 >> 24
 	compactID = thrift.COMPACT_PROTOCOL_ID
 )
 
-// ErrUnknown is the error for any other transport or protocol.
+// ErrUnknown is returned for an unsupported transport or protocol.
 var ErrUnknown = errors.New("use Thrift's framed or buffered transport, with the binary or compact protocol")
 
-// Dialect is a transport and a protocol.
+// Dialect is a combination of a Thrift transport and a Thrift protocol.
 type Dialect struct{ Framed, Compact bool }
 
-// BeginsMessage reports whether b is the first byte of a message that names its protocol.
+// BeginsMessage reports whether b is the protocol ID that starts a versioned binary or a compact message.
 func BeginsMessage(b byte) bool { return b == binaryID || b == compactID }
 
-// BeginsConnection reports whether a client may send b first. Frames of 512 MiB or more look like text.
+// BeginsConnection reports whether b can be the first byte that a Thrift client sends. Frames of 512 MiB or
+// more are not recognised, because their first byte is indistinguishable from text.
 func BeginsConnection(b byte) bool { return BeginsMessage(b) || b < ' ' }
 
-// Detect returns the dialect of a connection, and consumes nothing. With ErrUnknown it returns the dialect that such a
-// client is most likely to understand.
+// Detect determines the dialect of a connection without consuming any input. If the error is ErrUnknown, it
+// also returns the dialect that the client is most likely to understand.
 func Detect(r *bufio.Reader) (Dialect, error) {
 	head, err := r.Peek(FrameHeaderBytes + 1)
 	if err != nil {
@@ -57,7 +59,8 @@ func Detect(r *bufio.Reader) (Dialect, error) {
 	return Dialect{Framed: true}, ErrUnknown
 }
 
-// Protocol returns the dialect's protocol on a transport, which has to handle frames and limit sizes.
+// Protocol returns the dialect's protocol on top of t. The transport t is responsible for framing and for
+// size limits.
 func (d Dialect) Protocol(t thrift.TTransport) thrift.TProtocol {
 	unlimited := &thrift.TConfiguration{MaxMessageSize: math.MaxInt32}
 	if d.Compact {
@@ -66,21 +69,21 @@ func (d Dialect) Protocol(t thrift.TTransport) thrift.TProtocol {
 	return thrift.NewTBinaryProtocolConf(t, unlimited)
 }
 
-// Header identifies a call, and is repeated in its answer.
+// Header identifies a call, and is echoed in its reply.
 type Header struct {
 	Method   string
 	Sequence int32
 }
 
-// Encoder encodes answers. Its zero value is ready for use.
+// Encoder encodes replies. The zero value is ready to use.
 type Encoder struct {
 	dialect  Dialect
 	buffer   *thrift.TMemoryBuffer
 	protocol thrift.TProtocol
 }
 
-// Encode returns an answer, which is valid until the next call. body is a generated result or a
-// thrift.TApplicationException.
+// Encode encodes a reply, and returns bytes that are valid until the next call. body is a generated result
+// struct or a thrift.TApplicationException.
 func (e *Encoder) Encode(d Dialect, h Header, body thrift.TStruct) []byte {
 	if e.buffer == nil || e.dialect != d {
 		e.dialect, e.buffer = d, thrift.NewTMemoryBuffer()
@@ -104,8 +107,9 @@ func (e *Encoder) Encode(d Dialect, h Header, body thrift.TStruct) []byte {
 	return frame
 }
 
-// Refusal reads the header of a connection's first call, and returns an exception with the reason. It returns nil if
-// there is no such header. The caller has to limit the bytes of conn.
+// Refusal reads the header of a connection's first call, and returns an encoded exception that rejects the
+// call with the given reason. It returns nil if no valid header can be read. The caller must limit the number
+// of bytes that can be read from conn.
 func Refusal(conn io.Reader, reason string) []byte {
 	r := bufio.NewReader(conn)
 	d, err := Detect(r)
@@ -113,7 +117,7 @@ func Refusal(conn io.Reader, reason string) []byte {
 		return nil
 	}
 	if d.Framed {
-		_, _ = r.Discard(FrameHeaderBytes) // Detect has buffered them
+		_, _ = r.Discard(FrameHeaderBytes) // cannot fail: Detect has buffered these bytes
 	}
 	method, _, sequence, err := d.Protocol(thrift.NewStreamTransportR(r)).ReadMessageBegin(context.Background())
 	if err != nil {
