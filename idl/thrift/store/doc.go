@@ -1,2 +1,2 @@
-// Package store is the Go code of idl/thrift/store.thrift, as the Thrift compiler generates it.
+// Package store contains the Go code that the Thrift compiler generates from idl/thrift/store.thrift.
 package store
