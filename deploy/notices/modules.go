@@ -75,7 +75,8 @@ func moduleComponents(modules []*debug.Module, packages []goPackage) ([]componen
 		c := component{name: module.Path, version: module.Version, source: source}
 		dirs, ok := directories[c.title()]
 		if !ok {
-			return nil, fmt.Errorf("the program has %s, and this checkout does not: build the program again", c.title())
+			return nil,
+				fmt.Errorf("the program was built with %s, which this checkout does not use: rebuild the program", c.title())
 		}
 		if err := c.findLicences(dirs); err != nil {
 			return nil, fmt.Errorf("%s: %w", c.title(), err)

@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-const preface = `Third-party notices of Arion
+const preface = `Third-party notices for Arion
 
-Arion is under the Apache License 2.0, and contains the following work of others. Each entry says where
-its source code is. The source code of the components under the Mozilla Public License (MPL) and the
+Arion is licensed under the Apache License 2.0, and includes the following third-party works. Each entry says
+where to get its source code. The source code of the components under the Mozilla Public License (MPL) and the
 GNU Lesser General Public License (LGPL) is available there under those licences. Arion does not modify it.
 
 `
