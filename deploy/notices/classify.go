@@ -8,15 +8,16 @@ import (
 	"github.com/google/licensecheck"
 )
 
-// allowed are the licences whose conditions the notices meet: they ask for their text, for the authors' notices, and at
-// most for directions to the source code.
+// allowed lists the licences that the notices file satisfies. They require only the licence text, the
+// authors' notices, and at most a pointer to the source code.
 var allowed = []string{"Apache-2.0", "BSD-2-Clause", "BSD-3-Clause", "ISC", "MIT", "MPL-2.0"}
 
-// minCoverage is the percentage of a licence file that must be recognised, as on pkg.go.dev. The rest is usually a list
-// of authors or of files.
+// minCoverage is the minimum percentage of a licence file that must match known licences, the same threshold
+// as on pkg.go.dev. The rest of a file is usually a list of authors or files.
 const minCoverage = 75
 
-// classify returns the licences in a file. It fails unless all of them are allowed.
+// classify returns the SPDX identifiers of the licences in a file. It returns an error if the file is not
+// recognised or contains a licence that is not allowed.
 func classify(file string) ([]string, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// goPackage is what go list says about a package.
+// goPackage holds the fields of a package that are read from the output of go list.
 type goPackage struct {
 	ImportPath string
 	Dir        string
@@ -20,7 +20,8 @@ type goPackage struct {
 	Module     struct{ Path, Version, Dir string }
 }
 
-// listPackages returns the packages that a program links, which depend on its platform and its build tags.
+// listPackages returns the packages linked into a program, using the platform and build tags that it was
+// built with.
 func listPackages(build *debug.BuildInfo) ([]goPackage, error) {
 	list := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,CgoLDFLAGS,Module")
 	list.Env = append(os.Environ(), "GOWORK=off")
@@ -48,7 +49,7 @@ func listPackages(build *debug.BuildInfo) ([]goPackage, error) {
 	return packages, nil
 }
 
-// goComponent describes Go's runtime and standard library.
+// goComponent returns the component for Go's runtime and standard library.
 func goComponent(version string) (component, error) {
 	c := component{name: "Go", version: strings.TrimPrefix(version, "go"), source: "https://go.dev/dl/"}
 	root, err := outputOf(exec.Command("go", "env", "GOROOT"))
@@ -59,9 +60,10 @@ func goComponent(version string) (component, error) {
 	return c, err
 }
 
-// moduleComponents describes the modules that a program names in its build information.
+// moduleComponents returns a component for each module listed in a program's build information.
 func moduleComponents(modules []*debug.Module, packages []goPackage) ([]component, error) {
-	// A module may hold code of others, with a licence anywhere between a package and the module's root.
+	// A module may include third-party code with its own licence file, so search every directory from each
+	// linked package up to the module's root.
 	directories := map[string][]string{}
 	for _, p := range packages {
 		module := p.Module.Path + " " + p.Module.Version
@@ -91,9 +93,10 @@ var (
 	noticeName  = regexp.MustCompile(`(?i)^(notice|patents|copyright)(\.txt|\.md)?$`)
 )
 
-// findLicences sets the files and the licences of a module from its directories, of which the root must have a licence.
+// findLicences fills in c.files and c.licences from the licence and notice files in a module's directories.
+// The module's root directory must contain a licence.
 func (c *component) findLicences(dirs []string) error {
-	slices.Sort(dirs) // the root comes first
+	slices.Sort(dirs) // sorting puts the root first
 	for _, dir := range slices.Compact(dirs) {
 		entries, err := os.ReadDir(dir)
 		if err != nil {

@@ -18,7 +18,8 @@ GNU Lesser General Public License (LGPL) is available there under those licences
 
 func (c *component) title() string { return c.name + " " + c.version }
 
-// render returns a list of the components, followed by their texts. A text that several have is printed once.
+// render returns the notices file: a list of the components, followed by their licence texts. Identical texts
+// are printed only once.
 func render(components []component) (string, error) {
 	var list, texts strings.Builder
 	printedFor := map[string]string{}
