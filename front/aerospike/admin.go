@@ -110,7 +110,7 @@ func (s *session) list(m *aerospike.Admin, user string) []aerospike.Admin {
 	}
 	rules, err := s.front.o.Rules()
 	if err != nil {
-		s.front.throttledError(err, "users cannot be listed")
+		s.front.throttledError(err, "failed to list users")
 		return []aerospike.Admin{{Result: aerospike.Timeout}}
 	}
 	var out []aerospike.Admin

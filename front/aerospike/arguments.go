@@ -36,7 +36,8 @@ func taking(required, optional string, a answer) answer {
 // argument that is empty, misspelt or given twice is an error, and is never treated as left out.
 func (q *question) checkArguments(required []string, optional ...string) (refusal string) {
 	if len(q.args) > 0 {
-		return infoError(aerospike.Parameter, fmt.Sprintf("the arguments of %s are written as %[1]s:name=value;name=value", q.name))
+		return infoError(aerospike.Parameter,
+			fmt.Sprintf("the arguments of %s must have the form %[1]s:name=value;name=value", q.name))
 	}
 	given, repeated := map[string]string{}, q.repeated
 	for name, value := range q.keys {
@@ -62,7 +63,7 @@ func (q *question) checkArguments(required []string, optional ...string) (refusa
 		case given[name] == "":
 			return argumentError(name, "is empty")
 		case limited && len(given[name]) > limit:
-			return argumentError(name, fmt.Sprintf("has more than %d bytes", limit))
+			return argumentError(name, fmt.Sprintf("is longer than %d bytes", limit))
 		}
 	}
 	return ""

@@ -36,7 +36,7 @@ const (
 	censusRest = 20
 )
 
-var errCounting = errors.New("the records are being counted, ask again later")
+var errCounting = errors.New("the records are still being counted; try again later")
 
 // counts is what a census has found in one replica. It is not changed afterwards.
 type counts struct {
@@ -143,14 +143,14 @@ func (f *Front) takeCensus(held []inventory.Held, before []*counts) (all []*coun
 	f.censuses.working.RLock()
 	defer f.censuses.working.RUnlock()
 	worker := &session{front: f, who: auth.Server, remote: f.o.Address}
-	err = errors.New("internal error, see the log of the server")
+	err = errors.New("internal error; see the server log")
 	defer panics.Contain("aerospike", nil)
 	for _, r := range held {
 		found := countsOf(before, r)
 		if found == nil || !found.current(r, f.o.Inventory.Indexes(r.Table)) {
 			c := &counter{anyCaller: anyCaller{session: worker}}
 			if err := c.run(r); err != nil {
-				return nil, fmt.Errorf("the records cannot be counted: %w", err)
+				return nil, fmt.Errorf("failed to count the records: %w", err)
 			}
 			found = &c.counts
 		}

@@ -383,7 +383,7 @@ func (c *command) Found(s kv.Status, r *kv.Record, now uint32) {
 		Level: c.session.front.level(),
 	})
 	if err != nil {
-		c.session.front.throttledError(err, "record cannot be read")
+		c.session.front.throttledError(err, "failed to read a record")
 		c.refuse(aerospike.ServerError)
 		return
 	}

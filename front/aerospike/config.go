@@ -39,7 +39,7 @@ func (s *session) getConfig(v *view, q *question) string {
 	case "xdr":
 		return ""
 	}
-	return argumentError("context", "is not service, network, namespace, security or xdr")
+	return argumentError("context", "must be service, network, namespace, security or xdr")
 }
 
 func (s *session) getNamespaceConfig(v *view, q *question) string {
@@ -114,7 +114,8 @@ func (f *Front) configChangeOf(q *question) (c configChange, refusal string) {
 	}
 	text, given := q.keys[c.name]
 	if !given || q.keys["context"] != "namespace" {
-		return c, infoError(aerospike.Parameter, "only the default-ttl and max-record-size of a namespace can be set here, use the arion shell for other settings")
+		return c, infoError(aerospike.Parameter, "set-config can only change the default-ttl and max-record-size of a "+
+			"namespace; use the arion shell for other settings")
 	}
 	if refusal := q.checkArguments(nil, "context", "namespace", "id", c.name); refusal != "" {
 		return c, refusal
@@ -122,15 +123,16 @@ func (f *Front) configChangeOf(q *question) (c configChange, refusal string) {
 	var ok bool
 	if c.setting != setting.MaxValueSize {
 		if c.value, ok = parseAmount(text, timeUnits); !ok || c.value > maxTTL {
-			return c, argumentError(c.name, "is not a time of up to ten years, such as 3600 or 30d")
+			return c, argumentError(c.name, "must be a duration of at most ten years, such as 3600 or 30d")
 		}
 		return c, ""
 	}
 	switch c.value, ok = parseAmount(text, sizeUnits); {
 	case !ok || c.value < bins.MaxBytes || c.value > bins.LargestBytes:
-		return c, argumentError(c.name, "is not a size from 1M to 8M")
+		return c, argumentError(c.name, "must be a size between 1M and 8M")
 	case kv.RecordLimit(int(c.value), f.o.Gate.ReleaseLevel()) != int(c.value):
-		return c, argumentError(c.name, fmt.Sprintf("needs release level %d, so upgrade all servers and run cluster finalize", release.LargeRecords.Level()))
+		return c, argumentError(c.name,
+			fmt.Sprintf("requires release level %d; upgrade all servers and run cluster finalize", release.LargeRecords.Level()))
 	}
 	return c, ""
 }
@@ -161,7 +163,7 @@ func (s *session) logLevel(*view, *question) string {
 // statsOfContext answers get-stats, whose only context is replication to other data centres.
 func statsOfContext(_ *session, _ *view, q *question) string {
 	if q.keys["context"] != "xdr" {
-		return argumentError("context", "is not xdr")
+		return argumentError("context", "must be xdr")
 	}
 	return ""
 }

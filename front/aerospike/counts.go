@@ -65,7 +65,7 @@ func (f *Front) recountOf(table int32) *cached.Value[recount] {
 			ctx, began := f.recounts.ctx, time.Now()
 			err := f.o.Inventory.Recount(ctx, table)
 			if err != nil && ctx.Err() == nil {
-				f.throttledError(err, "records cannot be counted")
+				f.throttledError(err, "failed to count records")
 			}
 			return recount{ended: time.Now(), took: time.Since(began)}, nil
 		}}

@@ -48,13 +48,13 @@ func parseQueryText(fields aerospike.Fields) (flags byte, text []byte, err error
 	}
 	switch hint := fields.Get(aerospike.FieldIndexName); {
 	case len(text) == 0:
-		err = errors.New("the filter of the query is empty")
+		err = errors.New("the query's filter is empty")
 	case fields.Get(aerospike.FieldFilter) != nil:
-		err = errors.New("a query cannot have both a filter as text and a filter expression")
+		err = errors.New("a query cannot have both a text filter and a filter expression")
 	case flags != 0 && flags&textExplain == 0:
-		err = errors.New("only an explanation can require an index or bind a hint")
+		err = errors.New("only an explain request can require an index or make an index hint binding")
 	case flags != 0 && hint != nil && (len(hint) == 0 || len(hint) > maxIndexName):
-		err = errors.New("the hinted index has no valid name")
+		err = errors.New("the index hint is not a valid index name")
 	}
 	return flags, text, err
 }

@@ -128,7 +128,7 @@ func (s *session) histogram(v *view, q *question) string {
 	case "object-size-linear":
 		return sizes.text("bytes")
 	}
-	return argumentError("type", "is not ttl, object-size or object-size-linear")
+	return argumentError("type", "must be ttl, object-size or object-size-linear")
 }
 
 // placement says where a partition is, as this node sees it.

@@ -25,15 +25,15 @@ func indexDefinition(q *question, level int32) (setting.Index, error) {
 	bin, kind := q.keys["bin"], q.keys["type"]
 	if data := q.keys["indexdata"]; data != "" {
 		if bin != "" || kind != "" {
-			return setting.Index{}, errors.New("indexdata stands in place of bin and type")
+			return setting.Index{}, errors.New("indexdata cannot be combined with bin or type")
 		}
 		bin, kind, _ = strings.Cut(data, ",")
 	}
 	if n, given := q.keys["numbins"]; given && n != "1" { // older clients send it, and a priority that has no effect
-		return setting.Index{}, errors.New("an index has one bin")
+		return setting.Index{}, errors.New("an index must be on exactly one bin")
 	}
 	if len(q.keys["indexname"]) > maxIndexName {
-		return setting.Index{}, fmt.Errorf("the name of an index has at most %d bytes", maxIndexName)
+		return setting.Index{}, fmt.Errorf("an index name must be at most %d bytes long", maxIndexName)
 	}
 	if kind = strings.ToLower(kind); kind == "integer" {
 		kind = "numeric"
@@ -41,7 +41,7 @@ func indexDefinition(q *question, level int32) (setting.Index, error) {
 	context, err := base64.StdEncoding.DecodeString(q.keys["context"])
 	expression, err2 := base64.StdEncoding.DecodeString(q.keys["exp"])
 	if err != nil || err2 != nil {
-		return setting.Index{}, errors.New("context and expression are written in base64")
+		return setting.Index{}, errors.New("context and expression must be base64-encoded")
 	}
 	if err := bins.CheckOperands(expression); err != nil {
 		return setting.Index{}, err
@@ -59,8 +59,8 @@ type Edit[T any] = func([]T) ([]T, error)
 var ErrNoNamespace = errors.New("there is no namespace")
 
 var (
-	errIndexCount  = fmt.Errorf("a namespace has at most %d indexes, drop one", kv.MaxIndexes)
-	errIndexExists = errors.New("another index has that name")
+	errIndexCount  = fmt.Errorf("a namespace can have at most %d indexes; drop one first", kv.MaxIndexes)
+	errIndexExists = errors.New("a different index with this name already exists")
 )
 
 // createIndex adds an index to the table's settings. Creating an identical index again succeeds. It
@@ -154,7 +154,7 @@ func (s *session) askHolder(q *question, command string) string {
 		}
 	}
 	if known {
-		return infoError(aerospike.Timeout, "no server with the namespace answers")
+		return infoError(aerospike.Timeout, "none of the servers that store the namespace responded")
 	}
 	return unknownNamespace
 }

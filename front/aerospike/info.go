@@ -60,7 +60,8 @@ func (s *session) info(body []byte) {
 		}
 		text := strings.ReplaceAll(s.tell(&v, string(line)), "\n", ", ") // errors and names of sets may have some
 		if len(s.out) > maxIdleOut && !s.afford(len(line)+len(text)+2) {
-			text, body = infoError(aerospike.Overload, "no memory for more answers, ask for less at once"), nil
+			text, body = infoError(aerospike.Overload, "not enough memory for more replies; send fewer commands per request"),
+				nil
 		}
 		s.out = append(append(s.out, line...), '\t')
 		s.out = append(append(s.out, text...), '\n')
@@ -111,7 +112,7 @@ func (q *question) namespace() string {
 // further rights are checked by requiring, or by the handler.
 func (s *session) tell(v *view, text string) string {
 	if len(text) > maxQuestionBytes {
-		return infoError(aerospike.Parameter, fmt.Sprintf("a command has at most %d bytes", maxQuestionBytes))
+		return infoError(aerospike.Parameter, fmt.Sprintf("a command must be at most %d bytes long", maxQuestionBytes))
 	}
 	q := parseQuestion(text)
 	if !openQuestions[q.name] && s.front.o.Guard.Stranger(s.who) {
@@ -149,7 +150,7 @@ func init() { // not a literal, since some lead back here
 		"build_os":                fixed(runtime.GOOS),
 		"build_arch":              fixed(runtime.GOARCH),
 		"build_sha":               fixed(version.Commit()),
-		"build_time":              unsupported("the time of the build is not recorded"),
+		"build_time":              unsupported("the build time is not recorded"),
 		"build_ee_sha":            paid,
 		"help":                    help,
 		"connection":              fixed("admin=false"),
@@ -197,7 +198,7 @@ func init() { // not a literal, since some lead back here
 		"latencies":               (*session).latencies,
 		"get-stats":               statsOfContext,
 		"health-outliers":         fixed(""), // as the original without enable-health-check
-		"best-practices":          unsupported("they are not checked here, use arion doctor"),
+		"best-practices":          unsupported("best practices are not checked by this command; use arion doctor"),
 		"logs":                    fixed("0:stderr"),
 		"log":                     (*session).logLevel,
 		"rack-ids":                rackIDs,
@@ -218,7 +219,7 @@ func init() { // not a literal, since some lead back here
 		"racks":                   ofCluster((*session).racks),
 		"quiesce":                 unsupported("use arion node drain"),
 		"quiesce-undo":            unsupported("use arion node resume"),
-		"recluster":               unsupported("arion node drain and node resume take effect by themselves"),
+		"recluster":               unsupported("not needed: arion node drain and node resume take effect automatically"),
 		"roster":                  paid,
 		"sindex":                  (*session).indexStat,
 		"sindex-list":             (*session).listIndexes,
@@ -251,7 +252,7 @@ var features = []string{
 }
 
 const (
-	noUndo      = "a truncation cannot be undone, restore a backup"
+	noUndo      = "a truncation cannot be undone; restore a backup instead"
 	noHeartbeat = "servers find each other through the meta servers"
 )
 

@@ -88,7 +88,8 @@ func (s *session) background(m *aerospike.Message) uint8 {
 		return s.fail(s.resultForAbsentSet(m.Fields, code), j.worker.cause)
 	}
 	if j.noModule = j.kind == "background-udf" && !f.callOf(j.request.Fields).Registered(); j.noModule {
-		f.o.Log.WithFields(j.logFields()).Warn("a background job names a module that is not registered, and will change nothing")
+		f.o.Log.WithFields(j.logFields()).Warn(
+			"background job refers to an unregistered module and will not change any records")
 	}
 	if j.resumable = f.level1(); !j.resumable || len(j.plan.slotsOf(f.o.NodeID)) == 0 {
 		return f.jobs.begin(j)
@@ -182,7 +183,7 @@ func (j *job) parse(worker *session, m aerospike.Message, digest, set, filter []
 // run carries the share out, or waits for its owner to do so. err is set in advance so that a
 // recovered panic ends the job as a failure.
 func (j *job) run() (err error) {
-	err = errors.New("internal error, see the log of the server")
+	err = errors.New("internal error; see the server log")
 	defer panics.Contain("aerospike", nil)
 	if j.step == nil {
 		return j.writeAll()
@@ -205,7 +206,7 @@ func (j *job) hindrance() error {
 	case !j.hasTable():
 		return errShareLost
 	case time.Now().Unix()-key.EpochUnix >= int64(j.step.Until):
-		return errors.New("the job has not finished within a week")
+		return errors.New("the job did not finish within a week")
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ var (
 	errShareLost      = errors.New(shareLost)
 	errSuspended      = errors.New(shareSuspended)
 	errAborted        = errors.New(shareAborted)
-	errEndedElsewhere = errors.New("another server has given the job up")
+	errEndedElsewhere = errors.New("the job was stopped by another server")
 )
 
 // savedJob is a share as it is kept on disk and sent to deputies, in JSON.
@@ -69,7 +69,7 @@ func (f *Front) restoreJob(text []byte) (*job, error) {
 		return nil, err
 	}
 	if saved.Format != savedFormat || len(saved.Request) < aerospike.FrameHeaderLen || saved.Step.End != 0 || !saved.Plan.complete() {
-		return nil, fmt.Errorf("not a job of format %d", savedFormat)
+		return nil, fmt.Errorf("not a valid saved job in format %d", savedFormat)
 	}
 	m, _, err := aerospike.ParseMessage(saved.Request[aerospike.FrameHeaderLen:])
 	if err != nil {
@@ -77,7 +77,7 @@ func (f *Front) restoreJob(text []byte) (*job, error) {
 	}
 	j := newJob(&session{front: f, who: auth.Server, remote: f.o.Address}, &m)
 	if !meantForAll(&j.request) {
-		return nil, errors.New("the request is not that of a job")
+		return nil, errors.New("the saved request is not a background job")
 	}
 	j.plan, j.table, j.step, j.resumable = saved.Plan, saved.Table, &saved.Step, true
 	if saved.Owner != f.o.NodeID {
@@ -111,7 +111,8 @@ func (f *Front) appointDeputies(saved *savedJob) {
 	for _, node := range saved.Plan.succession(saved.Owner)[1:] {
 		asked.Go(func() {
 			if answer, _ := f.askNode(node, command); answer != "ok" {
-				f.throttledError(fmt.Errorf("node %s answers %.200q", nodeName(node), answer), "a server will not take over a background job if this one fails")
+				f.throttledError(fmt.Errorf("node %s replied %.200q", nodeName(node), answer), "failed to appoint a standby "+
+					"server for a background job; that server will not take over the job if this server fails")
 			}
 		})
 	}
@@ -126,13 +127,13 @@ func (s *session) becomeDeputy(_ *view, q *question) string {
 	}
 	j, err := s.front.restoreJob(text)
 	if err == nil && (j.deputyOf == 0 || j.done.Load() != nil) {
-		err = errors.New("not a running share of another server")
+		err = errors.New("the job is not an unfinished job owned by another server")
 	}
 	if err != nil {
 		return infoError(aerospike.Parameter, err)
 	}
 	if code := s.front.jobs.begin(j); code != aerospike.OK {
-		return infoError(code, "the job cannot be taken")
+		return infoError(code, "this server cannot accept the job")
 	}
 	return "ok"
 }
@@ -147,7 +148,7 @@ func (j *job) standBy() string {
 		time.Sleep(backoff.Next())
 		switch state := j.stateAt(nodes); {
 		case unattended(state), state == shareUnasked:
-			j.worker.front.o.Log.WithFields(j.logFields()).Info("taking over a background job from a server that has failed")
+			j.worker.front.o.Log.WithFields(j.logFields()).Info("taking over a background job from a failed server")
 			return shareLost
 		case state != shareActive:
 			return state
@@ -221,7 +222,7 @@ func (j *job) endShards(end uint8) (uint8, error) {
 			return end, errSuspended
 		case !j.repeats(answer.Result, true, began.Add(busyPatience)),
 			end == kv.JobAborted && answer.Result == aerospike.Overload && time.Since(began) > abortPatience:
-			return end, fmt.Errorf("recording the end of the job was refused with result %d", answer.Result)
+			return end, fmt.Errorf("failed to record the end of the job: result code %d", answer.Result)
 		default:
 			time.Sleep(lookAgain)
 		}

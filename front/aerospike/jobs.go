@@ -76,7 +76,7 @@ func (a *jobs) begin(j *job) uint8 {
 	}
 	if err := a.record(j); err != nil {
 		a.forget(j)
-		a.log.WithError(err).Error("background job cannot be recorded, and is refused")
+		a.log.WithError(err).Error("rejected a background job because it could not be saved to disk")
 		return aerospike.ServerError
 	}
 	a.addLocked(j)
@@ -136,7 +136,7 @@ func (a *jobs) resume(restore func([]byte) (*job, error)) {
 			j, err = restore(text)
 		}
 		if err != nil {
-			a.log.WithError(err).WithField("file", path).Error("background job cannot be resumed")
+			a.log.WithError(err).WithField("file", path).Error("failed to resume a background job")
 			continue
 		}
 		j.restarted = true
@@ -161,7 +161,7 @@ func (a *jobs) end(j *job, err error) {
 	}
 	switch {
 	case isFailure(state):
-		a.log.WithError(err).WithFields(j.logFields()).Warn("background job has not reached all records")
+		a.log.WithError(err).WithFields(j.logFields()).Warn("background job stopped before processing all records")
 	case j.deputyOf == 0 && state != shareSuspended:
 		_ = fsys.Remove(a.markOf(j.id.query)) // one that stays errs on the safe side
 	}
@@ -180,7 +180,7 @@ func (a *jobs) saveEnd(j *job, state string) {
 	saved := j.saved()
 	saved.State, saved.Succeeded, saved.Failed = state, j.succeeded.Load(), j.failed.Load()+j.missed.Load()
 	if err := a.save(saved); err != nil { // a restart resumes the job, and learns from the shards that it has ended
-		a.log.WithError(err).WithFields(j.logFields()).Warn("end of a background job cannot be recorded")
+		a.log.WithError(err).WithFields(j.logFields()).Warn("failed to save the final state of a background job")
 	}
 }
 

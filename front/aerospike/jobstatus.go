@@ -146,7 +146,8 @@ func (j *job) wholeState() (state, address string) {
 }
 
 func incomplete(address, why string) string {
-	return infoError(aerospike.ServerError, fmt.Sprintf("the job may have reached only some of the records of %s: %s", address, why))
+	return infoError(aerospike.ServerError,
+		fmt.Sprintf("the job may have processed only some of the records on %s: %s", address, why))
 }
 
 func (s *session) mayKnow(j *job) bool {
@@ -160,7 +161,7 @@ func (s *session) showJob(_ *view, q *question) string {
 	id, ok := q.id()
 	switch {
 	case !ok && len(q.keys) > 0:
-		return infoError(aerospike.Parameter, "'id' is not the number of a job")
+		return infoError(aerospike.Parameter, "'id' is not a valid job ID")
 	case !ok:
 		return s.listJobs()
 	}
@@ -224,7 +225,7 @@ func (j *job) describe(state string) string {
 func (s *session) abortJob(_ *view, q *question) string {
 	id, ok := q.id()
 	if !ok {
-		return infoError(aerospike.Parameter, "'id' is not the number of a job")
+		return infoError(aerospike.Parameter, "'id' is not a valid job ID")
 	}
 	if s.abort(func(j *job) bool { return j.id.query == id }) == 0 {
 		return infoError(aerospike.NotFound, "id not active")

@@ -33,7 +33,7 @@ func ofCluster(a answer) answer {
 	}
 }
 
-var errNoCatalog = errors.New("no meta server has told this server of the namespaces yet")
+var errNoCatalog = errors.New("this server has not yet received the list of namespaces from a meta server")
 
 // withOtherNamespaces adds those that the caller may see and of which this node holds nothing.
 func (s *session) withOtherNamespaces(v view) (view, error) {

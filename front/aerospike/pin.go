@@ -18,7 +18,7 @@ const pinTimeout = 3 * time.Second
 func (s *session) pinTable(_ *view, q *question) string {
 	number, err := strconv.ParseInt(q.keys["number"], 10, 64)
 	if err != nil {
-		return infoError(aerospike.Parameter, "number must be the number of a table")
+		return infoError(aerospike.Parameter, "'number' must be a valid table number")
 	}
 	ctx, cancel := context.WithDeadline(context.Background(), s.infoBegan.Add(pinTimeout))
 	defer cancel()

@@ -56,7 +56,7 @@ func (r *resolver) run(ctx context.Context) {
 		began := time.Now()
 		all, err := f.o.Inventory.Overdue()
 		if err != nil {
-			f.throttledError(err, "transactions cannot be listed")
+			f.throttledError(err, "failed to list overdue transactions")
 		}
 		pause = min(max(resolveInterval, searchShare*time.Since(began)), txn.DefaultTimeoutSec*time.Second)
 		for _, o := range all {

@@ -41,11 +41,11 @@ func (s *session) enableSetIndex(q *question, namespace string) string {
 	set, enable := q.keys["set"], q.keys["enable-index"]
 	switch {
 	case set == "" || len(set) > maxSet:
-		return argumentError("set", "is not the name of a set")
+		return argumentError("set", "is not a valid set name")
 	case enable != "true" && enable != "false":
-		return argumentError("enable-index", "is neither true nor false")
+		return argumentError("enable-index", "must be true or false")
 	case enable == "true" && !release.Aerospike82.In(s.front.level()): // earlier servers would list the name
-		const text = "needs release level %d, so upgrade all servers and run cluster finalize"
+		const text = "requires release level %d; upgrade all servers and run cluster finalize"
 		return argumentError("enable-index", fmt.Sprintf(text, release.Aerospike82.Level()))
 	case !nameable(namespace):
 		return unknownNamespace

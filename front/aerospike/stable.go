@@ -50,7 +50,7 @@ func (s *session) clusterStable(v *view, q *question) string {
 	if text, given := q.keys["size"]; given {
 		switch size, err := strconv.ParseUint(text, 10, 32); {
 		case err != nil:
-			return argumentError("size", "is not a number of nodes")
+			return argumentError("size", "is not a valid node count")
 		case size != uint64(len(v.peers)+1):
 			return infoError(aerospike.Unstable, fmt.Sprintf("cluster not specified size: it has %d nodes", len(v.peers)+1))
 		}
@@ -60,7 +60,7 @@ func (s *session) clusterStable(v *view, q *question) string {
 		return s.front.clusterKey(v)
 	case "false", "":
 	default:
-		return argumentError("ignore-migrations", "is neither true nor false")
+		return argumentError("ignore-migrations", "must be true or false")
 	}
 	if name := q.namespace(); name != "" && s.front.o.Gate.Knows(s.who, name) != nil {
 		return unknownNamespace
@@ -95,15 +95,15 @@ func (s *session) awaitComplete(v *view, namespace string) error {
 func (s *session) allReplicas(v *view, namespace string) (all []inventory.Held, err error) {
 	answers, complete := s.askPeers(askReplicas, time.Now().Add(watchTimeout/2))
 	if !complete {
-		return nil, errors.New("a server does not answer")
+		return nil, errors.New("a server is not responding")
 	}
 	for _, answer := range append(answers, s.tellReplicas(v, nil)) {
 		var h holdings
 		switch {
 		case json.Unmarshal([]byte(answer), &h) != nil:
-			return nil, errors.New("a server cannot list its replicas, use arion doctor")
+			return nil, errors.New("a server failed to list its replicas; run arion doctor")
 		case h.Key != s.front.clusterKey(v):
-			return nil, errors.New("the servers do not all see each other")
+			return nil, errors.New("the servers disagree about the cluster membership")
 		}
 		all = append(all, h.Replicas...)
 	}

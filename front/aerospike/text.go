@@ -21,7 +21,7 @@ import (
 // of the compiler cannot make replicas disagree.
 
 var errTextTooEarly = fmt.Errorf(
-	"expressions as text need release level %d; upgrade all servers and run cluster finalize",
+	"text expressions require release level %d; upgrade all servers and run cluster finalize",
 	release.Aerospike82.Level())
 
 // servesText reports whether the cluster accepts text. Until then a server may go back to a release
@@ -80,7 +80,7 @@ func textFailure(err error) (uint8, aerospike.Details) {
 }
 
 // misplacedQueryText explains the refusal of a command or batch that carries FieldQueryText.
-var misplacedQueryText = aerospike.Details{Message: "only a query may carry its filter in field 44"}
+var misplacedQueryText = aerospike.Details{Message: "only a query can use the text filter field (field 44)"}
 
 // compileOps compiles the texts in the operations of m. It leaves malformed operations to later checks.
 func (s *session) compileOps(m *aerospike.Message) error {
@@ -162,7 +162,7 @@ func (s *session) compileIndex(q *question) (setting.Index, error) {
 	case bytes.Equal(compiled, source):
 		source = nil
 	case len(source) > maxIndexText:
-		return setting.Index{}, fmt.Errorf("the expression of an index may have at most %d bytes", maxIndexText)
+		return setting.Index{}, fmt.Errorf("an index expression must be at most %d bytes long", maxIndexText)
 	}
 	definition := question{keys: maps.Clone(q.keys)}
 	definition.keys["exp"] = base64.StdEncoding.EncodeToString(compiled)

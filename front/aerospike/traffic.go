@@ -187,7 +187,7 @@ func (s *session) latencies(v *view, q *question) string {
 		}
 	}
 	if texts == nil && q.keys["hist"] != "" {
-		return argumentError("hist", "is not {NAMESPACE}-read, -write or -udf")
+		return argumentError("hist", "must be {NAMESPACE}-read, -write or -udf")
 	}
 	return strings.Join(texts, ";")
 }
@@ -241,7 +241,7 @@ func (s *session) setAgent(_ *view, q *question) string {
 		return infoError(aerospike.Parameter, "already set")
 	}
 	if text, err := base64.StdEncoding.DecodeString(value); err != nil || len(text) == 0 || len(text) > maxAgentBytes {
-		return argumentError("value", fmt.Sprintf("is not 1 to %d bytes in base64", maxAgentBytes))
+		return argumentError("value", fmt.Sprintf("must be 1 to %d bytes, base64-encoded", maxAgentBytes))
 	}
 	s.agent = strings.Clone(value)
 	s.front.clients.countAgent(s.agent, 1)

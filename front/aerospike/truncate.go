@@ -58,7 +58,7 @@ func (s *session) truncate(_ *view, q *question) string {
 	case err == nil, errors.Is(err, route.ErrNoTable): // of a namespace that is not there a real server says so too
 		return "ok"
 	case errors.Is(err, kv.ErrTimeout):
-		return infoError(aerospike.Timeout, "not all partitions have a leader, try again")
+		return infoError(aerospike.Timeout, "some partitions have no leader; try again")
 	default:
 		return infoError(codeOf(err), err)
 	}
@@ -73,9 +73,9 @@ func beforeMS(lut string, now time.Time) (uint64, error) {
 	ns, err := strconv.ParseInt(lut, 10, 64)
 	switch {
 	case err != nil || ns < 0:
-		return 0, errors.New("lut is no time in nanoseconds")
+		return 0, errors.New("lut is not a valid timestamp in nanoseconds")
 	case ns/1e6 <= aerospike.ExpiryEpochUnix*1000: // 0, or a time in another unit
-		return 0, errors.New("lut is before 2010; it counts nanoseconds since 1970")
+		return 0, errors.New("lut is before 2010; it must be in nanoseconds since 1970")
 	case ns > now.UnixNano():
 		return 0, errors.New("would truncate in the future")
 	}

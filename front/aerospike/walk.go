@@ -13,7 +13,7 @@ import (
 type queryError uint8
 
 func (e queryError) Error() string {
-	return fmt.Sprintf("reading the records ended with result %d", uint8(e))
+	return fmt.Sprintf("failed to read the records: result code %d", uint8(e))
 }
 
 var errStopped = errors.New("the server is stopping")

@@ -20,7 +20,7 @@ import (
 // noFilter stands in the place of an expression.
 const noFilter = "null"
 
-var errDatacenter = errors.New("no duplication of the namespace has that name, see arion dup add --name")
+var errDatacenter = errors.New("the namespace has no duplication with that name; see arion dup add --name")
 
 // findDatacenter returns the place of the duplication with a name, or -1. The only one of a table answers to any
 // name until it has one.
@@ -31,12 +31,14 @@ func findDatacenter(all []setting.Duplication, name string) int {
 // setFilter answers xdr-set-filter. It waits briefly for the other nodes to learn of the filter.
 func (s *session) setFilter(_ *view, q *question) string {
 	if !release.DuplicationFilters.In(s.front.o.ReleaseLevel()) {
-		return infoError(aerospike.Unsupported, fmt.Sprintf("filters need release level %d, so upgrade all servers and run cluster finalize", release.DuplicationFilters.Level()))
+		return infoError(aerospike.Unsupported, fmt.Sprintf(
+			"filters require release level %d; upgrade all servers and run cluster finalize",
+			release.DuplicationFilters.Level()))
 	}
 	name := q.keys["dc"]
 	filter, err := base64.StdEncoding.DecodeString(q.keys["exp"])
 	if err != nil || len(filter) == 0 {
-		return argumentError("exp", "is neither null nor an expression in base64")
+		return argumentError("exp", "must be null or a base64-encoded expression")
 	}
 	if q.keys["exp"] == noFilter {
 		filter = nil
