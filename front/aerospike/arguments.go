@@ -9,17 +9,17 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
-// maxNamespace is the length of the longest name of a namespace.
+// maxNamespace is the maximum length of a namespace name, in bytes.
 const maxNamespace = 31
 
-// maxArgument has the longest value of the arguments that are names.
+// maxArgument holds the maximum length of the info command arguments that name a namespace or a set.
 var maxArgument = map[string]int{"namespace": maxNamespace, "set": maxSet}
 
-// argumentAliases maps the spellings of older clients to the present ones.
+// argumentAliases maps the argument names that older clients use to the current names.
 var argumentAliases = map[string]string{"ns": "namespace", "trid": "id"}
 
-// taking wraps a handler so that it runs only if checkArguments accepts the command. The names of the arguments
-// are separated by spaces.
+// taking wraps a handler so that it runs only if checkArguments accepts the command. required and optional
+// are space-separated lists of argument names.
 func taking(required, optional string, a answer) answer {
 	return func(s *session, v *view, q *question) string {
 		if refusal := q.checkArguments(strings.Fields(required), strings.Fields(optional)...); refusal != "" {
@@ -29,11 +29,11 @@ func taking(required, optional string, a answer) answer {
 	}
 }
 
-// checkArguments validates the arguments of an info command that deletes or creates something. It
-// returns the answer that refuses the command, or "" if there is nothing wrong with them.
+// checkArguments validates the arguments of an info command that deletes or creates something. It returns an
+// error reply, or "" if the arguments are valid.
 //
-// Leaving an optional argument out usually widens such a command, to all sets or all times. So an
-// argument that is empty, misspelt or given twice is an error, and is never treated as left out.
+// Omitting an optional argument usually widens the scope of such a command, for example to all sets. An
+// empty, misspelt or repeated argument is therefore an error, and is never treated as omitted.
 func (q *question) checkArguments(required []string, optional ...string) (refusal string) {
 	if len(q.args) > 0 {
 		return infoError(aerospike.Parameter,

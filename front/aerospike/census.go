@@ -23,24 +23,26 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// Histograms and the figures of indexes do not follow writes. When a tool asks for them, the node reads the records of
-// its replicas, which is called a census here. Monitoring asks again and again, so a large table is read in the
-// background and at intervals. The numbers of records are in counts.go.
+// Histograms and index statistics are not updated on each write. When a tool requests them, the node scans
+// the records of its replicas. This scan is called a census. Monitoring tools poll frequently, so a large
+// table is scanned in the background, with pauses between scans. Record counts are handled separately, in
+// counts.go.
 
 const (
-	// censusWait is how long a request waits for counts. Clients wait for a second.
+	// censusWait is how long a request waits for counts. It is less than the clients' timeout of one second.
 	censusWait = 700 * time.Millisecond
-	// quickCensus is the duration up to which a census is repeated for each request.
+	// quickCensus is the maximum duration of a census that is cheap enough to repeat for every request.
 	quickCensus = 200 * time.Millisecond
-	// censusRest is the ratio of the pause after a longer census to its duration.
+	// A census that takes longer than quickCensus is followed by a pause of censusRest times its duration.
 	censusRest = 20
 )
 
 var errCounting = errors.New("the records are still being counted; try again later")
 
-// counts is what a census has found in one replica. It is not changed afterwards.
+// counts holds the statistics that a census collected from one replica. It is immutable once the census has
+// finished.
 type counts struct {
-	of       inventory.Held // as it was before
+	of       inventory.Held // the replica's state before the census
 	expiring uint64
 	indexes  map[bins.Index]*indexCounts
 	ttls     linearHistogram
@@ -48,13 +50,14 @@ type counts struct {
 	logSizes logHistogram
 }
 
-// current reports whether another census of a replica, with these indexes, would find the same.
+// current reports whether c is still up to date for replica r and the given indexes, so that r does not need
+// to be scanned again.
 func (c *counts) current(r inventory.Held, indexes []setting.Index) bool {
 	uncounted := func(x setting.Index) bool { return c.indexes[x.Index] == nil }
 	return c.of.Applied == r.Applied && c.expiring == 0 && !slices.ContainsFunc(indexes, uncounted)
 }
 
-// census is the result of counting one table.
+// census is the result of scanning this node's replicas of one table.
 type census struct {
 	replicas []*counts
 	err      error
@@ -62,11 +65,11 @@ type census struct {
 	took     time.Duration
 }
 
-// censuses counts the tables of a node.
+// censuses runs and caches the census of each table on this node.
 type censuses struct {
 	perTable[cached.Value[census]]
 	closed  atomic.Bool
-	working sync.RWMutex // held for reading during a census
+	working sync.RWMutex // read-locked while a census is running
 }
 
 func (c *censuses) close() {
@@ -75,25 +78,26 @@ func (c *censuses) close() {
 	defer c.working.Unlock()
 }
 
-// countedReplica is a replica with its latest counts.
+// countedReplica holds a replica's latest statistics, and whether the replica is the leader.
 type countedReplica struct {
 	*counts
 	leads bool
 }
 
-// count returns the counts of all replicas of a table on this node, from a census that began after the time at
-// which the client has asked. If that does not end within wait of that time, those of the one before are used.
+// count returns the statistics of all local replicas of a table. It prefers a census that started after
+// asked, the time of the client's request. If that census does not finish by asked+wait, count uses the
+// previous census.
 func (f *Front) count(table int32, asked time.Time, wait time.Duration) ([]countedReplica, error) {
 	value, held := f.censusOf(table), f.held(table)
 	last := value.Last()
 	switch _, complete := last.of(held); {
 	case complete && last.took > quickCensus && time.Since(last.ended) < censusRest*last.took:
-	case complete && last.took > censusWait: // waiting would be in vain
+	case complete && last.took > censusWait: // the census would not finish in time
 		value.Peek(0)
 	default:
 		ctx, cancel := context.WithDeadline(context.Background(), asked.Add(wait))
 		defer cancel()
-		_, _ = value.Fresh(ctx, time.Since(asked)) // after a timeout the last one is used
+		_, _ = value.Fresh(ctx, time.Since(asked)) // on timeout, use the previous census
 		last = value.Last()
 	}
 	all, complete := last.of(held)
@@ -107,7 +111,8 @@ func (f *Front) held(table int32) []inventory.Held {
 	return slices.DeleteFunc(f.o.Inventory.Held(setting.ModelBins), func(r inventory.Held) bool { return r.Table != table })
 }
 
-// of matches replicas with their counts. complete is false if one has none, as after a split.
+// of returns the statistics for each replica in held. complete is false if the census does not cover one of
+// the replicas, for example after a split.
 func (c *census) of(held []inventory.Held) (all []countedReplica, complete bool) {
 	for _, r := range held {
 		found := countsOf(c.replicas, r)
@@ -138,7 +143,8 @@ func (f *Front) censusOf(table int32) *cached.Value[census] {
 	})
 }
 
-// takeCensus counts replicas, except for those that cannot have changed since they were counted before.
+// takeCensus scans the replicas in held. It reuses the statistics in before for replicas that cannot have
+// changed since the previous census.
 func (f *Front) takeCensus(held []inventory.Held, before []*counts) (all []*counts, err error) {
 	f.censuses.working.RLock()
 	defer f.censuses.working.RUnlock()
@@ -159,14 +165,15 @@ func (f *Front) takeCensus(held []inventory.Held, before []*counts) (all []*coun
 	return all, nil
 }
 
-// counter reads one replica, whether it leads or follows. It is the gate.Caller of each page.
+// counter scans one replica, leader or follower, for a census. It is the gate.Caller for each page of the
+// scan.
 type counter struct {
 	anyCaller
 	counts
 	pass    gate.Pass
-	rest    kv.Range // that is not counted yet
-	page    kv.Rows  // how the last page has ended
-	nowSec  int64    // since key.EpochUnix
+	rest    kv.Range // the range that remains to be scanned
+	page    kv.Rows  // status and continuation of the last page
+	nowSec  int64    // seconds since key.EpochUnix
 	damaged bool
 }
 
@@ -213,7 +220,8 @@ func (c *counter) Rows(rows kv.Rows) {
 	rows.Release()
 }
 
-// note counts a record, and leaves it out of the page.
+// note adds a record to the statistics. It is used as the scan's filter, and always returns false so that the
+// page stays empty.
 func (c *counter) note(_ []byte, rec *kv.Record) bool {
 	var size bins.Size
 	r, err := row.Decode(rec.Value)

@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// getConfig answers get-config. It lists the settings that have a counterpart in Arion.
+// getConfig handles get-config. It lists the Aerospike settings that have an equivalent in Arion.
 func (s *session) getConfig(v *view, q *question) string {
 	f := s.front
 	service := fmt.Sprintf("cluster-name=%s;node-id=%s;batch-max-requests=%d;enable-health-check=false", f.o.Cluster, f.views.node, maxRows)
@@ -54,7 +54,7 @@ func (s *session) networkConfig() string {
 	return fmt.Sprintf("service.access-address=%s;service.access-port=%s", host, port)
 }
 
-// endpoints tells where clients reach this node. With TLS it is the same port.
+// endpoints returns the address at which clients can reach this node. TLS connections use the same port.
 func (s *session) endpoints(*view, *question) string {
 	host, port, _ := net.SplitHostPort(s.front.o.Address)
 	text := fmt.Sprintf("service.access-port=%s;service.access-addresses=%s", port, host)
@@ -64,15 +64,15 @@ func (s *session) endpoints(*view, *question) string {
 	return text
 }
 
-// namespaceConfig lists the settings of a namespace. Clients take an nsup-period of 0 to mean that
-// records cannot expire.
+// namespaceConfig lists the settings of a namespace. It reports an nsup-period of 1, because clients
+// interpret 0 to mean that records cannot expire.
 func (f *Front) namespaceConfig(t *mapped) string {
 	return fmt.Sprintf("replication-factor=%d;default-ttl=%d;strong-consistency=true;nsup-period=1;max-record-size=%d;storage-engine=device",
 		t.Copies, t.DefaultTTL, kv.RecordLimit(f.settingsOf(t).MaxValueSize, f.o.Gate.ReleaseLevel()))
 }
 
-// setConfig answers set-config, for the settings that mean the same in Arion. They hold for the whole
-// cluster, and are kept.
+// setConfig handles set-config for the settings that have the same meaning in Arion. Changes are persistent
+// and apply to the whole cluster.
 func (s *session) setConfig(_ *view, q *question) string {
 	name := cmp.Or(q.namespace(), q.keys["id"])
 	if err := s.front.o.Guard.May(s.who, acl.Metadata, name); err != nil {
@@ -100,13 +100,14 @@ func (s *session) setConfig(_ *view, q *question) string {
 	return "ok"
 }
 
-// configChange is a value for a setting, which has one name in set-config and another in a table.
+// configChange is a new value for a setting. name is the setting's name in set-config, and setting is the
+// name of the equivalent table setting.
 type configChange struct {
 	name, setting string
 	value         uint64
 }
 
-// configChangeOf reads the one setting that a set-config may have.
+// configChangeOf parses the arguments of a set-config command, which may change only one setting.
 func (f *Front) configChangeOf(q *question) (c configChange, refusal string) {
 	c = configChange{name: "default-ttl", setting: "default_ttl"}
 	if _, given := q.keys[c.name]; !given {
@@ -142,7 +143,7 @@ var (
 	sizeUnits = map[string]uint64{"k": 1 << 10, "m": 1 << 20}
 )
 
-// parseAmount reads a number with an optional unit.
+// parseAmount parses a number with an optional unit suffix.
 func parseAmount(text string, units map[string]uint64) (amount uint64, ok bool) {
 	unit := uint64(1)
 	for suffix, n := range units {
@@ -155,12 +156,13 @@ func parseAmount(text string, units map[string]uint64) (amount uint64, ok bool) 
 	return n * unit, err == nil && n <= math.MaxUint32
 }
 
-// logLevel answers log/0. The server has one level for all that it logs.
+// logLevel handles log/0. The server has a single log level, which applies to all messages.
 func (s *session) logLevel(*view, *question) string {
 	return "any:" + strings.ToUpper(s.front.o.Log.Logger.GetLevel().String())
 }
 
-// statsOfContext answers get-stats, whose only context is replication to other data centres.
+// statsOfContext handles get-stats. The only valid context is xdr (cross-datacentre replication), for which
+// the reply is empty.
 func statsOfContext(_ *session, _ *view, q *question) string {
 	if q.keys["context"] != "xdr" {
 		return argumentError("context", "must be xdr")

@@ -13,15 +13,16 @@ import (
 	"github.com/arionkv/arion/replica/setcount"
 )
 
-// Applications take the number of records in a set from the info commands, so these numbers follow every write; see
-// package setcount. This file decides when the replicas correct them by reading their records.
+// Applications use info commands to get the number of records in a set, so these counts are updated on every
+// write; see package setcount. This file decides when a replica corrects its counts by scanning its records
+// (a recount).
 
 const (
 	// catchUpWait is how long a request waits for followers to apply the acknowledged writes.
 	catchUpWait = 500 * time.Millisecond
-	// recountRest is the ratio of the pause after a recount that was not quick to its duration.
+	// A recount that takes longer than quickCensus is followed by a pause of recountRest times its duration.
 	recountRest = 4
-	// recountCheck is the interval at which invalid counts are looked for.
+	// recountCheck is the interval between checks for invalid counts.
 	recountCheck = 2 * time.Second
 )
 
@@ -38,11 +39,12 @@ func (r recount) resting() bool {
 // recounts runs at most one recount for each table.
 type recounts struct {
 	perTable[cached.Value[recount]]
-	ctx  context.Context // ends when the front closes
+	ctx  context.Context // cancelled when the front closes
 	stop context.CancelFunc
 }
 
-// startRecounts corrects invalid counts without waiting for a request, which would otherwise get them.
+// startRecounts starts a goroutine that corrects invalid counts in the background. Without it, the next
+// request would receive the invalid counts.
 func (f *Front) startRecounts() {
 	r := &f.recounts
 	r.ctx, r.stop = context.WithCancel(context.Background())
@@ -72,10 +74,11 @@ func (f *Front) recountOf(table int32) *cached.Value[recount] {
 	})
 }
 
-// mayCount reports whether the caller may see the counts of a namespace.
+// mayCount returns an error unless the caller is allowed to see the record counts of a namespace.
 func (s *session) mayCount(t *mapped) error { return s.front.o.Guard.May(s.who, acl.Read, t.Name) }
 
-// updateCounts brings the counts of namespaces up to date, as far as the time of the request allows.
+// updateCounts brings the record counts of the given namespaces up to date. It stops waiting when the request
+// runs out of time, in which case the counts may be inexact.
 func (s *session) updateCounts(tables ...mapped) {
 	f := s.front
 	var ids []int32
@@ -96,15 +99,16 @@ func (s *session) updateCounts(tables ...mapped) {
 		last := value.Last()
 		switch {
 		case accuracies[id] == setcount.Exact, last.resting():
-		case last.took > censusWait: // waiting would be in vain
+		case last.took > censusWait: // the recount would not finish in time
 			value.Peek(0)
 		default:
-			_, _ = value.Fresh(ctx, 0) // after a timeout, the request gets the inexact counts
+			_, _ = value.Fresh(ctx, 0) // on timeout, the request gets inexact counts
 		}
 	}
 }
 
-// counts returns the replicas of a namespace on this node with their records, for a caller who may read it.
+// counts returns the record counts of this node's replicas of a namespace. It fails if the caller is not
+// allowed to read the namespace.
 func (s *session) counts(t *mapped) ([]inventory.Counted, error) {
 	if err := s.mayCount(t); err != nil || t.elsewhere != nil {
 		return nil, err
@@ -119,8 +123,9 @@ func totalOf(r inventory.Counted) (total setcount.Amount) {
 	return total
 }
 
-// resultForAbsentSet turns NoIndex into NotFound if this node has no record of the request's set. Like the original,
-// jobs and aggregations report the missing set first, and clients take that for an empty result.
+// resultForAbsentSet changes NoIndex to NotFound if this node has no records in the requested set. For jobs
+// and aggregations, Aerospike reports a missing set before a missing index, and clients treat that as an
+// empty result.
 func (s *session) resultForAbsentSet(fields aerospike.Fields, code uint8) uint8 {
 	set := string(fields.Get(aerospike.FieldSet))
 	if code != aerospike.NoIndex || set == "" {

@@ -10,10 +10,10 @@ import (
 	"github.com/arionkv/arion/kv/bins/txn"
 )
 
-// Subcodes of the failures that the front detects.
+// Subcodes of the errors that the front itself detects.
 const (
-	subcodeTTL    = 1 // of Parameter
-	subcodeLocked = 1 // of txn.Blocked
+	subcodeTTL    = 1 // for result code Parameter
+	subcodeLocked = 1 // for result code txn.Blocked
 )
 
 var invalidTTL = aerospike.Details{Subcode: subcodeTTL, Message: "the time to live must be at most ten years"}
@@ -22,7 +22,8 @@ func invalidExpression(err error) aerospike.Details {
 	return aerospike.Details{Message: err.Error(), InExpression: true}
 }
 
-// resultMessages holds the message of a failure for which nothing more specific is known.
+// resultMessages holds the default message for each result code. It is used when an error has no more
+// specific message.
 var resultMessages = map[uint8]string{
 	aerospike.ServerError:      "internal server error; see the server log",
 	aerospike.WrongGeneration:  "the record's generation does not match the expected generation",
@@ -62,7 +63,8 @@ var resultMessages = map[uint8]string{
 	aerospike.QueryDuplicate:   "a job with this id is already running",
 }
 
-// subcodeMessages holds the messages of the evaluator's failures, by result code and subcode.
+// subcodeMessages holds the messages for errors from evaluating operations and expressions, keyed by result
+// code and subcode.
 var subcodeMessages = map[[2]uint8]string{
 	{bins.Parameter, bins.SubBitOffset}:       "the bit offset is out of bounds",
 	{bins.Parameter, bins.SubBitSize}:         "the number of bits is out of bounds",
@@ -77,20 +79,21 @@ var subcodeMessages = map[[2]uint8]string{
 	{bins.NotApplicable, bins.SubBase64}:      "the string is not valid base64",
 }
 
-// fail records why the command fails, for its next answer, and returns code.
+// fail saves the error details for the command's next reply, and returns code.
 func (c *command) fail(code uint8, cause aerospike.Details) uint8 {
 	c.cause = cause
 	return code
 }
 
-// fail records why the current request fails, for refuse or last, and returns code.
+// fail saves the error details of the current request and returns code. The refuse and last methods add the
+// details to the reply.
 func (s *session) fail(code uint8, cause aerospike.Details) uint8 {
 	s.cause = cause
 	return code
 }
 
-// addDetails adds the details of a failure to its answer, as far as the client has asked for them. A missing record
-// is an ordinary outcome and gets none.
+// addDetails adds error details to a reply, at the level of detail that the client requested. NotFound is a
+// normal outcome and gets no details.
 func addDetails(answer *aerospike.Message, level aerospike.DetailLevel, d aerospike.Details) {
 	if level == aerospike.DetailNone || answer.Result == aerospike.OK || answer.Result == aerospike.NotFound {
 		return

@@ -20,10 +20,10 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// A query with FieldQueryText takes two exchanges. The client asks any server to explain it, and gets
-// an index with a range, or nothing for a scan. It then sends ordinary queries that carry both the plan
-// and the text. The whole text is their filter, so the index only has to yield a superset of the matches.
-// No server remembers a plan.
+// A query with FieldQueryText takes two round trips. First the client asks any server to explain the query,
+// and receives a plan: an index and a range, or no index for a full scan. Then the client sends ordinary
+// queries that contain both the plan and the query text. The whole text is applied as a filter, so the index
+// only has to return a superset of the matching records. Servers do not store plans.
 
 // Flags of FieldQueryText.
 const (
@@ -32,7 +32,8 @@ const (
 	textBindingHint  = 8
 )
 
-// parseQueryText splits FieldQueryText. Bit 0 of a flag byte says that another flag byte follows.
+// parseQueryText splits FieldQueryText into its flags and the query text. If bit 0 of a flag byte is set,
+// another flag byte follows.
 func parseQueryText(fields aerospike.Fields) (flags byte, text []byte, err error) {
 	const more, maxFlagBytes = 1, 9
 	field, known := fields.Get(aerospike.FieldQueryText), byte(textExplain|textRequireIndex|textBindingHint)
@@ -59,8 +60,8 @@ func parseQueryText(fields aerospike.Fields) (flags byte, text []byte, err error
 	return flags, text, err
 }
 
-// readQueryText replaces the FieldQueryText of m with a compiled filter. It returns false if it has
-// answered the request instead, with an explanation or an error.
+// readQueryText replaces the FieldQueryText of m with a compiled filter. It returns false if it has already
+// replied to the request, with either a query plan or an error.
 func (s *session) readQueryText(m *aerospike.Message) (execute bool) {
 	if !s.front.servesText() {
 		s.last(s.fail(aerospike.Unsupported, aerospike.Details{Message: errTextTooEarly.Error()}))
@@ -76,7 +77,8 @@ func (s *session) readQueryText(m *aerospike.Message) (execute bool) {
 		s.last(s.fail(textFailure(err)))
 	case flags&textExplain != 0:
 		s.explain(m.Fields, flags, program)
-	case !s.planHolds(m.Fields, program) && s.allows(acl.Read, m.Fields) == nil: // others are refused later
+	// unauthorised callers are rejected later
+	case !s.planHolds(m.Fields, program) && s.allows(acl.Read, m.Fields) == nil:
 		s.last(aerospike.NoIndex)
 	default:
 		m.Fields, m.FieldCount = m.Fields.Without(aerospike.FieldQueryText)
@@ -86,14 +88,15 @@ func (s *session) readQueryText(m *aerospike.Message) (execute bool) {
 	return false
 }
 
-// A candidate is an index that can serve a query, with the lookup to make in it.
+// A candidate is an index that can serve a query, together with the condition to look up in that index.
 type candidate struct {
 	index  *setting.Index
 	lookup *ael.Condition
 }
 
-// candidatesFor returns the indexes that can serve a query of a set, in the order of its conditions.
-// An index on an expression that is not Revised may compute other values than the filter does.
+// candidatesFor returns the indexes that can serve a query on a set, in the order of the query's conditions.
+// It skips expression indexes that are not marked Revised, because they may compute different values from the
+// filter.
 func candidatesFor(program *ael.Program, set string, indexes []setting.Index) (all []candidate) {
 	for i := range program.Conditions {
 		wanted := program.Conditions[i].Index
@@ -110,22 +113,23 @@ func candidatesFor(program *ael.Program, set string, indexes []setting.Index) (a
 	return all
 }
 
-// planHolds reports whether the index and range that a query names, if any, still fit its filter. The
-// name may have been given to another index since the query was explained.
+// planHolds reports whether the index and range that a query specifies, if any, still match the query's
+// filter. The index may have been replaced by another with the same name since the query was explained.
 func (s *session) planHolds(fields aerospike.Fields, program *ael.Program) bool {
 	name, sent := string(fields.Get(aerospike.FieldIndexName)), fields.Get(aerospike.FieldIndexRange)
-	if name == "" || len(sent) < 2 || len(sent) < 2+int(sent[1]) { // a malformed range is refused later
+	if name == "" || len(sent) < 2 || len(sent) < 2+int(sent[1]) { // a malformed range is rejected later
 		return true
 	}
-	bounds := sent[2+int(sent[1]):] // after the number of ranges and the bin
+	bounds := sent[2+int(sent[1]):] // skip the range count and the bin name
 	indexes := s.front.o.Inventory.Indexes(s.front.table(fields.Get(aerospike.FieldNamespace)))
 	all := candidatesFor(program, string(fields.Get(aerospike.FieldSet)), indexes)
 	return slices.ContainsFunc(all, func(c candidate) bool {
-		return c.index.Name == name && bytes.HasPrefix(bounds, c.appendBounds(nil)) // a client may repeat a single bound
+		// a client may send a single bound twice
+		return c.index.Name == name && bytes.HasPrefix(bounds, c.appendBounds(nil))
 	})
 }
 
-// explain answers with the plan of a query.
+// explain chooses a plan for a query and sends it to the client.
 func (s *session) explain(fields aerospike.Fields, flags byte, program *ael.Program) {
 	namespace, hint := string(fields.Get(aerospike.FieldNamespace)), string(fields.Get(aerospike.FieldIndexName))
 	if err := s.admit(load.Scan, acl.Read, fields); err != nil {
@@ -161,7 +165,7 @@ func (s *session) explain(fields aerospike.Fields, flags byte, program *ael.Prog
 	s.reply(&answer)
 }
 
-// indexesOf returns the indexes of a namespace. table is 0 if this server has no replica of it.
+// indexesOf returns the indexes of a namespace. table is 0 if this server has no replica of the namespace.
 func (s *session) indexesOf(namespace string) (table int32, indexes []setting.Index, code uint8) {
 	table = s.front.table([]byte(namespace))
 	if table != 0 {
@@ -177,7 +181,7 @@ func (s *session) indexesOf(namespace string) (table int32, indexes []setting.In
 	return 0, nil, aerospike.UnknownNamespace
 }
 
-// describe adds the fields of the plan to an explanation.
+// describe adds the candidate's index and range to m, the reply to an explain request.
 func (c candidate) describe(m *aerospike.Message) {
 	x := c.index
 	m.AddField(aerospike.FieldIndexName, []byte(x.Name))
@@ -185,7 +189,8 @@ func (c candidate) describe(m *aerospike.Message) {
 	m.AddField(aerospike.FieldIndexRange, c.appendBounds(append([]byte{1, byte(len(x.Bin))}, x.Bin...)))
 }
 
-// appendBounds appends the type and the bounds of the lookup. Only a range of integers has two bounds.
+// appendBounds appends the index type and the lookup's bounds to dst. An integer lookup has two bounds; any
+// other lookup has a single value.
 func (c candidate) appendBounds(dst []byte) []byte {
 	dst = append(dst, c.index.Type)
 	if c.index.Type != bins.ParticleInteger {
@@ -197,11 +202,12 @@ func (c candidate) appendBounds(dst []byte) []byte {
 	return dst
 }
 
-// statisticsAge is the age up to which a census is good enough for choosing an index.
+// statisticsAge is the maximum age of the statistics that are used to choose an index.
 const statisticsAge = time.Minute
 
-// choose returns the hinted candidate, if there is one. Otherwise it prefers indexes of the set to those
-// of the namespace, then the fewest entries per value, then the fewest entries, then the earlier candidate.
+// choose picks the index for a query. It returns the hinted candidate, if there is one. Otherwise it prefers
+// indexes on the set to indexes on the whole namespace, then the fewest entries per value, then the fewest
+// entries in total, then the earliest candidate.
 func (f *Front) choose(all []candidate, table int32, hint string) candidate {
 	if i := slices.IndexFunc(all, func(c candidate) bool { return c.index.Name == hint }); i >= 0 {
 		return all[i]
@@ -213,10 +219,11 @@ func (f *Front) choose(all []candidate, table int32, hint string) candidate {
 	if len(all) == 1 || table == 0 {
 		return all[0]
 	}
-	// After an error there are no counts, and the order of the text decides.
+	// If count fails, there are no statistics, and the index that matches the query's first condition is
+	// chosen.
 	replicas, _ := f.count(table, time.Now().Add(-statisticsAge), statisticsAge+quickCensus)
 	if slices.ContainsFunc(all, func(c candidate) bool { return sumIndexCounts(replicas, c.index.Index) == nil }) {
-		replicas, _ = f.count(table, time.Now(), quickCensus) // an index is newer than the census
+		replicas, _ = f.count(table, time.Now(), quickCensus) // an index was created after the last census
 	}
 	cost := func(c candidate) (perValue, entries uint64) {
 		counts := sumIndexCounts(replicas, c.index.Index)
@@ -233,22 +240,22 @@ func (f *Front) choose(all []candidate, table int32, hint string) candidate {
 }
 
 const (
-	// builtAge is how long a server trusts the others' word that an index is built.
+	// builtAge is how long a server caches the other servers' reports that an index is built.
 	builtAge = time.Second
-	// builtWait is how long it waits for that word.
+	// builtWait is how long a server waits for the other servers to report whether an index is built.
 	builtWait = 250 * time.Millisecond
 )
 
-// builtIndexes remembers which indexes of a table the other servers have reported as built.
+// builtIndexes caches which indexes of a table the other servers have reported as built.
 type builtIndexes struct {
 	mu    sync.Mutex
-	of    *setting.Index // the first of the table's indexes, which identifies the version of its settings
+	of    *setting.Index // the table's first index; the pointer identifies the version of the settings
 	asked time.Time
 	names map[string]bool
 }
 
-// onlyBuilt removes the candidates that are not yet built in all shards. A server that does not
-// answer is left out of account: a shard that still lacks the index refuses the query anyway.
+// onlyBuilt removes the candidates whose index is not yet built in all shards. Servers that do not respond
+// are ignored. This is safe because a shard that still lacks the index rejects the query.
 func (s *session) onlyBuilt(all []candidate, namespace string, table int32, indexes []setting.Index) []candidate {
 	f := s.front
 	all = slices.DeleteFunc(all, func(c candidate) bool { return !f.o.Inventory.Indexed(table, c.index.ID()) })

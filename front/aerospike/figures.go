@@ -14,10 +14,11 @@ import (
 	"github.com/arionkv/arion/replica/setcount"
 )
 
-// The statistics of a node cover all of its replicas, as in Aerospike: tools add those of all nodes up, and
-// divide by the replication factor. A figure that is not known is left out.
+// As in Aerospike, a node's statistics cover all of its replicas. Tools sum the statistics of all nodes and
+// divide by the replication factor. Unknown values are omitted.
 
-// count returns the census of a namespace for a caller who may read it.
+// count returns the census results for a namespace. It fails if the caller is not allowed to read the
+// namespace.
 func (s *session) count(t *mapped) ([]countedReplica, error) {
 	if err := s.mayCount(t); err != nil || t.elsewhere != nil {
 		return nil, err
@@ -25,7 +26,8 @@ func (s *session) count(t *mapped) ([]countedReplica, error) {
 	return s.front.count(t.ID, s.infoBegan, censusWait)
 }
 
-// namespaceFigures answers namespace/NAME.
+// namespaceFigures handles the info command namespace/NAME, which returns a namespace's statistics and
+// settings.
 func (s *session) namespaceFigures(v *view, q *question) string {
 	t := v.table(q.namespace())
 	if t == nil {
@@ -61,14 +63,15 @@ func (s *session) namespaceFigures(v *view, q *question) string {
 	return b.String() + s.front.namespaceConfig(t)
 }
 
-// diskFigures tells how full the disks are, and where writes stop: alerts compare the two.
+// diskFigures formats the disk usage and the threshold at which writes stop. Monitoring alerts compare the
+// two values.
 func diskFigures(s inventory.Space) string {
 	free, stop := int(100*s.Free), int(math.Ceil(100*s.LowWater))
 	return fmt.Sprintf("data_total_bytes=%d;data_used_pct=%d;data_avail_pct=%d;storage-engine.stop-writes-used-pct=%d;storage-engine.stop-writes-avail-pct=%d;",
 		s.Bytes, 100-free, free, 100-stop, stop)
 }
 
-// allObjects counts the records of all namespaces that the caller may see.
+// allObjects returns the total number of records in the namespaces that the caller is allowed to see.
 func (s *session) allObjects(v *view) (n uint64, err error) {
 	s.updateCounts(v.tables...)
 	for i := range v.tables {
@@ -91,7 +94,8 @@ func (s *session) objects(v *view, _ *question) string {
 	return strconv.FormatUint(n, 10)
 }
 
-// statistics describes the node. The cluster is whole if all servers that are said to be alive answer.
+// statistics returns the node's statistics. cluster_integrity is true if every server that is considered
+// alive responds.
 func (s *session) statistics(v *view, _ *question) string {
 	f := s.front
 	text := fmt.Sprintf("cluster_size=%d;cluster_key=%s;cluster_integrity=%t;uptime=%d;client_connections=%d",
@@ -102,7 +106,8 @@ func (s *session) statistics(v *view, _ *question) string {
 	return text
 }
 
-// histogram describes the records of a namespace that this node leads.
+// histogram returns a histogram of the TTLs or sizes of a namespace's records. It covers only the shards that
+// this node leads.
 func (s *session) histogram(v *view, q *question) string {
 	t := v.table(q.namespace())
 	if t == nil {
@@ -131,10 +136,10 @@ func (s *session) histogram(v *view, q *question) string {
 	return argumentError("type", "must be ttl, object-size or object-size-linear")
 }
 
-// placement says where a partition is, as this node sees it.
+// placement describes the location of a partition, according to this node.
 type placement struct {
-	leader  int64 // 0 if no live node is known to lead it
-	replica int   // on this node: 0 if it leads, then the copies; -1 if there is none
+	leader  int64 // node ID; 0 if there is no known live leader
+	replica int   // this node's role: 0 for leader, 1 or more for follower, -1 for no replica
 }
 
 func (s *session) placements(v *view, t *mapped) []placement {
@@ -160,8 +165,8 @@ func (s *session) placements(v *view, t *mapped) []placement {
 	return all
 }
 
-// partitionInfo lists all partitions, under a row that names the columns. The state is S if this node has
-// a replica, and A if it is absent.
+// partitionInfo lists all partitions, after a header row with the column names. The state is S if this node
+// has a replica of the partition, and A (absent) otherwise.
 func (s *session) partitionInfo(v *view, _ *question) string {
 	var b strings.Builder
 	b.WriteString("namespace:partition:state:n_replicas:replica:working_master")

@@ -7,14 +7,15 @@ import (
 	"strings"
 )
 
-// The shapes of the histograms of a namespace. Tools expect these numbers of buckets.
+// Dimensions of a namespace's histograms. Aerospike's tools expect exactly these bucket counts.
 const (
 	ttlBuckets  = 100
 	sizeBuckets = 1024
-	sizeStep    = 16 // the least width of a bucket, in bytes
+	sizeStep    = 16 // minimum bucket width, in bytes
 )
 
-// linearHistogram has a fixed number of equal buckets, whose width doubles when a value does not fit.
+// linearHistogram has a fixed number of buckets of equal width. The width doubles whenever a value is too
+// large for the last bucket.
 type linearHistogram struct {
 	width   uint64
 	buckets []uint64
@@ -39,7 +40,8 @@ func (h *linearHistogram) widen() {
 	}
 }
 
-// merge adds a histogram that began with the same shape.
+// merge adds the counts of other to h. Both histograms must have been created with the same bucket count and
+// width.
 func (h *linearHistogram) merge(other *linearHistogram) {
 	for h.width < other.width {
 		h.widen()
@@ -57,7 +59,7 @@ func (h *linearHistogram) text(units string) string {
 	return fmt.Sprintf("units=%s:hist-width=%d:bucket-width=%d:buckets=%s", units, h.width*uint64(len(counts)), h.width, strings.Join(counts, ","))
 }
 
-// logHistogram counts sizes by their number of bits.
+// logHistogram is a histogram of sizes with one bucket for each power of two.
 type logHistogram [32]uint64
 
 func (h *logHistogram) add(size uint64) { h[min(bits.Len64(size), len(h)-1)]++ }
@@ -74,7 +76,7 @@ func (h *logHistogram) text() string {
 	power := func(exponent int) string {
 		return strconv.Itoa(1<<(exponent%10)) + [...]string{"", "K", "M", "G"}[exponent/10]
 	}
-	for length := 1; length < len(h); length++ { // no record is empty
+	for length := 1; length < len(h); length++ { // skip bucket 0: no record has size 0
 		if h[length] > 0 {
 			fmt.Fprintf(&b, ":[%s-%s)=%d", power(length-1), power(length), h[length])
 		}

@@ -10,7 +10,8 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 )
 
-// indexCounts is what a census has found for one index. Query planners choose between indexes by it.
+// indexCounts holds the statistics that a census collected for one index. Query planners use them to choose
+// between indexes.
 type indexCounts struct {
 	entries, records uint64
 	values           bins.Distinct
@@ -18,7 +19,8 @@ type indexCounts struct {
 
 func newIndexCounts() *indexCounts { return &indexCounts{values: bins.NewDistinct()} }
 
-// add counts the entries that a record has in x. Equal elements share one.
+// add counts the entries that record r has in index x. Duplicate elements within the record count as one
+// entry.
 func (c *indexCounts) add(x *bins.Index, r *row.Row) {
 	if x.Set != "" && x.Set != string(r.Set) {
 		return
@@ -36,17 +38,18 @@ func (c *indexCounts) add(x *bins.Index, r *row.Row) {
 	}
 }
 
-// text returns the figures for sindex-stat, each with its semicolon.
+// text formats the statistics for sindex-stat. Each value is followed by a semicolon.
 func (c *indexCounts) text() string {
 	return fmt.Sprintf("entries=%d;entries_per_bval=%d;entries_per_rec=%d;",
 		c.entries, c.per(c.values.Count()), c.per(c.records))
 }
 
-// per returns the entries divided by n, rounded.
+// per returns the number of entries divided by n, rounded to the nearest integer.
 func (c *indexCounts) per(n uint64) uint64 { return (c.entries + n/2) / max(n, 1) }
 
-// indexFigures describes an index over all replicas on this node. It is empty if the caller may not read them, or if they
-// are not counted yet. The wait is short, since most callers only want to know whether the index is built.
+// indexFigures formats the statistics of an index, summed over all replicas on this node. It returns "" if
+// the caller is not allowed to read the namespace, or if the statistics are not available yet. It waits only
+// briefly, because most callers just want to know whether the index is built.
 func (s *session) indexFigures(t *mapped, x bins.Index) string {
 	if s.front.o.Guard.May(s.who, acl.Read, t.Name) != nil {
 		return ""
@@ -62,7 +65,8 @@ func (s *session) indexFigures(t *mapped, x bins.Index) string {
 	return sum.text()
 }
 
-// sumIndexCounts adds up the counts of an index. It returns nil if a replica has none.
+// sumIndexCounts sums the statistics of index x over replicas. It returns nil if any replica has no
+// statistics for x.
 func sumIndexCounts(replicas []countedReplica, x bins.Index) *indexCounts {
 	sum := newIndexCounts()
 	for _, r := range replicas {

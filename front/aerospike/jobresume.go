@@ -17,22 +17,22 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 )
 
-// A share of a job survives the node that owns it. The owner saves the share on disk and gives it to
-// two deputies, which watch the owner and run the share if it falls silent. The shards make sure that no
-// record is written twice, so it does no harm if several nodes run a share. See
-// docs/design/0025-background-jobs.md.
+// Each node runs one share (its part) of a background job, and a share survives the failure of the node that
+// owns it. The owner saves the share to disk and sends it to two deputies. The deputies poll the owner, and
+// run the share if the owner stops responding. The shards ensure that a job writes no record twice, so it is
+// safe for several nodes to run the same share. See docs/design/0025-background-jobs.md.
 
 const (
-	// appointDeputy is the command by which a server gives its share to a deputy.
+	// appointDeputy is the info command that a server uses to send its share of a job to a deputy.
 	appointDeputy = "arion-deputy"
-	// deputies is the number of nodes that stand by for a share.
+	// deputies is the number of standby nodes that can take over a share of a job.
 	deputies = 2
-	// maxStandByPause is the longest pause between two questions of a deputy.
+	// maxStandByPause is the maximum interval at which a deputy polls the state of a share.
 	maxStandByPause = 500 * time.Millisecond
-	// abortPatience is how long an abort waits for a busy shard to record it. The deputies also
-	// learn of it from the owner.
+	// abortPatience is how long an abort waits for an overloaded shard to record it. The wait can be short
+	// because the deputies also get the aborted state from the owner.
 	abortPatience = time.Second
-	// savedFormat is the version of savedJob.
+	// savedFormat is the format version of savedJob.
 	savedFormat = 1
 )
 
@@ -43,26 +43,27 @@ var (
 	errEndedElsewhere = errors.New("the job was stopped by another server")
 )
 
-// savedJob is a share as it is kept on disk and sent to deputies, in JSON.
+// savedJob is the JSON form of a share of a job. It is stored on disk and sent to deputies.
 type savedJob struct {
 	Format  int
 	Owner   int64
 	Table   int32
 	Plan    plan
 	Step    kv.JobStep
-	Request []byte // a frame
-	// State is how the share has ended, with its counts; empty if it has not.
+	Request []byte // the client's request, as a wire frame
+	// State is the final state of the share, or empty if the share has not finished. Succeeded and Failed are
+	// its final write counts.
 	State             string `json:",omitempty"`
 	Succeeded, Failed int64  `json:",omitempty"`
 }
 
-// saved returns the job as it is before its end.
+// saved returns the persistent form of the job, without a final state or counts.
 func (j *job) saved() *savedJob {
 	return &savedJob{Format: savedFormat, Owner: j.owner(), Table: j.table, Plan: j.plan, Step: *j.step, Request: j.request.Frame()}
 }
 
-// restoreJob makes a job of a savedJob. The client's connection is gone, so the job runs with the rights
-// of the server. Those of the client were checked when it began.
+// restoreJob creates a job from a JSON-encoded savedJob. The client's connection no longer exists, so the job
+// runs with the server's rights. The client's rights were checked when the job first started.
 func (f *Front) restoreJob(text []byte) (*job, error) {
 	var saved savedJob
 	if err := json.Unmarshal(text, &saved); err != nil {
@@ -86,13 +87,14 @@ func (f *Front) restoreJob(text []byte) (*job, error) {
 	if saved.State != "" {
 		j.succeeded.Store(saved.Succeeded)
 		j.failed.Store(saved.Failed)
-		j.endedAt = j.began // the times are not saved
+		j.endedAt = j.began // start and end times are not saved
 		j.done.Store(new(errorOf(saved.State)))
 	}
 	return j, nil
 }
 
-// succession lists the owner of a share and then its deputies: the next nodes that have the namespace.
+// succession returns the nodes that may run a share, in takeover order: first the owner, then its deputies.
+// The deputies are the next nodes in the plan that store the namespace.
 func (p plan) succession(owner int64) []int64 {
 	nodes := []int64{owner}
 	at := slices.IndexFunc(p, func(s share) bool { return s.NodeID == owner })
@@ -104,7 +106,8 @@ func (p plan) succession(owner int64) []int64 {
 	return nodes
 }
 
-// appointDeputies gives a share to its deputies. If one does not take it, the job goes on without.
+// appointDeputies sends a share to its deputies. If a deputy does not accept the share, the error is logged
+// and the job continues without that deputy.
 func (f *Front) appointDeputies(saved *savedJob) {
 	command := appointDeputy + ":job=" + encoded(asJSON(saved))
 	var asked sync.WaitGroup
@@ -119,7 +122,7 @@ func (f *Front) appointDeputies(saved *savedJob) {
 	asked.Wait()
 }
 
-// becomeDeputy answers appointDeputy.
+// becomeDeputy handles the appointDeputy command.
 func (s *session) becomeDeputy(_ *view, q *question) string {
 	text, err := base64.StdEncoding.DecodeString(q.keys["job"])
 	if err != nil {
@@ -138,8 +141,8 @@ func (s *session) becomeDeputy(_ *view, q *question) string {
 	return "ok"
 }
 
-// standBy watches the nodes that come before this one in the succession. It returns the state in which
-// the share has ended there, or shareLost if it is this node's turn.
+// standBy polls the nodes that precede this node in the share's succession. It returns the share's final
+// state if one of those nodes finishes it, or shareLost if this node must take over.
 func (j *job) standBy() string {
 	nodes := j.plan.succession(j.deputyOf)
 	nodes = nodes[:max(slices.Index(nodes, j.worker.front.o.NodeID), 1)]
@@ -157,7 +160,8 @@ func (j *job) standBy() string {
 	return shareSuspended
 }
 
-// awaitTable gives a node that has just started the time to open its replicas.
+// awaitTable waits until a restarted node has opened its replicas of the job's table, for at most
+// busyPatience.
 func (j *job) awaitTable() {
 	until := time.Now().Add(busyPatience)
 	for j.restarted && !j.hasTable() && !j.suspended.Load() && time.Now().Before(until) {
@@ -165,11 +169,13 @@ func (j *job) awaitTable() {
 	}
 }
 
-// conclude ends the job in the shards of its share, given how the writing has ended, and returns the
-// share's result. Until then the job is not reported as done: a node that resumed it later would apply
-// it to records that clients have written since.
+// conclude records the end of the job in every shard of the share, and returns the share's result. cause is
+// the error that stopped the writes, or nil if they completed. The job must not be reported as done before
+// this step. Otherwise a node could resume the job later and apply it to records that clients have written in
+// the meantime.
 //
-// All nodes begin with the same shard, and carry on the outcome that it has recorded first.
+// All nodes start with the same shard and adopt the first outcome that was recorded there, so they agree on
+// the result.
 func (j *job) conclude(cause error) error {
 	end := kv.JobFailed
 	switch {
@@ -198,8 +204,9 @@ func (j *job) conclude(cause error) error {
 	return cause
 }
 
-// endShards records an outcome in each shard of the share, and returns the one that is in force. It
-// learns where a shard ends from its answer, and so misses none that a split has made.
+// endShards records the outcome end in every shard of the share. It returns the effective outcome, which
+// differs from end if another node recorded one first. Each shard's reply includes the end of its partition
+// range, so shards created by a split are not missed.
 func (j *job) endShards(end uint8) (uint8, error) {
 	worker := &session{front: j.worker.front, who: auth.Server, ofJob: true}
 	next, began := 0, time.Now()
@@ -230,8 +237,8 @@ func (j *job) endShards(end uint8) (uint8, error) {
 	return end, nil
 }
 
-// endShard makes one attempt to end the job in the shard of a partition. Only the header of the answer is
-// valid.
+// endShard makes one attempt to record the end of the job in the shard that contains partition. Only the
+// header of the returned message is valid.
 func (j *job) endShard(worker *session, partition int, end uint8) aerospike.Message {
 	defer worker.settle()
 	digest := make([]byte, aerospike.DigestLen)
@@ -241,6 +248,6 @@ func (j *job) endShard(worker *session, partition int, end uint8) aerospike.Mess
 	c := j.parse(worker, m, digest, []byte(j.set), nil)
 	defer worker.front.release(c)
 	worker.run([]*command{c}, time.Now(), ownTimeout)
-	answer, _, _ := aerospike.ParseMessage(c.answer) // it is this server's own
+	answer, _, _ := aerospike.ParseMessage(c.answer) // cannot fail: this server encoded the reply
 	return answer
 }

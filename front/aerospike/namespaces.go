@@ -12,13 +12,15 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// A view has the namespaces of which this node holds a replica. But clients ask any one node which namespaces there
-// are and what their settings are, so those answers also cover the namespaces that the meta servers list.
+// A view contains only the namespaces of which this node holds a replica. However, clients ask an arbitrary
+// node for the list of namespaces and their settings. The replies to those commands therefore also include
+// the other namespaces in the meta servers' catalog.
 
-// catalogWait is how long a request waits for that list before it takes the last one.
+// catalogWait is how long a request waits for the meta servers' list of namespaces before it falls back to
+// the cached list.
 const catalogWait = 300 * time.Millisecond
 
-// ofCluster wraps a handler so that its view has the namespaces of the whole cluster.
+// ofCluster wraps a handler so that its view includes all namespaces in the cluster, not just the local ones.
 func ofCluster(a answer) answer {
 	return func(s *session, v *view, q *question) string {
 		wanted := cmp.Or(q.namespace(), q.keys["id"])
@@ -26,7 +28,7 @@ func ofCluster(a answer) answer {
 			return a(s, v, q)
 		}
 		whole, err := s.withOtherNamespaces(*v)
-		if err != nil && wanted != "" && whole.table(wanted) == nil { // clients take "unknown" as final
+		if err != nil && wanted != "" && whole.table(wanted) == nil { // clients do not retry an unknown namespace
 			return infoError(aerospike.Timeout, err)
 		}
 		return a(s, &whole, q)
@@ -35,7 +37,8 @@ func ofCluster(a answer) answer {
 
 var errNoCatalog = errors.New("this server has not yet received the list of namespaces from a meta server")
 
-// withOtherNamespaces adds those that the caller may see and of which this node holds nothing.
+// withOtherNamespaces returns v extended with the namespaces that have no replica on this node. It adds only
+// namespaces that the caller is allowed to see.
 func (s *session) withOtherNamespaces(v view) (view, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), catalogWait)
 	defer cancel()
@@ -62,8 +65,8 @@ func (f *Front) settingsOf(t *mapped) *setting.Values {
 	return &cmp.Or(t.elsewhere, f.o.Inventory.Replicated(t.ID), new(route.Description)).Settings
 }
 
-// catalogHasIndex asks the meta servers whether a table has an index, which this node may not have learned of yet.
-// It returns false if they do not answer in time.
+// catalogHasIndex asks the meta servers whether a table has the named index, which may be too new for this
+// node to have received it. It returns false if they do not respond in time.
 func (f *Front) catalogHasIndex(table int32, name string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), catalogWait)
 	defer cancel()

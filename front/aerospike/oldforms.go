@@ -12,18 +12,18 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 )
 
-// Aerospike 8.1 still serves forms that only older clients send. They are translated here, so that the log and
-// package bins know the present forms alone.
+// Aerospike 8.1 still accepts some legacy request formats that only older clients send. This file translates
+// them, so that the raft log and package bins only have to support the current formats.
 
-// updateCollectionOp rewrites the older encoding of a list or map operation in place. The present one can be
-// written in as many bytes, so the lengths around it stay right.
+// updateCollectionOp converts a list or map operation from the legacy encoding to the current one, in place.
+// The result has the same size, so the enclosing length fields remain valid.
 //
 //	older:   0 │ number u8 │ [argument, …], or nothing
 //	present: [number, argument, …]
 //
-// What is malformed stays as it is, and is refused when it is applied.
+// A malformed operation is left unchanged, and is rejected when it is applied.
 func updateCollectionOp(op *bins.Op) {
-	const fixedList, list16, list32, unsigned8 = 0x90, 0xdc, 0xdd, 0xcc // of MessagePack
+	const fixedList, list16, list32, unsigned8 = 0x90, 0xdc, 0xdd, 0xcc // MessagePack type bytes
 	b := op.Value
 	if op.Code != bins.OpCDTRead && op.Code != bins.OpCDTModify || len(b) < 2 || b[0] != 0 {
 		return
@@ -34,7 +34,7 @@ func updateCollectionOp(op *bins.Op) {
 	case len(arguments) == 0:
 		b[0] = fixedList + 1
 		return
-	case arguments[0] >= fixedList && arguments[0] < fixedList+15: // no operation has as many
+	case arguments[0] >= fixedList && arguments[0] < fixedList+15: // no operation takes 15 arguments
 		head = []byte{arguments[0] + 1}
 	case arguments[0] == list16 && len(arguments) >= 3:
 		head = binary.BigEndian.AppendUint16([]byte{list16}, binary.BigEndian.Uint16(arguments[1:])+1)
@@ -46,7 +46,8 @@ func updateCollectionOp(op *bins.Op) {
 	copy(b, append(head, unsigned8, number))
 }
 
-// widenInteger gives eight bytes to an integer of one, two or four, which has no sign. It reports whether it has.
+// widenInteger extends an unsigned integer operand of one, two or four bytes to eight bytes. It reports
+// whether it changed op.
 func widenInteger(op *bins.Op) bool {
 	size := len(op.Value)
 	if op.Code != bins.OpWrite && op.Code != bins.OpAdd || op.Particle != bins.ParticleInteger || size != 1 && size != 2 && size != 4 {
@@ -56,16 +57,17 @@ func widenInteger(op *bins.Op) bool {
 	return true
 }
 
-// updateMemcachedAdd turns the increment of Aerospike's gateway for memcached into the write of an expression, and
-// reports whether it has. The increment has 16 bytes, of which only the first eight count. It needs an integer in the
-// bin, reads that without a sign, and stops a decrement at 0.
+// updateMemcachedAdd converts an increment from Aerospike's memcached gateway to an expression write, and
+// reports whether it changed op. The operand of such an increment has 16 bytes, of which only the first eight
+// are used. The bin must already contain an integer. That integer is treated as unsigned, and a decrement
+// stops at 0.
 func updateMemcachedAdd(op *bins.Op) bool {
 	if op.Code != bins.OpAdd || op.Particle != bins.ParticleInteger || len(op.Value) != 16 {
 		return false
 	}
 	const (
-		fixedList, fixedText, signed64            = 0x90, 0xa0, 0xd3   // of MessagePack
-		less, add, greatest, binValue, conditions = 5, 20, 51, 81, 123 // of expressions
+		fixedList, fixedText, signed64            = 0x90, 0xa0, 0xd3   // MessagePack type bytes
+		less, add, greatest, binValue, conditions = 5, 20, 51, 81, 123 // expression opcodes
 		integerType                               = 2
 	)
 	list := func(items ...[]byte) []byte {
@@ -74,16 +76,17 @@ func updateMemcachedAdd(op *bins.Op) bool {
 	zero := []byte{0}
 	old := list([]byte{binValue}, []byte{integerType}, append([]byte{fixedText + byte(len(op.Name))}, op.Name...))
 	result := list([]byte{add}, old, append([]byte{signed64}, op.Value[:8]...))
-	if int8(op.Value[0]) < 0 { // what is negative with a sign is too large to reach 0 without one
+	if int8(op.Value[0]) < 0 { // a negative stored value is a huge unsigned one, which cannot drop to 0
 		result = list([]byte{conditions}, list([]byte{less}, old, zero), result, list([]byte{greatest}, result, zero))
 	}
 	op.Code, op.Particle, op.Value = bins.OpExpWrite, bins.ParticleBytes, list(result, zero)
 	return true
 }
 
-// deleteInAnySet repeats the deletes that were refused because they name no set, with the set that a read finds.
-// A record's set is part of its digest, so it cannot change in between. A delete is not repeated after a later
-// command on its record, nor in a transaction.
+// deleteInAnySet retries the deletes that were rejected because they did not specify a set. It reads each
+// record to find its set, and then deletes the record from that set. The set cannot change between the two
+// steps, because it is part of the record's digest. A delete is not retried if it is part of a transaction,
+// or if a later command uses the same record.
 func (s *session) deleteInAnySet(commands []*command, timeout time.Duration) {
 	if !slices.ContainsFunc(commands, (*command).lacksSet) {
 		return
@@ -108,10 +111,10 @@ func (s *session) deleteInAnySet(commands []*command, timeout time.Duration) {
 	s.run(reads, time.Now(), timeout)
 	var again []*command
 	for i, c := range deletes {
-		stored, _ := row.Decode(reads[i].copyTo.Value) // the read has reported a damaged one
+		stored, _ := row.Decode(reads[i].copyTo.Value) // the read's result already reports a corrupt record
 		switch code := reads[i].result(); {
 		case code == aerospike.Timeout:
-			c.refuse(aerospike.Overload) // nothing is deleted, so nobody need be in doubt
+			c.refuse(aerospike.Overload) // nothing was deleted, so avoid a code that means an unknown outcome
 		case code != aerospike.OK:
 			c.refuse(code)
 		case len(stored.Set) > 0:
@@ -122,14 +125,13 @@ func (s *session) deleteInAnySet(commands []*command, timeout time.Duration) {
 	s.run(again, time.Now(), timeout)
 }
 
-// lacksSet reports whether a delete may have been refused because it names no set.
+// lacksSet reports whether c is a delete that may have been rejected because it does not specify a set.
 func (c *command) lacksSet() bool {
 	return c.write.Mode&kv.RemoveRecord != 0 && len(c.set) == 0 && c.txn == nil && c.result() == aerospike.Parameter
 }
 
-// readsOfBinList returns a read for each name in an aerospike.FieldBinList.
-//
-//	count u8 │ names, each n u8 +
+// readsOfBinList returns a read operation for each bin name in an aerospike.FieldBinList. The field contains
+// a one-byte count followed by the names, each prefixed with a one-byte length.
 func readsOfBinList(list []byte) (reads []bins.Op, code uint8) {
 	if len(list) == 0 {
 		return nil, aerospike.Parameter
@@ -148,13 +150,13 @@ func readsOfBinList(list []byte) (reads []bins.Op, code uint8) {
 	return reads, aerospike.OK
 }
 
-// setToExpect returns the set that a read requires of a record. Older clients leave it out of the rows of a
-// batch, which then finds the record in any set that the caller may read.
+// setToExpect returns the set that record r must belong to for the read to succeed. Older clients omit the
+// set from the rows of a batch. Such a read matches the record in any set that the caller is allowed to read.
 func (c *command) setToExpect(r *kv.Record) []byte {
 	if len(c.set) > 0 {
 		return c.set
 	}
-	stored, _ := row.Decode(r.Value) // the read reports a damaged one
+	stored, _ := row.Decode(r.Value) // the read itself reports a corrupt record
 	s, namespace := c.session, c.request.Fields.Get(aerospike.FieldNamespace)
 	if len(stored.Set) == 0 || s.front.o.Gate.AllowsSet(s.who, acl.Read, string(namespace), stored.Set) != nil {
 		return nil
@@ -162,9 +164,10 @@ func (c *command) setToExpect(r *kv.Record) []byte {
 	return stored.Set
 }
 
-// tellDone reports the partitions between two slots as read to their end, if the client waits for that. It would
-// otherwise read them again. Present clients say with a flag that they do not wait. Plain programs lack the flag
-// too, but unlike the older clients they send no socket timeout.
+// tellDone reports the partitions between slots from and to as complete, if the client expects such reports.
+// Older clients would otherwise read those partitions again. Current clients set a flag to indicate that they
+// do not need the reports. Simple hand-written clients also omit the flag, but unlike older clients they do
+// not send a socket timeout.
 func (q *query) tellDone(from, to uint32) {
 	if m := q.request; m.Info3&aerospike.Info3PartitionDone != 0 || m.Fields.Get(aerospike.FieldSocketTimeout) == nil {
 		return

@@ -9,7 +9,7 @@ import (
 	"github.com/arionkv/arion/internal/panics"
 )
 
-// infoTopic is that of the info commands which servers send each other.
+// infoTopic is the router topic for the info commands that servers send to each other.
 const infoTopic = "aerospike info"
 
 func (f *Front) askServer(address, command string, until time.Time) (string, error) {
@@ -26,8 +26,8 @@ func (f *Front) answerServer(command []byte) []byte {
 	return []byte(s.tell(new(s.view()), string(command)))
 }
 
-// askPeers sends an info command to the other live servers concurrently. It returns the answers
-// that arrived, and whether every server answered.
+// askPeers sends an info command to all other live servers concurrently. It returns the replies that arrived
+// before until, and whether every server replied.
 func (s *session) askPeers(command string, until time.Time) (out []string, all bool) {
 	peers := s.front.view().peers
 	answers, errs := make([]string, len(peers)), make([]error, len(peers))
@@ -44,11 +44,11 @@ func (s *session) askPeers(command string, until time.Time) (out []string, all b
 	return out, len(out) == len(peers)
 }
 
-// askNode sends an info command to a node that gossip lists as alive. It tries twice, so the
-// command must be idempotent.
+// askNode sends an info command to a node, provided that gossip reports the node as alive. It makes up to two
+// attempts, so the command must be idempotent.
 func (f *Front) askNode(node int64, command string) (answer string, ok bool) {
 	for _, p := range f.o.Peers() {
-		for try := 0; p.NodeID == node && try < 2; try++ { // the connection may be from before a restart
+		for try := 0; p.NodeID == node && try < 2; try++ { // the first attempt may use a connection broken by a restart
 			if answer, err := f.ask(p.Address, command, time.Now().Add(watchTimeout)); err == nil {
 				return answer, true
 			}

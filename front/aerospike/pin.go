@@ -9,10 +9,11 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// Requests name their table, and a swap can give that name to another table in the middle of a job. Arion's own client
-// therefore pins its connection. Reads, writes and truncations then fail rather than reach another table.
+// Requests refer to a table by name, and a table swap can reassign that name in the middle of a multi-request
+// task. Arion's own client therefore pins its connection to one table. After a swap, reads, writes and
+// truncations on that connection fail instead of reaching a different table.
 
-// pinTimeout bounds the wait for the meta servers, if this server does not know the table.
+// pinTimeout is the timeout for asking the meta servers about a table that is unknown to this server.
 const pinTimeout = 3 * time.Second
 
 func (s *session) pinTable(_ *view, q *question) string {
@@ -30,7 +31,8 @@ func (s *session) pinTable(_ *view, q *question) string {
 	return "ok"
 }
 
-// localTable is Front.table, but hides all tables other than the pinned one. Their requests fail in hop.
+// localTable is like Front.table, but on a pinned connection it returns 0 for every table except the pinned
+// one. Requests for those tables then fail in hop.
 func (s *session) localTable(namespace []byte) int32 {
 	id := s.front.table(namespace)
 	if s.pinned != 0 && id != s.pinned {

@@ -13,11 +13,12 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// A set index has no effect in Arion, but the JDBC driver scans only sets that have one. Aerospike makes one with
-// sindex-create, or without a name with set-config.
+// A set index has no effect in Arion. It is supported because the JDBC driver scans only sets that have one.
+// In Aerospike, sindex-create creates a named set index, and set-config creates an unnamed one.
 
-// unnamedPrefix begins the name under which the index of a set-config is stored. Info commands separate their arguments
-// with a semicolon, so no client can give such a name.
+// unnamedPrefix is the prefix of the internal name of a set index created by set-config. It contains a
+// semicolon, which separates the arguments of info commands, so it cannot collide with a name chosen by a
+// client.
 const unnamedPrefix = "enable-index;"
 
 var errNamedSetIndex = errors.New("the set has a named set index; use sindex-delete to remove it")
@@ -28,12 +29,13 @@ func isIndexOfSet(set string) func(setting.Index) bool {
 	return func(x setting.Index) bool { return x.Of == bins.Members && x.Set == set }
 }
 
-// withoutUnnamed removes the index that set-config has given to a set.
+// withoutUnnamed removes from all the unnamed index that set-config created for set.
 func withoutUnnamed(all []setting.Index, set string) []setting.Index {
 	return slices.DeleteFunc(all, func(x setting.Index) bool { return x.Name == unnamedPrefix+set })
 }
 
-// enableSetIndex answers a set-config with enable-index. Clients repeat it on every node.
+// enableSetIndex handles set-config with the enable-index argument. Clients send the same command to every
+// node.
 func (s *session) enableSetIndex(q *question, namespace string) string {
 	if refusal := q.checkArguments(nil, "context", "namespace", "id", "set", "enable-index"); refusal != "" {
 		return refusal
@@ -44,7 +46,7 @@ func (s *session) enableSetIndex(q *question, namespace string) string {
 		return argumentError("set", "is not a valid set name")
 	case enable != "true" && enable != "false":
 		return argumentError("enable-index", "must be true or false")
-	case enable == "true" && !release.Aerospike82.In(s.front.level()): // earlier servers would list the name
+	case enable == "true" && !release.Aerospike82.In(s.front.level()): // older servers would expose the internal name
 		const text = "requires release level %d; upgrade all servers and run cluster finalize"
 		return argumentError("enable-index", fmt.Sprintf(text, release.Aerospike82.Level()))
 	case !nameable(namespace):

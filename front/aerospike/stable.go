@@ -14,25 +14,25 @@ import (
 	"github.com/arionkv/arion/replica/inventory"
 )
 
-// Scripts for rolling restarts wait for cluster-stable before they stop the next server. It therefore
-// asks all servers, and succeeds only if one of them can be spared.
+// Rolling restart scripts wait for cluster-stable to succeed before they stop the next server. The command
+// therefore queries all servers, and succeeds only if it is safe to stop one of them.
 
 const (
-	// askReplicas is the command by which servers ask each other what they hold.
+	// askReplicas is the info command that a server uses to ask another server for its list of replicas.
 	askReplicas = "arion-replicas"
-	// catchUpTime is how long followers get to reach the position that their leaders had at first. It is
-	// well below the second for which clients wait.
+	// catchUpTime is how long cluster-stable waits for followers to reach the log index that their leaders had
+	// at the start of the check. It is well below the clients' timeout of one second.
 	catchUpTime = 400 * time.Millisecond
 )
 
-// holdings is the answer to askReplicas.
+// holdings is the reply to askReplicas: a server's cluster key and its replicas.
 type holdings struct {
 	Key      string // see clusterKey
 	Replicas []inventory.Held
 }
 
-// clusterKey returns the XOR of the ids of all visible nodes, which is equal on nodes that agree
-// about the membership.
+// clusterKey returns the XOR of the IDs of all nodes in the view. Nodes that agree on the cluster membership
+// compute the same key.
 func (f *Front) clusterKey(v *view) string {
 	sum := f.o.NodeID
 	for _, p := range v.peers {
@@ -45,7 +45,8 @@ func (s *session) tellReplicas(v *view, _ *question) string {
 	return asJSON(holdings{s.front.clusterKey(v), s.front.o.Inventory.Held(setting.ModelBins)})
 }
 
-// clusterStable answers with the cluster's key if the cluster has the given size and its replicas are complete.
+// clusterStable handles cluster-stable. It returns the cluster key if the cluster has the requested size and
+// every shard has a full set of up-to-date replicas.
 func (s *session) clusterStable(v *view, q *question) string {
 	if text, given := q.keys["size"]; given {
 		switch size, err := strconv.ParseUint(text, 10, 32); {
@@ -76,8 +77,9 @@ func (s *session) clusterStable(v *view, q *question) string {
 
 var errBehind = errors.New("a replica is catching up")
 
-// awaitComplete checks the shards of a namespace, or of all if the name is empty. While clients write,
-// followers always lag a little, so they are compared with an earlier position of their leader.
+// awaitComplete waits up to catchUpTime for every shard of a namespace to have a full set of up-to-date
+// replicas. An empty namespace means all namespaces. Followers always lag slightly while clients are writing,
+// so each follower is compared with the log index that its leader had at the first check.
 func (s *session) awaitComplete(v *view, namespace string) error {
 	goals := map[int64]uint64{}
 	for until := time.Now().Add(catchUpTime); ; time.Sleep(lookAgain) {
@@ -91,7 +93,8 @@ func (s *session) awaitComplete(v *view, namespace string) error {
 	}
 }
 
-// allReplicas collects the replicas on all nodes.
+// allReplicas returns the replicas of a namespace on all nodes, or the replicas of all namespaces if
+// namespace is empty.
 func (s *session) allReplicas(v *view, namespace string) (all []inventory.Held, err error) {
 	answers, complete := s.askPeers(askReplicas, time.Now().Add(watchTimeout/2))
 	if !complete {
@@ -115,9 +118,9 @@ func (s *session) allReplicas(v *view, namespace string) (all []inventory.Held, 
 	return all, nil
 }
 
-// completeness returns an error unless each slot of each table has one leader, and each shard all of its
-// replicas. goals has the position to be reached in each raft group; that of the leader is entered where
-// there is none yet.
+// completeness returns an error unless every slot of every table has exactly one leader, and every shard has
+// a full set of up-to-date replicas. goals maps each raft group to the log index that its replicas must have
+// applied. If a group has no goal yet, completeness sets it to the leader's applied index.
 func completeness(all []inventory.Held, goals map[int64]uint64) error {
 	led, copies := map[int32][]key.Slots{}, map[int64]int{}
 	for _, r := range all {

@@ -16,19 +16,19 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// Expressions that arrive as text are compiled here, before anything else looks at the request. The
-// raft log, saved jobs and other servers thus see only compiled expressions, and a later correction
-// of the compiler cannot make replicas disagree.
+// Expressions that arrive as AEL text are compiled here, before any other processing of the request. The raft
+// log, saved jobs and other servers therefore see only compiled expressions, and a later fix to the compiler
+// cannot make replicas diverge.
 
 var errTextTooEarly = fmt.Errorf(
 	"text expressions require release level %d; upgrade all servers and run cluster finalize",
 	release.Aerospike82.Level())
 
-// servesText reports whether the cluster accepts text. Until then a server may go back to a release
-// that ignores the text of a query and returns every record.
+// servesText reports whether the cluster's release level allows text expressions. Below that level, a server
+// could still be downgraded to a release that ignores a query's text filter and returns every record.
 func (f *Front) servesText() bool { return release.Aerospike82.In(f.level()) }
 
-// compileText returns the program for a text, from the cache if possible.
+// compileText compiles an AEL expression, or returns the cached result of an earlier compilation.
 func (s *session) compileText(text []byte, use ael.Use) (*ael.Program, error) {
 	f := s.front
 	if !f.servesText() {
@@ -53,7 +53,8 @@ func (s *session) compileText(text []byte, use ael.Use) (*ael.Program, error) {
 	return program, err
 }
 
-// compiler returns the compiler for the texts in an expression that has the given use.
+// compiler returns a function that compiles the AEL text embedded in an expression. whole is the use of the
+// enclosing expression.
 func (s *session) compiler(whole ael.Use) bins.SourceCompiler {
 	return func(text []byte, role bins.SourceRole) ([]byte, error) {
 		uses := [...]ael.Use{
@@ -67,7 +68,7 @@ func (s *session) compiler(whole ael.Use) bins.SourceCompiler {
 	}
 }
 
-// textFailure returns the result code and the details for an error of the compiler.
+// textFailure converts a compiler error to a result code and error details.
 func textFailure(err error) (uint8, aerospike.Details) {
 	if errors.Is(err, ael.ErrNoMemory) {
 		return aerospike.Overload, aerospike.Details{Message: err.Error()}
@@ -79,16 +80,17 @@ func textFailure(err error) (uint8, aerospike.Details) {
 	return aerospike.Parameter, details
 }
 
-// misplacedQueryText explains the refusal of a command or batch that carries FieldQueryText.
+// misplacedQueryText is the error for a single-record command or a batch that contains FieldQueryText.
 var misplacedQueryText = aerospike.Details{Message: "only a query can use the text filter field (field 44)"}
 
-// compileOps compiles the texts in the operations of m. It leaves malformed operations to later checks.
+// compileOps compiles any AEL text in the operations of m. It stops at a malformed operation, which later
+// checks reject.
 func (s *session) compileOps(m *aerospike.Message) error {
 	if !mayHaveText(m.Ops) {
 		return nil
 	}
 	var compiled []byte
-	done := 0 // bytes of m.Ops that compiled stands for
+	done := 0 // number of bytes of m.Ops already covered by compiled
 	for rest := m.Ops; len(rest) > 0; {
 		op, tail, ok := kv.CutOp(rest)
 		if !ok {
@@ -113,10 +115,10 @@ func (s *session) compileOps(m *aerospike.Message) error {
 	return nil
 }
 
-// mayHaveText reports whether any of the operations can hold an expression. Unlike kv.CutOp, it does
-// not allocate, so plain reads and writes pay next to nothing.
+// mayHaveText reports whether any operation in ops has a type that can contain an expression. Unlike
+// kv.CutOp, it does not allocate, so the check adds almost no cost to plain reads and writes.
 func mayHaveText(ops []byte) bool {
-	const codeAt = 4 // after the length of the rest
+	const codeAt = 4 // offset of the opcode, after the length field
 	for at := 0; at+codeAt < len(ops); at += codeAt + int(binary.BigEndian.Uint32(ops[at:])) {
 		switch ops[at+codeAt] {
 		case bins.OpExpRead, bins.OpExpWrite, bins.OpCDTRead, bins.OpCDTModify:
@@ -126,7 +128,8 @@ func mayHaveText(ops []byte) bool {
 	return false
 }
 
-// compileQuery compiles the texts of a query or job, except for FieldQueryText.
+// compileQuery compiles the AEL text in the fields and operations of a query or job, except for
+// FieldQueryText.
 func (s *session) compileQuery(m *aerospike.Message) error {
 	for _, field := range [...]aerospike.FieldType{aerospike.FieldFilter, aerospike.FieldIndexExpression} {
 		sent, use := m.Fields.Get(field), ael.Value
@@ -145,11 +148,13 @@ func (s *session) compileQuery(m *aerospike.Message) error {
 	return s.compileOps(m)
 }
 
-// maxIndexText bounds the text of an index, which is kept in the table's settings.
+// maxIndexText is the maximum size of an index's AEL expression. The source text is stored in the table's
+// settings.
 const maxIndexText = 16 << 10
 
-// compileIndex is indexDefinition for a command whose expression may be text. The index is defined by
-// the compiled form, so spaces and comments do not matter. The original is kept for listings.
+// compileIndex is like indexDefinition, but also accepts an expression in AEL text. The compiled form defines
+// the index, so whitespace and comments are not significant. The source text is stored so that index listings
+// can show it.
 func (s *session) compileIndex(q *question) (setting.Index, error) {
 	source, err := base64.StdEncoding.DecodeString(q.keys["exp"])
 	if err != nil || len(source) == 0 {

@@ -7,9 +7,9 @@ import (
 )
 
 const (
-	// textCacheBytes bounds the memory of a textCache.
+	// textCacheBytes is the memory limit of a textCache.
 	textCacheBytes = 16 << 20
-	// textOverhead is about the memory of an entry or a condition, beside its strings.
+	// textOverhead is the approximate memory used by a cache entry or a condition, excluding its strings.
 	textOverhead = 256
 )
 
@@ -18,15 +18,15 @@ type textKey struct {
 	use  ael.Use
 }
 
-// compiledText is the outcome of a compilation. Mistakes are cached too, because every row of a
-// batch may repeat one.
+// compiledText is the result of a compilation. Errors are cached too, because every row of a batch may
+// contain the same invalid expression.
 type compiledText struct {
 	program *ael.Program
 	err     error
 }
 
-// A textCache holds the texts that were used recently, in two generations. When the young generation
-// is full, it replaces the old one. A text that is found in the old generation is copied to the young.
+// A textCache caches recently compiled AEL expressions in two generations. When the young generation is full,
+// it replaces the old generation. An entry that is found in the old generation is copied to the young one.
 // The zero textCache is ready to use.
 type textCache struct {
 	mu         sync.RWMutex

@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 )
 
-// The kinds of command and of result by which traffic is counted, in the protocol's words.
+// The command types and result types for which traffic is counted, named as in Aerospike's statistics.
 var (
 	commandKinds = [...]string{"read", "write", "udf", "delete"}
 	resultKinds  = [...]string{"success", "not_found", "filtered_out", "timeout", "error"}
@@ -26,23 +26,25 @@ const (
 	kindRead = iota
 	kindWrite
 	kindFunction
-	kindDelete // which has no latencies of its own, but counts among the writes
+	kindDelete // delete latencies are recorded as write latencies
 
-	// latencyBuckets are those below 1 ms, below 2 ms, below 4 ms and so on, and one for the rest.
+	// latencyBuckets is the number of buckets in a latency histogram: below 1 ms, below 2 ms, below 4 ms and so
+	// on, plus one overflow bucket.
 	latencyBuckets = 18
-	// latencyWindow is the least time that the answer to latencies covers.
+	// latencyWindow is the minimum period that a reply to the latencies command covers.
 	latencyWindow = 10 * time.Second
-	// maxNotedSets is how many sets of a namespace are remembered when they have no records.
+	// maxNotedSets is the maximum number of set names that are tracked per namespace, so that sets can still be
+	// listed after they become empty.
 	maxNotedSets = 4095
 )
 
-// tally is the traffic of a table. A nil one counts nothing.
+// tally holds the request counters and latency histograms of one table. Counting on a nil tally is a no-op.
 type tally struct {
 	singles, rows [len(commandKinds)][len(resultKinds)]atomic.Uint64
 	latencies     [kindDelete][latencyBuckets]atomic.Uint64
 
 	mu            sync.Mutex
-	sets          map[string]bool // that have had records
+	sets          map[string]bool // sets that contain or once contained records
 	older, recent latencySample
 }
 
@@ -51,21 +53,23 @@ type latencySample struct {
 	counts [kindDelete][latencyBuckets]uint64
 }
 
-// tally returns the traffic that clients have sent to this node for a table.
+// tally returns the counters for the client requests that this node has received for a table.
 func (f *Front) tally(table int32) *tally {
 	return f.traffic.of(f.o.Inventory, table, func() *tally {
 		return &tally{sets: map[string]bool{}, older: latencySample{at: time.Now()}, recent: latencySample{at: time.Now()}}
 	})
 }
 
-// counted is where a session has counted its last command, which spares the next one a lock.
+// counted caches the tally that a session used for its last command, so that the next command does not have
+// to take a lock.
 type counted struct {
 	table int32
 	tally *tally
-	set   string // noted in the tally
+	set   string // the last set recorded in the tally
 }
 
-// tally returns where a finished command is counted, and takes note of the set that it has written to.
+// tally returns the counters for the table of a finished command, or nil if the table is not on this node.
+// After a successful write, it also records the name of the set.
 func (s *session) tally(c *command) *tally {
 	namespace := c.request.Fields.Get(aerospike.FieldNamespace)
 	if namespace == nil {
@@ -101,7 +105,7 @@ func (t *tally) notedSets() []string {
 	return slices.Collect(maps.Keys(t.sets))
 }
 
-// kinds returns the indexes of a finished command in commandKinds and resultKinds.
+// kinds returns the type and result of a finished command, as indexes into commandKinds and resultKinds.
 func (c *command) kinds() (kind, result int) {
 	switch {
 	case c.calls:
@@ -137,7 +141,7 @@ func (t *tally) countRow(c *command) {
 	}
 }
 
-// writeCounters writes the counters as namespace/NAME has them.
+// writeCounters writes the counters to b in the format of the info command namespace/NAME.
 func (t *tally) writeCounters(b *strings.Builder) {
 	for kind, command := range commandKinds {
 		for i, result := range resultKinds {
@@ -152,7 +156,8 @@ func (t *tally) writeCounters(b *strings.Builder) {
 	}
 }
 
-// window returns the latencies since an earlier question, and the time that has passed since then.
+// window returns the latencies recorded since the sample that an earlier call took, and the time elapsed
+// since that sample.
 func (t *tally) window(now time.Time) (since latencySample, span time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -173,8 +178,8 @@ func (t *tally) window(now time.Time) (since latencySample, span time.Duration) 
 	return since, now.Sub(t.older.at)
 }
 
-// latencies tells, for the commands on single records, their rate and the percentages that took at least
-// 1 ms, 2 ms, 4 ms and so on.
+// latencies handles the latencies command. For each type of single-record command, it reports the rate and
+// the percentage of commands that took at least 1 ms, 2 ms, 4 ms and so on.
 func (s *session) latencies(v *view, q *question) string {
 	var texts []string
 	for i := range v.tables {
@@ -205,15 +210,15 @@ func latencyText(buckets []uint64, span time.Duration) string {
 	return text
 }
 
-// maxAgentBytes bounds what a client says about itself.
+// maxAgentBytes is the maximum length of a client's user agent string.
 const maxAgentBytes = 256
 
-// clients counts the open connections, those of other servers included.
+// clients counts the open connections, including connections from other servers.
 type clients struct {
 	open atomic.Int64
 
 	mu     sync.Mutex
-	agents map[string]int // connections by what their client has said that it is, in base64
+	agents map[string]int // connection count by base64-encoded user agent
 }
 
 func (c *clients) leave(s *session) {
@@ -234,7 +239,7 @@ func (c *clients) countAgent(agent string, by int) {
 	}
 }
 
-// setAgent takes note that the client has introduced itself, which it may once.
+// setAgent records the client's user agent. It can be set only once per connection.
 func (s *session) setAgent(_ *view, q *question) string {
 	value := q.keys["value"]
 	if s.agent != "" {

@@ -15,20 +15,21 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// Aerospike's cross-datacenter replication (XDR) is a duplication here, and a datacenter is the name of one.
+// Aerospike's cross-datacenter replication (XDR) maps to Arion's duplication. A datacenter name is the name
+// of a duplication.
 
-// noFilter stands in the place of an expression.
+// noFilter is the value that is used instead of an expression when there is no filter.
 const noFilter = "null"
 
 var errDatacenter = errors.New("the namespace has no duplication with that name; see arion dup add --name")
 
-// findDatacenter returns the place of the duplication with a name, or -1. The only one of a table answers to any
-// name until it has one.
+// findDatacenter returns the index in all of the duplication with the given name, or -1. If a table has a
+// single duplication and it is unnamed, it matches any name.
 func findDatacenter(all []setting.Duplication, name string) int {
 	return slices.IndexFunc(all, func(d setting.Duplication) bool { return d.Name == name || d.Name == "" && len(all) == 1 })
 }
 
-// setFilter answers xdr-set-filter. It waits briefly for the other nodes to learn of the filter.
+// setFilter handles xdr-set-filter. It waits briefly for the new filter to reach the other nodes.
 func (s *session) setFilter(_ *view, q *question) string {
 	if !release.DuplicationFilters.In(s.front.o.ReleaseLevel()) {
 		return infoError(aerospike.Unsupported, fmt.Sprintf(
@@ -70,7 +71,8 @@ func (s *session) setFilter(_ *view, q *question) string {
 	return editAnswer(err)
 }
 
-// getFilter answers xdr-get-filter, for one namespace or for all. Expressions are always in base64.
+// getFilter handles xdr-get-filter, for one namespace or for all namespaces. It always returns expressions in
+// base64.
 func (s *session) getFilter(v *view, q *question) string {
 	wanted := q.namespace()
 	if wanted != "" && v.table(wanted) == nil {
