@@ -155,7 +155,7 @@ func (c *checker) bin(n *bin, isRead bool) *typeVar {
 	}
 	if o := n.flags.order(); o.of != 0 {
 		if shared.order.of != 0 && shared.order != o {
-			failAt(n.span, "expected the same order as in the earlier mention of the bin")
+			failAt(n.span, "expected the same order as in the earlier reference to this bin")
 		}
 		shared.order = o
 	}
