@@ -1,18 +1,18 @@
-// Package ael compiles the Aerospike Expression Language, as in `$.age > 30 and 'x' in $.tags`, to
+// Package ael compiles the Aerospike Expression Language (AEL), such as `$.age > 30 and 'x' in $.tags`, to
 // the MessagePack expressions that package bins evaluates. docs/reference/ael.md describes the language.
 //
-// A text passes through four stages:
+// Compilation has four stages:
 //
 //	lexer.go                                      tokens
 //	parser.go, parseliteral.go, parsepath.go      the syntax tree of syntax.go
 //	checker.go, checkpath.go                      types, by unification (types.go)
 //	emitter.go, emitpath.go                       MessagePack (form.go)
 //
-// builtins.go and methods.go list what a text can call. conditions.go derives the index lookups
-// that can serve a filter. Every stage stops at the first mistake, by calling failAt.
+// builtins.go and methods.go list the available functions and methods. conditions.go derives the index
+// lookups that can serve a filter. Every stage stops at the first error, by calling failAt.
 //
-// Texts are untrusted. Time and memory are proportional to the length of a text, and recursion is
-// bounded by maxNesting.
+// The source text is untrusted. Time and memory use are linear in its length, and recursion depth is limited
+// by maxNesting.
 package ael
 
 import (
@@ -22,20 +22,21 @@ import (
 	"unicode/utf8"
 )
 
-// MaxBytes limits the length of a text and the length of its compiled form.
+// MaxBytes is the size limit for both the source text and the compiled form of an expression.
 const MaxBytes = 1 << 20
 
 const (
-	maxNesting   = 512     // of the syntax tree, and of parentheses
-	maxDepth     = 64      // of a compiled expression, a list or map, and a path; the evaluator's limit
-	maxNodes     = 100_000 // operands, operators and steps; the items of a list or map do not count
+	maxNesting   = 512     // depth of the syntax tree, and of nested parentheses
+	maxDepth     = 64      // the evaluator's depth limit for compiled expressions, lists, maps and paths
+	maxNodes     = 100_000 // operands, operators and path steps, excluding list and map items
 	maxVariables = 1024
 	maxNumberLen = 63
 	maxNameLen   = 255
 	maxBinLen    = 15
 )
 
-// Use is the purpose of a text, which determines its type and what it may refer to.
+// Use specifies what an expression is used for. It determines the expression's result type and what the
+// expression may refer to.
 type Use uint8
 
 const (
@@ -45,26 +46,26 @@ const (
 	Filter
 	// Query is a Filter for which Program.Conditions and Program.Impossible are computed.
 	Query
-	// ElementValue computes the new value of each element that a path selects.
+	// ElementValue is an expression that computes a new value for each element that a path selects.
 	ElementValue
-	// ElementFilter selects elements in a path.
+	// ElementFilter is a BOOL expression that selects elements in a path.
 	ElementFilter
 )
 
-// Program is a compiled text. It is immutable.
+// Program is a compiled AEL expression. It is immutable.
 type Program struct {
-	// Expression is the MessagePack form.
+	// Expression is the compiled expression, encoded in MessagePack.
 	Expression []byte
-	// Conditions hold for every record that a Query matches. They are in the order of the text.
+	// Conditions lists index conditions that are true for every record that a Query matches, in source order.
 	Conditions []Condition
-	// Impossible reports whether the integer ranges of a Query contradict each other.
+	// Impossible reports whether a Query can match no record because its integer ranges contradict each other.
 	Impossible bool
 }
 
-// Error is a mistake in a text.
+// Error is a compile error, with its position in the source text.
 type Error struct {
-	Offset, Length int // in bytes; Offset is the length of the text if the text ends too soon
-	Line, Column   int // from 1; columns count code points
+	Offset, Length int // in bytes; Offset is the length of the text if the input ends unexpectedly
+	Line, Column   int // 1-based; columns count code points
 	Message        string
 }
 
@@ -72,24 +73,26 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("line %d, column %d: %s", e.Line, e.Column, e.Message)
 }
 
-// ErrNoMemory is returned by CompileWithin if a reservation is refused.
+// ErrNoMemory is returned by CompileWithin if a memory reservation is denied.
 var ErrNoMemory = errors.New("not enough memory to compile the expression")
 
-// noMemory abandons a compilation with ErrNoMemory.
+// noMemory is the panic value that aborts a compilation with ErrNoMemory.
 type noMemory struct{}
 
-// Upper estimates of the bytes that all stages allocate for a byte of text and for a node.
+// Upper bounds on the bytes that all stages together allocate per byte of source text and per syntax tree
+// node.
 const (
 	memoryPerByte = 64
 	memoryPerNode = 1024
 )
 
-// Compile compiles a text. The error is an *Error.
+// Compile compiles an AEL expression. A non-nil error is always an *Error.
 func Compile(text string, use Use) (*Program, error) {
 	return CompileWithin(text, use, func(int) bool { return true })
 }
 
-// CompileWithin is like Compile, but calls reserve for the memory that it is about to need.
+// CompileWithin is like Compile, but calls reserve before it allocates memory. It returns ErrNoMemory if
+// reserve returns false.
 func CompileWithin(text string, use Use, reserve func(bytes int) bool) (p *Program, err error) {
 	defer func() {
 		switch cause := recover().(type) {
@@ -117,10 +120,11 @@ func CompileWithin(text string, use Use, reserve func(bytes int) bool) (p *Progr
 	return p, nil
 }
 
-// A span is a range of bytes in the text.
+// A span is a range of byte offsets in the source text.
 type span struct{ from, to int }
 
-// failAt abandons the compilation. Compile recovers the error.
+// failAt aborts the compilation by panicking with an *Error at the given position. Compile recovers the panic
+// and returns the error.
 func failAt(at span, format string, args ...any) {
 	panic(&Error{Offset: at.from, Length: at.to - at.from, Message: fmt.Sprintf(format, args...)})
 }

@@ -1,9 +1,9 @@
 package ael
 
-// A parameter of a function or method.
+// A parameter describes one parameter of an AEL function or method.
 type parameter struct {
 	name     string  // empty if the argument is positional
-	types    typeSet // 0: the argument has the function's shared type
+	types    typeSet // 0 means the function's shared type
 	optional bool
 	literal  bool // the argument must be a constant
 }
@@ -23,7 +23,8 @@ func (p parameter) constant() parameter {
 
 func takes(params ...parameter) []parameter { return params }
 
-// Codes of compiled expressions that need special treatment. The tables below have the others.
+// Opcodes of compiled expressions that the compiler refers to by name. The other opcodes appear only in the
+// tables below.
 const (
 	codeUnknown        = 0
 	codeEqual          = 1
@@ -46,7 +47,8 @@ const (
 	codeCall           = 127
 )
 
-// chaining says which operands of an operator join its own argument list if they use the same operator.
+// chaining specifies which operands of a binary operator are flattened into its argument list when they use
+// the same operator, as in a + b + c.
 type chaining uint8
 
 const (
@@ -55,13 +57,13 @@ const (
 	chainBoth
 )
 
-// A function is an operator, a named function or a fact about the record.
+// A function describes an operator, a named function or a record metadata accessor such as ttl.
 type function struct {
 	code     int
 	params   []parameter
-	variadic bool    // the last parameter repeats
-	shared   typeSet // the choices for the one type of all parameters without their own
-	result   typeSet // 0: the shared type
+	variadic bool    // the last parameter can be repeated
+	shared   typeSet // allowed types for the one type that all untyped parameters share
+	result   typeSet // 0 means the shared type
 	chains   chaining
 }
 
@@ -82,7 +84,8 @@ func comparison(code int) *function {
 	return &function{code: code, params: twoShared, shared: anyType, result: boolType}
 }
 
-// Precedences that the parser treats specially: comparisons do not chain, and powers group to the right.
+// Precedence levels that the parser treats specially: comparisons are non-associative, and exponentiation is
+// right-associative.
 const (
 	comparisonPrecedence = 3
 	powerPrecedence      = 10
@@ -157,13 +160,13 @@ var facts = map[string]*function{
 	"key":                 {code: codeKey, shared: keyTypes},
 }
 
-// A selector is a kind of step.
+// A selector describes one kind of path step, such as a map key or a range of list indexes.
 type selector struct {
-	kind        int     // its number in a compiled path
-	get, remove int     // the operations that read and remove what it selects
-	in          typeSet // what it looks into
+	kind        int     // identifies the selector in a compiled path
+	get, remove int     // opcodes that read and remove the selected elements
+	in          typeSet // container types that the selector applies to
 	multiple    bool
-	enumerates  bool // its arguments travel as one list
+	enumerates  bool // its arguments are encoded as a single list
 }
 
 func oneOf(in typeSet, kind, get, remove int) *selector {
@@ -178,8 +181,9 @@ func listedOf(in typeSet, kind, get, remove int) *selector {
 	return &selector{kind: kind, get: get, remove: remove, in: in, multiple: true, enumerates: true}
 }
 
-// An axis holds the selectors that share an opening bracket. It has either enumerations (of keys
-// or values) or relative ranges (of indexes or ranks), except that list indexes have neither.
+// An axis groups the selectors that are written with the same opening bracket. The key and value axes support
+// enumerations (listed). The rank axes and the map index axis support relative ranges. The list index axis
+// supports neither.
 type axis struct{ one, between, listed, relative *selector }
 
 var (
@@ -209,7 +213,7 @@ var (
 		relative: manyOf(listType, 0x1f, 27, 40),
 	}
 
-	// axes holds the axes by their opening token, without the "!" that inverts a step.
+	// axes maps each opening token to its axis. The tokens exclude the "!" that inverts a step.
 	axes = map[string]*axis{
 		"{@": &mapKeys, "{=": &mapValues, "{": &mapIndexes, "{#": &mapRanks,
 		"[=": &listValues, "[": &listIndexes, "[#": &listRanks,
@@ -219,11 +223,11 @@ var (
 	narrowing = &selector{kind: 0x204}                                    // &[?(e)]
 )
 
-// An order is a suffix that asks for a list or map to be created if it is absent.
+// An order describes a suffix such as :KEY_ORDERED, which creates a missing list or map with that ordering.
 type order struct {
 	of       typeSet
-	stepBits int // added to the kind of the step that looks into the container
-	argument int // of an operation on the container
+	stepBits int // ORed into the kind of the step that descends into the container
+	argument int // order argument for operations on the container
 }
 
 var orders = map[string]order{
@@ -231,7 +235,7 @@ var orders = map[string]order{
 	"UNSORTED": {listType, 0x40, 0}, "UNSORTED_PAD": {listType, 0x80, 0}, "SORTED": {listType, 0xc0, 1},
 }
 
-// order returns the order among the suffixes, or the zero order.
+// order returns the order that the suffixes specify, or the zero order if there is none.
 func (s suffixes) order() order {
 	for _, flag := range s {
 		if o, ok := orders[flag.text]; ok {

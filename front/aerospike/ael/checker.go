@@ -2,35 +2,36 @@ package ael
 
 import "slices"
 
-// A checker infers the type of every node. Each rule narrows or unifies type variables. Types that
-// are still open at the end take their defaults, and after that no value that is read may be open.
+// A checker infers the type of every node in the syntax tree. Each typing rule narrows or unifies type
+// variables. At the end, defaults are applied to the types that are still ambiguous. After that, every value
+// that the expression reads must have exactly one type.
 type checker struct {
 	bins      map[string]*binInfo
-	variables map[string]*typeVar // those in scope
-	body      map[string]*typeVar // the types of @ and @key in the current body; nil outside bodies
+	variables map[string]*typeVar // variables currently in scope
+	body      map[string]*typeVar // types of @ and @key in the current filter or modify() body; nil elsewhere
 	defaults  [defaultRanks][]func()
 	required  []requirement
 }
 
-// binInfo is what the mentions of a bin share.
+// binInfo holds the type and order that all references to one bin share.
 type binInfo struct {
 	typ   *typeVar
 	order order
 }
 
-// A requirement is a value that must end up with exactly one type.
+// A requirement records a value that must have exactly one type when inference has finished.
 type requirement struct {
 	at   span
 	typ  *typeVar
 	what string
 }
 
-// Defaults apply in this order.
+// Default types are applied in this order.
 const (
-	likeOtherMentions = iota // of @ or @key in the same body
-	likeFirstItem            // of the list after "in"
-	byUse                    // a sketch for a sketch method, a list for @.* and clear()
-	asString                 // @ and @key
+	likeOtherMentions = iota // the type of other uses of @ or @key in the same body
+	likeFirstItem            // the type of the first item in the list after "in"
+	byUse                    // HLL for a sketch method, LIST for @.* and clear()
+	asString                 // STRING for @ and @key
 	defaultRanks
 )
 
@@ -55,7 +56,7 @@ func check(tree node, use Use) {
 	}
 }
 
-// example returns the name of a type in the set, for advice.
+// example returns the name of one type in set, to suggest in an error message.
 func example(set typeSet) string {
 	if set&intType != 0 {
 		return intType.String()
@@ -67,7 +68,8 @@ func (c *checker) require(at span, typ *typeVar, what string) {
 	c.required = append(c.required, requirement{at, typ, what})
 }
 
-// prefer makes typ equal to preferred at the end, if that is still possible then.
+// prefer registers a default: when inference ends, typ is unified with preferred if the two are still
+// compatible. rank determines the order in which defaults are applied.
 func (c *checker) prefer(rank int, typ, preferred *typeVar) {
 	c.defaults[rank] = append(c.defaults[rank], func() {
 		if typ.types()&preferred.types() != 0 {
@@ -76,14 +78,15 @@ func (c *checker) prefer(rank int, typ, preferred *typeVar) {
 	})
 }
 
-// expect checks n, which must have one of the wanted types.
+// expect type-checks n and requires it to have one of the wanted types.
 func (c *checker) expect(n node, wanted typeSet) *typeVar {
 	typ := c.check(n)
 	typ.narrow(n.info().span, wanted)
 	return typ
 }
 
-// checkBody checks an expression that is evaluated for each element of a list or map.
+// checkBody type-checks the body of a filter or modify(), which is evaluated for each element of a list or
+// map.
 func (c *checker) checkBody(n node, wanted typeSet) {
 	if c.body != nil {
 		failAt(n.info().span, "a filter or modify() cannot contain another filter or modify()")
@@ -135,7 +138,7 @@ func (c *checker) check(n node) *typeVar {
 	return settle(n, typ)
 }
 
-// settle gives n its type, narrowed by its suffix.
+// settle assigns typ to n, after narrowing it to the type that n's suffix declares, if any.
 func settle(n node, typ *typeVar) *typeVar {
 	info := n.info()
 	if info.declared != 0 {
@@ -145,7 +148,7 @@ func settle(n node, typ *typeVar) *typeVar {
 	return typ
 }
 
-// bin checks the mention of a bin. Unless its value is read, its type may stay open.
+// bin type-checks a reference to a bin. The bin's type must be inferable only if its value is read (isRead).
 func (c *checker) bin(n *bin, isRead bool) *typeVar {
 	c.outsideBody(n, "bins")
 	shared := c.bins[n.name]
@@ -220,7 +223,7 @@ func (c *checker) operation(n *operation) *typeVar {
 	return shared
 }
 
-// checkFlags refuses any flag that is not allowed.
+// checkFlags reports a compile error if any of flags is not in allowed.
 func checkFlags(flags suffixes, allowed []string) {
 	for _, flag := range flags {
 		switch {

@@ -13,7 +13,8 @@ func (p *path) name() string {
 	return p.call.name
 }
 
-// fansOut reports whether a step may select several elements or none of what it is applied to.
+// fansOut reports whether the step can select multiple elements or filter out its input, instead of leading
+// to exactly one element.
 func (s *step) fansOut() bool { return s.multiple || s.selector == narrowing }
 
 func (c *checker) path(p *path) *typeVar {
@@ -44,12 +45,14 @@ func (c *checker) path(p *path) *typeVar {
 	return c.method(p)
 }
 
-// takesValue reports whether the method's operation cannot follow a path itself.
+// takesValue reports whether the method needs its receiver as a value, because its compiled operation does
+// not accept a path into a list or map.
 func (m *method) takesValue() bool {
 	return m.family == conversionFamily || m.family == bitsFamily || m.family == sketchFamily
 }
 
-// detachSteps makes the value that the steps read the receiver of the call.
+// detachSteps rewrites p so that its steps form a separate path, whose value becomes the receiver of the
+// method call.
 func detachSteps(p *path) {
 	if p.call.changes {
 		failAt(p.call.span, "%s() cannot change a value inside a list or map: expected a bin or parentheses", p.name())
@@ -61,7 +64,7 @@ func detachSteps(p *path) {
 
 var orderNames = slices.Sorted(maps.Keys(orders))
 
-// checkOrders checks the flags of the root and the steps.
+// checkOrders validates the order flags on the root and on each step of p.
 func checkOrders(p *path) {
 	for i := range len(p.steps) + 1 {
 		var allowed []string
@@ -81,8 +84,8 @@ func checkOrders(p *path) {
 	}
 }
 
-// steps checks that each step fits the value before it, and leaves in p.target the type of an
-// element that the last step selects.
+// steps checks that each step of p can be applied to the value that precedes it. It sets p.target to the type
+// of the elements that the last step selects.
 func (c *checker) steps(p *path) {
 	p.target = p.root.info().typ
 	if _, ok := p.root.(*element); ok && len(p.steps) > 0 {
@@ -115,7 +118,7 @@ func narrowByOrder(p *path, i int) {
 	}
 }
 
-// read checks a path without a call, or with a method of readFamily.
+// read type-checks a path that has no method call, or that ends in a method of readFamily.
 func (c *checker) read(p *path) *typeVar {
 	name, last := p.name(), p.last()
 	at := p.span
@@ -158,7 +161,8 @@ func (c *checker) read(p *path) *typeVar {
 	return p.target
 }
 
-// method checks a call whose steps must lead to one value.
+// method type-checks a path that ends in a method call on a single value. Every step must select exactly one
+// element.
 func (c *checker) method(p *path) *typeVar {
 	m := p.call
 	if i := slices.IndexFunc(p.steps, (*step).fansOut); i >= 0 {
@@ -195,7 +199,8 @@ func (c *checker) method(p *path) *typeVar {
 	return newType(m.result)
 }
 
-// containerMethod finds the list or map that a method acts on, and reports whether the operation has write flags.
+// containerMethod determines which list or map a method operates on, and reports whether the compiled
+// operation accepts write flags.
 func (c *checker) containerMethod(p *path) (hasWriteFlags bool) {
 	m, last := p.call, p.last()
 	_, onBin := p.root.(*bin)

@@ -7,26 +7,25 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 )
 
-// A Condition is a lookup in a secondary index that finds every record which a filter matches,
-// and possibly others.
+// A Condition is a secondary index lookup that returns a superset of the records that match a filter.
 type Condition struct {
-	// Index is the definition that the index must have, apart from its set.
+	// Index is the definition that an index must have to serve the lookup. The set is left unspecified.
 	Index bins.Index
-	// Min and Max are the inclusive bounds in an index of integers.
+	// Min and Max are the inclusive bounds of a lookup in an integer index.
 	Min, Max int64
-	// Value is the string, bytes or GeoJSON to look up in any other index.
+	// Value is the string, bytes or GeoJSON value to look up in a non-integer index.
 	Value string
 }
 
 const (
 	maxContextSteps = 7
-	maxLookupBytes  = 2048 // exclusive
+	maxLookupBytes  = 2048 // exclusive limit
 )
 
-// A finder collects the conditions of a filter from the terms of its outermost "and".
+// A finder extracts index conditions from the terms of a filter's top-level "and".
 type finder struct {
 	conditions []Condition
-	ranges     map[bins.Index]int // the place in conditions of the range on a single integer
+	ranges     map[bins.Index]int // position in conditions of the range for each scalar integer index
 	impossible bool
 }
 
@@ -42,7 +41,8 @@ func conditionsOf(filter node) (conditions []Condition, impossible bool) {
 	return slices.DeleteFunc(f.conditions, func(c Condition) bool { return c.Min > c.Max }), f.impossible
 }
 
-// mirrored holds the comparisons that can use an index, each with its equivalent for swapped operands.
+// mirrored maps each comparison operator that can use an index to the equivalent operator for swapped
+// operands.
 var mirrored = map[string]string{"==": "==", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
 
 func (f *finder) term(term node) {
@@ -61,7 +61,7 @@ func (f *finder) term(term node) {
 		case !ok:
 		case op.name == "geoCompare":
 			f.lookUp(subject, bins.Whole, value)
-		case value.typ == geoType: // an index finds the places that meet it, not those that equal it
+		case value.typ == geoType: // a geo index finds intersecting shapes, not equal ones
 		case op.name == "in" && i == 1:
 			f.lookUp(subject, bins.Elements, value)
 		case mirrored[op.name] != "":
@@ -70,7 +70,8 @@ func (f *finder) term(term node) {
 	}
 }
 
-// fold returns the value of a literal, or of integer arithmetic on literals.
+// fold evaluates n if it is a literal, or integer arithmetic on literals. It returns false for any other
+// node.
 func fold(n node) (constant, bool) {
 	if value, ok := n.(*literal); ok {
 		return value.constant, true
@@ -116,7 +117,8 @@ func (f *finder) comparison(subject node, relation string, value constant) {
 	}
 }
 
-// bounds returns the integers that stand in a relation to n. low exceeds high if there are none.
+// bounds returns the inclusive range of integers x for which "x relation n" is true. If the range is empty,
+// low is greater than high.
 func bounds(relation string, n int64) (low, high int64) {
 	switch {
 	case relation == ">" && n == math.MaxInt64, relation == "<" && n == math.MinInt64:
@@ -133,8 +135,9 @@ func bounds(relation string, n int64) (low, high int64) {
 	return n, n
 }
 
-// intersect narrows the range of a single integer. This would be wrong for the elements of a list
-// or map, because different elements can satisfy different terms.
+// intersect narrows the lookup range of a scalar integer index to [low, high]. It must not be used for an
+// index on the elements of a list or map, because different elements can satisfy different terms of the
+// filter.
 func (f *finder) intersect(index bins.Index, low, high int64) {
 	index.Type = bins.ParticleInteger
 	i, ok := f.ranges[index]
@@ -162,8 +165,9 @@ func (f *finder) equal(index bins.Index, value constant) {
 	}
 }
 
-// presence adds the condition that the last step of a path selects something, if the path ends
-// with the given method.
+// presence handles a term that is true only if the last step of a path selects at least one element. If n is
+// a path that ends in the given method, presence adds the corresponding condition for an index on the list or
+// map.
 func (f *finder) presence(n node, method string) {
 	p, ok := n.(*path)
 	if !ok || p.name() != method || p.selects || len(p.steps) == 0 || p.last().inverted {
@@ -189,7 +193,7 @@ func (f *finder) presence(n node, method string) {
 	}
 }
 
-// sources returns the definitions, without their type, of the indexes that hold the value of n.
+// sources returns the definitions of the indexes that would contain the value of n. Their Type is left unset.
 func sources(n node) (indexes []bins.Index) {
 	switch n := n.(type) {
 	case *literal:
@@ -208,7 +212,8 @@ func sources(n node) (indexes []bins.Index) {
 	return append(indexes, bins.Index{Expression: string(emit(n).bytes())})
 }
 
-// context returns the bin and context of an index on the value that the steps lead to.
+// context returns the bin and the context path of an index on the value that steps select. ok is false if no
+// such index can exist.
 func context(root node, steps []*step) (index bins.Index, ok bool) {
 	b, ok := root.(*bin)
 	if !ok || len(steps) > maxContextSteps {

@@ -1,6 +1,6 @@
 package ael
 
-// Numbers of the operations on lists and maps that no selector names.
+// Opcodes of the list and map operations that are not listed in a selector.
 const (
 	listAppend      = 1
 	listAppendItems = 2
@@ -22,7 +22,7 @@ const (
 	inPath          = 255
 )
 
-// Bits of return types, step kinds, selections and write flags.
+// Flag bits for return types, step kinds, selections and writes.
 const (
 	returnInverted = 0x10000
 	stepInverted   = 0x400
@@ -35,7 +35,9 @@ const (
 )
 
 var (
-	// returnTypes and selections hold what a path returns in its direct form and as a selection.
+	// returnTypes and selections map a path's method to the code that specifies what the path returns.
+	// returnTypes is for paths that compile to a plain list or map operation, and selections is for paths that
+	// compile to a selection.
 	returnTypes = map[string]int{
 		"": 7, "exists": 13, "count": 5, "getKeys": 6, "getMaps": 17, "getIndexes": 1, "getRanks": 3, "remove": 0,
 	}
@@ -44,7 +46,8 @@ var (
 		"remove": selectChange, "modify": selectChange,
 	}
 
-	// Write flags of lists and maps, and those of bits and sketches.
+	// containerFlags holds the write flags for lists and maps, and blobFlags the write flags for bit and HLL
+	// operations.
 	containerFlags = map[string]int{addUnique: 1, noFail: 4, partial: 12}
 	blobFlags      = map[string]int{createOnly: 1, updateOnly: 2, noFail: 4, partial: 8}
 )
@@ -104,10 +107,11 @@ func (p *path) apply(root form, module int, operation form) form {
 	return callOn(root, typeOf(p), module, operation)
 }
 
-// wrap makes an operation follow the steps that lead to its value.
+// wrap wraps operation in the path steps that lead to the nested value it applies to.
 //
-// A step creates what it leads to only if its kind has order bits, and those bits describe the
-// container that the step looks into. So an order sets bits on its own step and on the next one.
+// A step creates a missing child only if its kind has order bits set, but those bits describe the parent
+// container that the step descends into. An order suffix therefore sets bits on two steps: its own step and
+// the next one.
 func (p *path) wrap(operation form) form {
 	if p.wrapped == 0 {
 		return operation
@@ -134,7 +138,7 @@ func (s *step) arguments() []form {
 	return args
 }
 
-// read returns the operation of the direct form.
+// read returns the plain list or map operation for a path that does not compile to a selection.
 func (p *path) read() form {
 	if p.wrapped == len(p.steps) { // count() of a list or map
 		switch p.target.types() {
@@ -165,7 +169,7 @@ func (p *path) read() form {
 	return request(number, append([]form{integer(returns)}, args...)...)
 }
 
-// selectionSteps returns the kinds and values of the steps, as a selection takes them.
+// selectionSteps returns the steps of p in the encoding of a selection: a kind and a value for each step.
 func (p *path) selectionSteps() (steps []form) {
 	for _, s := range p.steps {
 		kind, value := s.kind, encoded(trueConstant.packed)
@@ -200,8 +204,9 @@ func (p *path) selection() form {
 	return request(selectInPath, steps, integer(what))
 }
 
-// clearEither empties a value that may be a list or a map, by removing all its children. Such a
-// selection ignores a path that leads nowhere. Unless that is wanted, the size is read first.
+// clearEither compiles clear() for a value that may be either a list or a map. It uses a selection that
+// removes all children. A selection silently ignores a path that does not exist, so unless the noFail flag is
+// set, the expression first reads the container's size, which fails for such a path.
 func (p *path) clearEither(root form) form {
 	if len(p.steps) == maxDepth {
 		failAt(p.call.span, "expected :LIST or :MAP before clear() on a path of %d steps", maxDepth)
@@ -211,7 +216,7 @@ func (p *path) clearEither(root form) form {
 	if p.flags().has(noFail) {
 		return p.apply(root, moduleContainers, removal)
 	}
-	name := identifier("0") // no text can use this name
+	name := identifier("0") // not a valid AEL name, so it cannot collide
 	value := expression(codeVariable, name)
 	size := callOn(value, intType, moduleContainers, p.wrap(request(containerSize)))
 	found := expression(codeGreaterOrEqual, size, integer(0))
@@ -219,7 +224,7 @@ func (p *path) clearEither(root form) form {
 		expression(codeWhen, found, p.apply(value, moduleContainers, removal), expression(codeUnknown)))
 }
 
-// onContainer returns the operation of a method of entryFamily or containerFamily.
+// onContainer returns the compiled operation for a method of entryFamily or containerFamily.
 func (p *path) onContainer() form {
 	m, container := p.call, p.flagsBefore(p.wrapped)
 	args := emitAll(m.args)
@@ -313,7 +318,8 @@ func (m *call) onBits() form {
 	return request(m.number, withOptions(emitAll(args), signed)...)
 }
 
-// onSketch fills the places of absent arguments with -1 if flags follow them.
+// onSketch returns the compiled operation for an HLL method. If there are flags, omitted arguments are
+// encoded as -1 so that the flags are in the right position.
 func (m *call) onSketch() form {
 	args, flags := emitAll(m.args), m.flags.bits(blobFlags)
 	for flags != 0 && len(args) < len(m.params) {

@@ -1,6 +1,6 @@
 package ael
 
-// Modules of a call. A call that changes its value adds moduleChanges.
+// Module numbers for call expressions. A call that modifies its receiver also sets moduleChanges.
 const (
 	moduleContainers = 0
 	moduleBits       = 1
@@ -9,7 +9,7 @@ const (
 	moduleChanges    = 0x40
 )
 
-// Numbers of the string operations that have no method of their own.
+// Opcodes of the string operations that do not correspond to an AEL method.
 const (
 	stringToInt   = 7
 	stringToFloat = 8
@@ -19,7 +19,7 @@ const (
 
 var elementParts = map[string]int{"@key": 0, "@": 1, "@index": 2}
 
-// emit compiles a node that has been checked.
+// emit compiles a type-checked node.
 func emit(n node) form {
 	var f form
 	switch n := n.(type) {
@@ -66,7 +66,7 @@ func withinLimits(n node, f form) form {
 
 func typeNumber(n node) form { return integer(typeOf(n).number()) }
 
-// emitAll compiles nodes, except for absent arguments.
+// emitAll compiles nodes, skipping the nil entries that represent omitted arguments.
 func emitAll(nodes []node) []form {
 	forms := make([]form, 0, len(nodes))
 	for _, n := range nodes {
@@ -77,7 +77,7 @@ func emitAll(nodes []node) []form {
 	return forms
 }
 
-// callOn builds the expression that runs an operation of a module on a value.
+// callOn builds a call expression that applies an operation of the given module to value.
 func callOn(value form, result typeSet, module int, operation form) form {
 	return expression(codeCall, integer(result.number()), integer(module), operation, value)
 }

@@ -7,19 +7,19 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 )
 
-// A form is a part of a compiled expression: encoded bytes, followed by further forms.
+// A form is a fragment of a compiled expression. Its encoding is head, followed by the encodings of items.
 type form struct {
 	head  []byte
 	items []form
-	size  int // of the encoding
-	depth int // of nested expressions
+	size  int // total encoded size, in bytes
+	depth int // expression nesting depth
 }
 
 func encoded(b []byte) form { return form{head: b, size: len(b)} }
 
 func integer(n int) form { return encoded(integerConstant(int64(n)).packed) }
 
-// identifier encodes the name of a bin or variable, which is a string without a type byte.
+// identifier encodes the name of a bin or variable. Unlike a string value, a name has no particle type byte.
 func identifier(name string) form {
 	if len(name) < 0x20 {
 		return encoded(append([]byte{0xa0 | byte(len(name))}, name...))
@@ -37,13 +37,14 @@ func list(items ...form) form {
 	return f
 }
 
-// request is a list that starts with the number of an operation.
+// request builds a list that consists of an operation's opcode followed by its arguments.
 func request(number int, args ...form) form {
 	items := make([]form, 0, 1+len(args))
 	return list(append(append(items, integer(number)), args...)...)
 }
 
-// expression is a list that starts with the code of an expression.
+// expression builds a list that consists of an expression opcode followed by its arguments. Unlike request,
+// it adds one level of nesting depth.
 func expression(code int, args ...form) form {
 	f := request(code, args...)
 	f.depth++
@@ -66,7 +67,8 @@ func checkSize(at span, size int) {
 	}
 }
 
-// orderedMark is the first element of an ordered list, and the first key of an ordered map.
+// orderedMark marks a collection as ordered. It is encoded as the first element of a list, or as the first
+// key of a map.
 const orderedMark = "\xc7\x00\x01"
 
 func listHead(count int, ordered bool) []byte {
@@ -114,7 +116,7 @@ func floatConstant(f float64) constant {
 func textConstant(typ typeSet, text string) constant {
 	var data []byte
 	if typ == geoType {
-		data = []byte{0, 0, 0} // flags, and the number of cells
+		data = []byte{0, 0, 0} // flags and cell count
 	}
 	return constant{typ: typ, text: text, packed: bins.Pack(byte(particles[typ]), append(data, text...))}
 }

@@ -20,7 +20,8 @@ const (
 	variableToken
 )
 
-// A token keeps its source text, including any quotes. The parser decodes literals.
+// A token is one lexical element. text is the raw source text, including any quotes; the parser decodes
+// literals.
 type token struct {
 	span
 	kind tokenKind
@@ -37,7 +38,8 @@ func (t token) String() string {
 	return fmt.Sprintf("%.40q", t.text)
 }
 
-// endsOperand reports whether a minus sign after t subtracts, instead of starting a negative number.
+// endsOperand reports whether t can be the last token of an operand. If so, a minus sign after t is a
+// subtraction instead of the start of a negative number.
 func (t token) endsOperand() bool {
 	if t.kind != symbolToken {
 		return t.kind != endToken
@@ -51,7 +53,8 @@ var (
 	symbols     = setOf(`( ) , . : ] } + - * ** / % & | ^ ~ << >> >>> == != < <= > >= = => =~ $. @ @key @index
 		[ [# [= [! [!# [!= { {@ {# {= {! {!@ {!# {!= [?( &[?(`)
 
-	// foreignSymbols are operators of other languages, with their spelling in this one.
+	// foreignSymbols maps operators from other languages to their AEL equivalents, which error messages
+	// suggest.
 	foreignSymbols = map[string]string{"&&": "and", "||": "or", "!": "not(...)", "<>": "!=", "..": "a single point"}
 )
 
@@ -65,12 +68,12 @@ func setOf(words string) map[string]bool {
 	return set
 }
 
-// A lexer splits a text into tokens on demand. A copy of a lexer can be used to look ahead.
+// A lexer splits the source text into tokens on demand. To look ahead, copy the lexer and read from the copy.
 type lexer struct {
 	text        string
 	offset      int
 	last        token
-	allowsRegex bool // the last tokens were "=~" or "pattern:"
+	allowsRegex bool // the preceding tokens were "=~" or "pattern:"
 }
 
 func (l *lexer) next() token {
@@ -85,7 +88,7 @@ func (l *lexer) next() token {
 
 func (l *lexer) rest() string { return l.text[l.offset:] }
 
-// skip advances past the bytes that belong to a class, and returns their number.
+// skip advances past all consecutive bytes for which class returns true, and returns how many it skipped.
 func (l *lexer) skip(class func(byte) bool) int {
 	from := l.offset
 	for l.offset < len(l.text) && class(l.text[l.offset]) {
@@ -94,7 +97,7 @@ func (l *lexer) skip(class func(byte) bool) int {
 	return l.offset - from
 }
 
-// peek returns the byte at a distance from the current offset, or 0 beyond the end.
+// peek returns the byte that is distance bytes after the current offset, or 0 past the end of the text.
 func (l *lexer) peek(distance int) byte {
 	if l.offset+distance >= len(l.text) {
 		return 0
@@ -187,7 +190,8 @@ func (l *lexer) number() tokenKind {
 	return kind
 }
 
-// delimited advances past a text that ends with its first byte. A backslash hides the next byte.
+// delimited advances past a quoted literal, whose first byte is also its closing delimiter. A backslash
+// escapes the next byte. what names the literal in error messages.
 func (l *lexer) delimited(what string) {
 	from, delimiter := l.offset, l.peek(0)
 	escaped := false

@@ -2,32 +2,32 @@ package ael
 
 import "slices"
 
-// A family is a group of methods that are checked and emitted alike.
+// A family is a group of methods that share their type-checking and code generation logic.
 type family uint8
 
 const (
-	readFamily       family = iota // describes what a path selects, or removes or modifies it
-	entryFamily                    // writes the element that the last step names
-	containerFamily                // acts on the list or map that the steps lead to
+	readFamily       family = iota // reads, removes or modifies the elements that a path selects
+	entryFamily                    // writes the element that the last step identifies
+	containerFamily                // operates on the list or map that the steps lead to
 	conversionFamily               // converts the value that the path reads
 	stringFamily
 	bitsFamily
 	sketchFamily
 )
 
-// A method is what can be called at the end of a path.
+// A method describes an AEL method, which can be called at the end of a path.
 type method struct {
 	family  family
-	number  int // of the operation, unless that depends on the container
+	number  int // opcode, unless it depends on the container type
 	on      typeSet
 	params  []parameter
 	result  typeSet  // 0 if it depends on the path
-	changes bool     // the result is the changed root
-	flags   []string // the suffixes that the method may take
-	creates bool     // the path may have orders
+	changes bool     // returns the modified root value
+	flags   []string // allowed flag suffixes
+	creates bool     // the path may have order suffixes, which create missing containers
 }
 
-// Names of flags.
+// Names of the flag suffixes, such as :NO_FAIL.
 const (
 	noFail       = "NO_FAIL"
 	addUnique    = "ADD_UNIQUE"
@@ -70,14 +70,15 @@ func bitsRead(number int, result typeSet, params ...parameter) *method {
 	return &method{family: bitsFamily, number: number, on: blobType, params: params, result: result}
 }
 
-// bitsChange describes a change that takes :UPDATE_ONLY, :NO_FAIL and the given flags.
+// bitsChange describes a method that modifies bits. The method accepts :UPDATE_ONLY, :NO_FAIL and the given
+// flags.
 func bitsChange(number int, params []parameter, flags ...string) *method {
 	m := bitsRead(number, 0, params...)
 	m.changes, m.flags = true, slices.Concat(flags, []string{updateOnly, noFail})
 	return m
 }
 
-// bitField returns the parameters of a method that acts on a range of bits.
+// bitField returns the parameters of a method that operates on a range of bits: offset, size and then more.
 func bitField(more ...parameter) []parameter {
 	return append(takes(intArg("offset"), intArg("size")), more...)
 }
@@ -196,7 +197,8 @@ var methods = map[string]*method{
 	"hllMayContain":     sketchRead(56, intType, positional(listType)),
 }
 
-// formerMethods belong to the dialect of the 0.9 SDK. The values say what replaces them.
+// formerMethods maps methods from the 0.9 SDK's version of AEL to their replacements, which error messages
+// suggest.
 var formerMethods = map[string]string{
 	"get": "a suffix such as :INT", "asInt": "toInt()", "asFloat": "toFloat()", "size": "count()",
 }

@@ -16,7 +16,8 @@ func (p *parser) literal() node {
 	return p.finish(&literal{constant: p.constant(0, "an operand")}, from)
 }
 
-// constant parses a literal inside depth lists and maps. what describes it for an error message.
+// constant parses a literal that is nested inside depth lists and maps. what describes the expected input in
+// error messages.
 func (p *parser) constant(depth int, what string) constant {
 	t := p.token
 	switch {
@@ -37,7 +38,7 @@ func (p *parser) scalar(what string) (c constant) {
 	case t.kind == integerToken:
 		c = integerConstant(parseInteger(t))
 	case t.kind == floatToken:
-		f, _ := strconv.ParseFloat(t.text, 64) // maxNumberLen rules out an overflow
+		f, _ := strconv.ParseFloat(t.text, 64) // cannot overflow, given maxNumberLen
 		c = floatConstant(f)
 	case t.kind == stringToken:
 		c = textConstant(stringType, unescaped(t))
@@ -56,7 +57,7 @@ func (p *parser) scalar(what string) (c constant) {
 	return c
 }
 
-// word is like scalar, but also takes a bare name as a string.
+// word is like scalar, but also accepts an unquoted name as a string.
 func (p *parser) word(what string) constant {
 	if p.token.kind == nameToken {
 		return textConstant(stringType, p.advance().text)
@@ -92,7 +93,7 @@ func unescaped(t token) string {
 		case i >= 0:
 			out, rest = append(out, meanings[i]), after[1:]
 		case len(after) >= 3 && after[0] == 'x' && isHex(after[1]) && isHex(after[2]):
-			b, _ := strconv.ParseUint(after[1:3], 16, 8) // the digits have been checked
+			b, _ := strconv.ParseUint(after[1:3], 16, 8) // the digits were validated above
 			out, rest = append(out, byte(b)), after[3:]
 		default:
 			at := t.to - len(after) - 2
@@ -114,7 +115,8 @@ func decodeBytes(t token) string {
 	return string(b)
 }
 
-// orderSuffix consumes a suffix that is one of the names, and returns it or "".
+// orderSuffix parses an optional suffix, which must be one of names. It returns the name, or "" if there is
+// no suffix.
 func (p *parser) orderSuffix(names ...string) string {
 	if !p.accept(":") {
 		return ""
@@ -190,7 +192,7 @@ func (p *parser) mapLiteral(depth int) constant {
 	return constant{typ: mapType, packed: packed}
 }
 
-// fits stops a list or map as soon as it is too large to be compiled.
+// fits aborts the compilation as soon as a list or map literal exceeds the size limit.
 func (p *parser) fits(from, size int) { checkSize(span{from, p.end}, size) }
 
 func (p *parser) geoJSON(from int) node {
@@ -208,7 +210,7 @@ func (p *parser) geoJSON(from int) node {
 
 var regexFlags = map[rune]int64{'i': 1, 'm': 2, 's': 4, 'g': 16}
 
-// regex parses /pattern/flags. allowed holds the letters of the flags that it may have.
+// regex parses /pattern/flags. allowed lists the permitted flag letters.
 func (p *parser) regex(allowed string) node {
 	if p.token.kind != regexToken {
 		p.expected("a regular expression, such as /^a.*z$/i")

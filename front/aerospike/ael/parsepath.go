@@ -15,7 +15,7 @@ func (p *parser) typeSuffix() typeSet {
 	return declared
 }
 
-// suffixes parses any :TYPE and :FLAG. The checker decides which flags are allowed.
+// suffixes parses a sequence of :TYPE and :FLAG suffixes. The checker later validates the flags.
 func (p *parser) suffixes() (declared typeSet, flags suffixes) {
 	const most = 8 // more than any valid combination
 	for p.accept(":") {
@@ -36,7 +36,8 @@ func (p *parser) suffixes() (declared typeSet, flags suffixes) {
 	return declared, flags
 }
 
-// path parses the steps after a root, and the call that ends them. It returns root if there is neither.
+// path parses the steps that follow root, and an optional final method call. It returns root itself if there
+// are no steps and no call.
 func (p *parser) path(root node, from int) node {
 	n, below := &path{root: root}, []node{root}
 	for n.call == nil && (p.token.is(".") || p.token.is("&[?(")) {
@@ -88,7 +89,7 @@ func (p *parser) call() *call {
 	return c
 }
 
-// step parses one step, whose point has been consumed. previous is nil for the first step.
+// step parses one path step. The leading dot has already been consumed. previous is nil for the first step.
 func (p *parser) step(previous *step) *step {
 	t, s := p.token, new(step)
 	switch on := axes[strings.Replace(t.text, "!", "", 1)]; {
@@ -148,7 +149,7 @@ func (p *parser) selectorValue() constant {
 	return p.word("a constant")
 }
 
-// byValue parses one key or value, an interval, or an enumeration.
+// byValue parses a step that selects by key or value: a single item, an interval or an enumeration.
 func (p *parser) byValue(s *step, on *axis, closing string) {
 	if p.accept(":") {
 		s.selector, s.args = on.between, []constant{nilConstant, p.selectorValue()}
@@ -180,8 +181,9 @@ func (p *parser) position() (n int64, given bool) {
 	return parseInteger(p.advance()), true
 }
 
-// byPosition parses one index or rank, a range, or a relative range. A range that ends before it
-// starts is empty; a negative count would select everything.
+// byPosition parses a step that selects by index or rank: a single position, a range or a relative range. If
+// a range ends before it starts, its count is clamped to 0, because a negative count would select every
+// element.
 func (p *parser) byPosition(s *step, on *axis) {
 	from := p.token.from
 	start, hasStart := p.position()

@@ -11,7 +11,7 @@ import (
 type parser struct {
 	lexer     lexer
 	token     token // the next token
-	end       int   // of the last token consumed
+	end       int   // end offset of the last token consumed
 	nesting   int
 	nodes     int
 	variables int
@@ -39,7 +39,7 @@ func (p *parser) advance() token {
 	return t
 }
 
-// nameBefore reports whether the next token is a name that is followed by a symbol.
+// nameBefore reports whether the next token is a name and the token after it is symbol.
 func (p *parser) nameBefore(symbol string) bool {
 	return p.token.kind == nameToken && p.peek().is(symbol)
 }
@@ -71,7 +71,8 @@ func (p *parser) expected(what string) {
 	failAt(p.token.span, "expected %s, found %v", what, p.token)
 }
 
-// more consumes the comma between two items or the bracket after the last, and reports whether an item follows.
+// more consumes either the comma between two items or the closing bracket, and reports whether another item
+// follows.
 func (p *parser) more(closing string) bool {
 	if p.accept(closing) {
 		return false
@@ -82,7 +83,7 @@ func (p *parser) more(closing string) bool {
 	return true
 }
 
-// count enforces maxNodes, and reserves memory for several nodes at a time.
+// count counts one more node and enforces maxNodes. It reserves memory for nodes in batches.
 func (p *parser) count(at span) {
 	const batch = 64
 	if p.nodes%batch == 0 && !p.reserve(batch*memoryPerNode) {
@@ -94,8 +95,9 @@ func (p *parser) count(at span) {
 	}
 }
 
-// finish completes a node that starts at from and ends with the last token consumed. Operators
-// and calls that group to the left deepen the tree without recursion, so the height is checked here.
+// finish sets the span and height of node n, which starts at offset from and ends with the last token
+// consumed. below lists its children. The height limit is enforced here because left-associative operators
+// and chained calls deepen the tree without any recursion in the parser.
 func (p *parser) finish(n node, from int, below ...node) node {
 	info := n.info()
 	info.span = span{from, p.end}
@@ -113,7 +115,8 @@ func (p *parser) finish(n node, from int, below ...node) node {
 
 func (p *parser) expression() node { return p.binary(1) }
 
-// nested bounds the parser's recursion. The caller must decrement p.nesting when it returns.
+// nested increments the parser's recursion depth and enforces maxNesting. The caller must decrement p.nesting
+// before it returns.
 func (p *parser) nested() {
 	p.nesting++
 	if p.nesting > maxNesting {
@@ -121,7 +124,7 @@ func (p *parser) nested() {
 	}
 }
 
-// binary parses operands that are joined by operators of at least the given precedence.
+// binary parses an expression whose binary operators all have a precedence of least or higher.
 func (p *parser) binary(least int) node {
 	p.nested()
 	from := p.token.from
@@ -167,7 +170,7 @@ func (p *parser) prefixed() node {
 	return p.finish(&operation{name: sign.text, function: f, args: []node{arg}}, sign.from, arg)
 }
 
-// operand parses an operand with the steps and calls that its form allows.
+// operand parses an operand, including any path steps and method calls that this kind of operand allows.
 func (p *parser) operand() node {
 	t := p.token
 	var n node
@@ -309,7 +312,7 @@ func (p *parser) argument(param parameter) node {
 	return arg
 }
 
-// signature shows how to call a function or method.
+// signature formats the signature of a function or method for an error message.
 func signature(name string, params []parameter) string {
 	words := make([]string, len(params))
 	for i, param := range params {
@@ -327,7 +330,8 @@ func signature(name string, params []parameter) string {
 	return name + "(" + strings.Join(words, ", ") + ")"
 }
 
-// suggestion returns the end of a message about an unknown name, if a known name differs only in case.
+// suggestion returns a hint to append to an error about an unknown name, if a known name differs from it only
+// in case. Otherwise it returns "".
 func suggestion[T any](name string, known map[string]T) string {
 	for other := range known {
 		if strings.EqualFold(name, other) {

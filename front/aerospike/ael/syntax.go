@@ -3,26 +3,26 @@ package ael
 // A node is an expression in the syntax tree.
 type node interface{ info() *nodeInfo }
 
-// nodeInfo is what all nodes have.
+// nodeInfo holds the fields that are common to all nodes.
 type nodeInfo struct {
 	span
-	height   int      // of the tree below the node
-	declared typeSet  // by a :TYPE suffix; 0 if there is none
+	height   int      // height of the subtree rooted at this node
+	declared typeSet  // type given by a :TYPE suffix; 0 if there is none
 	typ      *typeVar // set by the checker
 }
 
 func (n *nodeInfo) info() *nodeInfo { return n }
 
-// typeOf returns the types that the checker has left possible for n.
+// typeOf returns the set of types that n can still have after type checking.
 func typeOf(n node) typeSet { return n.info().typ.types() }
 
-// A constant is a value that is written out in the text.
+// A constant is the value of a literal in the source text.
 type constant struct {
 	typ      typeSet // 0 for INF and the wildcard
-	itemType typeSet // of the first item of a LIST
-	packed   []byte  // as an element of a list
-	number   int64   // of an INT, or of a BOOL as 0 or 1
-	text     string  // of a STRING, BLOB or GEO
+	itemType typeSet // type of the first item of a LIST
+	packed   []byte  // MessagePack encoding, as for a list element
+	number   int64   // value of an INT, or 0 or 1 for a BOOL
+	text     string  // value of a STRING, BLOB or GEO
 }
 
 type literal struct {
@@ -30,14 +30,14 @@ type literal struct {
 	constant
 }
 
-// A regex is the right side of =~, or the pattern of regexReplace.
+// A regex is a regular expression literal: the right operand of =~, or the pattern argument of regexReplace.
 type regex struct {
 	nodeInfo
 	pattern string
 	flags   int64
 }
 
-// An operation applies an operator or function, or reads a fact about the record.
+// An operation is a node that applies an operator or function, or reads record metadata.
 type operation struct {
 	nodeInfo
 	name string
@@ -48,11 +48,11 @@ type operation struct {
 type bin struct {
 	nodeInfo
 	name  string
-	local bool // its type is independent of other mentions
+	local bool // marked :LOCAL, so its type is independent of other references to the bin
 	flags suffixes
 }
 
-// An element is @, @key or @index.
+// An element is a reference to the current list or map element: @, @key or @index.
 type element struct {
 	nodeInfo
 	name string
@@ -70,32 +70,32 @@ type let struct {
 	body   node
 }
 
-// A when has one result more than conditions: the default.
+// A when is a conditional expression. results has one entry per condition, followed by the default result.
 type when struct {
 	nodeInfo
 	conditions, results []node
 }
 
-// A path follows steps from a root, and then reads a value or calls a method. It has at least one
-// step or a call.
+// A path applies a sequence of steps to a root value, and then either reads the result or calls a method on
+// it. It has at least one step or a call.
 type path struct {
 	nodeInfo
 	root  node
 	steps []*step
 	call  *call // nil for a plain read
 
-	// The checker sets the following.
-	selects bool     // the path compiles to a selection, not to the direct form
-	target  *typeVar // the type of the value that the method acts on
-	wrapped int      // the number of steps that lead to the operation's list, map or string
+	// The remaining fields are set by the checker.
+	selects bool     // the path compiles to a selection instead of a plain list or map operation
+	target  *typeVar // type of the method's receiver
+	wrapped int      // number of steps that lead to the list, map or string being operated on
 }
 
 type step struct {
 	span
 	*selector
-	args     []constant // as the selector's operation takes them
+	args     []constant // arguments for the selector's operation
 	inverted bool
-	filter   node // of * and &; nil for a plain *
+	filter   node // condition of a * or & step; nil for a plain *
 	declared typeSet
 	flags    suffixes
 }
@@ -104,7 +104,7 @@ type call struct {
 	span
 	name string
 	*method
-	args  []node // in the order of the parameters; nil where an optional one is absent
+	args  []node // in parameter order; nil for an omitted optional argument
 	flags suffixes
 }
 
@@ -136,8 +136,8 @@ func (p *path) flags() suffixes {
 	return p.last().flags
 }
 
-// flagsBefore returns the suffixes of the list or map that step i looks into. With i equal to the
-// number of steps, they are the suffixes of the last step.
+// flagsBefore returns the suffixes of the list or map that step i descends into. If i equals the number of
+// steps, it returns the suffixes of the last step.
 func (p *path) flagsBefore(i int) suffixes {
 	if i > 0 {
 		return p.steps[i-1].flags

@@ -7,8 +7,8 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 )
 
-// A typeSet holds the types that a value may still have. Bit n stands for the type that compiled
-// expressions number n.
+// A typeSet is a bit set of the types that a value can have. Bit n represents the type with number n in
+// compiled expressions.
 type typeSet uint16
 
 const (
@@ -29,10 +29,10 @@ const (
 	keyTypes       = intType | stringType | blobType
 )
 
-// typeWords lists the names of the types by number.
+// typeWords lists the type names, indexed by type number.
 var typeWords = [...]string{"NIL", "BOOL", "INT", "STRING", "LIST", "MAP", "BLOB", "FLOAT", "GEO", "HLL"}
 
-// typeNames holds the types that a suffix can name.
+// typeNames maps each type name that is valid in a :TYPE suffix to its type.
 var typeNames = func() map[string]typeSet {
 	names := map[string]typeSet{}
 	for number := 1; number < len(typeWords); number++ {
@@ -41,7 +41,8 @@ var typeNames = func() map[string]typeSet {
 	return names
 }()
 
-// particles holds the numbers that type names stand for as operands.
+// particles maps each type to its particle type number, which is the value of the type's name when it is used
+// as an operand.
 var particles = map[typeSet]int64{
 	boolType: bins.ParticleBool, intType: bins.ParticleInteger, stringType: bins.ParticleString,
 	listType: bins.ParticleList, mapType: bins.ParticleMap, blobType: bins.ParticleBytes,
@@ -50,7 +51,7 @@ var particles = map[typeSet]int64{
 
 func (s typeSet) single() bool { return bits.OnesCount16(uint16(s)) == 1 }
 
-// number returns the number of the first type in s.
+// number returns the lowest type number in s.
 func (s typeSet) number() int { return bits.TrailingZeros16(uint16(s)) }
 
 func (s typeSet) String() string {
@@ -75,8 +76,8 @@ func alternatives(words []string) string {
 	return strings.Join(words[:last], ", ") + " or " + words[last]
 }
 
-// A typeVar is the type of one or more values. Variables that must be equal form a union-find
-// tree, whose root holds their set.
+// A typeVar is a type variable for type inference. Variables that must have the same type are linked in a
+// union-find tree, whose root holds the set of possible types.
 type typeVar struct {
 	parent *typeVar
 	set    typeSet
@@ -99,7 +100,7 @@ func (v *typeVar) root() *typeVar {
 
 func (v *typeVar) types() typeSet { return v.root().set }
 
-// narrow restricts v to the wanted types, and fails if none of them is possible.
+// narrow restricts v to the wanted types. It reports a type mismatch if no possible type remains.
 func (v *typeVar) narrow(at span, wanted typeSet) {
 	root := v.root()
 	if root.set&wanted == 0 {
@@ -108,7 +109,8 @@ func (v *typeVar) narrow(at span, wanted typeSet) {
 	root.set &= wanted
 }
 
-// unify makes v the same type as wanted, and fails if they have no type in common.
+// unify constrains v and wanted to have the same type. It reports a type mismatch if they have no type in
+// common.
 func (v *typeVar) unify(at span, wanted *typeVar) {
 	v.narrow(at, wanted.types())
 	if root, other := v.root(), wanted.root(); root != other {
