@@ -1,12 +1,13 @@
-// What the functions of the host table share with state.c. They take all memory from the state, so an error leaks none.
+// Declarations shared by state.c and the functions of the Lua table "host". These functions allocate all
+// memory from the Lua state, so raising an error leaks nothing.
 #pragma once
 
 #include <lua.h>
 
-// Counts steps, and raises an error if a limit on steps or time is reached.
+// Adds to the script's step count, and raises an error if the step limit or the time limit is reached.
 void arion_lua_spend(lua_State *L, int steps);
 
-// Bounds the nesting of JSON, and so the C stack.
+// Limits the nesting depth of JSON values, and therefore the use of the C stack.
 #define JSON_MAX_DEPTH 1000
 // The letters that may follow a backslash in JSON, and the characters that they stand for.
 #define JSON_LETTERS "\"\\/bfnrt"

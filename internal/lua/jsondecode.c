@@ -1,4 +1,5 @@
-// host.decode_json(text, null). All numbers become floats. The errors are those that the users of cjson know.
+// Implements host.decode_json(text, null). All numbers are decoded as floats. The error messages match those
+// of cjson.
 #include "host.h"
 
 #include <ctype.h>
@@ -6,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-// Places on Lua's stack.
+// Indexes on the Lua stack.
 enum { TEXT = 1, NULL_VALUE };
 
-// Lua ends each string with a zero byte, and nothing here reads beyond one.
+// Lua terminates every string with a zero byte, and the decoder never reads past that terminator.
 typedef struct {
   lua_State *L;
   const char *text, *at, *end;
@@ -42,7 +43,7 @@ static char peek(decoder *d) {
   return *d->at;
 }
 
-// take skips a word if that comes next.
+// take consumes word if it is the next token, and returns whether it did.
 static inline int take(decoder *d, const char *word) {
   if (peek(d) != word[0] || (word[1] && !begins(d, word))) return 0;
   d->at += strlen(word);
@@ -53,7 +54,7 @@ static void expect(decoder *d, const char *word, const char *wanted) {
   if (!take(d, word)) fail(d, wanted, token_name(d));
 }
 
-// code_unit returns the number of an escape with four digits, or -1.
+// code_unit returns the value of a \uXXXX escape, or -1 if the escape is invalid.
 static long code_unit(const char *at) {
   long code = 0;
   if (at[0] != '\\' || at[1] != 'u') return -1;
@@ -92,7 +93,8 @@ static void add_escape(decoder *d, luaL_Buffer *b) {
   d->at += 6;
 }
 
-// push_string begins behind the opening quote. Inlined, its buffer would be in each frame of the recursion.
+// push_string decodes a string whose opening quote has been consumed. It must not be inlined, or its buffer
+// would enlarge every stack frame of the recursion.
 __attribute__((noinline)) static void push_string(decoder *d) {
   luaL_Buffer b;
   luaL_buffinit(d->L, &b);
@@ -107,7 +109,7 @@ __attribute__((noinline)) static void push_string(decoder *d) {
   luaL_pushresult(&b);
 }
 
-// Like cjson, push_number also takes hexadecimal numbers, inf and nan.
+// Like cjson, push_number also accepts hexadecimal numbers, inf and nan.
 static void push_number(decoder *d) {
   char *after;
   lua_Number n = strtod(d->at, &after);
@@ -118,7 +120,7 @@ static void push_number(decoder *d) {
 
 static void push_value(decoder *d, int depth);
 
-// push_table begins behind the opening bracket.
+// push_table decodes an object or array whose opening bracket has been consumed.
 static void push_table(decoder *d, int object, int depth) {
   const char *close = object ? "}" : "]";
   lua_Integer count = 0;

@@ -1,5 +1,5 @@
-// host.encode_json(value, null). The output and the errors are those that the users of cjson know, but keys are sorted,
-// so that equal tables encode alike.
+// Implements host.encode_json(value, null). The output and the error messages match those of cjson, except
+// that keys are sorted, so that equal tables have the same encoding.
 #include "host.h"
 
 #include <lauxlib.h>
@@ -8,17 +8,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-// Places on Lua's stack.
+// Indexes on the Lua stack.
 enum { VALUE = 1, NULL_VALUE, OUTPUT };
 
-// A luaL_Buffer would have to stay on top of the stack, so the output is a userdata.
+// The output buffer is a userdata, because a luaL_Buffer would have to stay on top of the stack.
 typedef struct {
   lua_State *L;
   char *out;
   size_t len, cap;
 } encoder;
 
-// A key of a table, which keeps its text alive. That is NULL for a number.
+// A key of a Lua table. text is NULL for a numeric key; otherwise the table keeps the string alive.
 typedef struct {
   const char *text;
   size_t len;
@@ -45,7 +45,8 @@ static void refuse(lua_State *L, int type, const char *why) {
 static void put_number(encoder *e, lua_Number n) {
   char text[32];
   if (!isfinite(n)) refuse(e->L, LUA_TNUMBER, "must not be NaN or Inf");
-  if (n != 0 && fabs(n) < 1e14 && n == (long long)n) snprintf(text, sizeof text, "%lld", (long long)n); // which is faster
+  // faster than %g
+  if (n != 0 && fabs(n) < 1e14 && n == (long long)n) snprintf(text, sizeof text, "%lld", (long long)n);
   else snprintf(text, sizeof text, "%.14g", n);
   put_text(e, text);
 }
@@ -71,7 +72,7 @@ static void put_string(encoder *e, const char *text, size_t len) {
   put_text(e, "\"");
 }
 
-// Numbers come before strings.
+// Numbers sort before strings.
 static int compare_keys(const void *left, const void *right) {
   const table_key *a = left, *b = right;
   if (!a->text && !b->text) return (a->number > b->number) - (a->number < b->number);
@@ -134,7 +135,7 @@ static void put_table(encoder *e, int depth) {
     lua_pushfstring(L, "Cannot serialise, excessive nesting (%d)", depth);
     lua_error(L);
   }
-  lua_Integer count = 0, last = 0; // last is -1 once a key is no positive integer
+  lua_Integer count = 0, last = 0; // last becomes -1 if any key is not a positive integer
   for (lua_pushnil(L); lua_next(L, -2); count++) {
     lua_pop(L, 1);
     lua_Integer index = last >= 0 && lua_isinteger(L, -1) ? lua_tointeger(L, -1) : 0;
