@@ -95,9 +95,10 @@ type changeRun struct {
 func (c *Change) Run(ctx context.Context, t Table, q Query) (Tally, error) {
 	switch {
 	case q.Where == "":
-		return Tally{}, refuse(ErrInvalid, "a change by filter needs a filter; exists($value) matches every record")
+		return Tally{},
+			refuse(ErrInvalid, "an update or delete by filter needs a filter; use exists($value) to match every record")
 	case len(q.Fields) > 0:
-		return Tally{}, refuse(ErrInvalid, "a change by filter returns no fields")
+		return Tally{}, refuse(ErrInvalid, "an update or delete by filter cannot return fields")
 	}
 	filter, err := expr.ParseFilter(q.Where, q.Args...)
 	if err != nil {

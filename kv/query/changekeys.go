@@ -75,7 +75,7 @@ func (r *changeRun) resumeKeys(cursor string) (run *Run, from []byte, err error)
 	}
 	text, marked := strings.CutPrefix(cursor, keyCursorMark)
 	if !marked {
-		return nil, nil, refuse(ErrInvalid, "an update by an index or in an order cannot begin at the cursor of a query")
+		return nil, nil, refuse(ErrInvalid, "an update that uses an index or a sort order cannot start from a query's cursor")
 	}
 	token, err := DecodeToken(text, run.selection)
 	if err != nil {
@@ -115,7 +115,7 @@ func (r *changeRun) collect(ctx context.Context, run *Run, from []byte) (*keySet
 		return nil, err
 	}
 	if set.below != nil && r.query.Limit > 0 { // another run would find other records within the limit
-		return nil, refuse(ErrInvalid, "the keys of %d records exceed %d MiB; lower the limit or leave it out",
+		return nil, refuse(ErrInvalid, "the keys of %d records exceed %d MiB; lower the limit or omit it",
 			r.query.Limit, set.maxBytes>>20)
 	}
 	set.sort()

@@ -49,13 +49,14 @@ func check(q *Query, o *Options) error {
 	case q.Limit < 0:
 		return fmt.Errorf("the limit %d is negative", q.Limit)
 	case len(q.HashKey) > key.MaxHashKeyLen:
-		return fmt.Errorf("hash key of %d bytes; the limit is %d", len(q.HashKey), key.MaxHashKeyLen)
+		return fmt.Errorf("the hash key is %d bytes long; the limit is %d", len(q.HashKey), key.MaxHashKeyLen)
 	case q.HashKey != nil && len(q.HashKey) == 0: // a missing id must not turn into a query on everybody's records
-		return errors.New("the hash key is empty; leave it out to query the whole table")
+		return errors.New("the hash key is empty; omit it to query the whole table")
 	case o.Parts < 0 || o.Parts > key.SlotCount || o.Part < 0 || o.Part >= max(o.Parts, 1):
-		return fmt.Errorf("there is no part %d of %d; parts count from 0, and can be %d", o.Part, o.Parts, key.SlotCount)
+		return fmt.Errorf("there is no part %d of %d; parts are numbered from 0, and there can be at most %d", o.Part,
+			o.Parts, key.SlotCount)
 	case o.NoIndex && q.Index != "":
-		return errors.New("a listing is not read by an index")
+		return errors.New("a listing cannot use an index")
 	}
 	return nil
 }
@@ -171,7 +172,7 @@ func (r *Run) checkLevel() error {
 	case release.ElementWise.In(r.where.Level()):
 		feature, needed = "a test for null in the elements of an array", release.ElementWise
 	case r.fold.elementWise():
-		feature, needed = "an aggregate over the array that is grouped by", release.ElementWise
+		feature, needed = "an aggregate over the array that the query groups by", release.ElementWise
 	case r.extended():
 		return nil
 	case s.Mode == kv.SelectPlan:

@@ -182,7 +182,7 @@ func (r *Run) resumeFormerFilter(text string) (err error) {
 
 func (r *Run) checkTable() error {
 	if !r.token.Table.Admits(r.description.Number) {
-		return refuse(ErrTableChanged, "the cursor belongs to another table that had this name; begin anew")
+		return refuse(ErrTableChanged, "the cursor belongs to another table that had this name; restart the query")
 	}
 	return nil
 }

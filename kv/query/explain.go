@@ -35,11 +35,11 @@ func (r *Run) Explain(ctx context.Context) (Explanation, error) {
 func (r *Run) describeOrder() string {
 	switch {
 	case r.fold != nil:
-		return "the shards fold their records, and the groups are sorted at the end"
+		return "the shards aggregate their records, and the groups are sorted at the end"
 	case r.ordering.has(needsSort):
-		return "the shards read every match, and keep the best"
+		return "the shards read every match, and keep the top records"
 	case r.ordering.has(lacksMissing):
-		return "from the index; a scan then finds the records that lack its field, if more are wanted"
+		return "from the index; if more records are needed, a scan then finds those that lack the indexed field"
 	case r.ordering.skip > 0:
 		return "from the index, merged across the values of its leading fields"
 	case r.byIndex():
@@ -56,7 +56,7 @@ func (p *Plan) reasonFor(c *candidate, declared []setting.Index) string {
 	case c.index == nil && p.hashKeys != nil:
 		return "only the records of the named hash keys are read"
 	case c.index == nil:
-		return strings.TrimSuffix("no index that is ready fits, so every record is read; "+p.advice(declared), "; ")
+		return strings.TrimSuffix("no ready index fits the filter, so every record is read; "+p.advice(declared), "; ")
 	case p.Index != "":
 		return "the query names the index; " + c.describe()
 	case c.displaced == nil:
@@ -82,7 +82,7 @@ func (c *candidate) describe() string {
 	case c.Used > 0:
 		return "it is not narrowed: every record that has " + paths[0] + " may be examined"
 	}
-	return "it is not narrowed, and only gives the order"
+	return "it is not narrowed, and only provides the order"
 }
 
 // advice says how a query that no index fits could use one, or is empty.
@@ -93,9 +93,10 @@ func (p *Plan) advice(declared []setting.Index) string {
 		first := c.paths()[0]
 		switch {
 		case p.fits(c) && !p.covers(x):
-			return fmt.Sprintf("index %s would fit, if the query had its prefix of sort keys, %q", x.Name, x.Fields.Prefix)
+			return fmt.Sprintf("index %s would fit if the query had its sort key prefix, %q", x.Name, x.Fields.Prefix)
 		case !p.fits(c) && c.has(lacksMissing) && !c.has(needsSort) && p.covers(x):
-			return fmt.Sprintf("index %s has the order, but only the records with %s: add exists(%[2]s) to the filter",
+			return fmt.Sprintf(
+				"index %s provides the order, but only contains the records with %s: add exists(%[2]s) to the filter",
 				x.Name, first)
 		}
 	}

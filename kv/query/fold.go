@@ -50,11 +50,11 @@ type fold struct {
 func (f *fold) check() error {
 	switch {
 	case f.groupBy.Len() > MaxGroupPaths:
-		return fmt.Errorf("a query can group by %d paths", MaxGroupPaths)
+		return fmt.Errorf("a query can group by at most %d paths", MaxGroupPaths)
 	case expr.Multivalued(f.groupBy) > 1:
 		return errors.New("only one of the paths to group by can have [*]")
 	case len(f.functions) > MaxAggregates:
-		return fmt.Errorf("a query can have %d aggregates", MaxAggregates)
+		return fmt.Errorf("a query can have at most %d aggregates", MaxAggregates)
 	}
 	return nil
 }

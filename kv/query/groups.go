@@ -64,7 +64,7 @@ func parseColumn(text string) (column, error) {
 	case err == nil:
 		c.path = path.Strings()[0]
 	case strings.HasPrefix(strings.ToLower(text), "distinct "):
-		err = errors.New("there is no distinct; group by the field, and count the groups")
+		err = errors.New("distinct is not supported; group by the field, and count the groups")
 	}
 	return c, err
 }
@@ -79,7 +79,7 @@ type groupTerm struct {
 // behind the query's, for the order alone.
 func parseFold(q *Query) (*fold, []groupTerm, error) {
 	if q.Cursor != "" || len(q.Fields) > 0 || q.NoValue {
-		return nil, nil, errors.New("a query with groups or aggregates has no cursor, and returns no fields or keys")
+		return nil, nil, errors.New("a query with groups or aggregates cannot use a cursor, or return fields or keys")
 	}
 	var columns []column
 	for i, text := range slices.Concat(q.GroupBy, q.Aggregates) {
@@ -87,7 +87,8 @@ func parseFold(q *Query) (*fold, []groupTerm, error) {
 		case i < len(q.GroupBy) && IsAggregate(text):
 			return nil, nil, fmt.Errorf("cannot group by the aggregate %.80q", text)
 		case i >= len(q.GroupBy) && !IsAggregate(text):
-			return nil, nil, fmt.Errorf("%.80q is no aggregate; write count(*), or count, sum, min, max or avg of a path", text)
+			return nil, nil,
+				fmt.Errorf("%.80q is not an aggregate; write count(*), or count, sum, min, max or avg of a path", text)
 		}
 		c, err := parseColumn(text)
 		if err != nil {
@@ -116,7 +117,7 @@ func parseFold(q *Query) (*fold, []groupTerm, error) {
 
 func parseGroupOrder(q *Query, columns []column) ([]column, []groupTerm, error) {
 	if len(q.OrderBy) > MaxOrderPaths {
-		return nil, nil, fmt.Errorf("an order can have %d terms", MaxOrderPaths)
+		return nil, nil, fmt.Errorf("an order can have at most %d terms", MaxOrderPaths)
 	}
 	var terms []groupTerm
 	for _, text := range q.OrderBy {
@@ -129,7 +130,8 @@ func parseGroupOrder(q *Query, columns []column) ([]column, []groupTerm, error) 
 		case c.aggregate:
 			columns = append(columns, c)
 		default:
-			return nil, nil, fmt.Errorf("order by %.80q: groups are ordered by their own paths, or by aggregates", text)
+			return nil, nil,
+				fmt.Errorf("order by %.80q: groups can only be ordered by the paths to group by, or by aggregates", text)
 		}
 		terms = append(terms, groupTerm{slices.Index(columns, c), descending != q.Reverse})
 	}

@@ -52,7 +52,7 @@ func (r *Run) Each(ctx context.Context, visit func(Record) bool) error {
 // Count returns the number of records, up to the query's limit.
 func (r *Run) Count(ctx context.Context) (int64, error) {
 	if r.order != nil && r.turn == kv.TurnResumed {
-		return 0, refuse(ErrInvalid, "a count cannot go on at the cursor of a query with an order")
+		return 0, refuse(ErrInvalid, "a count cannot resume from the cursor of a query with an order")
 	}
 	r.order = nil
 	if err := r.start(ctx, kv.SelectCount); err != nil {

@@ -50,7 +50,7 @@ func cutDirection(term string) (subject string, descending bool) {
 // allows only one value, and returns nil if no order has to be sent.
 func parseOrder(terms []string, s *kv.Select) (*order, error) {
 	if len(terms) > MaxOrderPaths {
-		return nil, fmt.Errorf("an order can have %d paths", MaxOrderPaths)
+		return nil, fmt.Errorf("an order can have at most %d paths", MaxOrderPaths)
 	}
 	var o order
 	var texts []string

@@ -100,11 +100,12 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 		p.Answer.Obstacle, p.Answer.Reason = kv.NoIndexFits, p.advice(declared)
 	case q.Index != "" && !p.isPlain() && q.Where.NeedsMissing(c.index.Fields.Paths):
 		p.Answer.Obstacle = kv.Unanswerable
-		p.Answer.Reason = fmt.Sprintf("index %s has only records with %s, which the filter excludes; allow a scan instead",
+		p.Answer.Reason = fmt.Sprintf(
+			"index %s only contains records with %s, which the filter excludes; allow a scan instead",
 			q.Index, c.paths()[0])
 	case c.skip > 0 && len(c.Spans)*SizeOfSpan(q.Positions) > maxCursorBytes:
 		p.Answer.Obstacle = kv.Unanswerable
-		p.Answer.Reason = fmt.Sprintf("keys of %d bytes are too long to go on in %d ranges of index %s; list fewer values",
+		p.Answer.Reason = fmt.Sprintf("keys of %d bytes are too long to resume in %d ranges of index %s; list fewer values",
 			SizeOfSpan(q.Positions), len(c.Spans), c.index.Name)
 	default:
 		p.adopt(c, declared)

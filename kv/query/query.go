@@ -86,11 +86,12 @@ func refusalOf(q *kv.Select, a *kv.Selected) error {
 		}
 		return refuse(ErrNoIndex, "no index fits the filter: name a hash key, create an index, or allow a scan of the whole table")
 	case kv.IndexChanged:
-		return refuse(ErrNoIndex, "the index of the earlier pages has been dropped or replaced; begin the query anew")
+		return refuse(ErrNoIndex, "the index of the earlier pages has been dropped or replaced; restart the query")
 	case kv.IndexNotReady:
 		return refuse(ErrIndexNotReady, "index %s is being built; `job list` shows the progress", a.Index)
 	case kv.TooMuchHidden:
-		return refuse(ErrHidden, "the time ran out among records outside the caller's parts of the table; name a hash key or narrow the filter")
+		return refuse(ErrHidden, "timed out while skipping records outside the parts of the table that the caller may "+
+			"read; specify a hash key or narrow the filter")
 	}
 	return fmt.Errorf("%w: obstacle %d", kv.ErrWire, a.Obstacle)
 }

@@ -71,7 +71,7 @@ func (a *Answer) Check(q *kv.Select) error {
 		return err
 	}
 	if !a.Shard.Has(uint16(q.Slots.From)) {
-		return fmt.Errorf("%w: the shard %v has answered for the slots %v", kv.ErrWire, a.Shard, q.Slots)
+		return fmt.Errorf("%w: the shard %v replied to a request for the slots %v", kv.ErrWire, a.Shard, q.Slots)
 	}
 	return nil
 }

@@ -119,8 +119,9 @@ func (r *Run) sorted(ctx context.Context, visit func(Record) bool) (more bool, e
 func (r *Run) deliverSorted(visit func(Record) bool) (more bool, _ error) {
 	r.top.trim()
 	if r.top.dropped && r.limit == 0 && r.order.paths != nil {
-		return false, refuse(ErrTooLarge, "no index gives this order, and the result exceeds %d records or %d bytes: "+
-			"give a limit, or create an index", MaxSorted, r.top.maxBytes)
+		return false, refuse(ErrTooLarge,
+			"no index provides this order, and the result exceeds %d records or %d bytes: set a limit, or create an index",
+			MaxSorted, r.top.maxBytes)
 	}
 	for i := range r.top.rows {
 		row := &r.top.rows[i]
