@@ -18,69 +18,78 @@ import (
 )
 
 const (
-	// changeBatch is the number of records between two reports of progress.
+	// changeBatch is the number of records that are processed between progress reports.
 	changeBatch = 256
-	// firstStep is the number of records after which a run with a Timeout first looks at the time.
+	// firstStep is the number of records after which a run with a Timeout first checks the elapsed time.
 	firstStep = 16
-	// maxWrites bounds the writes of a Change that are in flight.
+	// maxWrites is the maximum number of concurrent writes of a Change.
 	maxWrites = 64
-	// writeGrace is the time that writes in flight get after their context has ended, so that their outcomes are known.
+	// writeGrace is how long in-flight writes may continue after their context is done, so that their outcomes
+	// are known.
 	writeGrace = 2 * time.Second
 )
 
-// Change deletes or updates the records of a query. Each record gets a write of its own, whose condition is the query's
-// filter, so a record that has stopped matching since it was read stays as it is.
+// Change deletes or updates the records that match a query. Each record is written separately, with the
+// query's filter as the condition, so a record that no longer matches by the time of its write is left
+// unchanged.
 //
-// Every record that matches throughout is reached once, or else Tally.MayHaveMissed is set. See changekeys.go.
+// Every record that matches for the whole duration of the run is processed exactly once, unless
+// Tally.MayHaveMissed is set. See changekeys.go.
 type Change struct {
-	// Update is nil to delete.
+	// Update is the update to apply. If it is nil, the records are deleted.
 	Update *expr.Update
-	// Options confine the query further.
+	// Options further restrict the query.
 	Options Options
-	// DryRun only counts the records that match.
+	// DryRun only counts the matching records, without changing them.
 	DryRun bool
-	// Write applies the write of one record at most once, to the table that was read. It is called concurrently.
+	// Write applies the write for one record to the table that was read, at most once. It is called
+	// concurrently.
 	Write func(context.Context, *kv.Txn) (Outcome, error)
-	// Progress, unless nil, gets the totals after each batch. Its error ends the run.
+	// Progress, if not nil, is called with the totals after each batch. If it returns an error, the run stops.
 	Progress func(Tally) error
-	// Batch, if positive, lowers the number of records in a batch.
+	// Batch, if positive, reduces the number of records per batch.
 	Batch int
-	// Checkpoint, unless nil, is called after each batch of an update without a limit, also if that was cut short. It
-	// gets the Query.Cursor for the records that have not been tried, or "" if a write has ended the run.
+	// Checkpoint, if not nil, is called after each batch of an update that has no limit, even if the batch was
+	// interrupted. Its argument is the Query.Cursor for the records that have not been attempted yet, or "" if
+	// a failed write stopped the run.
 	Checkpoint func(cursor string)
-	// Timeout, unless 0, pauses the run after about that time with a Tally.Cursor. A query with a limit never pauses.
+	// Timeout, if not 0, pauses the run after approximately this long, and sets Tally.Cursor. A query with a
+	// limit never pauses.
 	Timeout time.Duration
 }
 
-// Outcome is what has become of the write of one record.
+// Outcome is the result of writing one record.
 type Outcome uint8
 
-// The outcomes. The last three come with an error, and the last two end the run.
+// The values of Outcome. Rejected, Failed and Unknown are accompanied by an error. Failed and Unknown also
+// stop the run.
 const (
 	Changed  Outcome = iota
 	Skipped          // the record no longer matches
-	Rejected         // not applied, for a reason that concerns only this record
+	Rejected         // not applied, for a reason specific to this record
 	Failed           // not applied
-	Unknown          // perhaps applied
+	Unknown          // may or may not have been applied
 )
 
-// Tally counts the records of a Change. Except in a dry run, Matched is the sum of the other counts.
+// Tally counts the records that a Change has processed. Except in a dry run, Matched is the sum of the other
+// counts.
 type Tally struct {
 	Matched, Changed, Skipped, Failed, Unknown int64
 	// Index is the name of the index that was used, if any.
 	Index string
-	// Cursor is set if the run has paused, and continues it as Query.Cursor.
+	// Cursor is set if the run has paused. Pass it as Query.Cursor to resume.
 	Cursor string
-	// MayHaveMissed says that writers can have moved matching records past the run, which was not allowed to scan.
+	// MayHaveMissed is true if concurrent writes may have moved matching records past the run's position, and
+	// the run was not allowed to scan for them.
 	MayHaveMissed bool
-	// FirstFailure is the error of the first rejected record, and names it.
+	// FirstFailure is the error for the first rejected record, and includes the record's key.
 	FirstFailure error
 }
 
-// Key names a record.
+// Key identifies a record.
 type Key struct{ HashKey, SortKey []byte }
 
-// changeRun is a Change under way.
+// changeRun is the state of a Change in progress.
 type changeRun struct {
 	*Change
 	table  Table
@@ -90,8 +99,8 @@ type changeRun struct {
 	tally  Tally
 }
 
-// Run carries the change out, for at most q.Limit matches. The tally is also valid with an error.
-// Rejected records alone cause no error.
+// Run applies the change to the records that match q, up to q.Limit of them. The tally is valid even if an
+// error is returned. Rejected records do not by themselves cause an error.
 func (c *Change) Run(ctx context.Context, t Table, q Query) (Tally, error) {
 	switch {
 	case q.Where == "":
@@ -129,16 +138,17 @@ func (r *changeRun) count(ctx context.Context) error {
 	return err
 }
 
-// sweepCursorMark precedes the cursor of a delete that has begun without a cursor, and has to end with a sweep.
+// sweepCursorMark is the cursor prefix for a delete that started without a cursor and must finish with a
+// sweep; see byPages.
 const sweepCursorMark = "s."
 
-// left returns the number of matches that the query's limit still allows.
+// left returns how many more matches the query's limit allows.
 func (r *changeRun) left() int { return cmp.Or(r.query.Limit, math.MaxInt) - int(r.tally.Matched) }
 
-// byPages alternates between reading a page and changing its records. If a delete may have missed records that way,
-// it ends with a sweep: byKeys deletes the matches that are left.
+// byPages alternates between reading a page and changing its records. If a delete may have missed records in
+// this way, it finishes with a sweep, in which byKeys deletes the remaining matches.
 func (r *changeRun) byPages(ctx context.Context, cursor string, owesSweep bool) error {
-	fromStart := cursor == "" || owesSweep // the records before a query's cursor must stay
+	fromStart := cursor == "" || owesSweep // records before a caller's cursor must not be deleted
 	for {
 		run, keys, next, err := r.readPage(ctx, cursor)
 		if err != nil {
@@ -156,14 +166,14 @@ func (r *changeRun) byPages(ctx context.Context, cursor string, owesSweep bool) 
 		}
 		paged := cursor != "" || next != ""
 		owesSweep = owesSweep || run.torn || (paged && (run.movesInIndex() || run.movesInOrder()))
-		sweeps := owesSweep && fromStart && r.tally.Failed == 0 // it would count rejected records again
+		sweeps := owesSweep && fromStart && r.tally.Failed == 0 // a sweep would count rejected records twice
 		switch {
 		case next != "" && !r.shouldPause():
 			cursor = next
 			continue
 		case sweeps && next == "":
 			return r.byKeys(ctx, "")
-		case sweeps && release.ElementWise.In(run.description.Level): // so every server knows the mark
+		case sweeps && release.ElementWise.In(run.description.Level): // every server then understands the prefix
 			r.tally.Cursor = sweepCursorMark + next
 		default:
 			r.tally.Cursor, r.tally.MayHaveMissed = next, owesSweep
@@ -191,8 +201,9 @@ func (r *changeRun) mayPause() bool { return r.Timeout > 0 && r.query.Limit == 0
 
 func (r *changeRun) shouldPause() bool { return r.mayPause() && time.Since(r.began) >= r.Timeout }
 
-// step returns how many records to change before the next chance to pause. Under a throttle, a full step could outlast
-// the request. So steps double, and none takes much longer than all those before it.
+// step returns how many records to change before the next opportunity to pause. If writes are throttled, a
+// full step could take longer than the request's timeout. The step size therefore starts small and doubles,
+// so that no step takes much longer than all previous steps together.
 func (r *changeRun) step(full int) int {
 	if !r.mayPause() {
 		return full
@@ -200,7 +211,8 @@ func (r *changeRun) step(full int) int {
 	return min(full, firstStep+int(r.tally.Matched))
 }
 
-// change writes records in batches. cursorBehind returns the cursor by which an update goes on after a stored key.
+// change writes the given records in batches. cursorBehind must return the cursor that resumes an update
+// after a stored key.
 func (r *changeRun) change(ctx context.Context, keys []Key, cursorBehind func(last []byte) string) error {
 	size := changeBatch
 	if r.Batch > 0 {
@@ -232,8 +244,8 @@ func (r *changeRun) write(ctx context.Context, k Key) (Outcome, error) {
 	return r.Write(ctx, GuardedWrite(k, r.Update, kv.Condition{Test: kv.IfMatch, Operand: r.filter.Encoded()}))
 }
 
-// GuardedWrite returns the write that updates a record, or deletes it if update is nil, provided that the record exists
-// and passes the conditions. Their sort keys are ignored.
+// GuardedWrite returns a write that updates a record, or deletes it if update is nil, provided that the
+// record exists and satisfies the conditions. The SortKey fields of the conditions are ignored.
 func GuardedWrite(k Key, update *expr.Update, conditions ...kv.Condition) *kv.Txn {
 	mutation := kv.Mutation{Kind: kv.KindRemove, SortKey: k.SortKey}
 	if update != nil {
@@ -246,8 +258,9 @@ func GuardedWrite(k Key, update *expr.Update, conditions ...kv.Condition) *kv.Tx
 	return &kv.Txn{HashKey: k.HashKey, If: conditions, Then: []kv.Mutation{mutation}}
 }
 
-// WriteEach calls write for the keys, several at a time, and counts the outcomes. It starts no further write once ctx
-// or an outcome has ended the run, and returns that error. The error of an unknown outcome takes precedence.
+// WriteEach calls write concurrently for the keys, and counts the outcomes. Once ctx is done or an outcome
+// stops the run, it starts no more writes and returns the corresponding error. The error for an Unknown
+// outcome takes precedence.
 func (t *Tally) WriteEach(ctx context.Context, keys []Key, write func(context.Context, Key) (Outcome, error)) error {
 	writing, cancel := withGrace(ctx)
 	defer cancel()
@@ -265,7 +278,7 @@ func (t *Tally) WriteEach(ctx context.Context, keys []Key, write func(context.Co
 	return w.err
 }
 
-// withGrace returns a context that ends writeGrace after ctx.
+// withGrace returns a context that is cancelled writeGrace after ctx is done.
 func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
 	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() { time.AfterFunc(writeGrace, cancel) })
@@ -275,12 +288,12 @@ func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
 	}
 }
 
-// writeQueue hands keys to the workers of WriteEach, and takes their outcomes.
+// writeQueue distributes keys to the workers of WriteEach, and collects the outcomes.
 type writeQueue struct {
 	mu    sync.Mutex
 	tally *Tally
 	keys  []Key
-	err   error // that has ended the run
+	err   error // the error that stopped the run
 }
 
 func (w *writeQueue) take(ctx context.Context) (k Key, ok bool) {

@@ -12,24 +12,26 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// An update can move a record ahead in the index that is being read, where it would be found and updated again. So can
-// other writers. An update by an index therefore collects the keys first, and changes the records in the order of their
-// keys, which never change. If the keys do not fit in memory, it takes the lowest, and then runs the query again for
-// those above them.
+// An update can move a record forward in the index that is being read, so that the record would be found and
+// updated a second time. Concurrent writers can do the same. An update that uses an index therefore collects
+// the keys first, and then changes the records in key order, because keys never change. If the keys do not
+// fit in memory, it processes the lowest keys, and then runs the query again for the rest.
 //
-// The keys are complete unless the read was torn; see moved.go. The change then scans, if the query allows it.
+// The collected keys are complete unless the read was torn; see moved.go. In that case the change falls back
+// to a scan, if the query allows one.
 
 const (
-	// maxKeyBytes bounds the memory of the collected keys.
+	// maxKeyBytes is the memory limit for the collected keys.
 	maxKeyBytes = 64 << 20
-	// keyOverhead is the memory of a key beside its bytes.
+	// keyOverhead is the memory overhead per collected key.
 	keyOverhead = 32
 )
 
-// keyCursorMark begins the cursor of byKeys, which is a Token whose bound is a stored key. No query's cursor has a dot.
+// keyCursorMark is the prefix of a cursor from byKeys. The rest is a Token whose bound is a stored key. An
+// ordinary query cursor never contains a dot.
 const keyCursorMark = "k."
 
-// byKeys changes the records of the query in the order of their keys, from one of its own cursors on.
+// byKeys changes the matching records in key order. cursor must be empty, or a cursor that byKeys returned.
 func (r *changeRun) byKeys(ctx context.Context, cursor string) error {
 	for {
 		run, from, err := r.resumeKeys(cursor)
@@ -47,7 +49,7 @@ func (r *changeRun) byKeys(ctx context.Context, cursor string) error {
 			r.tally.MayHaveMissed = true
 		}
 		r.tally.Index = cmp.Or(r.tally.Index, run.Index)
-		r.began = time.Now() // a slow query must not leave the writes without time
+		r.began = time.Now() // a slow query must not use up the time for the writes
 		next, err := r.changeSet(ctx, run, set)
 		if err != nil || next == nil {
 			return err
@@ -60,12 +62,12 @@ func (r *changeRun) byKeys(ctx context.Context, cursor string) error {
 	}
 }
 
-// mayScan reports whether the query may read the same records in the order of their keys, without an index.
+// mayScan reports whether the query may instead read the same records in key order, without an index.
 func (r *changeRun) mayScan(run *Run) bool {
 	return run.request.MayScan && r.query.Index == "" && len(r.query.OrderBy) == 0 && !r.query.Reverse
 }
 
-// resumeKeys returns the whole query, and the stored key at which the cursor stands.
+// resumeKeys returns a Run for the whole query, and the stored key at which cursor resumes.
 func (r *changeRun) resumeKeys(cursor string) (run *Run, from []byte, err error) {
 	q := r.query
 	q.Cursor, q.Limit = "", min(q.Limit, r.left())
@@ -85,7 +87,8 @@ func (r *changeRun) resumeKeys(cursor string) (run *Run, from []byte, err error)
 	return run, token.Bound, nil
 }
 
-// changeSet changes records until it is time to pause. It returns the stored key to go on with, or nil at the end.
+// changeSet changes the records in set until it is time to pause. It returns the stored key at which to
+// resume, or nil if no records remain.
 func (r *changeRun) changeSet(ctx context.Context, run *Run, set *keySet) (next []byte, _ error) {
 	cursorBehind := func(last []byte) string { return keyCursorMark + run.cursorAt(above(last)) }
 	for keys := set.keys; len(keys) > 0; {
@@ -101,11 +104,13 @@ func (r *changeRun) changeSet(ctx context.Context, run *Run, set *keySet) (next 
 	return set.below, nil
 }
 
-// collect runs the query, and returns the lowest of its stored keys from a bound on.
+// collect runs the query, and returns as many of the lowest matching stored keys as fit in memory, starting
+// at from.
 func (r *changeRun) collect(ctx context.Context, run *Run, from []byte) (*keySet, error) {
 	set := &keySet{from: from, maxBytes: maxKeyBytes}
 	run.perShard = true
-	// A scan has no use for the remaining keys, and a sweep that may pause has no time for them.
+	// Stop at a torn read if the remaining keys are not wanted: a fallback scan does not need them, and a sweep
+	// that may pause has no time to collect them.
 	run.stopIfTorn = (r.mayScan(run) && r.query.Limit == 0) || (r.Update == nil && r.mayPause())
 	err := run.Each(ctx, func(record Record) bool {
 		set.add(key.AppendStored(nil, record.HashKey, record.SortKey))
@@ -114,7 +119,7 @@ func (r *changeRun) collect(ctx context.Context, run *Run, from []byte) (*keySet
 	if err != nil && !errors.Is(err, errTorn) {
 		return nil, err
 	}
-	if set.below != nil && r.query.Limit > 0 { // another run would find other records within the limit
+	if set.below != nil && r.query.Limit > 0 { // a second run could select different records within the limit
 		return nil, refuse(ErrInvalid, "the keys of %d records exceed %d MiB; lower the limit or omit it",
 			r.query.Limit, set.maxBytes>>20)
 	}
@@ -125,14 +130,15 @@ func (r *changeRun) collect(ctx context.Context, run *Run, from []byte) (*keySet
 func decodeKeys(stored [][]byte) []Key {
 	keys := make([]Key, len(stored))
 	for i := range stored {
-		_, keys[i].HashKey, keys[i].SortKey, _ = key.DecodeStored(stored[i]) // collect has encoded them
+		_, keys[i].HashKey, keys[i].SortKey, _ = key.DecodeStored(stored[i]) // cannot fail: collect encoded the keys
 	}
 	return keys
 }
 
-// keySet keeps all added keys within [from, below), and lowers below to stay within maxBytes.
+// keySet collects the added keys that are within [from, below). It lowers below as needed to stay within
+// maxBytes.
 type keySet struct {
-	from, below []byte // below is nil while every key has fitted
+	from, below []byte // below is nil as long as all keys fit
 	maxBytes    int
 	keys        [][]byte
 	bytes       int
@@ -149,7 +155,7 @@ func (s *keySet) add(k []byte) {
 	}
 }
 
-// shrink drops the highest keys to free a quarter of the memory. It keeps at least one key.
+// shrink removes the highest keys to free a quarter of the memory. It keeps at least one key.
 func (s *keySet) shrink() {
 	s.sort()
 	s.bytes = 0
@@ -163,7 +169,7 @@ func (s *keySet) shrink() {
 	}
 }
 
-// sort puts the keys in order, each once.
+// sort sorts the keys and removes duplicates.
 func (s *keySet) sort() {
 	slices.SortFunc(s.keys, bytes.Compare)
 	s.keys = slices.CompactFunc(s.keys, bytes.Equal)

@@ -10,22 +10,23 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// A probe counts the entries of each candidate up to shortProbe, and up to longProbe if that tells them not apart.
+// A probe counts the entries of each candidate up to shortProbe. If that does not distinguish the candidates,
+// it counts again up to longProbe.
 const (
 	shortProbe = 32
 	longProbe  = 512
-	// fewEntries are read sooner than other indexes are probed.
+	// fewEntries is the number of entries up to which reading them is cheaper than probing other indexes.
 	fewEntries = 16
 )
 
-// candidate is one way to read the records of a query.
+// A candidate is one possible access path for a query: an index, or the stored keys.
 type candidate struct {
-	index *setting.Index // nil for the stored keys
+	index *setting.Index // nil for a read of the stored keys
 	expr.Narrowing
 	ordering
-	// ofHashKey says that the spans hold only records of the query's one hash key.
+	// ofHashKey is true if the query has a single hash key, and the spans contain only its records.
 	ofHashKey bool
-	// displaced is the candidate that ranked first, if a probe has preferred this one.
+	// displaced is the candidate that originally ranked first, if a probe chose this candidate instead.
 	displaced *candidate
 }
 
@@ -43,7 +44,8 @@ func (c *candidate) paths() []string {
 	return c.index.Fields.Paths.Strings()
 }
 
-// fixesPositions reports whether each path of an index is a key, or has only one value that passes the filter.
+// fixesPositions reports whether a matching record cannot move within the index. This is true if every
+// indexed path is either a key, or restricted by the filter to a single value.
 func (c *candidate) fixesPositions() bool {
 	for i, path := range c.paths() {
 		single := i < len(c.Equal) && c.Equal[i] == 1
@@ -54,7 +56,8 @@ func (c *candidate) fixesPositions() bool {
 	return c.index != nil
 }
 
-// compareRanks puts more equalities first, then the wanted order, then a range, then a field that must exist.
+// compareRanks sorts better candidates first. In order of priority, it prefers more equality conditions, the
+// requested sort order, a range condition, and a field that is required to exist.
 func compareRanks(a, b *candidate) int {
 	return cmp.Or(
 		len(b.Equal)-len(a.Equal),
@@ -75,8 +78,8 @@ func trueFirst(a, b bool) int {
 	return 1
 }
 
-// choose returns how the query is read, or nil if it cannot be. It returns an index that is not built only if the query
-// insists on it, or has no other way.
+// choose returns the access path for the query, or nil if there is none. It only returns an index that is
+// still being built if the query requires that index, or if there is no alternative.
 func (p *Plan) choose(declared []setting.Index, shard Shard) *candidate {
 	var ready []*candidate
 	var unready *candidate
@@ -106,10 +109,10 @@ func (p *Plan) choose(declared []setting.Index, shard Shard) *candidate {
 		return nil
 	}
 	if p.Reverse && p.showsWalkOrder() && len(ready) > 0 {
-		// The caller relies on the order of an index, so the choice must depend neither on the data nor on the release.
-		return slices.MaxFunc(ready, func(a, b *candidate) int { return a.Used - b.Used }) // the oldest of equals
+		// The caller relies on the index order, so the choice must not depend on the data or on the release.
+		return slices.MaxFunc(ready, func(a, b *candidate) int { return a.Used - b.Used }) // the oldest index wins a tie
 	}
-	slices.SortStableFunc(ready, compareRanks) // the oldest of equals stays first
+	slices.SortStableFunc(ready, compareRanks) // the oldest index wins a tie
 	ready = p.withStoredKeys(ready)
 	if len(ready) == 0 {
 		return unready
@@ -117,33 +120,35 @@ func (p *Plan) choose(declared []setting.Index, shard Shard) *candidate {
 	return probe(shard, ready[0], ready[1:])
 }
 
-// covers reports whether an index takes all sort keys of the query.
+// covers reports whether the index includes all sort keys that the query can match.
 func (p *Plan) covers(x *setting.Index) bool {
 	return expr.Span(p.sortKeys).Within(expr.WithPrefix(x.Fields.Prefix))
 }
 
-// fits reports whether an index may serve a query that does not name it.
+// fits reports whether an index can be used for a query that does not name it explicitly.
 func (p *Plan) fits(c *candidate) bool {
 	switch {
 	case len(p.HashKey) > 0 && p.showsWalkOrder():
-		return false // the order of sort keys is promised
+		return false // the results are guaranteed to be in sort key order
 	case c.Used > 0:
 		return true
 	case p.order == nil || c.has(needsSort) || p.hashKeys != nil:
 		return false
 	case c.has(lacksMissing):
-		return p.MayScan && p.Reverse // so the records that the index lacks come last, and are rarely needed
+		return p.MayScan && p.Reverse // in reverse, unindexed records come last and are rarely needed
 	}
 	return p.MayScan || p.Where == nil
 }
 
-// showsWalkOrder reports whether the caller gets the records in the order in which they are read. A request in the
-// earlier form counts as such, since its next page may go to a server that reads hash keys without an index.
+// showsWalkOrder reports whether the caller receives the records in the order in which they are read. This is
+// assumed for a request in the older, non-extended format, because its next page may go to a server that
+// reads hash keys without an index.
 func (p *Plan) showsWalkOrder() bool {
 	return !p.Extended() || p.order == nil && p.fold == nil && p.Mode != kv.SelectCount
 }
 
-// withStoredKeys adds the read without an index to some ranked indexes, where it is allowed and may be better.
+// withStoredKeys adds a candidate that reads the stored keys without an index to the ranked candidates, if
+// that is allowed and might be better.
 func (p *Plan) withStoredKeys(ranked []*candidate) []*candidate {
 	competes := p.hashKeys != nil && !p.showsWalkOrder()
 	lastResort := len(ranked) == 0 && (p.hashKeys != nil || p.MayScan)
@@ -163,7 +168,7 @@ func (p *Plan) withStoredKeys(ranked []*candidate) []*candidate {
 	return ranked
 }
 
-// onlyHashKey returns the hash key of a query that has exactly one, or nil.
+// onlyHashKey returns the query's hash key if there is exactly one, and nil otherwise.
 func (p *Plan) onlyHashKey() []byte {
 	if len(p.hashKeys) == 1 {
 		return p.hashKeys[0]
@@ -177,7 +182,7 @@ func (p *Plan) indexCandidate(x *setting.Index) *candidate {
 	switch {
 	case hashKey == nil:
 	case len(c.Equal) == x.Fields.Paths.Len() && len(c.Spans)*len(hashKey) <= maxNarrowingBytes:
-		c.ofHashKey = true // the stored key follows the fields
+		c.ofHashKey = true // in a position, the stored key follows the fields
 		for i, s := range c.Spans {
 			c.Spans[i] = expr.WithPrefix(key.AppendStored(slices.Clip(s.From), hashKey, nil))
 		}
@@ -195,7 +200,8 @@ func (p *Plan) indexCandidate(x *setting.Index) *candidate {
 	return c
 }
 
-// probe returns the first-ranked candidate, unless a rival has less than half as many entries.
+// probe counts index entries to choose between candidates. It returns first, unless one of the rivals has
+// fewer than half as many entries.
 func probe(shard Shard, first *candidate, rivals []*candidate) *candidate {
 	rivals = slices.DeleteFunc(rivals, first.narrowsLike)
 	if len(rivals) == 0 {
@@ -222,7 +228,8 @@ func probe(shard Shard, first *candidate, rivals []*candidate) *candidate {
 	return first
 }
 
-// narrowsLike reports whether c narrows by every path that a rival narrows by. The rival then cannot be better.
+// narrowsLike reports whether c is narrowed by every path that rival is narrowed by. If so, rival cannot be
+// better.
 func (c *candidate) narrowsLike(rival *candidate) bool {
 	own := c.paths()[:c.Used]
 	return !slices.ContainsFunc(rival.paths()[:rival.Used], func(path string) bool { return !slices.Contains(own, path) })

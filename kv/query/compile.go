@@ -12,26 +12,28 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// Options are what Arion's own callers can add to a Query.
+// Options are additional query options for callers within Arion.
 type Options struct {
-	// HashKeys and SortKeys leave out the records whose keys do not pass.
+	// HashKeys and SortKeys exclude the records whose keys do not match.
 	HashKeys, SortKeys kv.Filter
-	// EmptyHashKey selects only the records without a hash key, which lie all over the table.
+	// EmptyHashKey selects only the records with an empty hash key, which are spread across the whole table.
 	EmptyHashKey bool
-	// NoIndex reads in the order of the stored keys, and allows a scan.
+	// NoIndex allows a scan, and reads in stored key order without using an index.
 	NoIndex bool
-	// Part, from 0, is the share to read if the table is divided among Parts workers.
+	// Part is the zero-based part of the table to read, when the table is divided among Parts workers.
 	Part, Parts int
-	// MaxBytes of keys and values end a page; 0 means 16 MiB. About as much again may wait to be merged.
+	// MaxBytes is the size of keys and values at which a page ends. 0 means 16 MiB. About the same amount again
+	// may be buffered for merging.
 	MaxBytes int
-	// Positions are the stored keys that are left, for a read with NoIndex that goes on by a cursor of another form.
+	// Positions is the range of stored keys that remains to be read. It is for a NoIndex read that resumes from
+	// a cursor in a different format.
 	Positions expr.Span
 }
 
-// New checks a query, and keeps none of its memory. The error is a Refusal.
+// New validates a query and returns a Run for it. It does not retain any memory of q. Any error is a Refusal.
 func New(t Table, q Query) (*Run, error) { return NewWith(t, q, Options{}) }
 
-// NewWith is New with options, whose memory it keeps.
+// NewWith is like New, but takes options. It retains the memory of o.
 func NewWith(t Table, q Query, o Options) (*Run, error) {
 	o.MaxBytes = max(cmp.Or(o.MaxBytes, maxPageBytes), 1)
 	r := &Run{table: t, options: o, limit: q.Limit, timeout: q.Patience, turn: kv.TurnFirst}
@@ -50,7 +52,7 @@ func check(q *Query, o *Options) error {
 		return fmt.Errorf("the limit %d is negative", q.Limit)
 	case len(q.HashKey) > key.MaxHashKeyLen:
 		return fmt.Errorf("the hash key is %d bytes long; the limit is %d", len(q.HashKey), key.MaxHashKeyLen)
-	case q.HashKey != nil && len(q.HashKey) == 0: // a missing id must not turn into a query on everybody's records
+	case q.HashKey != nil && len(q.HashKey) == 0: // a missing ID must not turn into a query over all users' records
 		return errors.New("the hash key is empty; omit it to query the whole table")
 	case o.Parts < 0 || o.Parts > key.SlotCount || o.Part < 0 || o.Part >= max(o.Parts, 1):
 		return fmt.Errorf("there is no part %d of %d; parts are numbered from 0, and there can be at most %d", o.Part,
@@ -61,7 +63,7 @@ func check(q *Query, o *Options) error {
 	return nil
 }
 
-// compile builds the request to all shards.
+// compile builds the request that is sent to every shard.
 func (r *Run) compile(q *Query) (err error) {
 	o, s := &r.options, &r.request
 	if err := check(q, o); err != nil {
@@ -97,7 +99,7 @@ func (r *Run) compile(q *Query) (err error) {
 	return r.resume(q.Cursor)
 }
 
-// compileResult takes the order, the groups and the aggregates.
+// compileResult parses the query's sort order, grouping and aggregates.
 func (r *Run) compileResult(q *Query) (err error) {
 	s := &r.request
 	switch {
@@ -116,8 +118,8 @@ func (r *Run) compileResult(q *Query) (err error) {
 
 var testOfMatch = [...]string{kv.MatchAnywhere: "contains", kv.MatchPrefix: "begins_with", kv.MatchSuffix: "ends_with"}
 
-// WithKeyFilter adds a test of "$hash_key" or "$sort_key" to a filter. Below release.Arrays, a suffix is looked for
-// anywhere in the key, so the caller has to test the records again.
+// WithKeyFilter adds a test on "$hash_key" or "$sort_key" to a filter. Below release.Arrays, a suffix test is
+// replaced with a substring test, so the caller must test the returned records again.
 func WithKeyFilter(where *expr.Filter, path string, f kv.Filter, level int32) (*expr.Filter, error) {
 	if f.Trivial() {
 		return where, nil
@@ -147,7 +149,8 @@ func (o *Options) withKeyTests(where *expr.Filter, level int32) (*expr.Filter, e
 	return where, err
 }
 
-// findSlots confines the request to its part of the table, and to the slots of its hash keys.
+// findSlots restricts the request to the selected part of the table, and to the slots of the query's hash
+// keys.
 func (r *Run) findSlots() {
 	s := &r.request
 	part, parts := uint64(r.options.Part), uint64(max(r.options.Parts, 1))
@@ -156,12 +159,12 @@ func (r *Run) findSlots() {
 		r.hashSlots = append(r.hashSlots, key.SlotOf(key.Hash(hashKey, nil)))
 	}
 	if r.hashSlots != nil {
-		s.MayScan = true // older servers do not look for hash keys in the filter
+		s.MayScan = true // older servers do not extract hash keys from the filter
 		s.Slots = overlap(s.Slots, key.Slots{From: uint32(slices.Min(r.hashSlots)), To: uint32(slices.Max(r.hashSlots)) + 1})
 	}
 }
 
-// checkLevel refuses what some servers may be unable to do.
+// checkLevel returns an error if the query uses a feature that the cluster's release level does not support.
 func (r *Run) checkLevel() error {
 	s := &r.request
 	var feature string
@@ -190,7 +193,8 @@ func (r *Run) checkLevel() error {
 		feature, needed.Level())
 }
 
-// fitLevel9 takes over the tests for suffixes of keys, which servers before release.Arrays lack.
+// fitLevel9 makes the Run test key suffixes itself, because servers older than release.Arrays do not support
+// that test.
 func (r *Run) fitLevel9() (err error) {
 	s := &r.request
 	r.testsKeys = release.Arrays.In(s.Where.Level())

@@ -2,8 +2,8 @@ package query
 
 import "github.com/arionkv/arion/kv/expr"
 
-// Compile makes Passes and the Reducer faster, and changes neither their results nor the plan's Cost. It must precede
-// the first record.
+// Compile speeds up Passes and the Reducer, without changing their results or the plan's Cost. It must be
+// called before the first record is processed.
 func (p *Plan) Compile() {
 	if p.Where != nil {
 		p.compiled = expr.CompileFilter(p.Where)

@@ -15,26 +15,30 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 )
 
-// This file turns the state of a Run into a Token, and back.
+// This file converts between the state of a Run and a Token.
 
 const (
-	// A cursor keeps the progress of a shard that has examined so many records in vain. Less is cheap to repeat.
+	// minProgress is the number of non-matching records that a shard must have examined for the cursor to save
+	// its progress. Less work is cheap to repeat.
 	minProgress = 256
-	// maxProgressBytes keeps a cursor short enough for a URL.
+	// maxProgressBytes limits the size of the saved progress, so that a cursor fits in a URL.
 	maxProgressBytes = 4 << 10
-	// sortedIndex is the Token.Index of a top list, whose bound is a rank. The ids of indexes are odd.
+	// sortedIndex is the value of Token.Index for a top-N sort, whose bound is a rank. It cannot collide with
+	// an index ID, because those are odd.
 	sortedIndex = 2
-	// sealKeyTimeout bounds the delay that absent meta servers cause to a page.
+	// sealKeyTimeout limits how long a page waits for the cursor encryption key if the meta servers are
+	// unavailable.
 	sealKeyTimeout = 500 * time.Millisecond
-	// maxSetbacks is how often a query may lose its progress at one bound, and still end a page without a record. An
-	// election of a meta leader can change the key twice.
+	// maxSetbacks is how many times a query may lose its saved progress at the same bound and still return an
+	// empty page. The election of a new meta leader can change the encryption key twice.
 	maxSetbacks = 2
 )
 
-// above returns the lowest position above the given one.
+// above returns the smallest position that is greater than the given position.
 func above(position []byte) []byte { return append(slices.Clip(position), 0) }
 
-// fromBound returns the positions that are left at a bound. An empty bound is the beginning.
+// fromBound returns the range of positions that remains to be read from a bound. An empty bound means that
+// nothing has been read yet.
 func fromBound(bound []byte, reverse bool) expr.Span {
 	if reverse && len(bound) > 0 {
 		return expr.Span{To: bound}
@@ -50,7 +54,8 @@ func boundOf(left expr.Span, reverse bool) []byte {
 	return left.From
 }
 
-// startingAt returns a position and all that follow it.
+// startingAt returns the range that consists of position and everything after it in the direction of the
+// read.
 func startingAt(position []byte, reverse bool) expr.Span {
 	if reverse {
 		return expr.Span{To: above(position)}
@@ -58,7 +63,7 @@ func startingAt(position []byte, reverse bool) expr.Span {
 	return expr.Span{From: bytes.Clone(position)}
 }
 
-// startingBehind returns the positions that follow one.
+// startingBehind returns the range of everything after position in the direction of the read.
 func startingBehind(position []byte, reverse bool) expr.Span {
 	if reverse {
 		return expr.Span{To: bytes.Clone(position)}
@@ -66,10 +71,11 @@ func startingBehind(position []byte, reverse bool) expr.Span {
 	return expr.Span{From: above(position)}
 }
 
-// identify returns what has to be the same when a query goes on. Released cursors depend on its bytes.
+// identify encodes the parts of the query that must be the same when it is resumed from a cursor. Cursors
+// issued by earlier releases depend on these exact bytes.
 func (r *Run) identify(where *expr.Filter) []byte {
 	q := &r.request
-	selection, _ := kv.AppendQuery([]byte(r.table.Name), &kv.Select{ // a Select can always be encoded
+	selection, _ := kv.AppendQuery([]byte(r.table.Name), &kv.Select{ // encoding a Select cannot fail
 		SortKeys: q.SortKeys, Where: where, Reverse: q.Reverse,
 		Choice: kv.Choice{Index: q.Index}, Want: kv.Want{HashKey: q.HashKey},
 	})
@@ -79,7 +85,8 @@ func (r *Run) identify(where *expr.Filter) []byte {
 	return append(selection, r.order.encode()...)
 }
 
-// cursor returns the text by which the query goes on. paused says that time has ended the page, rather than a record.
+// cursor returns the cursor from which the query can be resumed. paused is true if the page ended because of
+// the timeout, and not at a record.
 func (r *Run) cursor(ctx context.Context, paused bool) string {
 	q := &r.request
 	t := Token{Table: TagOf(r.description.Number), Index: q.Chosen, Bound: r.token.Bound, Note: r.table.Note}
@@ -100,7 +107,7 @@ func (r *Run) cursor(ctx context.Context, paused bool) string {
 		_, floor = r.foremost()
 		r.Left = fromBound(floor, q.Reverse)
 	}
-	if !r.extended() && !r.table.OwnCursors { // the next page may go to a server of the release before
+	if !r.extended() && !r.table.OwnCursors { // the next page may go to a server of the previous release
 		return encodeLevel9Cursor(r.selection, t.Index, boundOf(r.Left, q.Reverse))
 	}
 	progress := r.encodeProgress(paused)
@@ -110,12 +117,13 @@ func (r *Run) cursor(ctx context.Context, paused bool) string {
 	return t.Encode(r.selection)
 }
 
-// cursorAt returns the cursor by which the query goes on at a bound of stored keys, without an index.
+// cursorAt returns a cursor that resumes the query at the given stored key bound, without an index.
 func (r *Run) cursorAt(bound []byte) string {
 	return Token{Table: TagOf(r.description.Number), Bound: bound, Note: r.table.Note}.Encode(r.selection)
 }
 
-// encodeProgress returns the places of the streams whose work is worth keeping. If time has ended the page, any is.
+// encodeProgress encodes the positions of the streams that have done enough work to be worth saving. If the
+// page timed out, all progress is saved.
 func (r *Run) encodeProgress(paused bool) (progress []byte) {
 	if !r.byIndex() || r.ordering.has(needsSort) {
 		return nil
@@ -142,7 +150,7 @@ func (r *Run) encodeProgress(paused bool) (progress []byte) {
 	return progress
 }
 
-// resume takes all of a cursor that needs no knowledge of the table.
+// resume applies the parts of a cursor that can be decoded without any information about the table.
 func (r *Run) resume(text string) (err error) {
 	if r.token, err = DecodeToken(text, r.selection); err != nil {
 		r.token, err = decodeLevel9Cursor(text, r.selection)
@@ -166,8 +174,9 @@ func (r *Run) resume(text string) (err error) {
 	return nil
 }
 
-// resumeFormerFilter reads a cursor of release 0.12.0 whose filter had another meaning there. Its index may fit only
-// that meaning, so the remaining pages of an index have the records that pass both.
+// resumeFormerFilter decodes a cursor from release 0.12.0, which parsed the filter differently. The cursor's
+// index may only be valid for the old interpretation, so the remaining pages from an index contain the
+// records that match both interpretations.
 func (r *Run) resumeFormerFilter(text string) (err error) {
 	former := r.request.Where.Former()
 	selection := r.identify(former)
@@ -197,8 +206,8 @@ func (r *Run) sealKey(ctx context.Context, fresh bool) []byte {
 	return append(key, r.table.SealKey(ctx, fresh)...)
 }
 
-// resumeProgress takes the rest of the cursor. If that was sealed with another key, the query goes on behind its last
-// record, and repeats the work beyond it.
+// resumeProgress applies the encrypted part of the cursor. If that part was encrypted with a different key,
+// the query resumes after its last returned record, and repeats any work beyond that record.
 func (r *Run) resumeProgress(ctx context.Context) error {
 	if len(r.token.Sealed) == 0 {
 		return nil
@@ -228,11 +237,12 @@ func (r *Run) resumeProgress(ctx context.Context) error {
 	return nil
 }
 
-// needsRecord reports whether the page has to go on until it finds a record. Otherwise askers with different keys could
-// discard each other's progress for ever.
+// needsRecord reports whether the page must continue until it finds a record. Without this rule, callers with
+// different encryption keys could keep discarding each other's progress forever.
 func (r *Run) needsRecord() bool { return r.token.Setbacks > maxSetbacks && r.last == nil }
 
-// encodeLevel9Cursor returns the URL-safe base64 of
+// encodeLevel9Cursor returns a cursor in the format of release level 9, which is the URL-safe base64 encoding
+// of:
 //
 //	checksum u32 BE │ id of the index or 0, uvarint │ bound of the positions that are left
 func encodeLevel9Cursor(selection []byte, index uint64, bound []byte) string {

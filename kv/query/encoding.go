@@ -8,7 +8,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// These are the parts of encoded orders, folds and tokens. See docs/formats/queries.md.
+// Helpers for encoding orders, folds and tokens. See docs/formats/queries.md.
 
 func appendField(dst, b []byte) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
@@ -23,7 +23,8 @@ func appendFlag(dst []byte, flag bool) []byte {
 
 func readFlag(c *cursor.Cursor) bool { return c.UpTo(1) == 1 }
 
-// appendSpan writes an end of no bytes for no end. No position or rank is empty.
+// appendSpan appends a span. An unbounded end is encoded as an empty string, which is unambiguous because
+// positions and ranks are never empty.
 func appendSpan(dst []byte, s expr.Span) []byte { return appendField(appendField(dst, s.From), s.To) }
 
 func readSpan(c *cursor.Cursor) expr.Span {

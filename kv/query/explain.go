@@ -10,17 +10,18 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// Explanation says how a query would be read.
+// Explanation describes how a query would be executed.
 type Explanation struct {
-	// Index is empty for a read without one.
+	// Index is the name of the index that would be used, or empty if there is none.
 	Index string
-	// Reason says why, and Order how the records get their order. Both are for people, and their words may change.
+	// Reason explains the choice of index, and Order explains how the records are sorted. Both are
+	// human-readable, and their wording may change.
 	Reason, Order string
-	// Shards is the number of shards that the query asks.
+	// Shards is the number of shards that the query is sent to.
 	Shards int
 }
 
-// Explain has the shards plan the query. It reads no records.
+// Explain asks the shards to plan the query. It does not read any records.
 func (r *Run) Explain(ctx context.Context) (Explanation, error) {
 	r.shards = map[key.Slots]bool{}
 	if err := r.start(ctx, kv.SelectPlan); err != nil {
@@ -50,7 +51,8 @@ func (r *Run) describeOrder() string {
 	return "by sort key within each hash key; hash keys come in no useful order"
 }
 
-// reasonFor tells no numbers of a probe, since those include records that the caller may not see.
+// reasonFor explains why the planner chose c. It omits the probe's row counts, because they include records
+// that the caller is not allowed to see.
 func (p *Plan) reasonFor(c *candidate, declared []setting.Index) string {
 	switch {
 	case c.index == nil && p.hashKeys != nil:
@@ -85,7 +87,8 @@ func (c *candidate) describe() string {
 	return "it is not narrowed, and only provides the order"
 }
 
-// advice says how a query that no index fits could use one, or is empty.
+// advice suggests how to change a query that cannot use any index so that it can. It returns "" if there is
+// no suggestion.
 func (p *Plan) advice(declared []setting.Index) string {
 	for i := range declared {
 		x := &declared[i]

@@ -11,8 +11,9 @@ import (
 	"github.com/arionkv/arion/kv/fieldindex"
 )
 
-// open sends the requests that precede all records. The first goes alone: it has a shard choose the index, and a
-// throttle may refuse it. Then each shard confirms that it has built that index.
+// open sends the requests that must complete before any record is returned. The first request is sent on its
+// own, because it lets one shard choose the index and may be rejected by a throttle. Then every shard
+// confirms that it has built that index.
 func (r *Run) open(ctx context.Context) error {
 	for {
 		streams := r.batch(nil, (*shardStream).unasked)
@@ -34,8 +35,8 @@ func (r *Run) open(ctx context.Context) error {
 	}
 }
 
-// firstToAsk picks the stream for the first request. Queries take turns where they can, since each server has its share
-// of a throttle.
+// firstToAsk chooses the stream for the first request. Where possible, successive queries rotate through the
+// shards, because each server enforces its own share of a throttle.
 func (r *Run) firstToAsk(unasked []*shardStream) *shardStream {
 	for _, s := range r.streams {
 		if len(r.refusals) > 0 && slices.Contains(s.slots, r.refusedBy) {
@@ -53,15 +54,16 @@ func (r *Run) firstToAsk(unasked []*shardStream) *shardStream {
 	return unasked[0]
 }
 
-// mayScanInOrder reports whether the query may turn out to be a scan that needs its shards in order.
+// mayScanInOrder reports whether the query may end up as a scan that must read its shards in order.
 func (r *Run) mayScanInOrder() bool {
 	return !r.byIndex() && r.request.MayScan && r.request.Mode == kv.SelectRecords && r.order == nil
 }
 
 func (r *Run) sendsTurns() bool { return r.extended() || r.table.DropsHints }
 
-// fetch asks for the next page of some streams at once. due, unless nil, is the one whose next record is needed
-// whatever its size. If the query turns to another index, fetch restarts it, and r.planned is false.
+// fetch requests the next page of several streams concurrently. due, if not nil, is the stream whose next
+// record is needed regardless of its size. If the query switches to another index, fetch restarts the query
+// and leaves r.planned false.
 func (r *Run) fetch(ctx context.Context, streams []*shardStream, due *shardStream) error {
 	requests := r.requestsFor(streams, due)
 	ask := r.table.Ask
@@ -105,11 +107,11 @@ func (r *Run) fetch(ctx context.Context, streams []*shardStream, due *shardStrea
 // askFunc is the type of Table.Ask.
 type askFunc func(context.Context, *kv.Select) (Answer, error)
 
-// askAll sends requests at once, and waits for all of them.
+// askAll sends the requests concurrently, and waits for all of them.
 func askAll(ctx context.Context, ask askFunc, requests []kv.Select) ([]Answer, []error) {
 	answers, errs := make([]Answer, len(requests)), make([]error, len(requests))
 	askOne := func(i int) {
-		q := requests[i] // ask may change its copy
+		q := requests[i] // ask may modify its argument
 		answers[i], errs[i] = ask(ctx, &q)
 	}
 	var others panics.WaitGroup
@@ -122,7 +124,7 @@ func askAll(ctx context.Context, ask askFunc, requests []kv.Select) ([]Answer, [
 }
 
 func (r *Run) requestsFor(streams []*shardStream, due *shardStream) []kv.Select {
-	var width uint32 // of the streams that hold memory, or may come to
+	var width uint32 // total slots of the streams that hold or may hold buffered rows
 	for _, s := range r.streams {
 		if !s.exhausted() {
 			width += s.width()
@@ -130,7 +132,7 @@ func (r *Run) requestsFor(streams []*shardStream, due *shardStream) []kv.Select 
 	}
 	if r.order != nil {
 		o := *r.order
-		o.keep, o.ranks = r.top.maxRows+1, r.top.ranks // one more shows whether a cursor is needed
+		o.keep, o.ranks = r.top.maxRows+1, r.top.ranks // the extra row shows whether a cursor is needed
 		r.request.Order = o.encode()
 	}
 	requests := make([]kv.Select, len(streams))
@@ -162,14 +164,15 @@ func (r *Run) requestsFor(streams []*shardStream, due *shardStream) []kv.Select 
 	return requests
 }
 
-// shareOf returns the number of records to ask for. Hashing spreads the records of an index evenly, so the first
-// request is for the expected number and one standard deviation. Each further one is for twice as many.
+// shareOf returns the number of records to request from the stream. Hashing spreads the records of an index
+// evenly across shards, so the first request asks for the expected number plus one standard deviation. Each
+// later request doubles that.
 func (s *shardStream) shareOf(wanted int, share float64) int {
 	expected := float64(wanted) * share
 	return min(wanted, int(min(math.Ceil(math.Ldexp(expected+math.Sqrt(expected), s.requests)), math.MaxInt32)))
 }
 
-// settle adopts the plan of the first answer.
+// settle adopts the plan from the first reply.
 func (r *Run) settle(a *Answer) {
 	if !r.request.Settled || r.reason == "" {
 		r.reason = a.Reason
@@ -182,9 +185,10 @@ func (r *Run) settle(a *Answer) {
 	}
 }
 
-// overrule turns from a tentative choice to the choice of a shard that knows better.
+// overrule replaces a tentative choice of index with the choice of a shard that has more data, and restarts
+// the query.
 func (r *Run) overrule(a *Answer) error {
-	if !r.mayChoose { // the name stands for two indexes
+	if !r.mayChoose { // the name refers to different indexes in different shards
 		return refusalOf(&r.request, &kv.Selected{Obstacle: kv.IndexChanged})
 	}
 	r.request.Chosen, r.reason = a.IndexID, a.Reason
@@ -192,12 +196,13 @@ func (r *Run) overrule(a *Answer) error {
 	return nil
 }
 
-// maxRefusals lets each index be refused twice.
+// maxRefusals allows each index to be rejected twice.
 const maxRefusals = 2 * fieldindex.MaxPerTable
 
-// chooseAgain restarts a query whose index a shard lacks, or else returns err. Creating or dropping an index thus fails
-// no query that has another way. The shard that has refused chooses next. If an index is refused again, only older ones
-// are left.
+// chooseAgain restarts the query if a shard does not have the chosen index ready, and otherwise returns err.
+// Creating or dropping an index therefore never fails a query that has an alternative. The shard that
+// rejected the index makes the next choice. If the same index is rejected twice, only older indexes are
+// considered from then on.
 func (r *Run) chooseAgain(q *kv.Select, a *Answer, err error) error {
 	if a.Obstacle == kv.NoIndexFits {
 		return cmp.Or(r.notReady, err)
@@ -218,7 +223,7 @@ func (r *Run) chooseAgain(q *kv.Select, a *Answer, err error) error {
 	return nil
 }
 
-// take moves a stream on by its answer.
+// take advances a stream with the reply to its request.
 func (r *Run) take(s *shardStream, a *Answer) error {
 	if err := r.noteTear(a); err != nil {
 		return err

@@ -14,19 +14,19 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 )
 
-// The limits of a query with aggregates.
+// Limits for a query with groups or aggregates.
 const (
 	MaxGroupPaths = 4
 	MaxAggregates = 16
 	MaxGroups     = 10_000
-	// maxGroupBytes bounds the keys and values of all groups.
+	// maxGroupBytes is the maximum total size of the keys and values of all groups.
 	maxGroupBytes = 16 << 20
 )
 
 var errTooManyGroups = fmt.Errorf("the result exceeds %d groups or %d MiB; narrow the filter, or group by fewer values",
 	MaxGroups, maxGroupBytes>>20)
 
-// The functions of aggregates. The numbers are on the wire.
+// The aggregate functions. The values are part of the wire format.
 const (
 	countRecords = iota // count(*), which has no argument
 	countValues
@@ -40,11 +40,11 @@ var functionByName = map[string]byte{
 	"count": countValues, "sum": sumOfValues, "min": leastValue, "max": greatestValue, "avg": meanOfValues,
 }
 
-// fold is the groups and aggregates of a query, as kv.Select.Fold carries them.
+// A fold holds the grouping paths and the aggregates of a query. It is sent in kv.Select.Fold.
 type fold struct {
 	groupBy   *expr.Paths
 	functions []byte
-	arguments *expr.Paths // of the functions that have one
+	arguments *expr.Paths // one path per function that takes an argument
 }
 
 func (f *fold) check() error {
@@ -73,7 +73,7 @@ func decodeFold(b []byte) (*fold, error) {
 	return f, cmp.Or(c.Finish(), f.check())
 }
 
-// accumulator is one aggregate of one group, over some of its records.
+// An accumulator holds the partial result of one aggregate for one group.
 type accumulator struct {
 	function       byte
 	count, skipped int64
@@ -87,7 +87,7 @@ func (a *accumulator) compares() bool { return a.function == leastValue || a.fun
 
 func (a *accumulator) size() int { return a.sum.Len() + a.best.Len() }
 
-// add takes one value. It returns true, for expr.Document.Each.
+// add adds one value. It always returns true, so that it can be passed to expr.Document.Each.
 func (a *accumulator) add(v expr.Value) bool {
 	switch {
 	case v.IsNull():
@@ -105,8 +105,8 @@ func (a *accumulator) add(v expr.Value) bool {
 	return true
 }
 
-// offer takes the best of so many values. Texts count only where there is no number, or else a stray "n/a" would be the
-// greatest of all prices.
+// offer updates a minimum or maximum with v, which is the minimum or maximum of count values. Strings are
+// only considered if there are no numbers. Otherwise a stray "n/a" would be the maximum of all prices.
 func (a *accumulator) offer(v expr.Value, count int64) {
 	if !v.IsNumber() && (!v.IsText() || a.best.IsNumber()) {
 		a.skipped += count
@@ -123,7 +123,7 @@ func (a *accumulator) offer(v expr.Value, count int64) {
 	a.count += count
 }
 
-// merge takes the state of another accumulator, and reports whether it is valid.
+// merge merges in the state of another accumulator, and reports whether that state is valid.
 func (a *accumulator) merge(count, skipped int64, partial expr.Value) bool {
 	a.skipped += skipped
 	if a.compares() {
@@ -153,17 +153,18 @@ func (a *accumulator) result() expr.Value {
 	return a.partial()
 }
 
-// grouping folds records at a shard, and the shards' rows in a Run. The key of a group is its encoded values.
+// grouping computes the groups of a query. On a shard it aggregates records, and in a Run it merges the
+// shards' partial results. The key of a group is the encoding of its groupBy values.
 type grouping struct {
 	*fold
 	groups map[string][]accumulator
 	bytes  int
-	only   []accumulator // the group of a fold without groupBy, once it has a record
+	only   []accumulator // the single group if there is no groupBy; nil until the first record
 
-	spread       int // which path of groupBy has [*], or -1
+	spread       int // index of the groupBy path that has [*], or -1
 	scopes       []scope
 	document     expr.Document
-	ignoresKeys  bool // so they need not be decoded
+	ignoresKeys  bool // no path reads a key, so keys need not be decoded
 	key, scratch []byte
 }
 
@@ -181,7 +182,7 @@ func (g *grouping) newGroup() []accumulator {
 	return group
 }
 
-// groupOf returns a group, which it creates if need be.
+// groupOf returns the group with the given key, creating it if necessary.
 func (g *grouping) groupOf(key []byte) []accumulator {
 	group, ok := g.groups[string(key)]
 	if !ok {
@@ -192,7 +193,7 @@ func (g *grouping) groupOf(key []byte) []accumulator {
 	return group
 }
 
-// update runs a function on a group, and keeps count of the bytes.
+// update calls f on a group, and updates the byte count.
 func (g *grouping) update(group []accumulator, f func(group []accumulator)) {
 	for i := range group {
 		g.bytes -= group[i].size()
@@ -210,7 +211,7 @@ func (g *grouping) appendValue(dst []byte, v expr.Value) []byte {
 	return appendField(dst, g.scratch)
 }
 
-// appendKey appends the current record's values of some paths of groupBy.
+// appendKey appends the current record's values for the groupBy paths with indexes in [from, to).
 func (g *grouping) appendKey(dst []byte, from, to int) []byte {
 	for i := from; i < to; i++ {
 		dst = g.appendValue(dst, g.document.Value(g.groupBy, i))
@@ -218,7 +219,7 @@ func (g *grouping) appendKey(dst []byte, from, to int) []byte {
 	return dst
 }
 
-// accumulate adds the current record to a group, and keeps count of the bytes.
+// accumulate adds the current record to a group, and updates the byte count.
 func (g *grouping) accumulate(group []accumulator) {
 	argument := 0
 	for i := range group {
@@ -263,7 +264,7 @@ func (g *grouping) Add(stored []byte, r *kv.Record) {
 	}
 }
 
-// accumulatorBytes is about the memory of an accumulator without its values.
+// accumulatorBytes is the approximate size of an accumulator, excluding its values.
 const accumulatorBytes = 128
 
 func (g *grouping) Full() bool {
@@ -287,7 +288,7 @@ func (g *grouping) Rows(emit func(key []byte, r *kv.Record)) error {
 	return nil
 }
 
-// mergeRow takes one of the Rows of a shard.
+// mergeRow merges one row of partial results, as emitted by Rows on a shard.
 func (g *grouping) mergeRow(row *kv.Row) error {
 	c := cursor.New(row.Value, kv.ErrWire)
 	g.update(g.groupOf(row.Key), func(group []accumulator) {

@@ -6,19 +6,21 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 )
 
-// Grouping by a path with [*] puts a record into several groups. An aggregate over the same array gives each group only
-// its own elements. Any other aggregate counts the whole record once in each of its groups.
+// Grouping by a path with [*] puts a record into several groups. An aggregate over the same array gives each
+// group only the elements that belong to that group. Any other aggregate counts the whole record once in each
+// of its groups.
 
-// scope is the aggregates that share one array with the path to group by.
+// A scope is a set of aggregates that share the same array with the groupBy path.
 type scope struct {
-	depth      int // see expr.SharedDepth; 0 stands for the whole record
+	depth      int // see expr.SharedDepth; 0 means the whole record
 	aggregates []scopedAggregate
 }
 
-// scopedAggregate has the places of an aggregate in fold.functions and in fold.arguments.
+// scopedAggregate holds the indexes of an aggregate in fold.functions and fold.arguments.
 type scopedAggregate struct{ function, argument int }
 
-// findScopes returns the scope of the whole record first, and nothing unless a path to group by has [*].
+// findScopes returns the scopes of the aggregates, starting with the scope of the whole record. It returns
+// nil unless a groupBy path has [*].
 func (f *fold) findScopes() []scope {
 	spread := expr.FirstMultivalued(f.groupBy)
 	if spread < 0 {
@@ -42,21 +44,21 @@ func (f *fold) findScopes() []scope {
 	return scopes
 }
 
-// elementWise reports whether an aggregate runs over the array that is grouped by.
+// elementWise reports whether any aggregate reads the same array that the query groups by.
 func (f *fold) elementWise() bool { return f != nil && len(f.findScopes()) > 1 }
 
-// recordGroups are the groups of one record, by their values of the path with [*]. The other parts of their keys may be
-// long, so each whole key is built only once.
+// recordGroups caches the groups of one record, keyed by the value of the groupBy path that has [*]. The
+// other parts of a group's key may be long, so each full key is built only once.
 type recordGroups struct {
 	*grouping
 	before, after []byte
 	byValue       map[string]*recordGroup
-	elements      int // that have been added
+	elements      int // number of elements added
 }
 
 type recordGroup struct {
 	accumulators []accumulator
-	lastElement  int // so that an element with a repeated value counts once
+	lastElement  int // ensures that an element with a repeated value counts once
 }
 
 // addToElements adds the current record to the groups of its elements.
@@ -75,7 +77,7 @@ func (g *grouping) addToElements() {
 	}
 }
 
-// accumulateIn sets the aggregates of a scope to their values for one element.
+// accumulateIn computes the aggregates of a scope for a single element, and stores them in own.
 func (g *grouping) accumulateIn(e expr.Element, s scope, own []accumulator) {
 	for _, a := range s.aggregates {
 		total := &own[a.function]

@@ -15,17 +15,19 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 )
 
-// Group is the aggregates of the records that have the same values at the paths of Query.GroupBy.
+// Group holds the aggregates for the records that have the same values at the paths in Query.GroupBy.
 type Group struct {
-	// Keys are those values. A missing field counts as null.
+	// Keys holds the group's values at the paths in Query.GroupBy. A missing field counts as null.
 	Keys []json.RawMessage
-	// Values has an element for each of Query.Aggregates. Except for a count, it is null if no record had a value.
+	// Values has one element per element of Query.Aggregates. An aggregate other than a count is null if no
+	// record had a value.
 	Values []json.RawMessage
-	// Skipped counts, for each aggregate, the values that it could not use. Null and missing fields are not among them.
+	// Skipped holds, for each aggregate, the number of values that it could not use. Null and missing fields
+	// are not counted.
 	Skipped []int64
 }
 
-// IsAggregate reports whether a text begins like an element of Query.Aggregates, rather than like a path.
+// IsAggregate reports whether text starts like an aggregate in Query.Aggregates, as opposed to a path.
 func IsAggregate(text string) bool {
 	_, _, ok := cutFunction(text)
 	return ok
@@ -37,7 +39,7 @@ func cutFunction(text string) (function byte, rest string, ok bool) {
 	return function, strings.TrimSpace(rest), ok && called
 }
 
-// column is a path to group by or an aggregate, in its canonical spelling.
+// A column is a groupBy path or an aggregate, in canonical form.
 type column struct {
 	aggregate bool
 	function  byte
@@ -69,14 +71,14 @@ func parseColumn(text string) (column, error) {
 	return c, err
 }
 
-// groupTerm orders groups by one of their columns, which are the keys and then the aggregates.
+// groupTerm sorts groups by one column. Columns are numbered with the keys first, then the aggregates.
 type groupTerm struct {
 	column     int
 	descending bool
 }
 
-// parseFold returns what the shards fold, and how the groups are then sorted. The fold may have further aggregates
-// behind the query's, for the order alone.
+// parseFold returns the fold that the shards compute, and the terms by which the groups are then sorted.
+// After the query's own aggregates, the fold may contain extra aggregates that are only needed for sorting.
 func parseFold(q *Query) (*fold, []groupTerm, error) {
 	if q.Cursor != "" || len(q.Fields) > 0 || q.NoValue {
 		return nil, nil, errors.New("a query with groups or aggregates cannot use a cursor, or return fields or keys")
@@ -141,13 +143,14 @@ func parseGroupOrder(q *Query, columns []column) ([]column, []groupTerm, error) 
 	return columns, terms, nil
 }
 
-// Groups returns the groups in order, up to the query's limit. It returns the whole result or an error. Without
-// Query.GroupBy there is exactly one group.
+// Groups returns the sorted groups, up to the query's limit. It never returns a partial result. If
+// Query.GroupBy is empty, there is exactly one group.
 func (r *Run) Groups(ctx context.Context) ([]Group, error) {
 	if r.fold == nil {
 		return nil, refuse(ErrInvalid, "the query has neither aggregates nor paths to group by")
 	}
-	if r.fold.groupBy == nil && bytes.Equal(r.fold.functions, []byte{countRecords}) { // which an index may decide
+	// a plain count may be answered from an index alone
+	if r.fold.groupBy == nil && bytes.Equal(r.fold.functions, []byte{countRecords}) {
 		r.fold, r.limit = nil, 0
 		n, err := r.Count(ctx)
 		if err != nil {
@@ -167,7 +170,7 @@ func (r *Run) Groups(ctx context.Context) ([]Group, error) {
 	return r.sortedGroups()
 }
 
-// foldedGroup is a Group before it is sorted.
+// foldedGroup is a finished group in a form that can be sorted.
 type foldedGroup struct {
 	columns []expr.Value
 	skipped []int64

@@ -9,20 +9,22 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Layout remembers where the shards of a table begin, so that a query can ask them all at once. It learns from their
-// answers, and a wrong layout costs only time. The zero value is ready, and it is safe for concurrent use.
+// Layout caches the shard boundaries of a table, so that a query can send requests to all shards
+// concurrently. It is updated from the shards' replies. A stale layout only makes a query slower. The zero
+// value is ready to use, and a Layout is safe for concurrent use.
 type Layout struct {
 	mu     sync.Mutex
 	bounds []uint32 // ascending
-	// turns counts the queries, which take turns in the shard that they ask first.
+	// turns counts the queries, to rotate the shard that receives a query's first request.
 	turns atomic.Uint32
-	// scanTurns is the same for admitScan. With one counter, alternating kinds of queries would skip every other turn.
+	// scanTurns is like turns, for admitScan. With a shared counter, two alternating kinds of query would each
+	// skip every other shard.
 	scanTurns atomic.Uint32
-	// throttled says that the latest query has counted against a throttle.
+	// throttled is true if the most recent query counted against a throttle.
 	throttled atomic.Bool
 }
 
-// cut divides ranges of slots at the known bounds.
+// cut splits slot ranges at the known shard boundaries.
 func (l *Layout) cut(ranges []key.Slots) (pieces []key.Slots) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -36,7 +38,7 @@ func (l *Layout) cut(ranges []key.Slots) (pieces []key.Slots) {
 	return pieces
 }
 
-// learn notes the slots of one shard.
+// learn records the slot range of one shard.
 func (l *Layout) learn(shard key.Slots) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -45,7 +47,8 @@ func (l *Layout) learn(shard key.Slots) {
 	l.bounds = slices.Replace(l.bounds, from, to, shard.From, shard.To)
 }
 
-// guessShards divides slots of which nothing is known like their neighbour, so that they are not discovered one by one.
+// guessShards splits a slot range whose shards are unknown into pieces the size of a neighbouring shard, so
+// that the shards do not have to be discovered one at a time.
 func guessShards(s, neighbour key.Slots) (pieces []key.Slots) {
 	width := max(widthOf(neighbour), widthOf(s)/maxCalls)
 	for ; s.From < s.To; s.From += width {
@@ -56,12 +59,12 @@ func guessShards(s, neighbour key.Slots) (pieces []key.Slots) {
 
 func widthOf(s key.Slots) uint32 { return s.To - s.From }
 
-// overlap returns the slots that are in both ranges. They are not Valid if there are none.
+// overlap returns the intersection of two slot ranges. If they do not overlap, the result is not Valid.
 func overlap(a, b key.Slots) key.Slots {
 	return key.Slots{From: max(a.From, b.From), To: min(a.To, b.To)}
 }
 
-// without returns the ranges that are left of some slots without others, which it sorts.
+// without returns the parts of s that are not covered by taken. It sorts taken in place.
 func without(s key.Slots, taken []key.Slots) (left []key.Slots) {
 	slices.SortFunc(taken, func(a, b key.Slots) int { return cmp.Compare(a.From, b.From) })
 	for _, t := range taken {

@@ -13,10 +13,11 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// defaultPage is the number of records in a page without a limit.
+// defaultPage is the page size, in records, for a query that has no limit.
 const defaultPage = 1000
 
-// Page returns the next records in order, and the cursor behind them. The cursor is empty if no more can follow.
+// Page returns the next records in order, and a cursor for the records after them. The cursor is empty if
+// there are no more records.
 func (r *Run) Page(ctx context.Context) (records []Record, cursor string, err error) {
 	r.limit = cmp.Or(r.limit, defaultPage)
 	if err := r.start(ctx, kv.SelectRecords); err != nil {
@@ -35,8 +36,9 @@ func (r *Run) Page(ctx context.Context) (records []Record, cursor string, err er
 	return records, r.cursor(ctx, r.wanted > 0), nil
 }
 
-// Each hands records to visit until it returns false. A scan without a limit or an order reads several shards, or parts
-// of one, at once. It keeps only the order within each hash key.
+// Each calls visit for each record, until visit returns false. A scan without a limit or a sort order reads
+// several shards, or several parts of one shard, concurrently. In that case records are only ordered within
+// each hash key.
 func (r *Run) Each(ctx context.Context, visit func(Record) bool) error {
 	r.timeout = 0
 	if err := r.start(ctx, kv.SelectRecords); err != nil {
@@ -49,7 +51,7 @@ func (r *Run) Each(ctx context.Context, visit func(Record) bool) error {
 	return err
 }
 
-// Count returns the number of records, up to the query's limit.
+// Count returns the number of matching records, up to the query's limit.
 func (r *Run) Count(ctx context.Context) (int64, error) {
 	if r.order != nil && r.turn == kv.TurnResumed {
 		return 0, refuse(ErrInvalid, "a count cannot resume from the cursor of a query with an order")
@@ -62,7 +64,7 @@ func (r *Run) Count(ctx context.Context) (int64, error) {
 	return min(r.count, int64(r.wanted)), err
 }
 
-// Missing hands visit the records that belong into the named index and are not in it.
+// Missing calls visit for each record that should be in the named index but is not.
 func (r *Run) Missing(ctx context.Context, visit func(Record) bool) error {
 	if err := r.start(ctx, kv.SelectMissing); err != nil {
 		return err
@@ -76,7 +78,8 @@ func (r *Run) Progress(ctx context.Context) (int, error) {
 	return int(r.built * 100 / key.SlotCount), err
 }
 
-// drain reads all streams side by side, without merging them. visit is nil if no records are wanted.
+// drain reads all streams concurrently, without merging them into order. visit is nil if the records are not
+// needed.
 func (r *Run) drain(ctx context.Context, visit func(Record) bool) error {
 	for {
 		for _, s := range r.streams {
@@ -87,7 +90,7 @@ func (r *Run) drain(ctx context.Context, visit func(Record) bool) error {
 			}
 			s.rows = nil
 		}
-		r.separateShards() // a long read is faster on a processor for each shard
+		r.separateShards() // a long read is faster with one request per shard
 		r.divideScans()
 		streams := r.batch(nil, (*shardStream).needsFetch)
 		counted := visit == nil && !r.reduces() && r.count >= int64(r.wanted)
@@ -100,7 +103,7 @@ func (r *Run) drain(ctx context.Context, visit func(Record) bool) error {
 	}
 }
 
-// advance is fetch, and opens the query again if that has restarted it.
+// advance calls fetch. If fetch restarted the query, advance also calls open again.
 func (r *Run) advance(ctx context.Context, streams []*shardStream, due *shardStream) error {
 	if err := r.fetch(ctx, streams, due); err != nil || r.planned {
 		return err
@@ -108,7 +111,7 @@ func (r *Run) advance(ctx context.Context, streams []*shardStream, due *shardStr
 	return r.open(ctx)
 }
 
-// inOrder hands visit the records that are wanted, in the order of the query, and reports whether more may follow.
+// inOrder calls visit for the requested records in the query's order, and reports whether there may be more.
 func (r *Run) inOrder(ctx context.Context, visit func(Record) bool) (more bool, err error) {
 	more, err = r.merge(ctx, visit)
 	switch {
@@ -124,8 +127,8 @@ func (r *Run) inOrder(ctx context.Context, visit func(Record) bool) (more bool, 
 	return r.sorted(ctx, visit)
 }
 
-// merge hands records to visit in the order of their positions, and reports whether more may follow. It delivers none
-// if the shards have to sort.
+// merge calls visit for the records in position order, and reports whether there may be more. It visits
+// nothing if the shards have to sort the records.
 func (r *Run) merge(ctx context.Context, visit func(Record) bool) (more bool, err error) {
 	for fetched := false; err == nil && !r.ordering.has(needsSort); {
 		due, at := r.foremost()
@@ -140,7 +143,7 @@ func (r *Run) merge(ctx context.Context, visit func(Record) bool) (more bool, er
 		case fetched && r.mayPauseAt(due) && !r.needsRecord() && r.timeout > 0 && time.Since(r.began) > r.timeout:
 			return true, nil
 		}
-		streams := []*shardStream{due} // a scan needs no later shard before this one has ended
+		streams := []*shardStream{due} // a scan needs no later shard until this one is finished
 		if r.byIndex() {
 			streams = r.batch(streams, func(s *shardStream) bool { return s != due && s.needsFetch() && !s.oversized })
 		}
@@ -150,13 +153,14 @@ func (r *Run) merge(ctx context.Context, visit func(Record) bool) (more bool, er
 	return false, err
 }
 
-// mayPauseAt reports whether a cursor at the foremost stream is further on than the one with which the page began. In a
-// forward scan that also holds between two shards, so that a page need not wait for many small ones.
+// mayPauseAt reports whether a cursor at s, the stream with the next record, would be ahead of the cursor
+// that the page started from. In a forward scan this is also true between two shards, so that a page does not
+// have to wait for many small shards.
 func (r *Run) mayPauseAt(s *shardStream) bool {
 	return s.requests > 0 || !r.byIndex() && !r.request.Reverse
 }
 
-// deliver hands one record to visit. From then on, the query has to stay with its index.
+// deliver passes one record to visit. After that, the query can no longer switch to another index.
 func (r *Run) deliver(row *kv.Row, visit func(Record) bool) error {
 	rec, err := r.recordOf(row)
 	if err != nil {

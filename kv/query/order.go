@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/fieldindex"
 )
 
-// MaxOrderPaths bounds Query.OrderBy.
+// MaxOrderPaths is the maximum length of Query.OrderBy.
 const MaxOrderPaths = 8
 
 const (
@@ -23,31 +23,32 @@ const (
 
 var alwaysPresent = []string{hashKeyPath, sortKeyPath, "$value"}
 
-// order is the order that a query wants, as kv.Select.Order carries it. Select.Reverse is the direction of its first
-// path. The place of a record in the order is its rank, which is laid out like a position in an index.
+// order is the sort order of a query. It is sent in kv.Select.Order, and Select.Reverse gives the direction
+// of its first path. A record's sort key in this order is called its rank, and has the same layout as a
+// position in an index.
 type order struct {
-	// paths is nil for the order of the stored keys, which are then the ranks.
+	// paths is nil to sort by stored key. The ranks are then the stored keys.
 	paths *expr.Paths
-	// opposed has a bit for each path whose direction differs from the first.
+	// opposed has a bit set for each path whose direction is the opposite of the first path's.
 	opposed uint8
-	// mustSort forbids taking the order from an index.
+	// mustSort forces a sort, even if an index could provide the order.
 	mustSort bool
-	// A shard that sorts returns the best records within ranks, up to keep.
+	// A shard that sorts returns at most keep records: the first ones within the range ranks.
 	keep  int
 	ranks expr.Span
 }
 
 var direction = regexp.MustCompile(`(?i)\s(asc|desc)$`)
 
-// cutDirection takes "asc" or "desc" off an element of Query.OrderBy.
+// cutDirection removes a trailing "asc" or "desc" from an element of Query.OrderBy.
 func cutDirection(term string) (subject string, descending bool) {
 	term = strings.TrimSpace(term)
 	suffix := direction.FindString(term)
 	return strings.TrimSuffix(term, suffix), strings.EqualFold(strings.TrimSpace(suffix), "desc")
 }
 
-// parseOrder turns the request's direction into the direction of the order. It leaves out paths of which the request
-// allows only one value, and returns nil if no order has to be sent.
+// parseOrder parses the terms of Query.OrderBy, and sets s.Reverse to the direction of the resulting order.
+// It omits paths that the request restricts to a single value. It returns nil if no order needs to be sent.
 func parseOrder(terms []string, s *kv.Select) (*order, error) {
 	if len(terms) > MaxOrderPaths {
 		return nil, fmt.Errorf("an order can have at most %d paths", MaxOrderPaths)
@@ -101,7 +102,7 @@ func decodeOrder(b []byte) (*order, error) {
 	return o, c.Finish()
 }
 
-// rank builds the rank of a record in buf.
+// rank computes the rank of a record, using buf as storage.
 func (o *order) rank(buf, stored []byte, d *expr.Document) []byte {
 	buf = buf[:0]
 	if o.paths == nil {
@@ -111,13 +112,14 @@ func (o *order) rank(buf, stored []byte, d *expr.Document) []byte {
 		start := len(buf)
 		buf = d.Value(o.paths, i).AppendKey(buf)
 		for j := start; j < len(buf) && o.opposed&(1<<i) != 0; j++ {
-			buf[j] = ^buf[j] // no key is a prefix of another, so this reverses their order
+			buf[j] = ^buf[j] // keys are prefix-free, so this reverses their order
 		}
 	}
 	return fieldindex.Complete(buf, stored)
 }
 
-// within says how an index gives the order. equal is expr.Narrowing.Equal.
+// within determines whether and how an index on the given paths provides the order. equal is
+// expr.Narrowing.Equal.
 func (o *order) within(index []string, equal []int) ordering {
 	if o.paths == nil || o.opposed != 0 || o.mustSort {
 		return ordering{flags: needsSort}
@@ -137,26 +139,29 @@ func (o *order) within(index []string, equal []int) ordering {
 	return ordering{flags: needsSort}
 }
 
-// ordering is a shard's answer to an order, as kv.Selected.Ordering carries it.
+// ordering describes how a shard satisfied the requested order. It is sent in kv.Selected.Ordering.
 type ordering struct {
 	flags uint8
-	// skip is the number of leading paths of the index that do not count for the order; see Stream.
+	// skip is the number of leading index paths that are ignored for ordering; see Stream.
 	skip int
-	// repeats counts the entries that were passed over because their records have a lower one.
+	// repeats is the number of index entries that were skipped because the same record has a lower entry.
 	repeats uint64
 }
 
-// The flags of an ordering. The numbers are on the wire.
+// The flags of an ordering. The values are part of the wire format.
 const (
-	// needsSort says that the rows are the best of their page, with ranks as their keys.
+	// needsSort means that the shard sorted the page and returned its top rows, keyed by rank.
 	needsSort = 1 << iota
-	// lacksMissing says that the index lacks the matching records without its first path.
+	// lacksMissing means that the index does not contain the matching records in which its first path is
+	// missing.
 	lacksMissing
-	// tentative says that the shard has too few entries to judge the other indexes that fit.
+	// tentative means that the shard has too few entries to compare the chosen index with the other usable
+	// indexes.
 	tentative
-	// throttled says that the request has counted against a throttle; see MarkThrottled.
+	// throttled means that the request counted against a throttle; see MarkThrottled.
 	throttled
-	// fixedPositions says that no write can move a record within the index while it passes the filter.
+	// fixedPositions means that no write can move a record within the index while the record still matches the
+	// filter.
 	fixedPositions
 )
 
@@ -170,6 +175,6 @@ func (o ordering) encode() []byte {
 }
 
 func decodeOrdering(b []byte) ordering {
-	c := cursor.New(b, kv.ErrWire) // no bytes stand for zeros
+	c := cursor.New(b, kv.ErrWire) // empty input decodes to the zero value
 	return ordering{flags: c.Byte(), skip: int(c.Byte()), repeats: c.Uint()}
 }

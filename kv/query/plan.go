@@ -12,71 +12,78 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// A plan can have a thousand spans, and each has its own copy of the keys that bound it. These limit all such copies.
+// A plan can have a thousand spans, each with its own copy of the keys that bound it. These constants limit
+// the total size of those copies.
 const (
-	// maxNarrowingBytes is for hash keys and sort keys. Beyond it the spans stay wider, and Plan.Concerns tests the keys.
+	// maxNarrowingBytes limits the copies of hash keys and sort keys. Above the limit, the spans are left
+	// wider, and Plan.Concerns filters the keys instead.
 	maxNarrowingBytes = 1 << 20
-	// maxCursorBytes is for Select.Positions. Beyond it the query is refused.
+	// maxCursorBytes limits the copies of Select.Positions. Above the limit, the query is rejected.
 	maxCursorBytes = 16 << 20
 )
 
-// Shard is what planning needs to know of a shard's storage.
+// Shard gives the planner the information that it needs about a shard's storage.
 type Shard interface {
-	// Ready reports whether an index is built.
+	// Ready reports whether the index with the given ID is fully built.
 	Ready(id uint64) bool
-	// Probe counts the entries of an index within some spans, up to most. The id 0 stands for the stored keys.
+	// Probe counts the entries of an index within spans, and stops counting at most. ID 0 means the stored
+	// keys.
 	Probe(id uint64, spans []expr.Span, most int) int
 }
 
-// Stream is a part of a read whose positions, without their first Skip bytes, are in the order of the query. The
-// streams of a plan are merged in that order. Select.Positions and Selected.Next lack those bytes too.
+// A Stream is a part of a read whose positions are in the query's order once their first Skip bytes are
+// removed. The streams of a plan are merged in that order. Select.Positions and Selected.Next also omit those
+// bytes.
 type Stream struct {
 	Skip int
-	// Spans are in the order of the walk.
+	// Spans are listed in iteration order.
 	Spans []expr.Span
 }
 
-// Reducer takes the records of a page in place of the reply, and makes a top list or groups of them.
+// A Reducer consumes the records of a page instead of returning them directly, and reduces them to a top-N
+// list or to groups.
 type Reducer interface {
-	// Add takes a record that has passed, and copies what it keeps.
+	// Add adds a matching record. It copies any data that it retains.
 	Add(stored []byte, r *kv.Record)
-	// Full reports that the page should end.
+	// Full reports whether the page should end.
 	Full() bool
-	// Rows hands over the rows of the reply.
+	// Rows calls emit for each row of the reply.
 	Rows(emit func(key []byte, r *kv.Record)) error
 }
 
-// Plan is how a shard answers a kv.Select. It knows no storage. Only Concerns and Passes are safe for concurrent use.
+// Plan describes how a shard executes a kv.Select. It does not access storage itself. Only Concerns and
+// Passes are safe for concurrent use.
 type Plan struct {
 	*kv.Select
-	// Answer is filled in, except for what only the read can tell.
+	// Answer is already filled in, except for the fields that depend on the read itself.
 	Answer kv.Selected
-	// Used is the index of the query, or nil.
+	// Used is the index that the query uses, or nil.
 	Used *fieldindex.Index
-	// Streams hold the positions of all records that pass.
+	// Streams cover the positions of all matching records.
 	Streams []Stream
-	// Backward is the direction of the walk.
+	// Backward is true if the iteration runs in reverse.
 	Backward bool
-	// Decided says that each entry in the streams that the query Concerns is another record, and passes the filter.
+	// Decided is true if the filter need not be evaluated: every entry in the streams for which Concerns is
+	// true belongs to a different record, and that record matches.
 	Decided bool
-	// Reducer is nil for a page of plain records.
+	// Reducer is nil if the page returns plain records.
 	Reducer Reducer
 
 	slots    key.Slots
-	hashKeys [][]byte // to which the query is confined, if any
+	hashKeys [][]byte // the hash keys that the query is restricted to, if any
 	sortKeys kv.SortKeys
 	order    *order
 	ordering ordering
 	fold     *fold
 	allSpans []expr.Span // ascending, and not narrowed by Positions
 	scratch  []byte
-	compiled *expr.CompiledFilter // nil without Compile
+	compiled *expr.CompiledFilter // nil unless Compile was called
 
-	ofHashKey bool // see candidate
+	ofHashKey bool // see candidate.ofHashKey
 }
 
-// PlanFor plans q for a shard that has q's first slot, in a table with the declared indexes. Unless Answer has an
-// obstacle, the caller goes on to check that the index is built.
+// PlanFor plans q for the shard that holds q's first slot. declared lists the table's indexes. Unless Answer
+// has an obstacle, the caller must then check that the chosen index is built.
 func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shard) *Plan {
 	p := &Plan{
 		Select:   q,
@@ -113,15 +120,15 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 	return p
 }
 
-// isPlain reports whether the query lists or counts records without an order. Released programs send such queries, and
-// rely on an empty answer from an index that cannot have a match.
+// isPlain reports whether the query lists or counts records without a sort order. Released clients send such
+// queries, and expect an empty result, not an error, from an index that cannot contain a match.
 func (p *Plan) isPlain() bool { return p.order == nil && p.fold == nil && p.Mode != kv.SelectPlan }
 
 func hashKeysOf(q *kv.Select) [][]byte {
 	if len(q.HashKey) > 0 {
 		return [][]byte{q.HashKey}
 	}
-	// The limit on a filter's size keeps its constants below the limit on hash keys.
+	// The limit on a filter's size guarantees that its constants are within the length limit for hash keys.
 	return q.Where.HashKeys()
 }
 
@@ -135,13 +142,13 @@ func (p *Plan) decode() (err error) {
 	return err
 }
 
-// adopt completes the plan for the chosen way of reading.
+// adopt completes the plan for the chosen candidate.
 func (p *Plan) adopt(c *candidate, declared []setting.Index) {
 	if c.index != nil {
 		p.Used = c.index.Fields
 		p.Answer.Index, p.Answer.IndexID = c.index.Name, c.id()
 	}
-	if p.NoValues && c.fixesPositions() { // only a Change needs to know
+	if p.NoValues && c.fixesPositions() { // only a Change uses this flag
 		c.flags |= fixedPositions
 	}
 	p.ofHashKey = c.ofHashKey
@@ -164,7 +171,7 @@ func (p *Plan) adopt(c *candidate, declared []setting.Index) {
 	p.findStreams(p.allSpans)
 }
 
-// findStreams divides ascending spans into one stream for each value that the skipped paths of the index have.
+// findStreams groups ascending spans into streams, one for each distinct value of the index's skipped paths.
 func (p *Plan) findStreams(spans []expr.Span) {
 	p.Streams = nil
 	var last []byte
@@ -187,7 +194,7 @@ func (p *Plan) findStreams(spans []expr.Span) {
 	}
 }
 
-// behind returns the keys that consist of a prefix and a key of s.
+// behind returns the span s with prefix prepended to all its keys.
 func behind(prefix []byte, s expr.Span) expr.Span {
 	if len(prefix) == 0 {
 		return s
@@ -198,7 +205,7 @@ func behind(prefix []byte, s expr.Span) expr.Span {
 	return expr.Span{From: slices.Concat(prefix, s.From), To: slices.Concat(prefix, s.To)}
 }
 
-// storedSpans returns the ascending spans of stored keys that a read without an index covers.
+// storedSpans returns, in ascending order, the spans of stored keys to read when no index is used.
 func (p *Plan) storedSpans() (spans []expr.Span) {
 	all := spanOfSlots(p.slots)
 	if p.hashKeys == nil {
@@ -218,7 +225,7 @@ func (p *Plan) storedSpans() (spans []expr.Span) {
 	return spans
 }
 
-// SizeOfSpan returns the bytes of both bounds of a span.
+// SizeOfSpan returns the total length of a span's two bounds.
 func SizeOfSpan(s expr.Span) int { return len(s.From) + len(s.To) }
 
 func spanOfSlots(s key.Slots) expr.Span {
@@ -226,13 +233,13 @@ func spanOfSlots(s key.Slots) expr.Span {
 	return expr.Span{From: lower, To: upper}
 }
 
-// ByIndex reports whether positions are those of the chosen index. Otherwise they are stored keys.
+// ByIndex reports whether positions refer to the chosen index. Otherwise they are stored keys.
 func (p *Plan) ByIndex() bool { return p.Used != nil && p.Mode != kv.SelectMissing }
 
-// HasHashKeys reports whether the query is confined to some hash keys.
+// HasHashKeys reports whether the query is restricted to specific hash keys.
 func (p *Plan) HasHashKeys() bool { return p.hashKeys != nil }
 
-// Cost returns how many passes over a value the plan takes at worst.
+// Cost returns the maximum number of passes that the plan makes over a record's value.
 func (p *Plan) Cost() int {
 	passes := p.Where.Cost() + expr.CostOf(p.Fields)
 	if p.Used != nil {
@@ -247,7 +254,7 @@ func (p *Plan) Cost() int {
 	return passes
 }
 
-// Concerns reports whether the query is about the hash key and the sort key of a stored key.
+// Concerns reports whether a stored key is within the hash keys and the sort key range of the query.
 func (p *Plan) Concerns(stored []byte) bool {
 	_, hashKey, sortKey, err := key.DecodeStored(stored)
 	listed := p.hashKeys == nil
@@ -262,7 +269,7 @@ func (p *Plan) ConcernsAll() bool {
 	return p.hashKeys == nil && len(p.sortKeys.From) == 0 && p.sortKeys.To == nil
 }
 
-// Passes reports whether a record passes the filter.
+// Passes reports whether a record matches the filter.
 func (p *Plan) Passes(stored, value []byte) bool {
 	if p.compiled == nil {
 		return p.Where == nil || p.Where.Match(rowOf(stored, value))
@@ -275,12 +282,13 @@ func (p *Plan) Passes(stored, value []byte) bool {
 }
 
 func rowOf(stored, value []byte) expr.Row {
-	_, hashKey, sortKey, _ := key.DecodeStored(stored) // Concerns has checked it
+	_, hashKey, sortKey, _ := key.DecodeStored(stored) // already validated by Concerns
 	return expr.Row{HashKey: hashKey, SortKey: sortKey, Value: value}
 }
 
-// FoundAt reports whether a record is returned at a position. Of several positions within the query's spans that is
-// the lowest, whatever the page, so that no page needs to know what earlier pages have returned.
+// FoundAt reports whether a record should be returned at the given position. A record with several positions
+// within the query's spans is only returned at the lowest, regardless of paging. A page therefore does not
+// need to know what earlier pages returned.
 func (p *Plan) FoundAt(position, stored, value []byte) bool {
 	if !p.ByIndex() {
 		return true
@@ -293,7 +301,8 @@ func (p *Plan) FoundAt(position, stored, value []byte) bool {
 	return ok && bytes.Equal(p.scratch, position)
 }
 
-// isLowest reports whether a position is among those of a record, and no lower one lies within the query's spans.
+// isLowest reports whether position is one of the record's positions in all, and none of the lower ones is
+// within the query's spans.
 func (p *Plan) isLowest(position []byte, all [][]byte) bool {
 	i, found := slices.BinarySearchFunc(all, position, bytes.Compare)
 	if !found || !slices.ContainsFunc(all[:i], p.withinSpans) {
@@ -311,7 +320,7 @@ func (p *Plan) withinSpans(position []byte) bool {
 	return atStart || i > 0 && p.allSpans[i-1].Has(position)
 }
 
-// Shown returns what is returned of a value, which is valid until the next call.
+// Shown returns the part of a value that the query returns. The result is valid until the next call.
 func (p *Plan) Shown(value []byte) []byte {
 	switch {
 	case p.NoValues:

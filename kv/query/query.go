@@ -1,5 +1,6 @@
-// Package query runs queries on tables of model records. A [Run] asks the shards and merges their pages, for the Go
-// client and for HTTP alike. A [Plan] is one shard's side of it. See docs/design/0018-secondary-indexes.md.
+// Package query executes queries on tables of the records model. A [Run] sends requests to the shards and
+// merges their pages; both the Go client and the HTTP API use it. A [Plan] is the part that runs on one
+// shard. See docs/design/0018-secondary-indexes.md.
 package query
 
 import (
@@ -10,42 +11,49 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// Query selects records. All of its conditions must hold.
+// Query selects the records that satisfy all of its conditions.
 type Query struct {
-	// HashKey, unless nil, confines the query to one hash key, and so to one shard.
+	// HashKey, if not nil, restricts the query to one hash key, and therefore to one shard.
 	HashKey []byte
-	// SortKeyPrefix, SortKeyFrom (included) and SortKeyBelow (excluded) bound the sort keys, unless they are empty.
+	// SortKeyPrefix, SortKeyFrom (inclusive) and SortKeyBelow (exclusive) restrict the sort keys. Empty values
+	// are ignored.
 	SortKeyPrefix, SortKeyFrom, SortKeyBelow []byte
-	// Where is a filter, such as `status = ? and total > 100`, and Args are the values of its question marks.
+	// Where is a filter, such as `status = ? and total > 100`. Args holds the values for its ? placeholders.
 	// See docs/reference/expressions.md.
 	Where string
 	Args  []any
-	// Index names the index whose records are read, in its order. Without a name, a hash key is read in the order of its
-	// sort keys, and the whole table by the index that fits Where best.
+	// Index is the name of the index to read, and the records are returned in index order. If Index is empty, a
+	// query on one hash key returns records in sort key order, and a query on the whole table uses the index
+	// that best fits Where.
 	Index string
-	// Scan allows reading every record of the table if no index fits. Hash keys then come in no useful order.
+	// Scan allows reading every record of the table if no index fits. Hash keys are then returned in no
+	// particular order.
 	Scan    bool
 	Reverse bool
-	// Fields are the paths to return, as a JSON document, in place of the whole value. NoValue returns only keys.
+	// Fields lists the paths to return, as a JSON document, instead of the whole value. NoValue returns only
+	// the keys.
 	Fields  []string
 	NoValue bool
-	// Limit is the most records to return. 0 means 1,000 for a page, and no limit for a loop or a count.
+	// Limit is the maximum number of records to return. 0 means 1,000 for a page, and no limit for an iteration
+	// or a count.
 	Limit int
-	// Cursor continues behind an earlier page of the same query. Limit, Fields and NoValue may differ.
+	// Cursor resumes the query after an earlier page. The query must be the same, except for Limit, Fields and
+	// NoValue.
 	Cursor string
-	// Patience, unless 0, ends a page after about that time even if it is short or empty. It does not apply to an order
-	// that no index gives. Before release level 10, the cursor of such a page may contain the keys and indexed fields of
-	// a record that did not pass the filter.
+	// Patience, if not 0, is a timeout that ends a page after approximately this long, even if the page is
+	// short or empty. It does not apply to a sort order that no index provides. Below release level 10, the
+	// cursor of a page that timed out may contain the keys and indexed fields of a record that did not match
+	// the filter.
 	Patience time.Duration
-	// OrderBy has paths, each of which may end in " desc". Reverse turns all of them round. Missing fields sort lowest.
-	// Groups are ordered by paths of GroupBy, or by aggregates.
+	// OrderBy lists the paths to sort by, each optionally followed by " desc". Reverse inverts the direction of
+	// all of them. Missing fields sort lowest. Groups can be sorted by paths in GroupBy or by aggregates.
 	OrderBy []string
-	// GroupBy has the paths whose values tell groups apart. Aggregates are computed for each group: count(*), or count,
-	// sum, min, max or avg of a path.
+	// GroupBy lists the paths by whose values records are grouped. Aggregates are computed for each group:
+	// count(*), or count, sum, min, max or avg of a path.
 	GroupBy, Aggregates []string
 }
 
-// The reasons for which a query is refused.
+// The reasons why a query can be rejected.
 var (
 	ErrInvalid       = errors.New("invalid query")
 	ErrNoIndex       = errors.New("no index for the query")
@@ -56,7 +64,8 @@ var (
 	ErrTableChanged  = errors.New("the cursor is of another table")
 )
 
-// Refusal is an error that matches its Reason.
+// Refusal is the error for a rejected query. Its message comes from Cause, and errors.Is also matches it
+// against Reason.
 type Refusal struct{ Reason, Cause error }
 
 func (e *Refusal) Error() string { return e.Cause.Error() }
@@ -68,7 +77,7 @@ func refuse(reason error, format string, args ...any) error {
 	return &Refusal{reason, fmt.Errorf(format, args...)}
 }
 
-// refusalOf explains the obstacle in a shard's answer.
+// refusalOf converts the obstacle in a shard's reply to an error. It returns nil if there is no obstacle.
 func refusalOf(q *kv.Select, a *kv.Selected) error {
 	switch a.Obstacle {
 	case kv.NoObstacle:

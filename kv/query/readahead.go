@@ -8,23 +8,26 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// A scan in order learns from each page where the next begins, so it would use only one processor. But hashing spreads
-// records evenly over the slots. A long search can therefore guess which slots fit into a page, ask its shard for
-// several such pieces at once, and join the answers. It discards whatever follows a gap.
+// An ordered scan only learns where the next page starts from the previous page, so on its own it would use a
+// single CPU. However, hashing spreads records evenly over the slots. A long scan can therefore estimate how
+// many slots fit in a page, request several such pieces from the shard concurrently, and join the replies. If
+// a reply is incomplete, the replies after it are discarded.
 
 const (
-	// minCredit is the number of pages that a scan reads one by one, so that short searches waste nothing.
+	// minCredit is the number of pages that a scan reads one at a time before it starts to read ahead, so that
+	// short scans waste no work.
 	minCredit = 4
-	// discardCost is the credit that a discarded answer costs. Uneven data thus adds about an eighth to the work.
+	// discardCost is the credit that is deducted for a discarded reply. It limits the extra work on unevenly
+	// distributed data to about one eighth.
 	discardCost = 8
 )
 
-// readAhead is what a scan in order has learnt from its pages.
+// readAhead holds the statistics from earlier pages that an ordered scan uses to read ahead.
 type readAhead struct {
-	pageRecords int // that were examined for the last page that was ended by its work
-	pieceSlots  int // that are expected to fit into a page
-	matches     int // in the last answer
-	credit      int // grows by one for each answer that is used
+	pageRecords int // records examined by the last page that hit the work limit
+	pieceSlots  int // number of slots expected to fit in a page
+	matches     int // number of matches in the last reply
+	credit      int // incremented for each reply that is used
 }
 
 // mayReadAhead reports whether the query is known to scan whole shards.
@@ -32,7 +35,8 @@ func (r *Run) mayReadAhead() bool {
 	return r.planned && !r.byIndex() && r.hashSlots == nil
 }
 
-// askAhead is Table.Ask for the next page of a scan. Its answer may cover several pages.
+// askAhead is like Table.Ask for the next page of a scan, but may read ahead. The reply may then cover
+// several pages.
 func (r *Run) askAhead(ctx context.Context, q *kv.Select) (Answer, error) {
 	if pieces := r.ahead.divide(q); len(pieces) > 1 {
 		answers, errs := askAll(ctx, r.table.Ask, pieces)
@@ -45,12 +49,13 @@ func (r *Run) askAhead(ctx context.Context, q *kv.Select) (Answer, error) {
 			return joined, nil
 		}
 	}
-	a, err := r.table.Ask(ctx, new(*q)) // Ask may change its copy
+	a, err := r.table.Ask(ctx, new(*q)) // Ask may modify its argument
 	r.ahead.learn(q, &a)
 	return a, err
 }
 
-// divide returns requests for the first pieces of q, which share its memory, or nil if they might not be needed.
+// divide splits the start of q into several requests, which divide q's byte limit between them. It returns
+// nil if the extra requests might be wasted.
 func (h *readAhead) divide(q *kv.Select) (pieces []kv.Select) {
 	nearLimit := q.MaxRows > 0 && minScans*h.matches >= q.MaxRows
 	if h.credit < minCredit || h.pieceSlots == 0 || nearLimit {
@@ -74,8 +79,9 @@ func (h *readAhead) divide(q *kv.Select) (pieces []kv.Select) {
 	return pieces
 }
 
-// join makes one answer to q of as many answers as follow each other without a gap. Errors, splits and the end of the
-// query's page are left to an ordinary request, so they have the same results as without reading ahead.
+// join combines the leading replies that follow each other without a gap into a single reply to q. It stops
+// at an error, a shard split or the query's limit. Those cases are left to an ordinary request, so that they
+// behave the same as without read-ahead.
 func (h *readAhead) join(q *kv.Select, pieces []kv.Select, answers []Answer, errs []error) (joined Answer, used int) {
 	for i := range pieces {
 		piece, a := &pieces[i], answers[i]
@@ -97,8 +103,8 @@ func (h *readAhead) join(q *kv.Select, pieces []kv.Select, answers []Answer, err
 	return joined, len(pieces)
 }
 
-// nextAfter returns where q goes on after a whole piece, or nil at its end. That is a bare slot, which is the key of no
-// record, so it serves both directions.
+// nextAfter returns the position at which q continues after a completely read piece, or nil at the end of q.
+// The position is a bare slot prefix, which is never the key of a record, so it works in both directions.
 func nextAfter(piece, q *kv.Select) []byte {
 	done, all := slotsWithin(q.Slots, piece.Positions), slotsWithin(q.Slots, q.Positions)
 	switch {
@@ -110,14 +116,15 @@ func nextAfter(piece, q *kv.Select) []byte {
 	return nil
 }
 
-// learn sizes the next pieces by an answer that is used. They aim at three quarters of a page, and at most double.
+// learn updates the size of the next pieces from a reply that was used. It aims for three quarters of a page
+// per piece, and at most doubles the size.
 func (h *readAhead) learn(q *kv.Select, a *Answer) {
 	h.credit++
 	h.matches = a.Count
 	slots := int(widthOf(slotsWithin(q.Slots, q.Positions)))
 	if len(a.Next) > 0 {
 		slots -= int(widthOf(slotsWithin(q.Slots, a.Left(q.Positions, q.Reverse))))
-		h.pageRecords = 0 // a scan that fills its pages is limited by its reader
+		h.pageRecords = 0 // a scan that fills its pages is limited by its consumer
 		if a.Stop == kv.StopAtWork {
 			h.pageRecords = a.Examined
 		}
@@ -126,7 +133,7 @@ func (h *readAhead) learn(q *kv.Select, a *Answer) {
 	h.pieceSlots = int(min(fitting, int64(2*max(slots, h.pieceSlots)), key.SlotCount))
 }
 
-// slotsWithin returns those of the slots that a span of stored keys touches.
+// slotsWithin returns the part of slots that overlaps a span of stored keys.
 func slotsWithin(slots key.Slots, positions expr.Span) key.Slots {
 	positions = positions.And(spanOfSlots(slots))
 	return kv.Span{Lower: positions.From, Upper: positions.To}.Slots()

@@ -16,53 +16,59 @@ import (
 )
 
 const (
-	// maxCalls bounds the shards that are asked at once by an index, and maxScans those that are scanned at once.
+	// maxCalls is the maximum number of shards that an index query reads concurrently. maxScans is the same
+	// limit for a scan.
 	maxCalls = 64
 	maxScans = 8
-	// maxPageBytes bounds the records of a page, unless Options.MaxBytes does.
+	// maxPageBytes is the default for Options.MaxBytes, the size limit of a page.
 	maxPageBytes = 16 << 20
 )
 
-// Table is what a Run needs of a table.
+// Table gives a Run access to a table.
 type Table struct {
 	Name   string
 	Layout *Layout
-	// Ask takes a request to the shard of its first slot. It is called concurrently, and its results must stay valid.
+	// Ask sends a request to the shard that holds its first slot. It is called concurrently, and the results
+	// must remain valid after later calls.
 	Ask func(context.Context, *kv.Select) (Answer, error)
-	// Describe is called before Ask, whose calls must all go to one table. nil stands for level 9 and no number.
+	// Describe is called before Ask, and all calls to Ask must then go to the same table. If Describe is nil,
+	// the Run assumes release level 9 and an unknown table number.
 	Describe func(context.Context) (Description, error)
-	// Refresh, unless nil, is called before a query is refused for its Description, which may be stale.
+	// Refresh, if not nil, is called before a query is rejected because of its Description, which may be stale.
 	Refresh func(context.Context)
-	// ServerOf, unless nil, names the server that is believed to lead the shard of a slot, or returns "".
+	// ServerOf, if not nil, returns the server that is believed to lead the shard of a slot, or "" if that is
+	// unknown.
 	ServerOf func(slot uint16) string
-	// SealKey, unless nil, returns the secret that seals tokens, or nil if the meta servers are too old to have one.
-	// fresh asks it to pass over its cache.
+	// SealKey, if not nil, returns the secret with which tokens are encrypted, or nil if the meta servers are
+	// too old to have one. If fresh is true, it must bypass its cache.
 	SealKey func(ctx context.Context, fresh bool) []byte
-	// OwnCursors says that no server reads the cursors, so they have the newest form at any level.
+	// OwnCursors is true if no server ever reads the cursors. They then use the newest format at every release
+	// level.
 	OwnCursors bool
-	// Note, unless nil, goes into the cursors, where NoteOf finds it.
+	// Note, if not nil, is stored in the cursors, and can be read back with NoteOf.
 	Note *string
-	// DropsHints says that Ask keeps kv.Hints from servers that do not know them, so it is told the Turn at any level.
+	// DropsHints is true if Ask strips kv.Hints for servers that do not support them. The Run then sets Turn at
+	// every release level.
 	DropsHints bool
 }
 
-// Description is what a Run has to know before it asks.
+// Description is the information that a Run needs before it sends any request.
 type Description struct {
-	// Number is the table's random number, or 0 if it is not known.
+	// Number is the table's random number, or 0 if it is unknown.
 	Number int64
 	// Level is the cluster's release level.
 	Level int32
 }
 
-// Answer is one shard's page.
+// Answer is one page of results from a shard.
 type Answer struct {
 	kv.Selected
 	Rows []kv.Row
-	// Table is the number of the table that has answered, or 0 if that is the described one.
+	// Table is the number of the table that replied, or 0 if it is the table in the Description.
 	Table int64
 }
 
-// Check returns the error of an answer to q that has an obstacle, or comes from the wrong shard.
+// Check returns an error if a, the reply to q, reports an obstacle or comes from the wrong shard.
 func (a *Answer) Check(q *kv.Select) error {
 	if a.Obstacle == kv.NoObstacle && q.Settled && q.Chosen != a.IndexID {
 		a.Obstacle = kv.IndexChanged
@@ -76,7 +82,7 @@ func (a *Answer) Check(q *kv.Select) error {
 	return nil
 }
 
-// Left returns those of the positions that a page with a Next has not examined.
+// Left returns the part of positions that the page has not examined. a.Next must not be empty.
 func (a *Answer) Left(positions expr.Span, reverse bool) expr.Span {
 	if reverse {
 		positions.To = above(a.Next)
@@ -86,82 +92,87 @@ func (a *Answer) Left(positions expr.Span, reverse bool) expr.Span {
 	return positions
 }
 
-// Record is a record that a query has found.
+// Record is a record returned by a query.
 type Record struct {
 	HashKey, SortKey []byte
 	kv.Record
 }
 
-// Run is a query that is ready to run. Call one of its methods, once.
+// Run is a validated query that is ready to execute. Call exactly one of its methods, once.
 //
-// Only the caller's goroutine changes a Run, and no request outlives the call of fetch that has sent it. Between those
-// calls, these invariants hold:
+// Only the caller's goroutine modifies a Run, and no request outlives the call to fetch that sent it. Between
+// calls to fetch, these invariants hold:
 //
-//   - Each slot that may still have a match belongs to exactly one of the streams.
-//   - A stream's rows are in the order of the query, and precede the positions that it has left. Its earlier matches
-//     have been delivered, or added to count, top or grouping.
-//   - While planned is true, all answers that have been taken are by the index request.Chosen. Turning to another index
-//     restarts the query, which forgets them. That needs mayChoose, which ends with the first delivered record.
-//   - A merge delivers a record only when no stream can have an earlier one, so last suffices for a cursor.
-//   - At most one request has kv.TurnFirst, so a throttle counts the query once.
+//   - Every slot that may still contain a match belongs to exactly one stream.
+//   - A stream's rows are in the query's order, and precede its unread positions. Its earlier matches have
+//     been delivered, or added to count, top or grouping.
+//   - While planned is true, all processed replies used the index request.Chosen. Switching to another index
+//     restarts the query and discards those replies. A switch requires mayChoose, which is cleared when the
+//     first record is delivered.
+//   - A merge delivers a record only when no stream can contain an earlier record, so last is sufficient for
+//     a cursor.
+//   - At most one request has kv.TurnFirst, so a throttle counts the query only once.
 type Run struct {
-	// Index is the name of the index that was used, and Examined the number of records or index entries that were tested.
+	// Index is the name of the index that was used. Examined is the number of records or index entries that
+	// were tested.
 	Index    string
 	Examined int64
-	// Repeated counts those entries that belong to a further element of an array whose record was found anyway.
+	// Repeated is the number of examined entries that were redundant, because their record was already found
+	// through another element of the indexed array.
 	Repeated int64
-	// Left is the positions behind a Page that has a cursor. They may tell of a record that the filter excludes.
+	// Left is the range of positions that remains after a Page that returned a cursor. Its bound may reveal the
+	// key of a record that the filter excludes.
 	Left expr.Span
 
-	// What is asked; see compile.go.
+	// The query itself; see compile.go.
 	table      Table
 	options    Options
 	request    kv.Select
-	where      *expr.Filter // without the options' tests of keys
-	testsKeys  bool         // the servers cannot test those exactly
-	hashSlots  []uint16     // of the hash keys to which the query is confined, if any
+	where      *expr.Filter // the filter without the key tests from Options
+	testsKeys  bool         // the servers cannot evaluate the key tests exactly
+	hashSlots  []uint16     // slots of the hash keys that the query is restricted to, if any
 	order      *order
 	fold       *fold
-	aggregates int // of the fold that are returned
+	aggregates int // how many of the fold's aggregates are returned
 	groupOrder []groupTerm
 	limit      int
 	timeout    time.Duration
 
-	// Where the query goes on; see cursor.go.
+	// The position at which the query resumes; see cursor.go.
 	description Description
 	selection   []byte
 	token       Token
 	progress    []shardStream
-	last        []byte // the place of the last record that was merged
+	last        []byte // position of the last merged record
 
 	// The choice of index; see fetch.go.
-	planned   bool // a shard has answered with its plan
+	planned   bool // a shard has replied with its plan
 	ordering  ordering
 	reason    string
-	mayChoose bool      // another index would do as well
-	refusals  []uint64  // the indexes that some shard has lacked
-	refusedBy key.Slots // the last of those shards
-	notReady  error     // of an index that was passed over
+	mayChoose bool      // the query may still switch to another index
+	refusals  []uint64  // indexes that some shard did not have ready
+	refusedBy key.Slots // the last shard that rejected an index
+	notReady  error     // the error for an index that was skipped as not ready
 
-	// Whether writers can have hidden a match; see moved.go.
-	perShard   bool // each shard is asked for all that is wanted, in a request of its own
+	// Whether concurrent writes may have hidden a match; see moved.go.
+	perShard   bool // request all wanted records from each shard, in a separate request
 	stopIfTorn bool
 	torn       bool
 
-	// What has been read.
+	// The progress of the read.
 	began    time.Time
-	turn     kv.Turn // of the next request
-	wanted   int     // records that are still to be delivered
+	turn     kv.Turn // for the next request
+	wanted   int     // number of records still to be delivered
 	streams  []*shardStream
 	ahead    readAhead
 	top      topList
 	grouping *grouping
 	count    int64
-	built    uint32             // slots
-	shards   map[key.Slots]bool // that have answered, for Explain
+	built    uint32             // number of slots for which the index is built
+	shards   map[key.Slots]bool // shards that have replied, for Explain
 }
 
-// start completes the request for a mode and for the cluster's level, and opens the query.
+// start completes the request for the given mode and the cluster's release level, and opens the query.
 func (r *Run) start(ctx context.Context, mode kv.SelectMode) error {
 	q := &r.request
 	q.Mode, r.began = mode, time.Now()
@@ -190,14 +201,14 @@ func (r *Run) start(ctx context.Context, mode kv.SelectMode) error {
 			return err
 		}
 	case len(q.HashKey) > 0 && q.Where != nil && r.mayChoose && r.order == nil && r.fold == nil && mode != kv.SelectCount:
-		r.order = new(order) // lets the shard find a few records by an index, and sort them by their keys
+		r.order = new(order) // lets the shard find a few records through an index, and sort them by key
 	}
 	q.HideParameters(r.description.Level)
 	r.restart()
 	return r.open(ctx)
 }
 
-// describe learns the table's number and the cluster's level, and checks the query against them.
+// describe fetches the table's number and the cluster's release level, and validates the query against them.
 func (r *Run) describe(ctx context.Context) (err error) {
 	if r.table.Describe != nil {
 		if r.description, err = r.table.Describe(ctx); err != nil {
@@ -207,13 +218,14 @@ func (r *Run) describe(ctx context.Context) (err error) {
 	return cmp.Or(r.checkTable(), r.checkLevel())
 }
 
-// extended reports whether all servers know the extended form of a kv.Select.
+// extended reports whether all servers support the extended format of a kv.Select.
 func (r *Run) extended() bool { return release.Scans.In(r.description.Level) }
 
-// byIndex reports whether positions are known to be those of an index.
+// byIndex reports whether the query is known to use an index, so that positions are index positions.
 func (r *Run) byIndex() bool {
 	return (r.request.Index != "" || r.request.Chosen != 0) && r.request.Mode != kv.SelectMissing
 }
 
-// reduces reports whether the shards are known to answer with the rows of a Reducer.
+// reduces reports whether the shards are known to reply with the output of a Reducer instead of plain
+// records.
 func (r *Run) reduces() bool { return r.fold != nil || r.ordering.has(needsSort) }

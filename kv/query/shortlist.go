@@ -8,26 +8,30 @@ import (
 	"github.com/arionkv/arion/kv/fieldindex"
 )
 
-// A query's order and cursors tie it to one range of an index, even if a hash key or another element of an array leads
-// to far fewer records. A shard then lists those records first, and reads only their entries. Its answer is the same.
+// A query's sort order and cursors tie it to one range of an index, even if a hash key or another array
+// element would select far fewer records. In that case a shard first builds a shortlist of those records, and
+// then reads only their index entries. The result is the same.
 
 const (
-	// maxShortlist bounds the records of a shortlist.
+	// maxShortlist is the maximum number of records in a shortlist.
 	maxShortlist = 512
-	// seekCost is about the number of entries that a walk passes in the time that one listed record takes.
+	// seekCost is the approximate number of index entries that can be scanned in the time that it takes to look
+	// up one shortlisted record.
 	seekCost = 8
-	// maxOtherSpans bounds the further elements that are probed.
+	// maxOtherSpans is the maximum number of other array elements that are probed.
 	maxOtherSpans = 7
 )
 
-// Shortlist is a few entries of an index, or a few records, among which are all that pass the filter.
+// A Shortlist is a small set of index entries, or of records, that includes every record that matches the
+// filter.
 type Shortlist struct {
-	// Index is 0 if the spans hold stored keys.
+	// Index is the ID of the index, or 0 if Spans contains stored keys.
 	Index uint64
 	Spans []expr.Span
 }
 
-// FindShortlist returns a shortlist that is much cheaper to read than the plan's range of its index, or nil.
+// FindShortlist returns a shortlist that is much cheaper to read than the plan's index range, or nil if there
+// is none.
 func (p *Plan) FindShortlist(shard Shard) (best *Shortlist) {
 	lists := p.possibleShortlists()
 	if len(lists) == 0 || shard.Probe(p.Used.ID(), p.allSpans, shortProbe) < shortProbe {
@@ -59,7 +63,8 @@ func (p *Plan) possibleShortlists() (lists []Shortlist) {
 	return lists
 }
 
-// PositionOf returns the position at which the plan would find a record, or nil; see FoundAt.
+// PositionOf returns the position at which the plan would return a record, or nil if it would not; see
+// FoundAt.
 func (p *Plan) PositionOf(stored, value []byte) []byte {
 	for position := range fieldindex.Positions(p.Used, stored, value) {
 		if p.withinSpans(position) {
@@ -69,7 +74,8 @@ func (p *Plan) PositionOf(stored, value []byte) []byte {
 	return nil
 }
 
-// ConfineTo narrows the streams to the positions of a shortlist's records, which it sorts.
+// ConfineTo restricts the streams to the given positions, which are those of a shortlist's records. It sorts
+// positions in place.
 func (p *Plan) ConfineTo(positions [][]byte) {
 	slices.SortFunc(positions, bytes.Compare)
 	var spans []expr.Span

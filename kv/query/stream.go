@@ -10,16 +10,18 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// shardStream is the records of one shard, or of several shards that one server merges, in the order of the query.
+// A shardStream is the sequence of records, in the query's order, from one shard or from several shards that
+// one server merges.
 type shardStream struct {
-	slots []key.Slots // each is believed to lie in one shard
-	rows  []kv.Row    // that have not been delivered
-	left  expr.Span   // the positions behind them
-	ended bool        // nothing is left
-	// oversized says that the next record exceeds the stream's share of memory, so it is fetched only when it is due.
+	slots []key.Slots // each range is believed to be within one shard
+	rows  []kv.Row    // fetched but not yet delivered
+	left  expr.Span   // the unread positions after rows
+	ended bool        // nothing remains to be fetched
+	// oversized is true if the next record exceeds the stream's share of memory. The record is then only
+	// fetched when the merge needs it.
 	oversized bool
 	requests  int
-	inVain    int // records that were examined, and did not pass
+	inVain    int // number of records that were examined and did not match
 }
 
 func (s *shardStream) needsFetch() bool { return len(s.rows) == 0 && !s.ended }
@@ -35,7 +37,7 @@ func (s *shardStream) width() (slots uint32) {
 	return slots
 }
 
-// restart forgets all that the shards have answered.
+// restart discards all replies from the shards, and recreates the streams.
 func (r *Run) restart() {
 	r.streams, r.count = nil, 0
 	r.planned, r.ordering = false, ordering{}
@@ -58,7 +60,8 @@ func (r *Run) restart() {
 	r.addStreams(shardStream{left: r.request.Positions}, r.table.Layout.cut(without(r.request.Slots, resumed)), true)
 }
 
-// addStreams adds copies of a stream for some shards. With byServer, those of one server may share a stream.
+// addStreams adds a copy of the stream model for each of the shards. If byServer is set, shards with the same
+// leader may share a stream.
 func (r *Run) addStreams(model shardStream, shards []key.Slots, byServer bool) {
 	byServer = byServer && !r.perShard && len(shards) > 1 && r.mayMergeAtServers()
 	ofServer := map[string]*shardStream{}
@@ -86,7 +89,7 @@ func (r *Run) mayMergeAtServers() bool {
 		(r.byIndex() || !q.Settled)
 }
 
-// separateShards gives each shard that has records left a stream of its own.
+// separateShards gives every unfinished shard its own stream.
 func (r *Run) separateShards() {
 	for _, s := range r.streams {
 		if len(s.slots) > 1 && !s.ended {
@@ -96,10 +99,12 @@ func (r *Run) separateShards() {
 	}
 }
 
-// minScans is the number of streams into which a long scan is divided, so that a large shard gets several processors.
+// minScans is the number of streams into which a long scan is divided, so that a large shard can use several
+// CPUs.
 const minScans = 4
 
-// divideScans halves the slots that are left to the streams of a scan, while there are few of them.
+// divideScans splits the remaining slots of a scan's streams in half, if there are fewer than minScans
+// streams.
 func (r *Run) divideScans() {
 	if r.byIndex() || r.hashSlots != nil {
 		return
@@ -116,7 +121,8 @@ func (r *Run) divideScans() {
 	}
 }
 
-// keepServed confines a stream to the slots that an answer covers. The others get new streams.
+// keepServed restricts a stream to the slots that a reply covers, and creates new streams for its other
+// slots.
 func (r *Run) keepServed(s *shardStream, a *Answer) {
 	var served, refused, unknown []key.Slots
 	for i, slots := range s.slots {
@@ -144,7 +150,7 @@ func (r *Run) keepServed(s *shardStream, a *Answer) {
 	r.addStreams(shardStream{left: s.left, inVain: s.inVain}, unknown, true)
 }
 
-// batch appends streams that pass a test, up to the number that may be asked at once.
+// batch appends the streams for which test returns true, up to the limit on concurrent requests.
 func (r *Run) batch(streams []*shardStream, test func(*shardStream) bool) []*shardStream {
 	most := maxScans
 	if r.byIndex() && !r.reduces() {
@@ -158,7 +164,8 @@ func (r *Run) batch(streams []*shardStream, test func(*shardStream) bool) []*sha
 	return streams
 }
 
-// foremost returns the stream whose next record may come before all others, and the place or bound of that record.
+// foremost returns the stream whose next record may precede all others. It also returns that record's
+// position or, if the record has not been fetched, a bound on it.
 func (r *Run) foremost() (first *shardStream, at []byte) {
 	for _, s := range r.streams {
 		head, ok := r.headOf(s)
@@ -166,8 +173,8 @@ func (r *Run) foremost() (first *shardStream, at []byte) {
 		if r.request.Reverse {
 			order = compareEnds(at, head)
 		}
-		// After a split, a stream may have stopped at an entry of its sibling. A cursor at that bound must not repeat
-		// the record.
+		// After a split, a stream may have stopped at an entry that now belongs to its sibling. Break ties so
+		// that a cursor at that bound does not repeat the record.
 		if ok && (first == nil || order < 0 || order == 0 && s.needsFetch() != r.request.Reverse) {
 			first, at = s, head
 		}
@@ -186,10 +193,10 @@ func (r *Run) headOf(s *shardStream) (head []byte, ok bool) {
 	return boundOf(s.left, r.request.Reverse), !s.ended
 }
 
-// placeOf returns the part of a row's position that counts for the order.
+// placeOf returns the part of a row's position that determines its order.
 func (r *Run) placeOf(row *kv.Row) []byte { return row.Key[expr.KeyLen(row.Key, r.ordering.skip):] }
 
-// compareEnds orders upper bounds, of which nil is the highest.
+// compareEnds compares two upper bounds. nil is greater than any other bound.
 func compareEnds(a, b []byte) int {
 	return cmp.Or(trueFirst(a != nil, b != nil), bytes.Compare(a, b))
 }

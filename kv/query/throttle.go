@@ -9,29 +9,30 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Each server enforces a share of a table's throttle, and a query counts where its first request goes. Scans all begin
-// at one shard, so they would get only one share. While a table is throttled, they therefore take turns among the
-// servers with a request that reads no records.
+// Each server enforces its share of a table's throttle, and a query is counted by the server that receives
+// its first request. All scans start at the same shard, so together they would only get one server's share.
+// While a table is throttled, each scan therefore starts with a request that reads no records, and these
+// requests rotate among the servers.
 
 // slotStride is the number of slots divided by the golden ratio. Its multiples spread evenly over the slots.
 const slotStride = 40503
 
-// MarkThrottled notes in the answer to a query's first request that it has counted against a throttle.
+// MarkThrottled records in the reply to a query's first request that the request counted against a throttle.
 func MarkThrottled(a *kv.Selected) {
 	o := decodeOrdering(a.Ordering)
 	o.flags |= throttled
 	a.Ordering = o.encode()
 }
 
-// noteThrottle tells later queries whether an answer has the mark of MarkThrottled.
+// noteThrottle records, for later queries, whether the reply to a first request was marked by MarkThrottled.
 func (r *Run) noteThrottle(q *kv.Select, a *Answer) {
 	if q.Turn == kv.TurnFirst {
 		r.table.Layout.throttled.Store(decodeOrdering(a.Ordering).has(throttled))
 	}
 }
 
-// admitScan has a new scan of a throttled table counted by the shard whose turn it is. It sends nothing if that shard
-// belongs to the stream that is asked first anyway.
+// admitScan charges a new scan of a throttled table to the next shard in the rotation. It sends no request if
+// that shard is in the stream that receives the first request anyway.
 func (r *Run) admitScan(ctx context.Context, first *shardStream) error {
 	layout := r.table.Layout
 	isNewScan := r.turn == kv.TurnFirst && r.mayScanInOrder() && r.hashSlots == nil
@@ -42,11 +43,11 @@ func (r *Run) admitScan(ctx context.Context, first *shardStream) error {
 	if slices.ContainsFunc(first.slots, func(s key.Slots) bool { return s.Has(uint16(slot)) }) {
 		return nil
 	}
-	q := r.request // with its filter, under which the servers' statistics count the call
+	q := r.request // keep the filter, by which the servers' statistics group the call
 	q.Slots = key.Slots{From: slot, To: slot + 1}
-	q.Positions = expr.Span{From: []byte{0}, To: []byte{0}} // none
+	q.Positions = expr.Span{From: []byte{0}, To: []byte{0}} // an empty range
 	q.Turn, q.Scan = kv.TurnFirst, r.options.NoIndex
-	a, err := r.table.Ask(ctx, new(q)) // Ask may change its copy
+	a, err := r.table.Ask(ctx, new(q)) // Ask may modify its argument
 	if err != nil {
 		return err
 	}

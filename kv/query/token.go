@@ -14,35 +14,38 @@ import (
 	"github.com/arionkv/arion/internal/cursor"
 )
 
-// ErrToken is the error of a token that cannot be read.
+// ErrToken is returned for a token that cannot be decoded.
 var ErrToken = errors.New("the cursor is damaged, or belongs to another query")
 
 const tokenVersion = 0x10
 
-// noteMark precedes a note, in the place of the setbacks. Earlier releases take the rest for progress that they cannot
-// open, and go on at the bound.
+// noteMark precedes a note, at the offset where Setbacks would otherwise be. Older releases treat the
+// remaining bytes as progress that they cannot decrypt, and resume at the bound.
 const noteMark = 0xFF
 
-// Token is where a read of several records goes on. It outlasts splits and failovers, since no server keeps anything
-// for it. See docs/formats/queries.md.
+// A Token is the position at which a multi-record read resumes. It remains valid across splits and failovers,
+// because servers keep no state for it. See docs/formats/queries.md.
 //
-// Its checksum catches mistakes. It need not stop a forger: a token only narrows a selection, and shards accept only an
-// index that they could have chosen themselves.
+// The checksum only detects accidental errors. It does not need to prevent forgery: a token can only narrow a
+// selection, and a shard only accepts an index that it could have chosen itself.
 type Token struct {
 	Table TableTag
-	// Index is the id of the index, or 0.
+	// Index is the ID of the index, or 0 if the read uses none.
 	Index uint64
-	// Bound is the place behind the last record that was returned. Whoever holds the token can read it.
+	// Bound is the position after the last record that was returned. It is not encrypted.
 	Bound []byte
-	// Sealed, unless empty, is the progress beyond Bound, which may name records that the filter excludes; see seal.
+	// Sealed, if not empty, is the progress beyond Bound. It is encrypted because it may contain the keys of
+	// records that the filter excludes; see seal.
 	Sealed []byte
-	// Setbacks counts the pages since Bound that could not open their progress. It is kept only with Sealed.
+	// Setbacks is the number of pages since Bound that could not decrypt their saved progress. It is only
+	// encoded if Sealed is not empty.
 	Setbacks uint8
-	// Note is the Table.Note of the page that has made the token.
+	// Note is the Table.Note of the Run that created the token.
 	Note *string
 }
 
-// Encode returns the token as URL-safe text. selection is all that has to be the same when the read goes on.
+// Encode returns the token as URL-safe text. selection must encode everything about the read that has to be
+// the same when it resumes.
 func (t Token) Encode(selection []byte) string {
 	b := binary.AppendUvarint([]byte{tokenVersion}, uint64(t.Table))
 	b = appendField(binary.AppendUvarint(b, t.Index), t.Bound)
@@ -55,7 +58,7 @@ func (t Token) Encode(selection []byte) string {
 	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, checksum(selection, b)))
 }
 
-// DecodeToken reads the result of Encode. The error is ErrToken.
+// DecodeToken decodes the output of Encode. It returns ErrToken on failure.
 func DecodeToken(text string, selection []byte) (Token, error) {
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	end := len(b) - crc32.Size
@@ -65,7 +68,8 @@ func DecodeToken(text string, selection []byte) (Token, error) {
 	return readToken(b[1:end])
 }
 
-// NoteOf returns the note in the cursor of a query or a change, or nil. Only the run verifies the cursor.
+// NoteOf returns the note in the cursor of a query or a Change, or nil if there is none. It does not verify
+// the cursor's checksum; the Run does that.
 func NoteOf(text string) *string {
 	token := strings.TrimPrefix(strings.TrimPrefix(text, sweepCursorMark), keyCursorMark)
 	b, err := base64.RawURLEncoding.DecodeString(token)
@@ -97,11 +101,11 @@ func checksum(selection, body []byte) uint32 {
 	return crc32.Update(crc32.ChecksumIEEE(selection), crc32.IEEETable, body)
 }
 
-// TableTag tells a table from others that have had its name.
-// 0 stands for a table whose number is not known.
+// TableTag distinguishes a table from other tables that have had the same name. 0 means that the table's
+// number is unknown.
 type TableTag uint32
 
-// TagOf returns the tag of the table with a number.
+// TagOf returns the tag for the table with the given number.
 func TagOf(number int64) TableTag {
 	if number == 0 {
 		return 0
@@ -110,7 +114,7 @@ func TagOf(number int64) TableTag {
 	return TableTag(binary.BigEndian.Uint32(sum) | 1<<31)
 }
 
-// Admits reports whether a token with the tag may go on in the table with a number.
+// Admits reports whether a token with this tag may be used with the table that has the given number.
 func (t TableTag) Admits(number int64) bool { return t == 0 || number == 0 || t == TagOf(number) }
 
 func derive(purpose string, source []byte) []byte {
@@ -118,10 +122,10 @@ func derive(purpose string, source []byte) []byte {
 	return sum[:]
 }
 
-// sealPadding blurs the length of what is sealed.
+// sealPadding is the block size to which sealed data is padded, to hide its exact length.
 const sealPadding = 32
 
-// seal encrypts a part of a token.
+// seal encrypts part of a token.
 func seal(key, plain []byte) []byte {
 	padded := appendField(nil, plain)
 	padded = append(padded, make([]byte, sealPadding-len(padded)%sealPadding)...)
@@ -137,7 +141,7 @@ func unseal(key, sealed []byte) (plain []byte, ok bool) {
 }
 
 func cipherOf(key []byte) cipher.AEAD {
-	block, _ := aes.NewCipher(derive("key", key))  // fails only for another length of key
-	aead, _ := cipher.NewGCMWithRandomNonce(block) // fails only for another cipher
+	block, _ := aes.NewCipher(derive("key", key))  // fails only for an invalid key length
+	aead, _ := cipher.NewGCMWithRandomNonce(block) // fails only for a cipher other than AES
 	return aead
 }

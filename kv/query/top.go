@@ -12,17 +12,19 @@ import (
 )
 
 const (
-	// MaxSorted bounds the records that one pass over the matches puts in an order that no index gives.
+	// MaxSorted is the maximum number of records that one pass over the matches can sort when no index provides
+	// the order.
 	MaxSorted = 10_000
-	// reducedPageBytes of a top list or of groups end a shard's page.
+	// reducedPageBytes is the size of a top list, or of the groups, at which a shard ends its page.
 	reducedPageBytes = 1 << 20
 )
 
-// topList keeps the best rows by their keys. It grows to twice its limits before it sorts and drops rows.
+// topList keeps the top N rows, ordered by key. It grows to twice its limits before it sorts and discards
+// rows.
 type topList struct {
 	maxRows, maxBytes int
 	reverse           bool
-	// ranks are the keys that can still get into the list.
+	// ranks is the range of keys that can still enter the list.
 	ranks   expr.Span
 	rows    []kv.Row
 	bytes   int
@@ -31,7 +33,7 @@ type topList struct {
 
 func sizeOfRow(row *kv.Row) int { return len(row.Key) + len(row.Value) }
 
-// add copies a row into the list, if it may be among the best.
+// add copies a row into the list, unless the row cannot be among the top rows.
 func (t *topList) add(row kv.Row) {
 	if !t.ranks.Has(row.Key) {
 		return
@@ -44,7 +46,7 @@ func (t *topList) add(row kv.Row) {
 	}
 }
 
-// trim sorts the rows, and drops those behind the row that reaches a limit.
+// trim sorts the rows, and discards those after the row at which a limit is reached.
 func (t *topList) trim() {
 	slices.SortFunc(t.rows, func(a, b kv.Row) int { return bytes.Compare(a.Key, b.Key) })
 	// A record that has moved in the index may have been read twice.
@@ -62,7 +64,8 @@ func (t *topList) trim() {
 	}
 }
 
-// topReducer is a shard's side of a top list. It drops rows only for their number, and ends the page for their size.
+// topReducer builds a top list on a shard. It discards rows only to enforce the row limit. When the byte
+// limit is reached, it ends the page instead.
 type topReducer struct {
 	plan     *Plan
 	list     topList
@@ -97,9 +100,10 @@ func (t *topReducer) Rows(emit func(key []byte, r *kv.Record)) error {
 	return nil
 }
 
-// sorted is inOrder for an order that no index gives. Each pass over the matches yields one top list.
+// sorted is the part of inOrder for an order that no index provides. Each pass over the matches produces one
+// top list.
 func (r *Run) sorted(ctx context.Context, visit func(Record) bool) (more bool, err error) {
-	r.order.mustSort = true // also if the query has to turn to another index
+	r.order.mustSort = true // even if the query switches to another index
 	for r.wanted > 0 {
 		if err := r.open(ctx); err != nil {
 			return false, err
@@ -115,7 +119,7 @@ func (r *Run) sorted(ctx context.Context, visit func(Record) bool) (more bool, e
 	return true, nil
 }
 
-// deliverSorted hands visit the records of a top list that all shards have contributed to.
+// deliverSorted calls visit for the records of the top list, once all shards have contributed to it.
 func (r *Run) deliverSorted(visit func(Record) bool) (more bool, _ error) {
 	r.top.trim()
 	if r.top.dropped && r.limit == 0 && r.order.paths != nil {
@@ -133,7 +137,7 @@ func (r *Run) deliverSorted(visit func(Record) bool) (more bool, _ error) {
 	return r.top.dropped, nil
 }
 
-// sortRest prepares another pass over all matches, for the best of those within some ranks.
+// sortRest prepares another pass over all matches, to find the top records within the given ranks.
 func (r *Run) sortRest(ranks expr.Span) {
 	r.torn = r.torn || r.movesInOrder()
 	r.order.ranks, r.order.mustSort = ranks, true
