@@ -39,7 +39,7 @@ func newCache(bytes int64) (*cache, error) {
 		n *= 2
 	}
 	if bytes < SmallestBytes {
-		return nil, fmt.Errorf("row cache of %d bytes: at least %d are needed", bytes, SmallestBytes)
+		return nil, fmt.Errorf("a row cache of %d bytes is too small: the minimum is %d bytes", bytes, SmallestBytes)
 	}
 	each := int(bytes) / n / chunkBytes * chunkBytes
 	memory, err := syscall.Mmap(-1, 0, n*each, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)

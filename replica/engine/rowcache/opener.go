@@ -74,10 +74,11 @@ func (o *Opener) Close() error {
 }
 
 var (
-	hitsDesc    = prometheus.NewDesc("arion_row_cache_hits_total", "Reads answered by the row cache.", nil, nil)
-	missesDesc  = prometheus.NewDesc("arion_row_cache_misses_total", "Reads that the row cache left to the engine.", nil, nil)
+	hitsDesc   = prometheus.NewDesc("arion_row_cache_hits_total", "Reads answered by the row cache.", nil, nil)
+	missesDesc = prometheus.NewDesc("arion_row_cache_misses_total",
+		"Reads that missed the row cache and went to the storage engine.", nil, nil)
 	recordsDesc = prometheus.NewDesc("arion_row_cache_records", "Records in the row cache.", nil, nil)
-	bytesDesc   = prometheus.NewDesc("arion_row_cache_bytes", "Memory of the row cache in use.", nil, nil)
+	bytesDesc   = prometheus.NewDesc("arion_row_cache_bytes", "Memory used by the row cache.", nil, nil)
 )
 
 // Describe implements prometheus.Collector, for the base too if that is one.
