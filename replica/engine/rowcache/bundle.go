@@ -13,18 +13,22 @@ import (
 )
 
 const (
-	// maxBundle bounds a bundle in bytes. With its key it fits the half of a chunk that eviction frees.
+	// maxBundle is the maximum size of a bundle in bytes. Together with its key, a bundle fits in the half
+	// chunk that an eviction frees.
 	maxBundle = 24 << 10
-	// maxPassed is the longest run of deleted entries that is stepped over for a bundle, which nobody has asked for.
+	// maxPassed is the longest run of deleted entries that is skipped while building a bundle. It is low
+	// because the reader did not ask for the whole hash key.
 	maxPassed = 256
-	// retryLarge says at one in how many chances a hash key is tried again that was too large.
+	// A hash key that was too large to cache is retried on one in retryLarge opportunities.
 	retryLarge = 1024
-	// candidateBytes of the cache give room to remember one hash key that has missed. So a key gets in only if it
-	// comes back well before it would be evicted, and even reads of a large table seldom pay for a bundle.
+	// The cache remembers one recently missed hash key per candidateBytes of its size. A hash key is therefore
+	// admitted only if it is read again well before it would have been evicted, and uniform reads of a large
+	// table rarely incur the cost of building a bundle.
 	candidateBytes = 32 << 10
 )
 
-// bundle is all rows of a small hash key as they are stored, so readers judge expiry, wipes and rules as ever.
+// A bundle holds all rows of a small hash key in their stored form, so readers apply expiry, wipes and
+// deferred rules as usual.
 //
 //	┌───────────────────────┬───────────────────────────────────────────────────────┐
 //	│ key, value, key, …    │ u16 LE: where each key and value begins, and their end │
@@ -45,7 +49,7 @@ func (b bundle) row(i int) (stored, value []byte) {
 	return b[b.number(at):middle], b[middle:b.number(at+2*offsetBytes)]
 }
 
-// search returns the first row whose key is not below bound.
+// search returns the index of the first row whose key is greater than or equal to bound.
 func (b bundle) search(bound []byte) int {
 	return sort.Search(b.rows(), func(i int) bool {
 		stored, _ := b.row(i)
@@ -53,7 +57,7 @@ func (b bundle) search(bound []byte) int {
 	})
 }
 
-// bundleBuffer holds a reader's own copy of a bundle.
+// A bundleBuffer holds a reader's private copy of a bundle.
 type bundleBuffer struct {
 	bundle
 	starts []byte
@@ -62,8 +66,8 @@ type bundleBuffer struct {
 
 var bundleBuffers = sync.Pool{New: func() any { return new(bundleBuffer) }}
 
-// fromBundle returns an iterator over a cached bundle, or over one that it caches now. With nil the read is left to
-// the engine, which also reports any failure.
+// fromBundle returns an iterator over the hash key's cached bundle, building and caching the bundle first if
+// that is worthwhile. If it returns nil, the caller must read from the engine, which also reports any error.
 func (e *cached) fromBundle(k *hashKey, o *engine.IterOptions) engine.Iter {
 	b := bundleBuffers.Get().(*bundleBuffer)
 	var hit bool
@@ -75,7 +79,8 @@ func (e *cached) fromBundle(k *hashKey, o *engine.IterOptions) engine.Iter {
 	return &bundleIter{e: e, b: b, from: b.search(o.Lower), to: b.search(o.Upper), reverse: o.Reverse, valuePrefix: o.ValuePrefix}
 }
 
-// admit reads a hash key into b and caches it, if that is worthwhile. It reports whether b has it.
+// admit reads a hash key into b and caches it, if that is worthwhile. It reports whether b now contains the
+// hash key.
 func (e *cached) admit(k *hashKey, b *bundleBuffer, o *engine.IterOptions) bool {
 	if !k.deservesBundle() {
 		return false
@@ -92,7 +97,8 @@ func (e *cached) admit(k *hashKey, b *bundleBuffer, o *engine.IterOptions) bool 
 	return err == nil
 }
 
-// deservesBundle notes a miss, and reports whether the hash key has had another shortly before, and no write since.
+// deservesBundle records a cache miss, and reports whether the hash key should be cached: it must have missed
+// recently, and not have been written since.
 func (k *hashKey) deservesBundle() bool {
 	s := k.shard
 	s.mu.Lock()
@@ -112,7 +118,7 @@ func (s *shard) candidateLocked(hash uint64) *uint64 {
 	return &s.candidates[uint32(hash)%uint32(len(s.candidates))]
 }
 
-// read makes the bundle of a hash key, or fails with engine.ErrTooMuch.
+// read builds the bundle for a hash key. It returns engine.ErrTooMuch if the hash key is too large.
 func (b *bundleBuffer) read(e engine.Engine, prefix []byte, o *engine.IterOptions) error {
 	it, err := e.NewIter(engine.IterOptions{
 		Lower: prefix, Upper: key.Successor(prefix), ValuePrefix: maxBundle, MaxPassed: maxPassed,
@@ -147,11 +153,11 @@ func (b *bundleBuffer) add(field []byte) {
 	b.bundle = append(b.bundle, field...)
 }
 
-// bundleIter walks over some rows of a bundle.
+// A bundleIter iterates over a range of rows in a bundle.
 type bundleIter struct {
 	e           *cached
 	b           *bundleBuffer // nil once closed
-	from, to    int           // the rows that are left
+	from, to    int           // indexes of the remaining rows
 	reverse     bool
 	valuePrefix int
 }

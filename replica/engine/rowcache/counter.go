@@ -10,14 +10,15 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// maxTries bounds the attempts to open an iterator between two writes to counted sections.
+// maxTries limits how often opening a counting iterator is retried because a concurrent write changed a
+// cached section.
 const maxTries = 8
 
-// known is what the cache has of a hash key's count at one moment.
+// known is the cached part of a hash key's record count at one point in time.
 type known struct {
-	whole bool   // nothing is left to count
-	live  uint64 // outside of the stale sections
-	tally *tally // or nil
+	whole bool   // the count is complete; no rows need to be read
+	live  uint64 // live records outside the stale sections
+	tally *tally // nil if the hash key has no tally
 	stale []int
 }
 
@@ -39,7 +40,8 @@ func (k *hashKey) known(nowMS uint64) known {
 	return known{}
 }
 
-// stillKnown reports whether no write has begun in the sections that were not stale.
+// stillKnown reports whether the sections that were valid in was are still valid, which means that no write
+// to them has started.
 func (k *hashKey) stillKnown(was known, nowMS uint64) bool {
 	k.shard.mu.Lock()
 	defer k.shard.mu.Unlock()
@@ -47,7 +49,7 @@ func (k *hashKey) stillKnown(was known, nowMS uint64) bool {
 	return k.tallyLocked() == was.tally && len(stale) == len(was.stale) && k.of.all.Load() <= was.tally.asOf
 }
 
-// spans returns those of the sections that are not stale. The hash key ends at upper.
+// spans returns the key spans of the sections that are not stale. upper is the end of the hash key.
 func (n known) spans(upper []byte) (spans []kv.Span) {
 	sections, from := n.tally.sections, 0
 	for _, i := range n.stale {
@@ -62,8 +64,9 @@ func (n known) spans(upper []byte) (spans []kv.Span) {
 	return spans
 }
 
-// newCounter opens a walk over a whole hash key with IterOptions.Counts. The sections that it skips are unchanged
-// in its view, so the total is that of one moment.
+// newCounter opens an iterator over a whole hash key for IterOptions.Counts. The iterator skips the sections
+// whose counts are cached. Those sections are unchanged in the iterator's view, so the total is consistent
+// with a single point in time.
 func (e *cached) newCounter(k hashKey, o engine.IterOptions) (engine.Iter, error) {
 	for range maxTries {
 		n := k.known(o.GoneAtMS)
@@ -85,7 +88,7 @@ func (e *cached) newCounter(k hashKey, o engine.IterOptions) (engine.Iter, error
 func (e *cached) openCounter(k hashKey, o engine.IterOptions, n known) (_ engine.Iter, err error) {
 	k.prefix = bytes.Clone(k.prefix)
 	c := &counter{key: k, nowMS: o.GoneAtMS, sectionRows: e.cache.sectionRows, empty: count{toMS: math.MaxUint64}}
-	if len(o.Skip) > 0 { // what is skipped may have been alive a moment ago
+	if len(o.Skip) > 0 { // the skipped records may have been live at an earlier time
 		c.empty.fromMS = o.GoneAtMS
 	}
 	if n.tally == nil {
@@ -100,7 +103,7 @@ func (e *cached) openCounter(k hashKey, o engine.IterOptions, n known) (_ engine
 	return c, nil
 }
 
-// counted is the walk over a hash key whose count is known.
+// counted is an iterator for a hash key whose count is fully cached. It returns only the count, and no rows.
 type counted struct{ live int }
 
 // Next implements engine.Iter.
@@ -113,18 +116,19 @@ func (c *counted) Next(_, _ int, p *engine.Page) error {
 // Close implements engine.Iter.
 func (*counted) Close() {}
 
-// counter shows the rows that have to be counted, and counts them too. If it gets to their end, it caches the result.
+// A counter is an iterator that returns the rows whose count is not cached, and also counts them itself. If
+// it reaches the end, it caches the result.
 type counter struct {
 	engine.Iter
 	key         hashKey
 	nowMS       uint64
 	sectionRows int
-	empty       count // with which a section begins
+	empty       count // the initial count of a new section
 
-	former   []section // of the tally that the walk builds on
-	reached  int       // of them
-	stale    []int     // those that it has yet to reach
-	sections []section // so far
+	former   []section // sections of the cached tally that is being updated
+	reached  int       // number of former sections processed
+	stale    []int     // indexes of the stale sections not yet reached
+	sections []section // the new sections built so far
 	ended    bool
 }
 
@@ -145,7 +149,8 @@ func (c *counter) Next(maxRows, maxBytes int, p *engine.Page) error {
 	return nil
 }
 
-// reach goes through the former sections that begin at or before a key, and returns the records of those it skips.
+// reach advances through the cached sections that start at or before the key stored. It returns the number of
+// live records in the sections that the iterator skips.
 func (c *counter) reach(stored []byte) (skipped int) {
 	for ; c.reached < len(c.former) && bytes.Compare(c.former[c.reached].lower, stored) <= 0; c.reached++ {
 		if s := &c.former[c.reached]; len(c.stale) > 0 && c.stale[0] == c.reached {
@@ -170,7 +175,8 @@ func (c *counter) add(stored, value []byte) {
 	s := &c.sections[len(c.sections)-1]
 	s.rows++
 	s.add(value, c.nowMS)
-	if len(stored) == len(c.key.prefix) || malformed(value) { // every reader must see these
+	// never skip a string value or a malformed row, because every reader must see it
+	if len(stored) == len(c.key.prefix) || malformed(value) {
 		s.void()
 	}
 }

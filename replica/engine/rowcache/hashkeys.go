@@ -10,32 +10,33 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// stripes is the number of groups into which an engine's hash keys fall. A write keeps the reads that it overlaps
-// from caching any key of its group.
+// stripes is the number of groups into which an engine's hash keys are hashed. A write prevents concurrent
+// reads from caching any hash key in the same group.
 const stripes = 512
 
-// What the cache can hold of a hash key. The entries have one hash, and these offsets from hashKeys.id.
+// The kinds of cache entry for a hash key. They share one hash, and their IDs are these offsets from
+// hashKeys.id.
 const (
-	rowsEntry  = iota // all its rows; see bundle
-	countEntry        // the number of its records; see count
-	largeEntry        // no value: it was too large for a bundle. Writes leave this hint alone.
+	rowsEntry  = iota // all rows of the hash key; see bundle
+	countEntry        // the hash key's record count; see count
+	largeEntry        // an empty marker for a hash key that was too large for a bundle; writes do not remove it
 	entryKinds
 )
 
-// hashKeys keeps what is cached of an engine's hash keys in step with its writes, which it knows by their numbers
-// in cached.state.
+// hashKeys keeps the cached data of an engine's hash keys consistent with its writes. Writes are identified
+// by their sequence numbers from cached.state.
 type hashKeys struct {
 	id atomic.Uint32
-	// watched is set by the first read. Until then writes have nothing to take out.
+	// watched is set by the first cacheable read. Until then, writes have nothing to invalidate.
 	watched atomic.Bool
 	watch   sync.Once
 
-	settled writeNumber          // all writes up to this one have ended
-	all     writeNumber          // the last that may have changed any hash key
-	written [stripes]writeNumber // the last that has changed a key of each group
+	settled writeNumber          // all writes up to this one have finished
+	all     writeNumber          // the last write that may have changed any hash key
+	written [stripes]writeNumber // for each group, the last write that changed one of its hash keys
 }
 
-// writeNumber never falls.
+// A writeNumber is an atomic write sequence number that never decreases.
 type writeNumber struct{ atomic.Uint64 }
 
 func (w *writeNumber) raise(to uint64) {
@@ -44,14 +45,14 @@ func (w *writeNumber) raise(to uint64) {
 	}
 }
 
-// hashKey is the place of a hash key in the cache.
+// A hashKey identifies a hash key's location in the cache.
 type hashKey struct {
-	prefix []byte // of its stored keys
+	prefix []byte // common prefix of its stored keys
 	id     uint32
 	hash   uint64
 	shard  *shard
 	of     *hashKeys
-	// asOf is a write that an iterator sees, with all before it, if it is opened from now on.
+	// asOf is a write sequence number. Any iterator opened from now on sees that write and all earlier ones.
 	asOf uint64
 }
 
@@ -63,30 +64,32 @@ func (e *cached) locate(prefix []byte) hashKey {
 	return k
 }
 
-// lastWrite is no lower than the last write that has begun to change the hash key.
+// lastWrite returns an upper bound on the sequence number of the last write that has started to change the
+// hash key.
 func (k *hashKey) lastWrite() uint64 {
 	return max(k.of.all.Load(), k.of.written[k.hash%stripes].Load())
 }
 
-// unchanged reports whether what was read since locate may be cached. The shard must be locked.
+// unchanged reports whether the hash key has not been written since locate, so that data read since then may
+// be cached. The caller must hold the cache shard's lock.
 func (k *hashKey) unchanged() bool { return k.lastWrite() <= k.asOf }
 
-// prefixOf returns the slot, length and hash key with which a stored key begins, or nil if it has no hash key
-// that the cache could hold.
+// prefixOf returns the prefix of a stored key that consists of slot, length and hash key. It returns nil if
+// the key has no cacheable hash key.
 func prefixOf(stored []byte) []byte {
 	const head = key.SlotLen + 2
 	if len(stored) < head {
 		return nil
 	}
 	n := head + int(binary.BigEndian.Uint16(stored[key.SlotLen:]))
-	if n == head || n > min(len(stored), maxRecord) { // internal keys claim the greatest length
+	if n == head || n > min(len(stored), maxRecord) { // internal keys appear to have the maximum length
 		return nil
 	}
 	return stored[:n:n]
 }
 
-// confinedTo returns the prefix of the hash key in which all of a range lies, or nil. whole says that the range
-// has all of that key.
+// confinedTo returns the prefix of the hash key that contains the entire range [lower, upper), or nil if
+// there is none. whole is set if the range covers the entire hash key.
 func confinedTo(lower, upper []byte) (prefix []byte, whole bool) {
 	if prefix = prefixOf(lower); prefix == nil || bytes.HasPrefix(upper, prefix) {
 		return prefix, false
@@ -108,7 +111,7 @@ func (e *cached) NewIter(o engine.IterOptions) (engine.Iter, error) {
 	}
 	e.hashKeys.watch.Do(func() {
 		e.hashKeys.watched.Store(true)
-		e.hashKeys.all.raise(e.state.Load() / writeBegun) // the writes that may not have seen it
+		e.hashKeys.all.raise(e.state.Load() / writeBegun) // covers the writes that may have missed the flag
 	})
 	k := e.locate(prefix)
 	if o.Counts && whole && !o.Reverse {
@@ -122,7 +125,8 @@ func (e *cached) NewIter(o engine.IterOptions) (engine.Iter, error) {
 	return e.Engine.NewIter(o)
 }
 
-// takeOutHashKeys evicts what the write with this number is about to make untrue.
+// takeOutHashKeys invalidates the cached data of the hash keys that b is about to change. write is the
+// batch's sequence number.
 func (e *cached) takeOutHashKeys(b *engine.Batch, write uint64) {
 	b.Each(func(kind engine.Kind, first, end []byte) {
 		prefix, last := prefixOf(first), first
@@ -150,8 +154,8 @@ func (e *cached) takeOutHashKeys(b *engine.Batch, write uint64) {
 	})
 }
 
-// forgetHashKeys makes all that is cached of the engine's hash keys unreachable, for a write that is under way.
+// forgetHashKeys invalidates the cached data of all the engine's hash keys, on behalf of a write in progress.
 func (e *cached) forgetHashKeys(write uint64) {
-	e.hashKeys.all.raise(write) // first, so that nothing older is cached under the new id
+	e.hashKeys.all.raise(write) // do this first, so that no stale data is cached under the new ID
 	e.hashKeys.id.Store(e.cache.ids.Add(entryKinds) - (entryKinds - 1))
 }

@@ -2,6 +2,7 @@ package rowcache
 
 import "syscall"
 
-// preferLargePages asks for huge pages. Records are looked up at random, so with small pages each
-// lookup would miss the processor's table of pages, too. A kernel without large ones serves as well.
+// preferLargePages asks the kernel to back memory with huge pages. Records are accessed at random, so with
+// small pages every lookup would also miss the TLB. Errors are ignored, because the cache works without huge
+// pages too.
 func preferLargePages(memory []byte) { _ = syscall.Madvise(memory, syscall.MADV_HUGEPAGE) }

@@ -2,5 +2,5 @@
 
 package rowcache
 
-// preferLargePages does nothing: only Linux takes this advice.
+// preferLargePages does nothing, because only Linux supports this hint.
 func preferLargePages([]byte) {}

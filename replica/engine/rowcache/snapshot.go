@@ -6,11 +6,12 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// snapshot uses the cache's single records until the next write begins.
+// A snapshot serves point lookups from the row cache for as long as no write has started since it was
+// created.
 type snapshot struct {
 	engine.Snapshot
 	e      *cached
-	state  uint64 // from before the snapshot was taken
+	state  uint64 // cached.state just before the snapshot was taken
 	closed atomic.Bool
 }
 
@@ -24,7 +25,7 @@ func (e *cached) NewSnapshot(o engine.SnapshotOptions) (engine.Snapshot, error) 
 	return &snapshot{Snapshot: s, e: e, state: state}, nil
 }
 
-// current reports whether the engine is still as the snapshot shows it.
+// current reports whether the snapshot is open and the engine has not been written since it was taken.
 func (s *snapshot) current() bool { return s.e.state.Load() == s.state && !s.closed.Load() }
 
 // Get implements engine.Snapshot.

@@ -12,20 +12,23 @@ import (
 )
 
 const (
-	// tallyShare is the part of the cache's size that tallies may take in the Go heap.
+	// tallyShare limits tallies, which live in the Go heap, to 1/tallyShare of the cache's size.
 	tallyShare = 16
-	// sectionRows is how many rows are counted again after a write to one of them: a third of a millisecond.
+	// sectionRows is the number of rows in a section. A write to any of them means that all are recounted,
+	// which takes about a third of a millisecond.
 	sectionRows = 1024
 )
 
-// count is the number of live records among some rows. It holds from one Unix millisecond to another, both inclusive.
+// A count is the number of live records in a set of rows. It is valid from fromMS through toMS, in Unix
+// milliseconds.
 type count struct{ live, fromMS, toMS uint64 }
 
 const countBytes = 24
 
 func (c count) holdsAt(ms uint64) bool { return c.fromMS <= ms && ms <= c.toMS }
 
-// add counts a stored record as of nowMS.
+// add includes a stored record in the count as of nowMS, and narrows the count's period of validity according
+// to the record's expiry.
 func (c *count) add(stored []byte, nowMS uint64) {
 	switch lastMS := record.LastMSOf(stored); {
 	case lastMS == 0:
@@ -37,7 +40,7 @@ func (c *count) add(stored []byte, nowMS uint64) {
 	}
 }
 
-// void makes the count hold at no time.
+// void makes the count invalid at all times.
 func (c *count) void() { c.fromMS = math.MaxUint64 }
 
 func (c count) appendTo(dst []byte) []byte {
@@ -50,37 +53,41 @@ func decodeCount(b []byte) count {
 	return count{order.Uint64(b), order.Uint64(b[8:]), order.Uint64(b[16:])}
 }
 
-// section is the rows of a hash key from lower on, up to the next section.
+// A section is the rows of a hash key from the key lower up to the start of the next section.
 type section struct {
 	lower []byte
 	rows  int
 	count
 }
 
-// tally is the count of a large hash key in sections, all from one view of the engine. A write marks its section, and
-// reads nothing. The next count then walks only over the sections that were marked, or in which a record has expired.
+// A tally caches the record count of a large hash key, divided into sections that were all counted from one
+// view of the engine. A write only marks its section as stale, and reads nothing. The next count then scans
+// only the sections that are marked or in which a record has expired.
 type tally struct {
 	id       uint32
-	sections []section // the first begins at the key's prefix
-	asOf     uint64    // the view had all writes up to this one
+	sections []section // the first section starts at the hash key's prefix
+	asOf     uint64    // the view included all writes up to this sequence number
 	bytes    int
-	// written has the last write to each section, or a later one. Nothing else changes, and shard.mu guards it.
+	// written holds, for each section, an upper bound on the sequence number of its last write. It is the only
+	// mutable field, and is guarded by shard.mu.
 	written []uint64
 }
 
-// find returns the section of a key that is not below the first.
+// find returns the index of the section that contains the key stored, which must not precede the first
+// section.
 func (t *tally) find(stored []byte) int {
 	return sort.Search(len(t.sections), func(i int) bool { return bytes.Compare(t.sections[i].lower, stored) > 0 }) - 1
 }
 
-// mark notes a write to the keys from first to last.
+// mark records a write to the keys from first through last.
 func (t *tally) mark(first, last []byte, write uint64) {
 	for i := t.find(first); i < len(t.sections) && bytes.Compare(t.sections[i].lower, last) <= 0; i++ {
 		t.written[i] = max(t.written[i], write)
 	}
 }
 
-// stale returns the sections that must be counted again, and the live records of the others.
+// stale returns the indexes of the sections that must be recounted, and the number of live records in all
+// other sections.
 func (t *tally) stale(nowMS uint64) (sections []int, others uint64) {
 	for i := range t.sections {
 		if s := &t.sections[i]; t.written[i] > t.asOf || !s.holdsAt(nowMS) {
@@ -92,7 +99,7 @@ func (t *tally) stale(nowMS uint64) (sections []int, others uint64) {
 	return sections, others
 }
 
-// inherit takes over the marks of the writes that t may not have seen.
+// inherit copies from old the marks of the writes that t's view may not include.
 func (t *tally) inherit(old *tally) {
 	for i, write := range old.written {
 		if write <= t.asOf {
@@ -107,7 +114,7 @@ func (t *tally) inherit(old *tally) {
 	}
 }
 
-// join merges neighbours in place that have at most so many rows together.
+// join merges adjacent sections, in place, as long as their combined size is at most rows.
 func join(sections []section, rows int) []section {
 	joined := sections[:1]
 	for _, s := range sections[1:] {
@@ -139,8 +146,9 @@ func (k *hashKey) tallyLocked() *tally {
 	return nil
 }
 
-// keepCount caches the sections of a whole hash key, which were counted since it was located. A single one is an
-// entry like a record. Too many are joined, so the largest keys have longer sections.
+// keepCount caches the section counts of a whole hash key, which must have been counted after k was located.
+// A single section is stored as an ordinary cache entry. If there are too many sections, they are merged, so
+// very large hash keys have longer sections.
 func (k *hashKey) keepCount(sections []section, rows int) {
 	s := k.shard
 	for sections = join(sections, rows); len(sections) > 1 && tallyBytes(sections) > s.tallyBudget()/2; {
@@ -157,16 +165,16 @@ func (k *hashKey) keepCount(sections []section, rows int) {
 	s.removeLocked(k.hash, k.id+countEntry, k.prefix)
 	if len(sections) > 1 {
 		k.addTallyLocked(sections, old)
-	} else if k.unchanged() { // at its first miss, since it saves a whole walk for a few bytes
+	} else if k.unchanged() { // cache it on the first miss, because a few bytes save a whole scan
 		s.addLocked(k.hash, k.id+countEntry, k.prefix, sections[0].appendTo(make([]byte, 0, countBytes)))
 	}
 }
 
-// addTallyLocked evicts other tallies at random until the new one fits.
+// addTallyLocked caches a new tally, evicting other tallies at random until it fits.
 func (k *hashKey) addTallyLocked(sections []section, old *tally) {
 	s := k.shard
 	t := &tally{id: k.id, sections: slices.Clone(sections), asOf: k.asOf, bytes: tallyBytes(sections)}
-	if old == nil { // nobody has noted where the writes during the walk went
+	if old == nil { // there is no record of which sections were written during the scan
 		t.written = slices.Repeat([]uint64{k.lastWrite()}, len(sections))
 	} else {
 		t.written = make([]uint64, len(sections))
