@@ -13,67 +13,69 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// Base is the stored records of one hash key, below a Buffer. The methods beside the Source's are as in an object.Store.
+// Base provides the stored records of one hash key, underneath a Buffer. Fieldless and EagerLimit have the
+// same meaning as in object.Store.
 type Base interface {
 	object.Source
 	Fieldless() bool
 	EagerLimit(expiry bool) int
 }
 
-// Buffer collects the changes of one hash key as effects, and shows them in front of the stored records. It is a Store
-// and an object.Store.
+// A Buffer collects changes to one hash key as a list of effects, and overlays them on the stored records for
+// reads. It implements Store and object.Store.
 type Buffer struct {
 	base  Base
 	now   Moment
 	rules Rules
 	meter *Meter
 	names arena
-	saved bool // a Savepoint shares the effects
+	saved bool // a Savepoint shares the effects slice
 
 	changes
 
-	// These are derived from the effects when they are needed.
-	latest  keyindex.Index        // of the puts and removes, by sort key
-	puts    *btree.BTreeG[placed] // those in force among effects[:ordered]
+	// These indexes are built lazily from the effects.
+	latest  keyindex.Index        // index of the puts and removes by sort key
+	puts    *btree.BTreeG[placed] // the puts in effects[:ordered] that have not been superseded
 	ordered int
 }
 
 type changes struct {
 	effects []txn.Effect
-	expiry  *txn.Effect // of the stored fields, if it has changed; see ExpireFields
-	fields  bool        // an effect puts a record with a sort key
+	expiry  *txn.Effect // the new expiry of the stored fields, if it has changed; see ExpireFields
+	fields  bool        // some effect puts a record that has a sort key
 	ranges  []int
-	lowest  int    // no put so far has a lower sort key than this one; none if there is no put
-	floor   []byte // all stored fields below this sort key are replaced or removed
+	lowest  int    // index of the put with the lowest sort key, or none if there is no put
+	floor   []byte // all stored fields below this sort key have been replaced or removed
 }
 
-// Savepoint is a state of a Buffer.
+// A Savepoint is a state of a Buffer that Rollback can restore.
 type Savepoint changes
 
 const none = keyindex.None
 
-// NewBuffer returns an empty Buffer without limits.
+// NewBuffer returns an empty Buffer that enforces no limits.
 func NewBuffer(base Base, nowMS uint64) *Buffer {
 	return &Buffer{base: base, now: Moment{NowMS: nowMS}, changes: changes{lowest: none}}
 }
 
-// Savepoint returns the present state.
+// Savepoint returns the current state, for a later Rollback.
 func (b *Buffer) Savepoint() Savepoint {
 	b.saved = true
 	return Savepoint(b.changes)
 }
 
-// Rollback takes back all changes since a savepoint. Later savepoints become invalid.
+// Rollback undoes all changes made since the savepoint. Later savepoints become invalid.
 func (b *Buffer) Rollback(to Savepoint) {
 	b.changes, b.latest, b.puts, b.ordered = changes(to), keyindex.Index{}, nil, 0
 }
 
-// ChangedSince reports whether there has been a change since a savepoint.
+// ChangedSince reports whether the Buffer has changed since the savepoint s.
 func (b *Buffer) ChangedSince(s Savepoint) bool {
 	return len(b.effects) != len(s.effects) || b.expiry != s.expiry
 }
 
-// Effects returns the changes. The effect of ExpireFields goes first, so it concerns only the stored fields.
+// Effects returns the buffered changes. The effect of ExpireFields comes first, so that it applies only to
+// the stored fields.
 func (b *Buffer) Effects() []txn.Effect {
 	if b.expiry == nil || len(b.ranges) > 0 {
 		return b.effects
@@ -104,7 +106,7 @@ func (b *Buffer) add(e txn.Effect) {
 	b.effects = keyindex.Append(b.effects, e)
 }
 
-// lastEffect returns the index of the last effect that concerns a sort key, or none.
+// lastEffect returns the index of the last effect that affects sortKey, or none.
 func (b *Buffer) lastEffect(sortKey []byte) int {
 	if len(b.effects) == 0 {
 		return none
@@ -115,7 +117,7 @@ func (b *Buffer) lastEffect(sortKey []byte) int {
 	return max(last, b.lastRange(sortKey))
 }
 
-// lastRange is lastEffect for the removals of ranges alone.
+// lastRange returns the index of the last range removal that covers sortKey, or none.
 func (b *Buffer) lastRange(sortKey []byte) int {
 	for _, i := range slices.Backward(b.ranges) {
 		if e := &b.effects[i]; bytes.Compare(e.SortKey, sortKey) <= 0 && (len(e.Value) == 0 || bytes.Compare(sortKey, e.Value) < 0) {
@@ -125,7 +127,7 @@ func (b *Buffer) lastRange(sortKey []byte) int {
 	return none
 }
 
-// shows returns the live record that an effect leaves.
+// shows returns the record that results from the given effect, and whether that record is live.
 func (b *Buffer) shows(effect int) (object.Record, bool) {
 	e := &b.effects[effect]
 	if e.Kind != kv.KindPut || HeaderAfter(e, record.Header{}).ExpiredAt(record.SecondsAt(b.now.NowMS)) {
@@ -134,7 +136,7 @@ func (b *Buffer) shows(effect int) (object.Record, bool) {
 	return recordOf(e, b.now.NowMS), true
 }
 
-// stored returns a stored record as ExpireFields has left it.
+// stored returns the stored record r, with any expiry set by ExpireFields applied.
 func (b *Buffer) stored(sortKey []byte, r object.Record) object.Record {
 	if b.expiry != nil && len(sortKey) > 0 && !r.Over(b.now.NowMS) {
 		r.KeyMS = b.expiry.Exact.KeyMS
@@ -155,12 +157,13 @@ func (b *Buffer) Get(sortKey []byte) (object.Record, bool, error) {
 	return b.stored(sortKey, r), true, err
 }
 
-// firstField is the lowest sort key of a field.
+// firstField is the smallest sort key that a field can have.
 var firstField = []byte{0}
 
 // KeyExpiry implements Store.
 func (b *Buffer) KeyExpiry() (uint64, error) {
-	for i := len(b.effects) - 1; i >= 0 && b.fields; i-- { // all fields agree, and this one needs no walk
+	// all fields have the same key expiry, so a buffered one avoids a scan
+	for i := len(b.effects) - 1; i >= 0 && b.fields; i-- {
 		if e := &b.effects[i]; e.Kind == kv.KindPut && len(e.SortKey) > 0 {
 			if r, found := b.shows(b.lastEffect(e.SortKey)); found && !r.Over(b.now.NowMS) {
 				return r.KeyMS, nil
@@ -173,7 +176,7 @@ func (b *Buffer) KeyExpiry() (uint64, error) {
 	return ms, err
 }
 
-// KeyExpiry walks to the first live field of a hash key, and returns the expiry of the hash key that it has.
+// KeyExpiry returns the expiry of a hash key, which it reads from the key's first live field.
 func KeyExpiry(s object.Source, nowMS uint64) (ms uint64, found bool, err error) {
 	err = s.Walk(firstField, false, func(_ []byte, r object.Record) bool {
 		if !r.Over(nowMS) {
@@ -184,7 +187,8 @@ func KeyExpiry(s object.Source, nowMS uint64) (ms uint64, found bool, err error)
 	return ms, found, err
 }
 
-// Fetch implements object.Source. The stored records must not change while the Buffer is used.
+// Fetch implements object.Source. It does nothing, because the stored records must not change while the
+// Buffer is in use.
 func (*Buffer) Fetch(object.List) error { return nil }
 
 // Put implements object.Store.
@@ -197,10 +201,12 @@ func (b *Buffer) Delete(name []byte) {
 	b.add(txn.Effect{Kind: kv.KindRemove, SortKey: b.names.clone(name)})
 }
 
-// Fieldless implements object.Store. It leaves the work that Walk counts alone: replicas may differ in what they know.
+// Fieldless implements object.Store. It does not affect the work that Walk counts, because its answer may
+// differ between replicas.
 func (b *Buffer) Fieldless() bool { return len(b.effects) == 0 && b.base.Fieldless() }
 
-// EagerLimit implements object.Store. Once a step has many effects, it deletes further hash keys as ranges.
+// EagerLimit implements object.Store. Once a step has many effects, the limit drops to 1, so that further
+// hash keys are deleted as ranges.
 func (b *Buffer) EagerLimit(expiry bool) int {
 	if !expiry && b.meter != nil && b.meter.effects > MaxEffects/2 {
 		return 1
@@ -213,8 +219,8 @@ func (b *Buffer) DeleteFields() error {
 	return b.Change(txn.Effect{Kind: kv.KindRemoveRange, SortKey: firstField})
 }
 
-// ExpireFields implements object.Store. It changes the puts so far, and notes the effect for the stored fields, if any
-// of them are left.
+// ExpireFields implements object.Store. It updates the expiry of the buffered puts, and records an effect for
+// the stored fields if any remain.
 func (b *Buffer) ExpireFields(keyMS uint64) error {
 	if b.rules.Has(NoLargeExpiry) {
 		return object.ErrTooMuch
@@ -227,7 +233,7 @@ func (b *Buffer) ExpireFields(keyMS uint64) error {
 			e.Exact.KeyMS = keyMS
 		}
 	}
-	if len(b.ranges) > 0 { // operations remove all fields or no range
+	if len(b.ranges) > 0 { // operations only use a range to remove all fields, so no stored field remains
 		return nil
 	}
 	formerMS, found, err := KeyExpiry(b.base, b.now.NowMS)

@@ -9,7 +9,7 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// holds evaluates a condition on a record. For kv.IfVersion, an absent record has version 0.
+// holds evaluates a condition on a record. For kv.IfVersion, a missing record has version 0.
 func holds(c *kv.Condition, rec *object.Record, exists bool) kv.Status {
 	if c.Test == kv.IfVersion {
 		return met(rec.Version == binary.BigEndian.Uint64(c.Operand))
@@ -17,11 +17,11 @@ func holds(c *kv.Condition, rec *object.Record, exists bool) kv.Status {
 	return test(c.Test, rec.Value, exists, c.Operand, parserFor(c.Decimal))
 }
 
-// test returns OK if the test holds, Unmet if not, and Invalid if it compares integers
-// and there is other text.
+// test evaluates t on a value. It returns OK if the test passes, Unmet if it fails, and Invalid if t compares
+// integers and either side is not an integer.
 //
-// The cases rely on the order of the kv.Test constants: matches come first, then comparisons of
-// bytes, then comparisons of integers.
+// The cases rely on the order of the kv.Test constants: pattern matches come first, then byte comparisons,
+// then integer comparisons.
 func test(t kv.Test, value []byte, exists bool, operand []byte, parse integerParser) kv.Status {
 	switch {
 	case t == kv.IfAny:
@@ -52,7 +52,7 @@ func met(ok bool) kv.Status {
 	return kv.Unmet
 }
 
-// matches is for records that exist.
+// matches evaluates a pattern test on the value of an existing record.
 func matches(t kv.Test, value, operand []byte) bool {
 	switch t {
 	case kv.IfNotEmpty:
@@ -67,7 +67,8 @@ func matches(t kv.Test, value, operand []byte) bool {
 	return true // IfExists
 }
 
-// ordered judges the order of value and operand, as bytes or as integers.
+// ordered reports whether the comparison test t passes. order is the result of comparing the value with the
+// operand, either as bytes or as integers.
 func ordered(t kv.Test, order int) bool {
 	switch t {
 	case kv.IfLess, kv.IfIntLess:

@@ -1,10 +1,13 @@
-// Package eval gives the writes of model records their meaning: conditions, increments, the expiry that a record is
-// stored with, and which records can be seen. Package object does the same for the operations of Redis's clients.
+// Package eval defines the semantics of writes to tables of model records: conditions, increments, the expiry
+// that a record is stored with, and which records are visible. Package object does the same for Redis
+// operations.
 //
-// It has no engine and no clock. An [Evaluator] works on a [Store], which is either a shard that is changed at once, or
-// a [Buffer] whose changes can be taken back. Apply, dry runs, Redis's scripts and package fakekv all use it.
+// The package has no storage engine and no clock. An [Evaluator] works on a [Store], which is either a shard
+// that is modified immediately or a [Buffer] whose changes can be rolled back. Apply, dry runs, Redis scripts
+// and package fakekv all use it.
 //
-// Every result here is part of the log's format. A change needs a row in the table of [Rules].
+// Replaying the log must always give the same results, so the behaviour of this package is part of the log
+// format. Any change to it needs a new rule in [Rules].
 package eval
 
 import (
@@ -16,35 +19,36 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// Store has the records of one hash key, by their sort keys.
+// A Store provides the records of one hash key, addressed by sort key.
 type Store interface {
-	// Get returns a record that is alive in the present second. It is valid until the next call.
+	// Get returns a record if it is live in the current second. The result is valid until the next call.
 	Get(sortKey []byte) (r object.Record, found bool, err error)
-	// Change carries out an effect, and keeps its bytes.
+	// Change applies an effect. It retains the effect's byte slices.
 	Change(e txn.Effect) error
-	// KeyExpiry returns the expiry of the hash key, which its first live field has, or 0.
+	// KeyExpiry returns the hash key's expiry, as stored in its first live field, or 0 if it has none.
 	KeyExpiry() (ms uint64, err error)
-	// Moment returns the present one. A change may advance it.
+	// Moment returns the current Moment. A call of Change may advance it.
 	Moment() Moment
 }
 
-// Evaluator runs conditions and mutations on a Store. Its errors are the Store's.
+// An Evaluator runs conditions and mutations against a Store. Its methods return errors only from the Store.
 type Evaluator struct {
 	Store Store
 	Rules Rules
-	// Meter, unless it is nil, bounds the work.
+	// Meter, if not nil, limits the amount of work.
 	Meter *Meter
-	// FilterWork is the Meter.Work of the last Branch, if its conditions have a filter, and otherwise 0.
+	// FilterWork is the Meter.Work used by the last call of Branch if its conditions included a filter, and
+	// otherwise 0.
 	FilterWork int
 
-	hashKey  []byte // for filters
-	maxValue int    // for patches, if the write has a limit for all
+	hashKey  []byte // needed to evaluate filters
+	maxValue int    // value size limit for patches, if the write sets one for all mutations
 	sums     arena
 }
 
 var tooMuch = kv.Verdict{Status: kv.Invalid, Fault: object.TooMuch}
 
-// Test evaluates conditions, and returns the verdict on the first that does not hold.
+// Test evaluates the conditions in order, and returns the verdict for the first one that fails.
 func (e *Evaluator) Test(conditions []kv.Condition) (kv.Verdict, error) {
 	for i, c := range conditions {
 		rec, exists, err := e.Store.Get(c.SortKey)
@@ -71,8 +75,9 @@ func (e *Evaluator) Test(conditions []kv.Condition) (kv.Verdict, error) {
 	return kv.Verdict{}, nil
 }
 
-// Do carries out mutations in order, and appends the records of gets and increments to got. It stops at the first that
-// fails, which only an increment, a patch or the Meter can cause, and then leaves the earlier changes in the Store.
+// Do applies the mutations in order, and appends the results of gets and increments to got. It stops at the
+// first failure, which can only come from an increment, a patch or the Meter. Earlier changes then remain in
+// the Store.
 func (e *Evaluator) Do(mutations []kv.Mutation, got *[]kv.Got) (kv.Verdict, error) {
 	for i := range mutations {
 		fault, err := e.mutate(&mutations[i], got)
@@ -86,7 +91,7 @@ func (e *Evaluator) Do(mutations []kv.Mutation, got *[]kv.Got) (kv.Verdict, erro
 	return kv.Verdict{}, nil
 }
 
-// Mutate carries out w if its condition holds.
+// Mutate applies w if its condition holds.
 func (e *Evaluator) Mutate(w *kv.Mutate, out *kv.Outcome) error {
 	if w.If.Test != kv.NoTest {
 		rec, exists, err := e.Store.Get(w.If.SortKey)
@@ -102,7 +107,8 @@ func (e *Evaluator) Mutate(w *kv.Mutate, out *kv.Outcome) error {
 	return err
 }
 
-// Branch tests the conditions of w, and returns what is to be done. That is nothing if the status is Invalid.
+// Branch tests the conditions of w, and returns the mutations to apply: w.Then or w.Else. It returns none if
+// the status is Invalid.
 func (e *Evaluator) Branch(w *kv.Txn) ([]kv.Mutation, kv.Status, error) {
 	v, err := e.testTxn(w)
 	switch v.Status {
@@ -114,7 +120,8 @@ func (e *Evaluator) Branch(w *kv.Txn) ([]kv.Mutation, kv.Status, error) {
 	return nil, v.Status, err
 }
 
-// testTxn meters only conditions that have a filter, since earlier logs have others beyond any limit.
+// testTxn tests the conditions of w. It enforces the work limit only if they include a filter, because logs
+// from earlier releases contain other conditions that exceed any limit.
 func (e *Evaluator) testTxn(w *kv.Txn) (kv.Verdict, error) {
 	if e.FilterWork = 0; !kv.HasFilter(w.If) {
 		return e.Test(w.If)
@@ -125,7 +132,7 @@ func (e *Evaluator) testTxn(w *kv.Txn) (kv.Verdict, error) {
 	return v, err
 }
 
-// Add carries out w on the record with a sort key.
+// Add applies the increment w to the record with the given sort key.
 func (e *Evaluator) Add(sortKey []byte, w *kv.Add, out *kv.Outcome) error {
 	rec, exists, err := e.Store.Get(sortKey)
 	if err != nil {
@@ -186,7 +193,7 @@ func gotOf(r object.Record, exists bool) kv.Got {
 	return kv.Got{Exists: exists, Record: kv.Record{Value: r.Value, Expire: headerWith(r.Expiry).Expire, Version: r.Version, WriteTimeMS: r.WriteTimeMS}}
 }
 
-// arena saves small copies an allocation each. It never overwrites them.
+// An arena allocates small copies from larger chunks, to save allocations. It never overwrites a copy.
 type arena []byte
 
 func (a *arena) clone(b []byte) []byte {

@@ -10,36 +10,41 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// Visible reports whether clients see a stored record in a second since key.EpochUnix: it has not expired, is no
-// tombstone, and no wipe or truncation hides it. The other arguments are from its header, as the deferred rules leave it.
-// Without a value, truncations of sets are not considered.
+// Visible reports whether a stored record is visible to clients at nowSec, in seconds since key.EpochUnix. A
+// record is visible if it has not expired, is not a tombstone, and is not hidden by a wipe or truncation.
+// expire, version and writtenMS come from its header, after applying deferred rules. If no value is given,
+// truncations of sets are ignored.
 func Visible(nowSec uint32, drops *kv.Drops, stored, value []byte, expire uint32, version, writtenMS uint64) bool {
 	return (expire == 0 || expire > nowSec) && (drops == nil || !row.Dropped(drops, stored, value, version, writtenMS))
 }
 
-// VisibleAtMS is Visible for the clients that count in Unix milliseconds, to whom a record expires within its last
-// second.
+// VisibleAtMS is like Visible, for clients that use Unix milliseconds. For them, a record can expire part of
+// the way through its last second.
 func VisibleAtMS(nowMS uint64, drops *kv.Drops, stored []byte, h *record.Header) bool {
 	return Visible(record.SecondsAt(nowMS), drops, stored, nil, h.Expire, h.Index, h.WriteTimeMS) && !h.Exact.Over(nowMS)
 }
 
-// Moment is all that the expiry of a write depends on beside the records.
+// A Moment holds everything, other than the stored records, that determines the expiry of a write.
 type Moment struct {
 	NowMS uint64
-	// KeysExpireMS is a time from which on no hash key has an expiry to inherit.
+	// KeysExpireMS is an upper bound on the expiries of all hash keys. From that time on, a new field has no
+	// expiry to inherit.
 	KeysExpireMS uint64
-	// DefaultTTL is the life in seconds of a record that is written without an expiry; 0 = unlimited.
+	// DefaultTTL is the lifetime, in seconds, of a record that is written without an expiry. 0 means unlimited.
 	DefaultTTL uint32
-	// RoundsUp keeps the default TTL from ending early. Pegasus's clients expect it to count from the last whole second.
+	// RoundsUp rounds the expiry up, so that the default TTL never ends early. It is off for Pegasus clients,
+	// which expect the TTL to count from the last whole second.
 	RoundsUp bool
 }
 
-// MayInherit reports whether a field that is written with an expiry has to look for the expiry of its hash key.
+// MayInherit reports whether a field written with the given expiry may inherit its hash key's expiry, which
+// must then be looked up.
 func (m Moment) MayInherit(expire uint32) bool {
 	return m.NowMS < m.KeysExpireMS && (expire == 0 || expire > record.SecondsAt(m.NowMS))
 }
 
-// OrDefault returns expire, or for 0 the end of the default TTL. Both are seconds since key.EpochUnix.
+// OrDefault returns expire if it is non-zero, and otherwise the expiry that the default TTL gives. Both are
+// in seconds since key.EpochUnix.
 func (m Moment) OrDefault(expire uint32) uint32 {
 	if expire > 0 || m.DefaultTTL == 0 {
 		return expire
@@ -50,14 +55,15 @@ func (m Moment) OrDefault(expire uint32) uint32 {
 	return uint32(min(uint64(record.SecondsAt(m.NowMS))+uint64(m.DefaultTTL), math.MaxUint32))
 }
 
-// Put stores a record as a kv.Put does.
+// Put stores a record with the semantics of kv.Put.
 func (e *Evaluator) Put(sortKey, value []byte, expire uint32) error {
 	_, err := e.put(sortKey, value, expire, false, object.Expiry{})
 	return err
 }
 
-// put stores a record with the expiry former if keeps is set, and otherwise with expire. A field then inherits the
-// expiry of its hash key, and a record without any gets the default TTL.
+// put stores a record. If keeps is set, the record keeps its previous expiry, former; otherwise it gets
+// expire. In addition, a field inherits its hash key's expiry, and a record that has no expiry at all gets
+// the default TTL.
 func (e *Evaluator) put(sortKey, value []byte, expire uint32, keeps bool, former object.Expiry) (txn.Effect, error) {
 	now, effect := e.Store.Moment(), txn.Effect{Kind: kv.KindPut, SortKey: sortKey, Value: value}
 	kept := headerWith(former)
@@ -89,7 +95,7 @@ func headerWith(e object.Expiry) (h record.Header) {
 	return h
 }
 
-// HeaderAfter returns h with the expiry that a put among the effects gives its record.
+// HeaderAfter returns a copy of h with the expiry that the put effect e gives its record.
 func HeaderAfter(e *txn.Effect, h record.Header) record.Header {
 	h.Expire, h.Exact = e.Expire, object.Expiry{}
 	if e.Exact != (object.Expiry{}) {
@@ -98,7 +104,7 @@ func HeaderAfter(e *txn.Effect, h record.Header) record.Header {
 	return h
 }
 
-// recordOf returns the record of a put, which has no version yet.
+// recordOf returns the record that a put effect writes. Its version is not assigned yet.
 func recordOf(e *txn.Effect, nowMS uint64) object.Record {
 	h := HeaderAfter(e, record.Header{})
 	return object.Record{Value: e.Value, Expiry: h.Expiry(), WriteTimeMS: nowMS}

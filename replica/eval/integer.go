@@ -8,12 +8,12 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// parseInt reads text as C's strtoll with base 0 does, over the whole of it:
-// white space, a sign, then decimal, 0x hexadecimal or leading-0 octal digits.
-// Pegasus stores counters as such text, and clients rely on what it accepts.
+// parseInt parses all of text like C's strtoll with base 0: white space, a sign, and then decimal,
+// hexadecimal (0x) or octal (leading 0) digits. Pegasus stores counters as text in this format, and clients
+// rely on exactly what it accepts.
 func parseInt(text []byte) (int64, bool) {
 	text = bytes.TrimLeft(text, whiteSpace)
-	// Go's syntax is that of C plus underscores and the prefixes 0b and 0o.
+	// Go accepts C's syntax, but also underscores and the prefixes 0b and 0o, so reject those.
 	digits := bytes.TrimLeft(text, "+-")
 	if bytes.IndexByte(digits, '_') >= 0 || len(digits) > 1 && strings.IndexByte("bBoO", digits[1]) >= 0 {
 		return 0, false
@@ -25,7 +25,7 @@ func parseInt(text []byte) (int64, bool) {
 	return n, true
 }
 
-// parseDecimal is parseInt for decimal digits alone, which may begin with zeros.
+// parseDecimal is like parseInt, but accepts only decimal digits. Leading zeros are allowed.
 func parseDecimal(text []byte) (int64, bool) {
 	n, err := strconv.ParseInt(string(bytes.TrimLeft(text, whiteSpace)), 10, 64)
 	return n, err == nil
@@ -33,10 +33,10 @@ func parseDecimal(text []byte) (int64, bool) {
 
 const whiteSpace = " \t\n\v\f\r"
 
-// integerParser reads the text of an integer.
+// An integerParser parses the text of an integer.
 type integerParser func(text []byte) (int64, bool)
 
-// parserFor returns the parser that a write has asked for; see kv.UseDecimal.
+// parserFor returns the integer parser that a write has requested; see kv.UseDecimal.
 func parserFor(decimal bool) integerParser {
 	if decimal {
 		return parseDecimal
@@ -44,7 +44,8 @@ func parserFor(decimal bool) integerParser {
 	return parseInt
 }
 
-// add adds delta to a stored number. An absent or empty record counts as 0. After an overflow the result is the old number.
+// add adds delta to a stored number. A missing or empty record counts as 0. On overflow, it returns the old
+// number together with the fault.
 func add(stored []byte, delta int64, decimal bool) (int64, object.Fault) {
 	if len(stored) == 0 {
 		return delta, object.None

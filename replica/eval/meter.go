@@ -6,28 +6,31 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// These limits and costs of one step of a transaction decide outcomes, so they must never change.
+// The limits and costs for one transaction step. They affect the results of writes, so they must never
+// change.
 const (
-	// MaxEffects bounds its changes.
+	// MaxEffects is the maximum number of changes in one transaction step.
 	MaxEffects     = 1 << 17
 	maxEffectBytes = 32 << 20
-	// itemCost is about what an item takes beside its bytes.
+	// itemCost is the approximate cost of an item in addition to its bytes.
 	itemCost = 64
-	// rangeCost is the work that the removal of a range counts for. It is done only after the commit.
+	// rangeCost is the work charged for removing a range. It is a fixed amount because the removal happens only
+	// after the commit.
 	rangeCost = 128 << 10
-	// maxWalkCost bounds the work that the start of a walk counts for under MeteredWalks.
+	// maxWalkCost is the maximum work charged for starting an iteration under the rule MeteredWalks.
 	maxWalkCost = 1 << 10
 )
 
-// Meter counts what all parts of a step do. nil counts nothing, and has no limits.
+// A Meter counts the work done by all parts of a transaction step. A nil Meter counts nothing and has no
+// limits.
 type Meter struct {
-	// Work is about the bytes that they have examined.
+	// Work is the approximate number of bytes that the parts have examined.
 	Work                 int
 	effects, effectBytes int
-	keyLen, ranges       int // of the present part
+	keyLen, ranges       int // for the current part
 }
 
-// spend counts work, and reports whether the step is still within its limits.
+// spend adds work to the total, and reports whether the step is still within its limits.
 func (m *Meter) spend(work int) bool {
 	if m != nil {
 		m.Work += work

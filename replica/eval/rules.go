@@ -5,34 +5,41 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// Rules are the ways in which writes differ, by their clients and by the releases that made their entries.
+// Rules is a set of flags for the differences in write semantics between client protocols, and between the
+// releases that created a log entry.
 type Rules uint16
 
-// The rules. Each says what happens without it.
+// The individual rules. Each comment also describes the behaviour without the rule.
 const (
-	// DecimalSums reads a counter as decimal. Pegasus reads 010 as octal.
+	// DecimalSums parses counters as decimal. Without it, 010 is read as octal, as in Pegasus.
 	DecimalSums Rules = 1 << iota
-	// DecimalConditions does so for all conditions, and not only for those that ask for it.
+	// DecimalConditions parses integers as decimal in all conditions. Without it, only conditions that request
+	// it do so.
 	DecimalConditions
-	// KeepsPermanent lets a record that keeps its expiry stay without one. Pegasus gives it the default TTL.
+	// KeepsPermanent leaves a record without an expiry if a write keeps its expiry and it had none. Without it,
+	// the record gets the default TTL, as in Pegasus.
 	KeepsPermanent
-	// MeteredWalks counts a walk as the work that it does, and not as all changes of its hash key so far.
+	// MeteredWalks charges an iteration for the work it actually does. Without it, an iteration is charged for
+	// all changes made to its hash key so far.
 	MeteredWalks
-	// LazyExpiry changes the expiry of a large hash key by one effect, and not by one for each field.
+	// LazyExpiry changes the expiry of a large hash key with a single effect. Without it, there is one effect
+	// per field.
 	LazyExpiry
-	// NoLargeExpiry refuses that change instead.
+	// NoLargeExpiry rejects a change to the expiry of a large hash key.
 	NoLargeExpiry
-	// StampsFields gives all fields a new version by that change, and not only two.
+	// StampsFields gives every field a new version when a hash key's expiry changes. Without it, only two
+	// fields get one.
 	StampsFields
-	// ConditionsFirst tests the conditions of all parts before any mutation, and not hash key by hash key.
+	// ConditionsFirst tests the conditions of all parts before applying any mutation. Without it, conditions
+	// and mutations are processed one hash key at a time.
 	ConditionsFirst
 )
 
-// Has reports whether a rule holds.
+// Has reports whether r includes rule.
 func (r Rules) Has(rule Rules) bool { return r&rule != 0 }
 
-// RulesOf returns the rules for a write in an entry of a release level. Logs are replayed by later releases, so the rows
-// of this table never change.
+// RulesOf returns the rules for a write in a log entry of the given release level. Later releases replay old
+// logs, so the existing rows of this table must never change.
 func RulesOf(w kv.Write, level int32) (rules Rules) {
 	add, adds := w.(*kv.Add)
 	step, steps := w.(*kv.KeyStep)

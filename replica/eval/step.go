@@ -8,14 +8,15 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// Shard has the hash keys of a Step.
+// A Shard provides the hash keys that a Step reads.
 type Shard interface {
-	// Open returns the records of a part, which are used until the next call.
+	// Open returns the stored records for a part's hash key. The result is used only until the next call.
 	Open(p *kv.Part) Base
 }
 
-// Step evaluates the parts of a transaction, and changes nothing. A transaction must know that all its parts succeed
-// before it writes any, and a lock must hold changes that mean the same later on.
+// A Step evaluates the parts of a transaction without modifying the shard. This is needed because a
+// transaction must verify that all its parts succeed before it writes any, and because a lock must store
+// changes whose meaning does not depend on when they are applied.
 type Step struct {
 	Shard Shard
 	Moment
@@ -28,13 +29,13 @@ type Step struct {
 	buffer    Buffer
 }
 
-// Evaluated is a part that has succeeded.
+// Evaluated holds the effects and the result of a part that succeeded.
 type Evaluated struct {
 	Effects []txn.Effect
 	Result  kv.PartResult
 }
 
-// Run evaluates parts. Unless the verdict is OK, it has the index of the part that has failed.
+// Run evaluates parts. If the verdict is not OK, it contains the index of the part that failed.
 func (s *Step) Run(parts []kv.Part) ([]Evaluated, kv.Verdict, error) {
 	if s.Rules.Has(ConditionsFirst) {
 		if v, err := s.testAll(parts); err != nil || v.Status != kv.OK {
@@ -57,8 +58,8 @@ func (s *Step) Run(parts []kv.Part) ([]Evaluated, kv.Verdict, error) {
 	return done, kv.Verdict{}, nil
 }
 
-// testAll prefers a condition that does not hold to one that cannot be evaluated, so the order of the parts does not
-// decide between the two.
+// testAll tests the conditions of all parts. An unmet condition takes precedence over one that cannot be
+// evaluated, so that the verdict does not depend on the order of the parts.
 func (s *Step) testAll(parts []kv.Part) (invalid kv.Verdict, _ error) {
 	for i := range parts {
 		if len(parts[i].If) == 0 {
@@ -101,7 +102,8 @@ func (s *Step) run(p *kv.Part, out *kv.PartResult) (kv.Verdict, error) {
 	return s.runInOrder(p, out)
 }
 
-// runInOrder carries out the mutations of the open part, and tests the conditions that stand between them.
+// runInOrder applies the mutations of the current part, and tests the conditions that are interleaved with
+// them.
 func (s *Step) runInOrder(p *kv.Part, out *kv.PartResult) (kv.Verdict, error) {
 	done := 0
 	doUpTo := func(end int) (kv.Verdict, error) {
@@ -118,7 +120,8 @@ func (s *Step) runInOrder(p *kv.Part, out *kv.PartResult) (kv.Verdict, error) {
 		if err != nil || v.Status != kv.OK {
 			return v, err
 		}
-		if c.Test == kv.IfVersion && !c.NamesVersion() { // a record in the buffer has version 0 too
+		// a buffered record also has version 0, so test for absence instead
+		if c.Test == kv.IfVersion && !c.NamesVersion() {
 			c.Test = kv.IfAbsent
 		}
 		v, err = s.evaluator.Test([]kv.Condition{c})
@@ -130,7 +133,7 @@ func (s *Step) runInOrder(p *kv.Part, out *kv.PartResult) (kv.Verdict, error) {
 	return doUpTo(len(p.Do))
 }
 
-// Env returns what the operations of package object need to know.
+// Env returns the environment in which the operations of package object run.
 func (m Moment) Env(hashKey []byte, maxValue int, rules Rules) object.Env {
 	return object.Env{NowMS: m.NowMS, KeyLen: len(hashKey), MaxValue: maxValue, DefaultTTL: m.DefaultTTL, StampsFields: rules.Has(StampsFields)}
 }

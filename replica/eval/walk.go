@@ -9,7 +9,7 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// placed is an entry in the sorted index of puts.
+// placed is an entry in the Buffer's sorted index of puts.
 type placed struct {
 	key   []byte
 	write int32
@@ -19,14 +19,15 @@ func (p placed) before(other placed) bool { return bytes.Compare(p.key, other.ke
 
 const placedDegree = 16
 
-// Walk implements object.Source. It steps over a removed range at once. visit must not write.
+// Walk implements object.Source. It skips a removed range with a single seek. visit must not write to the
+// Buffer.
 func (b *Buffer) Walk(from []byte, values bool, visit func([]byte, object.Record) bool) error {
 	cost := itemCost * len(b.effects)
 	if b.rules.Has(MeteredWalks) {
 		cost = min(cost, maxWalkCost)
 	}
 	if !b.meter.spend(cost) {
-		return nil // the part fails, whatever it is shown
+		return nil // the part will fail regardless of the result
 	}
 	m := merge{Buffer: b, visit: visit, own: b.firstPut(from), more: true}
 	m.leading = b.meter == nil && bytes.Compare(from, firstField) <= 0
@@ -43,15 +44,16 @@ func (b *Buffer) Walk(from []byte, values bool, visit func([]byte, object.Record
 	return nil
 }
 
-// merge is a walk over the stored records and the puts.
+// A merge iterates over the stored records and the buffered puts together.
 type merge struct {
 	*Buffer
 	visit  func([]byte, object.Record) bool
-	own    int // the next put, or none
+	own    int // index of the next buffered put, or none
 	more   bool
-	resume []byte // where to go on among the stored records, after a gap
-	// leading says that no stored field has been shown yet, so the floor can rise. Without it, deleting the fields one by
-	// one would take quadratic time. A Meter counts each of them instead.
+	resume []byte // the stored key at which to resume after a skipped range
+	// leading is set until the first stored field has been visited. While it is set, Buffer.floor can be raised
+	// past deleted fields; otherwise deleting the fields one by one would take quadratic time. It is not used
+	// with a Meter, which charges for each skipped field instead.
 	leading bool
 }
 
@@ -80,7 +82,8 @@ func (m *merge) visitStored(name []byte, r object.Record) bool {
 	return m.more
 }
 
-// visitOwn goes on among the puts, to the end if below is nil.
+// visitOwn visits the buffered puts whose sort keys are less than below, or all remaining puts if below is
+// nil.
 func (m *merge) visitOwn(below []byte) {
 	for m.more && m.own != none && (below == nil || bytes.Compare(m.effects[m.own].SortKey, below) < 0) {
 		name := m.effects[m.own].SortKey
@@ -95,8 +98,8 @@ func (m *merge) visitOwn(below []byte) {
 	}
 }
 
-// firstPut returns the first put in force from a sort key on, or none. Most walks end at their first record, and so
-// need not have the puts sorted.
+// firstPut returns the index of the first effective put at or after the sort key from, or none. It avoids
+// sorting the puts if it can, because most iterations stop at their first record.
 func (b *Buffer) firstPut(from []byte) int {
 	if b.lowest == none {
 		return none
@@ -107,7 +110,7 @@ func (b *Buffer) firstPut(from []byte) int {
 	return b.nextPut(from, none)
 }
 
-// nextPut is firstPut among all but one.
+// nextPut is like firstPut, but ignores the put with index except.
 func (b *Buffer) nextPut(from []byte, except int) int {
 	next := none
 	b.putsInForce().AscendGreaterOrEqual(placed{key: from}, func(p placed) bool {
@@ -119,10 +122,10 @@ func (b *Buffer) nextPut(from []byte, except int) int {
 	return next
 }
 
-// stepOver counts a record that a walk does not show, and reports whether the walk may go on.
+// stepOver charges for a record that an iteration skips, and reports whether the iteration may continue.
 func (b *Buffer) stepOver() bool { return !b.rules.Has(MeteredWalks) || b.meter.spend(itemCost) }
 
-// putsInForce returns the puts that no later effect has undone.
+// putsInForce returns the puts that no later effect has superseded, sorted by key.
 func (b *Buffer) putsInForce() *btree.BTreeG[placed] {
 	if b.puts == nil {
 		b.puts = btree.NewG(placedDegree, placed.before)
@@ -140,7 +143,8 @@ func (b *Buffer) putsInForce() *btree.BTreeG[placed] {
 	return b.puts
 }
 
-// removePuts forgets those in a range of sort keys, which has no end if upper is empty.
+// removePuts removes the puts in the sort key range [lower, upper) from the index. An empty upper means no
+// upper bound.
 func (b *Buffer) removePuts(lower, upper []byte) {
 	b.puts.Clone().AscendGreaterOrEqual(placed{key: lower}, func(p placed) bool {
 		inside := len(upper) == 0 || bytes.Compare(p.key, upper) < 0
