@@ -173,7 +173,7 @@ const (
 	pageGrowth    = 8
 )
 
-var errLate = errors.New("the time for the read has run out")
+var errLate = errors.New("the read has exceeded its time limit")
 
 // each visits rows until visit returns false, and closes the stream. It is for reads that return no page of records.
 func (s *stream) each(t timer, visit func(k, row []byte) (more bool, err error)) error {

@@ -12,7 +12,7 @@ import (
 // beside later ones. So it checks for that once the engine has fixed its moment, and before anybody has seen a record.
 // It then begins again on a snapshot, with the Drops that are stored there. That happens once, and waits for nothing.
 
-var errStaleDrops = errors.New("the engine is ahead of the wipes that the read knows")
+var errStaleDrops = errors.New("a wipe was stored after the read started")
 
 // DropsWatch tells whether the Drops of a View are still those of the engine. The zero value says that they are.
 type DropsWatch struct {
