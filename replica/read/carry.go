@@ -2,10 +2,10 @@ package read
 
 import "github.com/arionkv/arion/kv"
 
-// An open scan is only a range of keys, so any server can continue it. The methods of this file let
-// a front take one to the leader of its keys, or bring one here from another server.
+// The state of an open scan is just a key range, so any server can continue it. The methods in this file let
+// a front move a scan to the leader of its keys, or import one from another server.
 
-// Peek returns what is left of an open scan of a table, and keeps the scan. The result shares its
+// Peek returns the remaining range of a table's open scan, without closing the scan. The result shares its
 // byte slices with the scan; do not modify them.
 func (t *ContextTable) Peek(tableID int32, id kv.Resume) (kv.Range, bool) {
 	t.mu.Lock()
@@ -17,8 +17,9 @@ func (t *ContextTable) Peek(tableID int32, id kv.Resume) (kv.Range, bool) {
 	return kv.Range{}, false
 }
 
-// Keep parks a copy of q as an open scan of a table and returns its id, a new one if id is 0. Any
-// shard of the table that has all its keys can resume it. It returns 0 if q is too large to keep.
+// Keep stores a copy of q as an open scan of a table, and returns its ID. If id is 0, a new ID is allocated.
+// Any shard of the table that owns all of the scan's keys can resume it. Keep returns 0 if q is too large to
+// store.
 func (t *ContextTable) Keep(tableID int32, id kv.Resume, q *kv.Range) kv.Resume {
 	if scanSize(q) > maxScanSize {
 		return 0
@@ -26,17 +27,17 @@ func (t *ContextTable) Keep(tableID int32, id kv.Resume, q *kv.Range) kv.Resume 
 	return t.guestsOf(tableID).putAs(id, newScan(q))
 }
 
-// Forget ends an open scan of a table. An unknown id is ignored.
+// Forget closes an open scan of a table. An unknown ID is ignored.
 func (t *ContextTable) Forget(tableID int32, id kv.Resume) { t.Shard(tableID).take(id) }
 
-// OpenScan is what is left of a scan; see Peek.
+// An OpenScan is the remaining range of an unfinished scan; see Peek.
 type OpenScan struct {
 	TableID int32
 	ID      kv.Resume
 	Range   kv.Range
 }
 
-// All returns the open scans, those first that were read most recently.
+// All returns the open scans, most recently read first.
 func (t *ContextTable) All() []OpenScan {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -49,8 +50,8 @@ func (t *ContextTable) All() []OpenScan {
 	return all
 }
 
-// guestsOf returns the owner of a table's scans that no shard here has parked. They count towards
-// the limits as one more shard.
+// guestsOf returns the owner of those scans of a table that were not opened by a local shard. For the limits
+// on open scans, it counts as one additional shard.
 func (t *ContextTable) guestsOf(tableID int32) *Contexts {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -13,39 +13,41 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// maxLookups is the most records that are looked up together.
+// maxLookups is the maximum number of records looked up in one batch.
 const maxLookups = 128
 
-// entries is the source of a walk by an index. It merges streams of entries, of one shard or several, and leaves the
-// records to walk.lookUp. The shards must be frozen.
+// entries is the row source for a walk over an index. It merges streams of index entries from one or more
+// shards; walk.lookUp then fetches the records. The shards must be frozen.
 type entries struct {
-	headLen  int // of an entry's key, before the position
+	headLen  int // length of the prefix that precedes the position in an entry's key
 	recordAt func(position []byte) (stored []byte)
-	// wants leaves out entries before their records are looked up.
+	// wants filters entries before their records are looked up.
 	wants func(c *candidate) bool
-	// countsOtherSlots has the entries of other slots count as examined, since no other request is about them.
+	// countsOtherSlots counts entries that belong to other slots as examined. It is set if no other request
+	// covers those entries.
 	countsOtherSlots bool
 
 	streams   []*entryStream
-	queue     entryQueue // of the streams that have not ended
+	queue     entryQueue // the streams that are not exhausted
 	started   bool
-	positions *scratch // of the batch, which outlast the pages of their streams
+	positions *scratch // copies of the batch's positions, which must outlive their streams' pages
 	lastRank  []byte
 }
 
-// entryStream is a stream of index entries with a place in its page.
+// An entryStream is a stream of index entries, with a cursor into its current page.
 type entryStream struct {
 	stream
 	skip int // see candidate
-	// state is given to the entries that are wanted.
+	// state is the initial state of the entries that are not filtered out.
 	state candidateState
 
 	at   int
-	rank []byte // of the entry there, or nil if the page is used up
+	rank []byte // rank of the current entry, or nil if the page is exhausted
 }
 
-// entryOptions returns the options for the entries of a field index. An entry has the expiry of its record, unless a
-// deferred rule has changed that. GoneAtMS is set only if the entries can be believed.
+// entryOptions returns the iterator options for reading a field index. An entry has the same expiry as its
+// record, unless a deferred rule has changed the record's expiry. GoneAtMS is therefore set only if the
+// entries' expiries are reliable.
 func (s *shard) entryOptions(reverse bool) engine.IterOptions {
 	o := engine.IterOptions{Reverse: reverse, ValuePrefix: record.MaxHeaderLen, Label: "select"}
 	if s.snapshot.Verbatim() {
@@ -78,7 +80,7 @@ func (e *entries) fetch(batch []candidate, rows, size int) ([]candidate, error) 
 	e.positions.buf = e.positions.buf[:0]
 	for len(batch) < rows && len(e.positions.buf) < size && e.queue.Len() > 0 {
 		s := e.queue.streams[0]
-		if s.rank == nil && len(batch) > 0 && e.queue.Len() == 1 { // the batch may be enough
+		if s.rank == nil && len(batch) > 0 && e.queue.Len() == 1 { // avoid a refill, because this batch may be enough
 			break
 		}
 		if s.rank != nil {
@@ -91,15 +93,16 @@ func (e *entries) fetch(batch []candidate, rows, size int) ([]candidate, error) 
 		switch {
 		case s.page.Len() == 0:
 			heap.Pop(&e.queue)
-		case s.rank != nil && e.queue.Len() > 1: // one whose page is used up stays in front, and is refilled if needed
+		// a stream with an exhausted page stays at the top, and is refilled when needed
+		case s.rank != nil && e.queue.Len() > 1:
 			heap.Fix(&e.queue, 0)
 		}
 	}
 	return batch, nil
 }
 
-// start reads the first page of each stream. Hashing spreads entries evenly, so it asks for the expected share and two
-// standard deviations.
+// start reads the first page of each stream. Hashing distributes entries evenly, so it requests each stream's
+// expected share plus two standard deviations.
 func (e *entries) start(rows, size int) error {
 	e.started, e.positions = true, getScratch()
 	share := float64(rows) / float64(max(len(e.streams), 1))
@@ -116,7 +119,7 @@ func (e *entries) start(rows, size int) error {
 }
 
 func (e *entries) refill(s *entryStream, rows, size int) error {
-	if s.scratch != nil && e.queue.Len() > 1 { // the other streams will deliver some of the rows
+	if s.scratch != nil && e.queue.Len() > 1 { // the other streams will supply some of the rows
 		rows = min(rows+1, 2*s.page.Len())
 	}
 	if err := s.fill(rows, max(size/len(e.streams), pageSlack)); err != nil {
@@ -134,8 +137,8 @@ func (e *entries) moveTo(s *entryStream, at int) {
 	}
 }
 
-// describe makes a candidate of the entry at hand. Entries are sorted by value and not by slot, so those of other
-// slots, also ones left behind by a split, are passed one by one.
+// describe fills in c from the stream's current entry. Entries are sorted by value rather than by slot, so
+// entries of other slots, including those left over from a split, have to be skipped one at a time.
 func (e *entries) describe(s *entryStream, c *candidate) {
 	start := len(e.positions.buf)
 	e.positions.buf = append(e.positions.buf, s.page.Key(s.at)[e.headLen:]...)
@@ -157,7 +160,7 @@ func (e *entries) describe(s *entryStream, c *candidate) {
 	}
 }
 
-// entryQueue is a heap of streams, with the next entry of the walk in front.
+// An entryQueue is a heap of streams, with the stream that has the walk's next entry at the top.
 type entryQueue struct {
 	streams []*entryStream
 	reverse bool
@@ -180,7 +183,8 @@ func (q *entryQueue) Less(i, j int) bool {
 	return bytes.Compare(q.streams[i].rank, q.streams[j].rank) < 0
 }
 
-// lookUp fetches the record of the first entry, together with those in the same shard that the page is likely to need.
+// lookUp fetches the record for the first entry in ahead. In the same call, it fetches the other records in
+// that shard that the page is likely to need.
 func (w *walk) lookUp(ahead []candidate) error {
 	s := ahead[0].shard
 	if s.records == nil {
@@ -220,7 +224,7 @@ func (w *walk) lookUp(ahead []candidate) error {
 	return nil
 }
 
-// likelyNeeded returns how many more records the page will probably examine, as far as they fit into one batch.
+// likelyNeeded estimates how many more records the page will examine, capped at what fits in one batch.
 func (w *walk) likelyNeeded() int {
 	n := max(within(w.want.MaxRows, w.taken, pageRows), (w.examined-w.taken)/2)
 	_, size := w.batchSize()

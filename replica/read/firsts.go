@@ -9,27 +9,28 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// seekAfter is the number of further records of a hash key after which a new seek costs less than
-// stepping over them.
+// seekAfter is the number of records of one hash key that are skipped before seeking to the next hash key
+// instead. Beyond this number, a seek is cheaper.
 const seekAfter = 64
 
-// firsts is the source of a kv.Range with Firsts set. It delivers the rows of each hash key up to the first live one.
+// firsts is the row source for a kv.Range with Firsts set. For each hash key, it returns the rows up to and
+// including the first live record.
 type firsts struct {
 	stream
 	view View
 
-	rows    int    // of the next page
-	taken   []byte // the stored keys of the last hash key that was delivered begin with this
-	skipped int    // rows of that hash key
+	rows    int    // row limit of the next page
+	taken   []byte // stored key prefix of the last hash key returned
+	skipped int    // rows of that hash key skipped so far
 }
 
-// planFirsts turns the plan of a range into a plan for its first records.
+// planFirsts changes the plan of a range so that it returns only the first record of each hash key.
 func (w *walk) planFirsts(v *View, q *kv.Range) {
 	records := stream{shard: &w.home, options: v.objectOptions(!q.NoValues), span: q.Span}
 	w.source = &firsts{stream: records, view: *v, rows: firstPageRows}
 	w.accepts = describeHashKey
 	w.reverse = false
-	w.conceals = false // a slot reveals no key
+	w.conceals = false // the page ends at a slot boundary, which reveals no key
 }
 
 func (f *firsts) fetch(batch []candidate, _, size int) ([]candidate, error) {
@@ -58,7 +59,7 @@ func (f *firsts) fetch(batch []candidate, _, size int) ([]candidate, error) {
 	return batch, nil
 }
 
-// judge returns the state of a row whose hash key has had no live record so far.
+// judge returns the candidate state for a row whose hash key has had no live record so far.
 func (f *firsts) judge(k, row []byte) (candidateState, error) {
 	f.skipped = 0
 	if _, live, err := f.view.objectRecord(k, row); !live {
@@ -69,13 +70,13 @@ func (f *firsts) judge(k, row []byte) (candidateState, error) {
 		return rejected, corrupt(k, err)
 	}
 	f.taken = append(f.taken[:0], k[:len(k)-len(sortKey)]...)
-	if len(hashKey) == 0 && len(sortKey) > 0 { // records without a hash key do not belong together
+	if len(hashKey) == 0 && len(sortKey) > 0 { // records without a hash key do not form a group
 		return rejected, nil
 	}
 	return fetched, nil
 }
 
-// describeHashKey gives a first record the expiry of its whole hash key.
+// describeHashKey sets the expiry of a hash key's first record to the expiry of the whole hash key.
 func describeHashKey(c *candidate, rec *kv.Record) (bool, error) {
 	h, _, err := decodeRecord(c.stored, c.row)
 	if err != nil {

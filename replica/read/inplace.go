@@ -6,19 +6,20 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// This file decides which shortcuts a walk takes: it may examine records in the engine's blocks, and run its query
-// compiled. Both depend on the engine's direct reads, and neither changes a page or its counts.
+// This file implements two optimisations of a walk: examining records in place in the engine's blocks, and
+// running a compiled form of the query. Both require the engine's direct reads, and neither changes a page's
+// contents or counts.
 
-// maxPassesInPlace is the most passes of a filter that runs in place. For a costlier one, the further processors of
-// matchAhead are worth the copy.
+// maxPassesInPlace is the maximum number of passes over a value for a filter that runs in place. For a more
+// expensive filter, it pays to copy the records so that matchAhead can use more CPUs.
 const maxPassesInPlace = 8
 
-// consumer returns the walk if it wants the records of its next batch in place, or else nil.
+// consumer returns w if the records of the next batch should be examined in place, and nil otherwise.
 func (w *walk) consumer() engine.Consumer {
 	switch {
-	case !w.filters() && w.reducer == nil: // the reply is sized by the batch
+	case !w.filters() && w.reducer == nil: // the reply's buffer is sized from the batch
 	case w.matches != nil && w.passes > maxPassesInPlace:
-	case w.once: // a first batch that meets the disk must have had no effect
+	case w.once: // the first batch must have no side effects, in case it has to be repeated from disk
 	case !w.full():
 		w.consuming = true
 		w.screens = w.shows == nil && w.home.now.drops == nil
@@ -27,7 +28,8 @@ func (w *walk) consumer() engine.Consumer {
 	return nil
 }
 
-// begin is called once the engine has fixed its moment, and before the first record is examined.
+// begin is called after the engine has fixed the read's point in time, and before the first record is
+// examined.
 func (w *walk) begin(direct bool) {
 	w.begun = true
 	if w.watch.stale() {
@@ -38,7 +40,8 @@ func (w *walk) begin(direct bool) {
 	}
 }
 
-// Consume implements engine.Consumer. It leaves the records behind a full page to examineBatch, which ends the page.
+// Consume implements engine.Consumer. Once the page is full, it declines further records, so that
+// examineBatch receives them and ends the page.
 func (w *walk) Consume(stored, row []byte) bool {
 	if !w.begun {
 		w.begin(true)
@@ -50,7 +53,7 @@ func (w *walk) Consume(stored, row []byte) bool {
 		w.examineInPlace(stored, row, fetched)
 		return true
 	}
-	// Most records of a scan are alive and fail a test, and need no more of examine than this.
+	// Fast path: most records in a scan are live and fail a test, and do not need the rest of examine.
 	if w.keeps == nil || w.keeps(stored) {
 		value := row[record.HeaderLen:]
 		w.home.work.Filtered += w.passes * len(value)
@@ -64,7 +67,7 @@ func (w *walk) Consume(stored, row []byte) bool {
 	return true
 }
 
-// plainlyAlive reports whether a record has the shortest header and has not expired.
+// plainlyAlive reports whether a record has a basic header, without optional fields, and has not expired.
 func plainlyAlive(row []byte, nowSec uint32) bool {
 	return record.Plain(row) && !record.Header{Expire: record.ExpireOf(row)}.ExpiredAt(nowSec)
 }
@@ -73,7 +76,7 @@ func (w *walk) examineInPlace(stored, row []byte, state candidateState) {
 	c := &w.inPlace
 	c.position, c.stored = stored, stored
 	c.row, c.state = row, state
-	if state == matched && w.accepts == nil { // no test is left
+	if state == matched && w.accepts == nil { // no tests remain
 		_, w.failed = decodeLive(stored, row, w.home.now, &w.out.rec)
 		w.take(c)
 		w.charge(c, true)
@@ -83,7 +86,8 @@ func (w *walk) examineInPlace(stored, row []byte, state candidateState) {
 	w.consuming = w.failed == nil && w.stop == kv.StopAtEnd && !w.full()
 }
 
-// fetch gets the next batch, of which Consume may examine the first records. It reports false at the end.
+// fetch reads the next batch. Consume may examine the first records of the batch in place. fetch returns
+// false at the end of the source.
 func (w *walk) fetch() (more bool, err error) {
 	rows, size := w.batchSize()
 	ofRecords := w.source == &w.single

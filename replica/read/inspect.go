@@ -14,11 +14,12 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// affordFrom is the size from which the results of an Inspect are charged to the client's memory. A
-// client may have many of them at once.
+// affordFrom is the minimum size at which the results of an Inspect are charged to the client's memory. A
+// client can have many Inspects outstanding at once.
 const affordFrom = 32 << 10
 
-// inspect answers a kv.Inspect. In place of a version, the row has the microseconds of View.Recent.
+// inspect executes a kv.Inspect. The version field of the returned row does not hold a version, but the
+// duration from View.Recent in microseconds.
 func (r *Reader) inspect(v View, q *kv.Inspect) (kv.Rows, error) {
 	ops, rehearses := object.CutRehearsal(q.Ops)
 	traits, ok := object.Check(ops)
@@ -60,17 +61,17 @@ func (r *Reader) inspect(v View, q *kv.Inspect) (kv.Rows, error) {
 	return rows, err
 }
 
-// inspected is the object.Source of an Inspect.
+// inspected is the object.Source that an Inspect reads from.
 type inspected struct {
 	v       View
 	shard   shard
 	timer   timer
 	hashKey []byte
-	prefix  []byte // the stored key of the empty sort key
+	prefix  []byte // the stored key for the empty sort key
 	key     []byte
-	stored  []byte // what the last Get has read
+	stored  []byte // buffer with the result of the last Get
 	results []byte
-	fetched map[string][]byte // stored bytes by name, nil for none; see Fetch
+	fetched map[string][]byte // stored rows by field name, nil for a missing field; see Fetch
 }
 
 var inspections = sync.Pool{New: func() any { return new(inspected) }}
@@ -94,7 +95,8 @@ func (in *inspected) run(ops []byte, traits object.Traits, env object.Env) (err 
 	return err
 }
 
-// rehearse needs no snapshot, since the hash key is locked. At a limit it leaves no results.
+// rehearse runs ops as a dry run. It needs no snapshot, because the hash key is locked. If it hits a limit,
+// it produces no results.
 func (in *inspected) rehearse(ops []byte, env object.Env) (err error) {
 	if in.results, err = object.Rehearse(in.results[:0], in, eval.NewBuffer(in, env.NowMS), ops, env); errors.Is(err, object.ErrTooMuch) {
 		return nil
@@ -125,7 +127,7 @@ func (in *inspected) Get(name []byte) (object.Record, bool, error) {
 	return in.v.objectRecord(in.key, stored)
 }
 
-// Fetch reads the names with one call of the engine.
+// Fetch reads the named fields with a single engine call.
 func (in *inspected) Fetch(names object.List) error {
 	n := 0
 	for range names.All() {
@@ -163,14 +165,15 @@ func (in *inspected) Walk(from []byte, values bool, visit func([]byte, object.Re
 	return err
 }
 
-// Count implements object.Counter. The row cache may know the number, unless a wipe hides some records.
+// Count implements object.Counter. The count may come from the row cache, unless a wipe hides some records.
 func (in *inspected) Count(visit func([]byte, object.Record) bool) (int, error) {
 	o := in.v.objectOptions(false)
 	o.Counts = in.v.Drops == nil
 	return in.walk(nil, o, visit)
 }
 
-// walk returns the number of live fields that the engine has counted in place of showing them.
+// walk visits the live fields from the sort key from onwards. It returns the number of additional live fields
+// that the engine counted without returning them.
 func (in *inspected) walk(from []byte, o engine.IterOptions, visit func([]byte, object.Record) bool) (int, error) {
 	rows := stream{shard: &in.shard, options: o, span: kv.ObjectSpan(in.hashKey, from)}
 	err := rows.each(in.timer, func(k, row []byte) (bool, error) {
@@ -183,7 +186,7 @@ func (in *inspected) walk(from []byte, o engine.IterOptions, visit func([]byte, 
 	return rows.counted, err
 }
 
-// objectRecord decodes a row, and reports whether it is alive in this millisecond.
+// objectRecord decodes a row, and reports whether it is live at the view's time, with millisecond precision.
 func (v *View) objectRecord(k, stored []byte) (rec object.Record, live bool, err error) {
 	h, value, err := decodeRecord(k, stored)
 	if err != nil || !eval.VisibleAtMS(v.NowMS, v.Drops, k, &h) {
@@ -192,7 +195,8 @@ func (v *View) objectRecord(k, stored []byte) (rec object.Record, live bool, err
 	return object.Record{Value: value, Expiry: h.Expiry(), Version: h.Index}, true, nil
 }
 
-// objectOptions are for walks that judge expiry by the millisecond. Unless values is set, only the headers are whole.
+// objectOptions returns iterator options for walks that check expiry with millisecond precision. If values is
+// false, the rows are truncated, and only their headers are complete.
 func (v *View) objectOptions(values bool) engine.IterOptions {
 	o := engine.IterOptions{GoneAtMS: v.NowMS, Cached: true, Direct: true, Label: "read"}
 	if !values {

@@ -6,15 +6,17 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// Memory is a Source that fails with engine.ErrNotInMemory instead of waiting for the disk. The caller then
-// runs the same query again, on a Disk.
+// Memory is a Source that returns engine.ErrNotInMemory instead of waiting for the disk. The caller then
+// repeats the query with a Disk.
 type Memory struct {
 	Engine engine.Engine
-	// Repeatable says that the query's encoder and filter have no side effects. Otherwise, once they have
-	// seen a record, the read does not fail where it meets the disk, but ends as kv.Incomplete. It then
-	// has at least one record, unless it is a range with a Where. A reverse range then has no Rows.Next.
+	// Repeatable is set if the query's encoder and filter have no side effects. If it is not set and they have
+	// already seen a record, a read that needs the disk does not fail, but ends with kv.Incomplete. Such a
+	// result contains at least one record, unless it is a range with a Where. For a reverse range, it has no
+	// Rows.Next.
 	Repeatable bool
-	// RowCacheOnly confines Get to the engine's row cache. It fails with engine.ErrNotCached for other keys.
+	// RowCacheOnly restricts Get to the engine's row cache. For keys that are not cached, Get returns
+	// engine.ErrNotCached.
 	RowCacheOnly bool
 }
 
@@ -43,7 +45,7 @@ func (m *Memory) NewSnapshot(o engine.SnapshotOptions) (engine.Snapshot, error) 
 	return m.Engine.NewSnapshot(o)
 }
 
-// SourceLike returns a Source for e that treats the disk as src does.
+// SourceLike returns a Source for e that is restricted to memory if and only if src is.
 func SourceLike(src Source, e engine.Engine) Source {
 	if m, ok := src.(*Memory); ok {
 		return &Memory{Engine: e, Repeatable: m.Repeatable}
@@ -51,8 +53,8 @@ func SourceLike(src Source, e engine.Engine) Source {
 	return &Disk{e}
 }
 
-// unrepeatable reports whether a read from src may fail for want of the disk, and must not show a
-// record twice.
+// unrepeatable reports whether src is restricted to memory and its read must not pass any record to the
+// caller twice.
 func unrepeatable(src Source) bool {
 	if f, ok := src.(*frozen); ok {
 		src = f.of
@@ -63,13 +65,15 @@ func unrepeatable(src Source) bool {
 
 func metDisk(err error) bool { return errors.Is(err, engine.ErrNotInMemory) }
 
-// coldLookups is how many gets in a row must be answered from memory until a shard is not cold any more.
+// coldLookups is the number of consecutive gets that must be served from memory before a shard no longer
+// counts as cold.
 const coldLookups = 64
 
-// Cold reports whether a recent get has needed the disk, so that the next ones probably will too.
+// Cold reports whether a recent get needed the disk, which means that the next gets probably will too.
 func (r *Reader) Cold() bool { return r.cold.Load() > 0 }
 
-// noteLookup keeps Cold true to the outcome of a get from src. The row cache alone tells nothing about the disk.
+// noteLookup updates the state behind Cold with the result of a get from src. Lookups that were restricted to
+// the row cache are ignored, because they do not show whether the disk is needed.
 func (r *Reader) noteLookup(src Source, err error) {
 	if err == nil && !r.Cold() {
 		return
@@ -83,12 +87,12 @@ func (r *Reader) noteLookup(src Source, err error) {
 	}
 }
 
-// Disk is the Source of a read that a Memory has rejected.
+// Disk is a Source that may wait for the disk. It is used to repeat a read that failed with a Memory.
 type Disk struct{ engine.Engine }
 
-// MultiGet implements Source. The engine would fetch the blocks of the keys one after the other. A get
-// from memory that fails begins to fetch its block, so trying each key first lets the disk work on all
-// of them at once.
+// MultiGet implements Source. The engine would read the blocks for the keys one at a time. A failed get from
+// memory starts an asynchronous read of its block, so trying each key from memory first lets the disk fetch
+// all the blocks in parallel.
 func (d *Disk) MultiGet(keys [][]byte, p *engine.Page) error {
 	d.prefetch(keys)
 	return d.Engine.MultiGet(keys, p)
@@ -98,8 +102,8 @@ func (d *Disk) prefetch(keys [][]byte) {
 	if m, ok := d.Engine.(engine.MemoryReader); ok && len(keys) > 1 {
 		var value []byte
 		for _, k := range keys {
-			if value, _, _ = m.GetFromMemory(k, value[:0]); len(value) >= largeRecord { // MultiGet reports errors
-				break // copying these twice would cost more than it saves
+			if value, _, _ = m.GetFromMemory(k, value[:0]); len(value) >= largeRecord { // MultiGet will report any error
+				break // copying large values twice would cost more than it saves
 			}
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 // This file decides when a walk's page is full, and at which position it ends.
 
-// work returns what the walk has cost so far, in all its shards.
+// work returns the walk's total cost so far, across all its shards.
 func (w *walk) work() (sum kv.Work) {
 	for _, s := range w.shards {
 		sum.Rows += s.work.Rows
@@ -20,7 +20,8 @@ func (w *walk) work() (sum kv.Work) {
 	return sum
 }
 
-// checkBudget notes whether the work or the time has run out. It is called before the engine is asked for more.
+// checkBudget records whether the walk has run out of work budget or time. It is called before each request
+// for more rows from the engine.
 func (w *walk) checkBudget() {
 	work := w.work()
 	switch {
@@ -35,7 +36,7 @@ func (w *walk) full() bool {
 	return w.spent != kv.StopAtEnd || reached(w.maxExamined, w.examined) || w.out.full()
 }
 
-// reason says why the page is full. The limits of the request take precedence over the time.
+// reason returns the reason why the page is full. The request's limits take precedence over the time limit.
 func (w *walk) reason() kv.Stop {
 	switch {
 	case reached(w.want.MaxRows, w.taken):
@@ -48,7 +49,8 @@ func (w *walk) reason() kv.Stop {
 	return w.spent
 }
 
-// endBefore ends a full page before a candidate of the batch, and reports false if the caller could not go on there.
+// endBefore ends a full page just before candidate i of the batch. It returns false if the caller could not
+// resume from that position.
 func (w *walk) endBefore(i int) bool {
 	c := &w.batch[i]
 	switch {
@@ -60,7 +62,7 @@ func (w *walk) endBefore(i int) bool {
 	case len(w.shown) > 0 && !w.reverse:
 		w.next = above(w.shown)
 	default:
-		w.next = w.slotBegunBy(i) // which reveals no key
+		w.next = w.slotBegunBy(i) // a slot boundary reveals no key
 		if w.next == nil && w.overdue {
 			w.next = bytes.Clone(c.rank())
 			w.nextIsHidden = true
@@ -73,7 +75,8 @@ func (w *walk) endBefore(i int) bool {
 	return true
 }
 
-// slotBegunBy returns the slot of a candidate if a forward walk over records comes to it from another slot, or nil.
+// slotBegunBy returns the slot of candidate i if it is the first record of a new slot in a forward walk over
+// records. Otherwise it returns nil.
 func (w *walk) slotBegunBy(i int) []byte {
 	c, previous := &w.batch[i], w.last
 	if i > 0 {
@@ -86,7 +89,7 @@ func (w *walk) slotBegunBy(i int) []byte {
 	return bytes.Clone(c.stored[:key.SlotLen])
 }
 
-// hides reports whether the caller may not see the key of a candidate.
+// hides reports whether the caller is not allowed to see the candidate's key.
 func (w *walk) hides(c *candidate) bool {
 	w.out.rec.Value = nil
 	return !w.shows(c.stored, &w.out.rec)

@@ -9,17 +9,18 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// shareBytes is how much filtering is worth waking another processor for, in bytes times passes.
+// shareBytes is the minimum amount of filtering, in bytes times passes, that justifies using another CPU.
 const shareBytes = 128 << 10
 
-// filtering counts the goroutines of the process that are in matchAhead or help it.
+// filtering counts the goroutines in the process that are running matchAhead or helping it.
 var filtering atomic.Int32
 
-// matchAhead runs the plan's filter over a large batch of records, on as many processors as other filters leave free.
-// The walk works through the shares itself, so it does not wait for a helper that finds no processor.
+// matchAhead runs the plan's filter over a large batch of records in parallel, on as many CPUs as other
+// filters leave free. The calling goroutine also claims shares of the batch, so it never waits for a helper
+// that cannot get a CPU.
 //
-// Such a batch is charged as a whole, including the records that were examined in place. filtered is kv.Work.Filtered
-// from before those.
+// Such a batch is charged as a whole, including the records that were examined in place. filtered is the
+// value of kv.Work.Filtered before those records were examined.
 func (w *walk) matchAhead(filtered int) {
 	if w.matches == nil || w.shows != nil || w.source != &w.single {
 		return
@@ -30,7 +31,7 @@ func (w *walk) matchAhead(filtered int) {
 		return
 	}
 	w.home.work.Filtered = filtered + cost
-	if len(w.batch) == 0 || (w.single.page.Consumed.Rows > 0 && !w.consuming) { // no further record is examined
+	if len(w.batch) == 0 || (w.single.page.Consumed.Rows > 0 && !w.consuming) { // no more records will be examined
 		return
 	}
 	shares = min(shares, len(w.batch))
@@ -46,8 +47,8 @@ func (w *walk) matchAhead(filtered int) {
 	job.relay.Raise()
 }
 
-// matching is a batch that is being filtered. Only a goroutine that has claimed a share may touch the plan and the
-// batch, since the walk goes on as soon as all shares are finished.
+// A matching is a batch that is being filtered in parallel. A goroutine may access plan and batch only after
+// it has claimed a share, because the walk continues as soon as all shares are finished.
 type matching struct {
 	plan       *plan
 	batch      []candidate
@@ -76,7 +77,7 @@ func (m *matching) match(share []candidate) {
 		c := &share[i]
 		status, err := decodeLive(c.stored, c.row, c.shard.now, &rec)
 		switch {
-		case err != nil: // the walk reports it
+		case err != nil: // the walk will report the error
 		case status == kv.OK && m.plan.matches(c.stored, rec.Value):
 			c.state = matched
 		default:

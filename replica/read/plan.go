@@ -2,73 +2,77 @@ package read
 
 import "github.com/arionkv/arion/kv"
 
-// plan is the only input of the loop in walk.go. Ranges, selects and finds translate to it.
+// A plan describes a multi-record read, and is the only input to the loop in walk.go. Ranges, selects and
+// finds are all translated into a plan.
 type plan struct {
 	source  source
 	reverse bool
 
-	// A live record is taken if it passes these tests, in this order. Each may be nil.
+	// A live record is returned if it passes the following tests, in order. Each test may be nil.
 	keeps func(stored []byte) bool
 	shows func(stored []byte, r *kv.Record) bool // see View
-	// matches has no side effects, so it may run ahead of the loop and on several goroutines.
+	// matches must have no side effects, because it may run ahead of the loop and on several goroutines.
 	matches func(stored, value []byte) bool
-	// accepts may change the record into what is returned.
+	// accepts may modify the record to produce the value that is returned.
 	accepts func(c *candidate, r *kv.Record) (bool, error)
-	// passes is how often those tests and the reducer go through a value.
+	// passes is the number of times that the tests and the reducer scan each value.
 	passes int
-	// compiler, if set, can make matches and the reducer faster, without changing their results.
+	// compiler, if set, can speed up matches and the reducer without changing their results.
 	compiler interface{ Compile() }
 
-	// want has the form of the records, and the limits on what is returned.
+	// want specifies the format of the returned records, and the limits on how much is returned.
 	want kv.Want
-	// keyFrom is where the part of a position begins that is returned.
+	// keyFrom is the offset in a position at which the returned key starts.
 	keyFrom int
-	// rising returns the records of a reverse walk in the order of their keys.
+	// rising makes a reverse walk return its records in ascending key order.
 	rising bool
-	// reducer, if set, takes the records in place of the reply.
+	// reducer, if set, receives the records instead of the reply.
 	reducer reducer
 
 	limits
 }
 
-// reducer folds records into something smaller.
+// A reducer aggregates records into a smaller result.
 type reducer interface {
 	Add(stored []byte, r *kv.Record)
 	Full() bool
 }
 
-// limits say when a page ends, besides plan.want and View.Time, and where it may. 0 is no limit.
+// limits determines when a page ends, in addition to plan.want and View.Time, and at which positions it may
+// end. For the numeric fields, 0 means no limit.
 type limits struct {
 	maxExamined int // see kv.Range
 	maxCost     int // see kv.Work
 	maxRead     int // see View
-	strictBytes int // which not even the last record may exceed
+	strictBytes int // a size limit that even the last record must not exceed
 
 	continues continuation
-	// conceals says that the caller learns where the page ends, which must not reveal a record that shows hides.
+	// conceals is set if the caller receives the page's end position, which must then not reveal the key of a
+	// record that plan.shows hides.
 	conceals bool
-	// once says that the encoder or a test has side effects, so that the read cannot begin again on the disk.
+	// once is set if the encoder or a test has side effects, so that the read cannot be restarted from disk.
 	once bool
 }
 
-// continuation is how a caller goes on behind a page.
+// A continuation is the way in which a caller resumes after a page.
 type continuation uint8
 
 const (
-	// byPosition goes on at kv.Rows.Next, so a page may end anywhere and be empty.
+	// byPosition resumes at kv.Rows.Next, so a page may end anywhere, and may be empty.
 	byPosition continuation = iota
-	// byLastRecord goes on behind the last record, as a multi-get of Pegasus does, so a page must have one.
+	// byLastRecord resumes after the last returned record, like a Pegasus multi-get, so a page must contain at
+	// least one record.
 	byLastRecord
-	// bySlot keeps only the slot of kv.Rows.Next, as a cursor of Redis does, so a page ends between two slots.
+	// bySlot keeps only the slot of kv.Rows.Next, like a Redis cursor, so a page must end at a slot boundary.
 	bySlot
 )
 
-// filters reports whether live records may be left out.
+// filters reports whether the plan may omit live records.
 func (p *plan) filters() bool {
 	return p.keeps != nil || p.shows != nil || p.matches != nil || p.accepts != nil
 }
 
-// needs returns how much of each record the plan has to see.
+// needs returns how much of each record the plan must read.
 func (p *plan) needs() needs {
 	switch {
 	case p.want.As != nil && !p.want.NoValues, p.passes > 0, p.accepts != nil, p.reducer != nil:
@@ -79,26 +83,27 @@ func (p *plan) needs() needs {
 	return needsKeys
 }
 
-// source delivers the rows of a walk in its order: records, the first records of hash keys, or index entries.
+// A source supplies the rows of a walk in order. The rows are records, the first records of hash keys, or
+// index entries.
 type source interface {
-	// fetch appends about so many rows and bytes to the empty batch, and none only at the end or if a consumer has
-	// had them all. They are valid until the next call.
+	// fetch appends up to about rows rows and size bytes to batch, which must be empty. It appends nothing only
+	// at the end, or if a consumer has processed all the rows. The candidates are valid until the next call.
 	fetch(batch []candidate, rows, size int) ([]candidate, error)
 	close()
 }
 
-// candidate is a record or an index entry that the loop has yet to examine.
+// A candidate is a record or index entry that the loop has not examined yet.
 type candidate struct {
 	position []byte
-	stored   []byte // the key of the record
-	row      []byte // its header and value, if the state is fetched or matched
+	stored   []byte // the record's stored key
+	row      []byte // the record's header and value, if state is fetched or matched
 	shard    *shard
-	skip     uint16 // the bytes of the position that the order ignores
+	skip     uint16 // number of leading bytes of position that are ignored for ordering
 	state    candidateState
-	tied     bool // it has the rank of the candidate before it, so a page cannot end between the two
+	tied     bool // it has the same rank as the previous candidate, so a page cannot end between them
 }
 
-// rank returns the part of the position by which the walk is ordered and continued.
+// rank returns the part of the position that determines the walk's order and where it resumes.
 func (c *candidate) rank() []byte { return c.position[c.skip:] }
 
 type candidateState uint8
@@ -106,8 +111,8 @@ type candidateState uint8
 const (
 	fetched   candidateState = iota
 	matched                  // fetched, and known to pass plan.matches
-	rejected                 // known to be absent, dead, or not to pass
-	unfetched                // an entry whose record must be looked up
-	decided                  // an entry that stands for a live record which passes
-	ignored                  // an entry that the read is not about, and that does not count as examined
+	rejected                 // known to be missing or dead, or to fail a test
+	unfetched                // an index entry whose record must still be looked up
+	decided                  // an index entry whose record is known to be live and to pass
+	ignored                  // an index entry that is irrelevant to the read, and does not count as examined
 )

@@ -14,21 +14,24 @@ import (
 )
 
 const (
-	// selectWork bounds the kv.Work.Cost of a page, whatever its filter lets through. It takes some milliseconds.
+	// selectWork is the maximum kv.Work.Cost of one page, however few records its filter matches. It
+	// corresponds to a few milliseconds.
 	selectWork = 8 << 20
-	// countWork takes its place for a plain count of a whole hash key, and is enough for about two million records.
-	// The row cache learns a count only from a walk that has reached the end.
+	// countWork replaces selectWork for an unfiltered count of a whole hash key, and is enough for about two
+	// million records. It is higher because the row cache stores a count only if a walk reaches the end.
 	countWork = 64 * selectWork
-	// keysWork takes its place for a listing of keys by an index, and is enough for about 14,000 small records.
-	// A change by filter has to scan unless it gets the keys of each shard in one page.
+	// keysWork replaces selectWork for listing keys through an index, and is enough for about 14,000 small
+	// records. It is higher because a filtered update or delete must fall back to a scan unless it gets each
+	// shard's keys in one page.
 	keysWork = 8 * selectWork
-	// maxStreams is the number of open iterators beyond which a page takes in no further shard.
+	// maxStreams limits the open iterators of one page. No more shards are added once it would be exceeded.
 	maxStreams = 256
-	// maxSharedPositions is the same for the bytes of Select.Positions, which each iterator copies.
+	// maxSharedPositions is the maximum size of Select.Positions for which a page reads several shards, because
+	// each iterator copies the positions.
 	maxSharedPositions = 16 << 10
 )
 
-// selectRows answers a kv.Select.
+// selectRows executes a kv.Select.
 func (r *Reader) selectRows(v View, q *kv.Select) (kv.Rows, error) {
 	if !v.Slots.Has(uint16(q.Slots.From)) {
 		return kv.Rows{}, kv.ErrForeign
@@ -55,7 +58,7 @@ func (r *Reader) selectRows(v View, q *kv.Select) (kv.Rows, error) {
 	return rows, err
 }
 
-// selection translates a kv.Select, as package query has planned it, into the plan of a walk.
+// A selection translates a kv.Select, as planned by package query, into the plan for a walk.
 type selection struct {
 	view    View
 	request *kv.Select
@@ -66,7 +69,7 @@ type selection struct {
 	entry    []byte
 }
 
-// prepare leaves the walk without a source if there is nothing to read.
+// prepare builds the walk's plan. It leaves the walk's source nil if there is nothing to read.
 func (s *selection) prepare() error {
 	s.query = query.PlanFor(s.request, s.view.Slots, s.view.Declared, s)
 	p := s.query
@@ -96,7 +99,7 @@ func (s *selection) prepare() error {
 	return s.planRecords()
 }
 
-// builtTo returns the slot up to which the shard has built an index.
+// builtTo returns the slot up to which the shard has built the given index.
 func (v *View) builtTo(id uint64) uint32 {
 	x := v.Indexes.Find(id)
 	switch {
@@ -114,7 +117,7 @@ func (s *selection) Ready(id uint64) bool { return s.view.builtTo(id) == key.Slo
 
 // Probe implements query.Shard.
 func (s *selection) Probe(id uint64, spans []expr.Span, most int) (count int) {
-	if s.view.Shows != nil { // the choice and its reason would tell of hidden records
+	if s.view.Shows != nil { // otherwise the choice of index and its explanation would reveal hidden records
 		return most
 	}
 	home := &s.walk.home
@@ -134,7 +137,8 @@ func (s *selection) Probe(id uint64, spans []expr.Span, most int) (count int) {
 	return count
 }
 
-// engineSpans returns the keys of the positions in an index. The id 0 stands for the records.
+// engineSpans converts spans of positions in an index into spans of engine keys. The ID 0 means the records
+// themselves.
 func engineSpans(id uint64, positions []expr.Span) []kv.Span {
 	spans := make([]kv.Span, len(positions))
 	for i, p := range positions {
@@ -150,7 +154,7 @@ func engineSpans(id uint64, positions []expr.Span) []kv.Span {
 	return spans
 }
 
-// verifies reports whether a read checks an index, and so must take no shortcut.
+// verifies reports whether q is a consistency check of an index, which must not use caches or direct reads.
 func verifies(q kv.Query) bool {
 	s, ok := q.(*kv.Select)
 	return ok && s.Mode == kv.SelectMissing
@@ -160,8 +164,8 @@ func (s *selection) freeze(of *shard, v *View) error {
 	return of.freeze(v.Engine, !verifies(s.request))
 }
 
-// openIndex freezes a shard, and reports whether the query's index is ready at that moment. A drop or a bulk load may
-// have come since the view was made.
+// openIndex takes a snapshot of a shard, and reports whether the query's index is ready in that snapshot. The
+// index may have been dropped, or a bulk load applied, since the view was created.
 func (s *selection) openIndex(of *shard, v *View) (bool, error) {
 	id := s.query.Used.ID()
 	if v.builtTo(id) != key.SlotCount {
@@ -173,21 +177,21 @@ func (s *selection) openIndex(of *shard, v *View) (bool, error) {
 	return apply.StillReady(of.src, v.Indexes, id)
 }
 
-// planPage fills in all of the walk's plan but the source.
+// planPage fills in the walk's plan, except for its source.
 func (s *selection) planPage() {
 	q, w := s.request, s.walk
 	w.plan = plan{
 		reverse: s.query.Backward, shows: s.view.Shows, passes: s.query.Cost(), want: q.Want,
 		limits: limits{maxCost: selectWork, maxRead: s.view.MaxRead, conceals: s.view.Shows != nil},
 	}
-	if q.Where != nil && !s.query.Decided { // else it is enough that the record is found at its entry
+	if q.Where != nil && !s.query.Decided { // otherwise it is enough to check that the record matches its index entry
 		w.matches = s.query.Passes
 	}
 	if s.query.Used != nil || q.Fields != nil {
 		w.accepts = s.accepts
 	}
 	switch {
-	case s.query.Reducer != nil: // which has its own limits
+	case s.query.Reducer != nil: // the reducer has its own limits
 		w.reducer, w.want = s.query.Reducer, kv.Want{As: q.As}
 	case q.Mode == kv.SelectCount:
 		w.want = kv.Want{HashKey: q.HashKey, MaxRows: q.MaxRows}
@@ -206,7 +210,7 @@ func (s *selection) planRecords() error {
 		spans = append(spans, engineSpans(0, stream.Spans)...)
 	}
 	switch {
-	case len(q.HashKey) > 0: // its spans hold nothing else
+	case len(q.HashKey) > 0: // the spans contain only this hash key's records
 	case s.query.ConcernsAll():
 		w.keeps = wellFormed
 	default:
@@ -231,7 +235,8 @@ func wellFormed(stored []byte) bool {
 	return err == nil
 }
 
-// planEntries merges the entries of the home shard with those of the neighbours that can be read at once.
+// planEntries sets the walk's source to merge the index entries of the home shard with those of the neighbour
+// shards that can be read without waiting.
 func (s *selection) planEntries() error {
 	p, w := s.query, s.walk
 	confined, err := s.confineToShortlist()
@@ -268,7 +273,8 @@ func (s *selection) planEntries() error {
 	return nil
 }
 
-// openNeighbour returns the shard of some slots and all its slots, or nil if it has to be asked alone.
+// openNeighbour opens the local shard that owns slots, and also returns its full slot range. It returns nil
+// if that shard must be queried separately.
 func (s *selection) openNeighbour(slots key.Slots) (*shard, key.Slots, error) {
 	reader, v := s.view.Neighbour(uint16(slots.From))
 	if reader == nil {
@@ -283,7 +289,8 @@ func (s *selection) openNeighbour(slots key.Slots) (*shard, key.Slots, error) {
 	return other, v.Slots, nil
 }
 
-// stateOfEntries spares a count the lookups if the entries tell all. They know nothing of wipes and deferred rules.
+// stateOfEntries returns the initial state for a shard's index entries. A count can skip the record lookups
+// if the entries alone determine the result, which is not the case while there are wipes or deferred rules.
 func (s *selection) stateOfEntries(of *shard) candidateState {
 	if s.request.Mode == kv.SelectCount && s.query.Decided && of.now.drops == nil && of.snapshot.Verbatim() {
 		return decided
@@ -291,7 +298,8 @@ func (s *selection) stateOfEntries(of *shard) candidateState {
 	return unfetched
 }
 
-// wantsEntry leaves out hidden entries. It rejects those of other keys, which thus count as examined.
+// wantsEntry filters out entries that are hidden from the caller. It marks entries for keys outside the query
+// as rejected, so they still count as examined.
 func (s *selection) wantsEntry(c *candidate) bool {
 	if !s.query.Concerns(c.stored) {
 		c.state = rejected
@@ -299,7 +307,7 @@ func (s *selection) wantsEntry(c *candidate) bool {
 	return !s.walk.conceals || !s.walk.hides(c)
 }
 
-// accepts is the last test of a record that passes the filter, and projects its value.
+// accepts applies the final test to a record that has passed the filter, and projects its value.
 func (s *selection) accepts(c *candidate, rec *kv.Record) (bool, error) {
 	if s.query.ByIndex() && !s.query.FoundAt(c.position, c.stored, rec.Value) {
 		return false, nil
@@ -315,7 +323,7 @@ func (s *selection) accepts(c *candidate, rec *kv.Record) (bool, error) {
 	return true, nil
 }
 
-// lacksEntry reports whether the index lacks any entry of a record.
+// lacksEntry reports whether any of a record's entries is missing from the index.
 func (s *selection) lacksEntry(c *candidate, value []byte) (bool, error) {
 	for position := range fieldindex.Positions(s.query.Used, c.stored, value) {
 		s.entry = apply.AppendFieldEntry(s.entry[:0], s.query.Used.ID(), position)
@@ -327,7 +335,8 @@ func (s *selection) lacksEntry(c *candidate, value []byte) (bool, error) {
 	return false, nil
 }
 
-// finish describes the page that the walk has read, and adds the rows of a reducer.
+// finish fills in the answer's description of the page that was read, and adds the reducer's rows, if there
+// is a reducer.
 func (s *selection) finish() {
 	answer, w := &s.query.Answer, s.walk
 	if w.nextIsHidden {

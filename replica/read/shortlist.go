@@ -8,13 +8,13 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// shortlistWork bounds the kv.Work.Cost of reading a shortlist, whose records may be large.
+// shortlistWork is the maximum kv.Work.Cost of reading a shortlist, whose records may be large.
 const shortlistWork = selectWork / 2
 
 var errLongShortlist = errors.New("the shortlist takes too much work")
 
-// confineToShortlist narrows a walk by an index to the entries of a few records, if the plan knows of such a
-// query.Shortlist. It reports whether it has. The plan then fits only the home shard.
+// confineToShortlist restricts an index walk to the entries of a few records, if the plan can find a
+// query.Shortlist. It reports whether it did so. The plan is then valid only for the home shard.
 func (s *selection) confineToShortlist() (bool, error) {
 	list := s.query.FindShortlist(s)
 	if list == nil || s.probeErr != nil {
@@ -46,7 +46,8 @@ func (s *selection) confineToShortlist() (bool, error) {
 	return true, nil
 }
 
-// positionOf returns the position at which the walk would find a record, or nil.
+// positionOf returns the index position at which the walk would find a record, or nil if it would not find
+// it.
 func (s *selection) positionOf(stored []byte) ([]byte, error) {
 	home := &s.walk.home
 	if !home.slots.Owns(stored) {

@@ -11,18 +11,19 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// shard is one shard's part in a read.
+// A shard holds the state of one shard during a read.
 type shard struct {
 	reader   *Reader
 	src      engine.Reader
-	snapshot engine.Snapshot // which is src too, or nil
+	snapshot engine.Snapshot // the same object as src, or nil if there is no snapshot
 	now      moment
-	slots    key.Slots // that the read is about
-	records  *scratch  // that were looked up for index entries
+	slots    key.Slots // the slots that the read covers
+	records  *scratch  // the records looked up for index entries
 	work     kv.Work
 }
 
-// freeze makes all further reads see one moment. A single iterator does that by itself.
+// freeze takes a snapshot, so that all further reads see the same point in time. A read with a single
+// iterator does not need this.
 func (s *shard) freeze(src Source, direct bool) error {
 	if s.snapshot != nil {
 		return nil
@@ -35,7 +36,8 @@ func (s *shard) freeze(src Source, direct bool) error {
 	return nil
 }
 
-// close is called after the streams have been closed. It adds the work to the shard's totals.
+// close releases the snapshot, and adds the read's work to the shard's totals. The streams must be closed
+// first.
 func (s *shard) close() {
 	if s.snapshot != nil {
 		s.snapshot.Close()
@@ -49,20 +51,21 @@ func (s *shard) close() {
 	}
 }
 
-// needs is how much of each record a read has to see.
+// needs specifies how much of each record a read requires.
 type needs uint8
 
 const (
 	needsValues needs = iota
 	needsKeys
-	// needsCount is for a read that counts every live record. No limit may end it within a page, since
-	// engine.Page.Counted does not tell where its records lie.
+	// needsCount is for a read that counts every live record. Such a read must not stop in the middle of an
+	// engine page, because engine.Page.Counted does not identify the records that it includes.
 	needsCount
 )
 
-// recordOptions asks the engine for as little of each record as it takes to tell whether that is alive.
+// recordOptions returns iterator options that read only as much of each record as n requires, including what
+// is needed to check that the record is live.
 func (s *shard) recordOptions(n needs, reverse bool) engine.IterOptions {
-	// The longest header, and the beginning of the value up to the end of the longest set name.
+	// Enough for the longest header, plus the value up to the end of the longest set name.
 	const headerAndSet = 512
 	o := engine.IterOptions{
 		Reverse: reverse, GoneAtMS: record.StartMS(s.now.sec), Cached: true, Direct: true, Label: "read",
@@ -79,12 +82,13 @@ func (s *shard) recordOptions(n needs, reverse bool) engine.IterOptions {
 	return o
 }
 
-// stream reads some spans of one shard, page by page. It alone opens iterators, and it is the source of records.
+// A stream reads a list of key spans from one shard, page by page. It is the only type that opens iterators,
+// and it also serves as the source for walks over records.
 type stream struct {
 	shard    *shard
 	options  engine.IterOptions // without bounds
-	span     kv.Span            // at hand
-	rest     []kv.Span          // in the order of the walk
+	span     kv.Span            // the current span
+	rest     []kv.Span          // the remaining spans, in walk order
 	counted  int                // see engine.Page.Counted
 	consumer engine.Consumer    // may be nil
 
@@ -92,7 +96,7 @@ type stream struct {
 	*scratch
 }
 
-// fill replaces the page by the next one, which has walked over no row only at the end.
+// fill reads the next page. The page covers at least one row unless the stream has ended.
 func (s *stream) fill(rows, size int) error {
 	if s.scratch == nil {
 		s.scratch = getScratch()
@@ -133,7 +137,7 @@ func (s *stream) fillFromSpan(rows, size int) error {
 	return nil
 }
 
-// moveTo replaces the span at hand.
+// moveTo makes span the current span.
 func (s *stream) moveTo(span kv.Span) {
 	if s.iter != nil {
 		s.iter.Close()
@@ -154,7 +158,7 @@ func (s *stream) fetch(batch []candidate, rows, size int) ([]candidate, error) {
 		return batch, err
 	}
 	batch = slices.Grow(batch, s.page.Len())[:s.page.Len()]
-	for i := range batch { // field by field, since a copied structure costs twice as much
+	for i := range batch { // assign field by field, because copying a whole struct costs twice as much
 		c := &batch[i]
 		c.position = s.page.Key(i)
 		c.stored = c.position
@@ -167,7 +171,7 @@ func (s *stream) fetch(batch []candidate, rows, size int) ([]candidate, error) {
 	return batch, nil
 }
 
-// Most walks that do not know how far they will go end at once, so their pages begin small and grow.
+// Most walks of unknown length stop almost immediately, so their pages start small and grow.
 const (
 	firstPageRows = 2
 	pageGrowth    = 8
@@ -175,7 +179,8 @@ const (
 
 var errLate = errors.New("the read has exceeded its time limit")
 
-// each visits rows until visit returns false, and closes the stream. It is for reads that return no page of records.
+// each calls visit for each row until visit returns false, and then closes the stream. It is for reads that
+// do not return a page of records.
 func (s *stream) each(t timer, visit func(k, row []byte) (more bool, err error)) error {
 	defer s.close()
 	for rows := firstPageRows; ; rows = min(pageGrowth*rows, pageRows) {

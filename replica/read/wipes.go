@@ -8,28 +8,32 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// A View takes its Drops before the engine is read. If a wipe is stored in between, a read would show wiped records
-// beside later ones. So it checks for that once the engine has fixed its moment, and before anybody has seen a record.
-// It then begins again on a snapshot, with the Drops that are stored there. That happens once, and waits for nothing.
+// errStaleDrops signals that a wipe raced with a read. A View captures its Drops before the engine is read,
+// and if a wipe is stored in between, the read would return wiped records alongside newer ones. The read
+// therefore checks for this after the engine has fixed its point in time, and before any record has been
+// passed on. If necessary, it restarts on a snapshot, using the Drops stored in that snapshot. This happens
+// at most once, and involves no waiting.
 
 var errStaleDrops = errors.New("a wipe was stored after the read started")
 
-// DropsWatch tells whether the Drops of a View are still those of the engine. The zero value says that they are.
+// A DropsWatch detects whether the Drops of a View still match the engine. The zero value always reports that
+// they do.
 type DropsWatch struct {
-	// Shard has a number that rises before and after its Drops change, and is odd in between.
+	// Shard provides a sequence number that is incremented before and after each change to its Drops, and is
+	// odd during a change.
 	Shard interface{ DropsSequence() uint64 }
-	// Sequence is that number from before the Drops were taken.
+	// Sequence is the shard's sequence number from just before the Drops were captured.
 	Sequence uint64
 }
 
-// Changing reports whether other Drops were being stored when the View was made.
+// Changing reports whether new Drops were being stored when the View was created.
 func (w *DropsWatch) Changing() bool { return w.Sequence%2 == 1 }
 
 func (w *DropsWatch) stale() bool {
 	return w.Changing() || w.Shard != nil && w.Shard.DropsSequence() != w.Sequence
 }
 
-// onSnapshot calls read with a view of one snapshot, and with the Drops of that snapshot.
+// onSnapshot calls read with a View that reads from one snapshot, and uses the Drops stored in that snapshot.
 func (v View) onSnapshot(direct bool, read func(View) error) error {
 	snapshot, err := v.Engine.NewSnapshot(engine.SnapshotOptions{Direct: direct})
 	if err != nil {
@@ -44,7 +48,7 @@ func (v View) onSnapshot(direct bool, read func(View) error) error {
 	return read(v)
 }
 
-// frozen is a Source that is its own snapshot.
+// frozen is a Source backed by a snapshot. Its NewSnapshot returns itself.
 type frozen struct {
 	engine.Snapshot
 	of Source
@@ -52,5 +56,5 @@ type frozen struct {
 
 func (f *frozen) NewSnapshot(engine.SnapshotOptions) (engine.Snapshot, error) { return f, nil }
 
-// Close leaves the snapshot to onSnapshot.
+// Close does nothing, because onSnapshot closes the snapshot.
 func (*frozen) Close() {}
