@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Shows where the time of the last `make test` and `make test-deep` went: by step, by package and by test."""
+"""Shows how long the last `make test` and `make test-deep` took, by step, by package and by test."""
 
 import json
 from collections import defaultdict
@@ -20,7 +20,7 @@ def times(actions: Path) -> dict[str, dict[str, float]]:
     for action in json.loads(actions.read_text()):
         if action["Mode"] in STEPS:
             used = action.get("CmdUser", 0) + action.get("CmdSys", 0)
-            seconds["processor time of " + STEPS[action["Mode"]]][action["Package"]] += used / 1e9
+            seconds["CPU time for " + STEPS[action["Mode"]]][action["Package"]] += used / 1e9
     for line in actions.with_suffix("").read_text().splitlines():
         event = json.loads(line)
         test = event.get("Test", "")
