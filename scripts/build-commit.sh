@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the program of a commit from git, once, and prints its path.
+# Builds the arion binary of a git commit, unless it is already cached, and prints its path.
 #
 #   build-commit.sh COMMIT
 set -euo pipefail

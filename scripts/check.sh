@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Formats, lints and tests what has changed since this branch left BASE, committed or not.
+# Formats, lints and tests the changes, committed or not, since this branch diverged from BASE.
 #
-#   check.sh BASE [FLAG]...      the flags go to go test
+#   check.sh BASE [FLAG]...      the flags are passed to go test
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -11,7 +11,7 @@ changed() { git diff --name-only --no-renames "$base" "$@" && git ls-files --oth
 changed --diff-filter=d | sed -n '/\.go$/p' | xargs -r gofmt -l -w
 scripts/lint.sh "$base"
 
-# A file belongs to the nearest package above it. The rules of test/lint apply to every change.
+# Map each changed file to the nearest enclosing Go package. The checks in test/lint run for every change.
 touched=$(changed | sed 's|/testdata/.*|/testdata|' | xargs -r dirname | sort -u | while read -r dir; do
   until [[ $dir == . ]] || compgen -G "$dir/*.go" >/dev/null; do dir=$(dirname "$dir"); done
   echo "./$dir"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Prints the commit of this checkout for internal/version, with a plus sign if the tree has changes.
-# Prints nothing outside a checkout.
+# Prints the current commit for internal/version, followed by a plus sign if there are uncommitted changes.
+# Prints nothing outside a git checkout.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Prints the directory that has a RocksDB of conda-forge, with the C++ library that it was built for. It is
-# downloaded once, which needs micromamba.
+# Prints the directory that contains conda-forge's RocksDB and the C++ library it was built against. The
+# first run downloads them, which requires micromamba.
 #
-#   scripts/fetch-rocksdb.sh [VERSION|newest]    the default is the version in the packages
+#   scripts/fetch-rocksdb.sh [VERSION|newest]    defaults to the version used in release packages
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -25,5 +25,6 @@ if [[ ! -f $prefix/lib/librocksdb.a ]]; then
   fi
   micromamba create -y -q -p "$prefix" -c conda-forge "$wanted" "$libstdcxx" >&2
 fi
-# The path is part of the keys of Go's build cache. Checkouts that link to one .build/rocksdb get the same path.
+# The path is part of Go's build cache keys. Resolve symlinks so that checkouts that share one .build/rocksdb
+# also share the cache.
 realpath "$prefix"

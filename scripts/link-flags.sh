@@ -1,17 +1,19 @@
 #!/usr/bin/env bash
-# Prints the flags for Go's linker that every build of the servers needs. With --test it adds the flags for tests.
-# --invariants does too, but keeps the default linker.
+# Prints the Go linker flags that every server build needs. --test adds the flags for tests and selects a
+# faster linker. --invariants adds the same flags, but keeps the default linker.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# Go links again when a flag has changed, but not when a C library has. No variable of this name is needed for that.
+# Go relinks when a linker flag changes, but not when a C library does, so put the Lua version in a flag. The
+# variable does not have to exist.
 flags="-X fetched.lua=$(cat .build/lua/version 2>/dev/null || echo none)"
 
 if [[ ${1:-} == --test || ${1:-} == --invariants ]]; then
   flags+=" -s -X github.com/arionkv/arion/internal/invariant.linked=on"
 fi
 if [[ ${1:-} == --test ]]; then
-  # Linking is most of the work for a test program that has RocksDB, so the fastest linker that is installed does it.
+  # Linking dominates the build time of a test binary that includes RocksDB, so use the fastest linker
+  # installed.
   for name in mold gold; do
     if "${CC:-cc}" "-fuse-ld=$name" -Wl,--version &>/dev/null; then
       flags+=" -extldflags=-fuse-ld=$name"

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Runs the linters on the code that was added after the first release: golangci-lint on new Go
-# lines, ruff on new Python files, and mypy on those of them that are not tests.
+# Runs the linters on the code added since the first release: golangci-lint on new Go lines, ruff on new
+# Python files, and mypy on new Python files other than tests.
 #
-#   lint.sh [COMMIT]      with a commit, only the Go packages that have changed since then
+#   lint.sh [COMMIT]      with a commit, lint only the Go packages that have changed since then
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -12,25 +12,27 @@ git cat-file -e "$released^{commit}" 2>/dev/null || {
   exit 1
 }
 
-# With its default limit, git stops looking for renames, and old files that have moved would count as new.
+# Raise git's rename limit. Otherwise git skips rename detection, and old files that were moved count as new.
 n=${GIT_CONFIG_COUNT:-0}
 export GIT_CONFIG_COUNT=$((n + 1)) "GIT_CONFIG_KEY_$n=diff.renameLimit" "GIT_CONFIG_VALUE_$n=20000"
 
-# since FILTER PATTERN [COMMIT] lists the files that differ from the commit or the release in that way, and those that git does not know yet.
+# since FILTER PATTERN [COMMIT] lists the untracked files that match PATTERN, and the matching files that
+# have changed since COMMIT (default: the first release) according to git's --diff-filter=FILTER.
 since() {
   git diff --name-only --diff-filter="$1" "${3:-$released}" -- "$2"
   git ls-files --others --exclude-standard -- "$2"
 }
 
-# density COMMIT [FLAG] checks the lines that were added after a commit. Each rule holds from the release before it.
+# density COMMIT [FLAG] runs test/lint/density on the lines added since a commit. Each rule applies from the
+# release that preceded its introduction.
 density() {
   git diff --unified=0 --no-ext-diff --dst-prefix=b/ --find-renames "$1" -- '*.go' | go run -trimpath ./test/lint/density "${@:2}"
 }
 density 292bae56 --parentheses=false
 density e1ef9cf4
 
-# Only packages with new lines are analysed. Those of go.work are linted in one run, which loads their
-# dependencies once, and those of other modules from their own root.
+# Lint only the packages that have new lines. Packages in the go.work workspace are linted in a single run,
+# so that their dependencies are loaded once. Other modules are linted from their own root.
 declare -A packages=()
 while read -r dir; do
   module=$dir
@@ -42,7 +44,8 @@ root=$PWD
 for module in "${!packages[@]}"; do
   read -ra dirs <<<"${packages[$module]}"
   if [[ $module == . ]]; then workspace=$root/go.work; else workspace=off; fi
-  # trimpath: as in make build, or everything would be compiled once more. The linter cannot read a newer Go.
+  # Use -trimpath, as make build does, to reuse its build cache. Use the oldest Go, because the linter does
+  # not support newer ones.
   (cd "$module" && GOWORK=$workspace GOFLAGS="${GOFLAGS:-} -trimpath" "$root/scripts/with-go.sh" oldest "$root/scripts/tool.sh" golangci-lint run --config "$root/.golangci.yml" --new-from-rev "$released" "${dirs[@]}")
 done
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Lets the build of a commit write the fixtures that test/released opens: a onebox that was
-# stopped and one that was killed, each with its backups and the files of its clients.
-# Run it for every commit that brings a new format, and commit the result.
+# Generates the fixtures for test/released with the build of a given commit: one onebox that was stopped
+# cleanly and one that was killed, each with its backups and client files. Run this for every commit that
+# introduces a new format, and commit the result.
 #
 #   make-fixture.sh COMMIT      writes test/released/testdata/COMMIT/{stopped,killed}.tar.gz
 set -euo pipefail
@@ -12,7 +12,7 @@ to=test/released/testdata/$(git rev-parse --short=8 "$1")
 work=$(mktemp -d /tmp/arion-fixture.XXXXXX)
 trap 'rm -rf "$work"' EXIT
 
-# Raft directories are named after the machine, so it gets a neutral name where that is allowed.
+# Raft directories are named after the host, so use a neutral host name if unshare is permitted.
 rename=(unshare --uts sh -c 'hostname fixture && exec "$@"' sh)
 "${rename[@]}" true 2>/dev/null || rename=()
 "${rename[@]}" go test -trimpath -ldflags "$(scripts/link-flags.sh --test)" -count=1 ./test/released -run TestWriteFixtures -released.program="$program" -released.dir="$work"

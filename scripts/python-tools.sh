@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Prints the path of the newest Python, with the pinned libraries and checkers that the Python client is tested with.
-# The first run installs them into .build/tools.
+# Prints the path of a Python environment for testing the Python client: the newest Python, with pinned
+# libraries and type checkers. The first run installs it into .build/tools.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Fails with the way to a container, unless this is Linux with bash 4 or newer. It runs under bash 3.2 too.
+# Fails unless this is Linux with bash 4 or newer, and explains how to use a container instead. This script
+# itself also runs under bash 3.2.
 #
-#   require-linux.sh COMMAND    the command that the message names
+#   require-linux.sh COMMAND    COMMAND is the command to name in the error message
 set -euo pipefail
 
 system=$(uname -s)

@@ -12,7 +12,7 @@ if ! cmp -s "$requirements" "$tools/installed"; then
   cp "$requirements" "$tools/installed"
 fi
 
-# An incremental build would not notice that the target of an unchanged page's link has gone.
+# Always rebuild from scratch. An incremental build would miss broken links in unchanged pages.
 rm -rf bin/site
 "$tools/bin/python" -B -m sphinx --quiet --fail-on-warning --fresh-env \
   --conf-dir scripts/site --doctree-dir .build/site . bin/site

@@ -1,16 +1,17 @@
 #!/usr/bin/env bash
-# Tests a secured cluster of three replica servers with real clients. Those for Go and Node are
+# Tests real client libraries against a secured cluster of three replica servers. The Go and Node clients are
 # downloaded from their package registries.
 #
 #   test-clients.sh [go | node | redis | thrift]...
 #
-# go and node are Aerospike's clients. redis is all of Redis's, and also needs redis-cli, redis-benchmark, PHP with phpredis,
-# Ruby with redis and activesupport, and a Python ($PYTHON, by default the system's) with redis-py, requests, Flask-Limiter,
-# Flask-Session, Django and, before Django 4, django-redis. thrift generates clients for Python, Node and Java. It needs the
-# Thrift compiler, a JDK, and Thrift's libraries for Python and Java ($THRIFT_CLASSPATH, by default Debian's).
+# go and node test Aerospike's clients. redis tests all the Redis clients, and also requires redis-cli,
+# redis-benchmark, PHP with phpredis, Ruby with redis and activesupport, and a Python ($PYTHON, by default
+# the system's) with redis-py, requests, Flask-Limiter, Flask-Session, Django and, before Django 4,
+# django-redis. thrift generates clients for Python, Node and Java. It requires the Thrift compiler, a JDK,
+# and Thrift's libraries for Python and Java ($THRIFT_CLASSPATH, by default Debian's).
 #
-# It needs bin/arion (or $ARION or $ARION_BIN), Go, and Node 20 or later with npm. PORT is the first of the ports
-# that it takes; the default is 35601. After a failure the logs of the servers are kept.
+# The script requires bin/arion (or $ARION or $ARION_BIN), Go, and Node 20 or later with npm. PORT sets the
+# first port to use (default 35601). The server logs are kept after a failure.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -18,7 +19,7 @@ port=${PORT:-35601}
 work=$(mktemp -d)
 (($#)) || set -- go node redis thrift
 
-# The tests find the cluster by these.
+# The tests locate the cluster through these variables.
 export ARION=${ARION:-${ARION_BIN:-$root/bin/arion}} CLUSTER_SCRIPT=$root/scripts/cluster.sh CLUSTER_DIR=$work/cluster
 export CLUSTER_META=127.0.0.1:$port
 
@@ -31,7 +32,7 @@ trap finish EXIT
 
 test_go() { (cd "$root/test/clients" && GOWORK=off go test -trimpath -vet=off -count=1 .); }
 
-# The packages are installed outside the checkout. The client comes with its library built.
+# Install the packages outside the checkout. The client ships a prebuilt native library.
 test_node() {
   mkdir "$work/node"
   cp "$root"/test/clients/{package.json,package-lock.json,*.js} "$work/node"
@@ -55,7 +56,8 @@ test_redis() {
   (cd "$tests" && "$PYTHON" -B -m unittest test_python && GOWORK=off go test -trimpath -vet=off -count=1 -v .)
 }
 
-# The guide's example has no login, so it gets an open cluster. The shell must find its record under the same key.
+# The guide's example does not log in, so it runs against an unsecured cluster. The shell must then be able
+# to read the example's record with the same key.
 test_node_example() (
   local meta=$((port + 10)) replica=$((port + 210))
   "$CLUSTER_SCRIPT" start --dir "$work/open" --metas 1 --replicas 1 --meta-port $meta --replica-port $replica

@@ -1,17 +1,18 @@
 #!/usr/bin/env bash
-# Runs the programs of test/published with client packages from PyPI and Maven Central, which it installs into
-# .build/published. It continues after a failure, and keeps the servers' logs in that case.
+# Runs the programs in test/published with client packages from PyPI and Maven Central, which are installed
+# into .build/published. After a failure, the remaining tests still run and the server logs are kept.
 #
-#   test-published.sh [SETUP]... [CLIENT]...    the default is all of each
+#   test-published.sh [SETUP]... [CLIENT]...    the default is all set-ups and all clients
 #
-# SETUP is one (a single replica server), three (separate processes), container (the image's onebox) or tls (with a login).
-# CLIENT is aerospike, aerospike-15, aerospike-sdk, oxia, pegasus, ikv, java, or manual (the `pip install` lines of the manual).
+# SETUP is one (a single replica server), three (separate processes), container (the image's onebox) or tls
+# (with a login). CLIENT is aerospike, aerospike-15, aerospike-sdk, oxia, pegasus, ikv, java, or manual (the
+# `pip install` lines of the manual).
 #
 #   NEWEST=1     install the newest releases instead of the pinned ones
-#   ARION_BIN    the program to test, instead of bin/arion; ARION works too
-#   WHEELS       a directory with the package for IKV; by default that package is made from the program
-#   PORT         the first of the ports that it takes; the default is 35701
-#   PYTHON       Python 3.11 or 3.12, as the older packages need; the default is python3
+#   ARION_BIN    the binary to test instead of bin/arion; ARION works too
+#   WHEELS       a directory with the IKV wheel; by default the wheel is built from the binary
+#   PORT         the first port to use; the default is 35701
+#   PYTHON       Python 3.11 or 3.12, which the older packages require; the default is python3
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -19,7 +20,8 @@ tests=$root/test/published
 port=${PORT:-35701}
 python=${PYTHON:-python3}
 all_setups=(one three container tls)
-all_clients=(aerospike aerospike-15 oxia pegasus ikv java manual aerospike-sdk) # the last one kills a server
+# aerospike-sdk runs last because it kills a server
+all_clients=(aerospike aerospike-15 oxia pegasus ikv java manual aerospike-sdk)
 jvm_flags=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC)                            # these start faster
 
 fail() {
@@ -60,7 +62,8 @@ if [[ -n ${NEWEST:-} ]]; then
   maven_versions=(--update-snapshots -D{aerospike,spring-data,oxia}.version=RELEASE)
 fi
 
-# once NAME INPUT COMMAND... runs a command that fills $installed/NAME, unless it has succeeded for the same input.
+# once NAME INPUT COMMAND... runs a command that populates $installed/NAME, unless it has already succeeded
+# with the same INPUT.
 once() {
   local dir=$installed/$1
   [[ -e $dir/input && $(<"$dir/input") == "$2" ]] && return
@@ -156,10 +159,10 @@ finish() {
 
 # --- testing ----------------------------------------------------------------
 
-# applies CLIENT succeeds if the client is tested in the current set-up.
+# applies CLIENT succeeds if the client should be tested in the current set-up.
 applies() {
   case $1 in
-    oxia | pegasus) [[ $SETUP != tls ]] ;; # they have no TLS
+    oxia | pegasus) [[ $SETUP != tls ]] ;; # these clients do not support TLS
     manual) [[ $SETUP == container || $SETUP == tls ]] ;;
   esac
 }

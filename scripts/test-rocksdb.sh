@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Tests the storage engine with this system's RocksDB and with others from conda-forge, each linked
-# dynamically and statically, and has their builds take turns on one database.
+# Tests the storage engine with the system's RocksDB and with versions from conda-forge, each linked both
+# dynamically and statically. It then runs the builds in turn on one database, to check that they can read
+# each other's files.
 #
 #   scripts/test-rocksdb.sh [VERSION...]
 #
-# Without a version it takes the newest. A directory with include/ and lib/ may stand for a version.
-# LINKS="shared" leaves out the static builds. Downloads need micromamba.
+# The default version is the newest. A directory with include/ and lib/ can be given instead of a version.
+# LINKS="shared" skips the static builds. Downloads require micromamba.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -14,7 +15,8 @@ mkdir -p "$work"
 [[ $# -gt 0 ]] || set -- newest
 programs=()
 
-# build NAME PREFIX builds and runs the tests with the RocksDB below PREFIX, or with the system's.
+# build NAME PREFIX builds and runs the tests with the RocksDB installed under PREFIX, or with the system's
+# if PREFIX is empty.
 build() {
   local link tags program
   for link in ${LINKS:-shared static}; do
@@ -28,8 +30,9 @@ build() {
   done
 }
 
-# conda-forge's archives need a newer C++ library than the system may have, so its own comes first.
-# Without --no-relax, GNU ld 2.40 misdirects calls within those archives, and the program crashes.
+# conda-forge's static libraries may need a newer C++ library than the system has, so link conda-forge's
+# first. Without --no-relax, GNU ld 2.40 gives some calls inside those libraries the wrong target, and the
+# program crashes.
 libraries() {
   echo "-L$1/lib -Wl,-rpath,$1/lib"
   [[ $2 == shared ]] || echo "-Wl,--no-relax -Wl,--push-state,--no-as-needed $1/lib/libstdc++.so.6 -Wl,--pop-state"
@@ -42,7 +45,7 @@ for version; do
   build "$(basename "$prefix")" "$prefix"
 done
 
-# The system's build comes between all others, so files pass in both directions.
+# Run the system's build after each of the other builds, so that files are exchanged in both directions.
 turns=$(mktemp -d)
 trap 'rm -rf "$turns"' EXIT
 for program in "${programs[@]}" "${programs[@]}"; do

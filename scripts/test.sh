@@ -1,47 +1,50 @@
 #!/usr/bin/env bash
-# Runs Go tests for the Makefile. The flags and packages go to go test.
+# Runs Go tests for the Makefile. The flags and packages are passed to go test.
 #
 #   test.sh first|deep|drivers|quick [FLAG]...    make test, test-race, test-drivers and test-quick
 #   test.sh spared [FLAG]...                      make test-spared, without cached results
 #   test.sh short [FLAG]... PACKAGE...            make check
-#   test.sh uncached NAME PACKAGE [FLAG]...       one package, with its output and without cached results
+#   test.sh uncached NAME PACKAGE [FLAG]...       one package, with verbose output and without cached results
 #   test.sh program NAME PACKAGE [FLAG]...        the same for tests that start $ARION_BIN, by default a new build
 #
-#   SKIPS=ci|release    fail if a test skips that test/skips/allowed.txt does not list for this kind of run
-#   LINK=static         link the tests as the program in the packages is linked, with its RocksDB and Lua
+#   SKIPS=ci|release    fail on skipped tests that test/skips/allowed.txt does not list for this kind of run
+#   LINK=static         link the tests like the release binary, with the same RocksDB and Lua
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# These take long, and much of that is waiting. They start first, so that other packages run
-# beside them; at the end of the list they would leave the processors idle.
+# These packages are slow and spend much of their time waiting. They start first so that other packages run
+# alongside them; if they ran last, the processors would be idle.
 waiting=(./test/chaos ./test/split ./test/released ./test/system ./test/docs ./test/wire ./test/oxia)
 
-# Password hashes are slow by design, and touch only their own memory. Instrumented, each login takes seconds.
+# Exclude the password hashes from race detection. They are slow by design and use only their own memory, and
+# with instrumentation each login takes seconds.
 uninstrumented=(-gcflags=golang.org/x/crypto/argon2=-race=false -gcflags=golang.org/x/crypto/blowfish=-race=false)
 
-# The tests spend less on garbage collection when their heaps may grow further.
+# A larger heap reduces the time that tests spend on garbage collection.
 export GOGC=${GOGC:-300}
-# The compiler and the linker end within seconds, so they collect no garbage below a limit. Their output is the same.
+# The compiler and linker run for only seconds, so disable their garbage collection below a memory limit.
+# This does not affect their output.
 tools='-toolexec=env GOGC=off GOMEMLIMIT=1GiB'
 
-# A test that looks up a program depends on PATH for Go's cache. So directories that are repeated or missing
-# are left out, whichever make has added them.
+# Go's test cache is keyed on PATH for tests that look up a program. Remove duplicate and missing
+# directories, so that PATH is the same however make was invoked.
 PATH=$(tr : '\n' <<<"$PATH" | awk '!seen[$0]++' | while read -r dir; do [[ ! -d $dir ]] || echo "$dir"; done | paste -sd : -)
 
-# What `quick` leaves out: whole clusters, RocksDB, and tests that wait for real sockets. With -short, the
-# other packages skip their longest generated tests.
+# The packages that `quick` skips: those that use whole clusters or RocksDB, or wait on real sockets. With
+# -short, the other packages skip their longest generated tests.
 slow='/arion/(test/|cmd/|client/admin/clustercopy$|meta$|replica/(engine/rocks|gate|host|read|shard)$|internal/(raft|gossip|rpc)$|front/(aerospike|httpapi|oxia|pegasus|redis)$|shell(/command)?$)'
 
 linker="-ldflags=$(scripts/link-flags.sh --test)"
-# A test of internal/invariant then makes sure that those flags have turned the checks on.
+# This makes a test in internal/invariant verify that the linker flags have enabled the invariant checks.
 export ARION_INVARIANTS=expected
 
-# The events of the last runs, and the times of their steps, for scripts/test-times.py.
+# The test events and build timings of the last runs are stored here for scripts/test-times.py.
 events=.build/test/events
 
 format=pkgname
 
-# run NAME FLAG... With -trimpath all checkouts share their builds and results, also with make build.
+# run NAME FLAG... runs go test. With -trimpath, all checkouts and make build share cached builds and
+# results.
 run() {
   local status=0
   mkdir -p "$events"
@@ -63,12 +66,14 @@ run_uncached() {
   run "$1" "${flags[@]}" "${@:2}"
 }
 
-# What the tests' child processes read: scripts, charts, and the clients and small programs that they compile.
+# The files that the tests' child processes read: scripts, charts, and the clients and small programs that
+# they compile.
 read_by_children=(scripts deploy client clients idl/code 'test/*.cc' 'test/*.py' ':!scripts/bench*' ':!test/clients' ':!*.md' ':!*_test.go')
 
-# build_program builds the program for the tests that start it, and prints its path. Go's test cache
-# sees neither its sources nor the scripts and charts that child processes read, but it sees ARION_BIN.
-# So the path holds a hash of their contents, modes and names, and the program has no stamp of its commit.
+# build_program builds the arion binary for the tests that start it, and prints its path. Go's test cache
+# does not track the binary's sources or the files that child processes read, but it does track ARION_BIN.
+# The path therefore includes a hash of those files' contents, modes and names. The binary is built without a
+# commit stamp, so that unrelated commits do not change the hash.
 build_program() {
   local built=.build/test/unstamped/arion files hash dir
   go build -trimpath -buildvcs=false "$linker" -o "$built" ./cmd/arion || return
@@ -77,13 +82,14 @@ build_program() {
   hash=$({ git hash-object --stdin-paths <<<"$files" && tr '\n' '\0' <<<"$files" | xargs -0 ls -ld | cut -c4 && echo "$files"; } | git hash-object --stdin) || return
   rm -rf .build/test/program-*
   dir=$PWD/.build/test/program-$hash
-  # The cache also compares the time of a file that a test looks at.
+  # Use a fixed modification time, because the test cache also compares the times of the files that a test
+  # accesses.
   mkdir "$dir" && cp "$built" "$dir" && touch -t 200001010000 "$dir/arion" && echo "$dir/arion"
 }
 
 plan() { go run -trimpath ./test/plan "$1"; }
 
-# run_tier LIST FLAG... tests the packages of a list of test/plan.
+# run_tier LIST FLAG... tests the packages in one of the lists that test/plan prints.
 run_tier() {
   local packages filter
   echo 'Building the program with the checks of its invariants.'
@@ -99,7 +105,7 @@ run_tier() {
 
 # run_tier_with_detector LIST FLAG...
 run_tier_with_detector() {
-  # Without this, each test program would sleep for a second before it exits.
+  # Otherwise the race detector makes each test binary sleep for a second before it exits.
   export GORACE=atexit_sleep_ms=0
   run_tier "$1" -race "${uninstrumented[@]}" "${@:2}"
 }

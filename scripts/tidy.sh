@@ -1,13 +1,15 @@
 #!/usr/bin/env bash
-# Tidies go.mod and go.sum of the modules in go.work. With -diff it changes nothing, and fails if one is untidy.
+# Tidies go.mod and go.sum of the modules in go.work. With -diff, it changes nothing and fails if a module is
+# not tidy.
 #
-# The modules of tests get Arion from the workspace, which `go mod tidy` cannot see. Each is therefore
-# tidied in a scratch copy that imports only its other packages.
+# The test modules get Arion from the workspace, which `go mod tidy` ignores. Each of them is therefore
+# tidied in a scratch copy that imports only its other dependencies.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 go mod tidy "$@"
-# Commands such as `go doc` load the whole module graph, and add its missing checksums to go.work.sum.
+# Commands such as `go doc` load the whole module graph and add missing checksums to go.work.sum. Do that
+# now, so that they do not modify the file later.
 sums=$(<go.work.sum)
 go list -m all >/dev/null
 if (($#)) && [[ $sums != "$(<go.work.sum)" ]]; then

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Provides servers that the tests start themselves. Installing their Debian packages would enable them as services,
-# so they are unpacked into .build/servers instead, with the libraries that the system lacks. The Makefile has
-# .build/servers/bin on its PATH.
+# Provides the third-party servers that the tests start. Installing their Debian packages would enable them
+# as services, so they are unpacked into .build/servers instead, along with any libraries that the system
+# lacks. The Makefile adds .build/servers/bin to PATH.
 #
 #   unpack-servers.sh PACKAGE...
 set -euo pipefail
@@ -24,8 +24,8 @@ echo "unpacking: $*"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir -p "$work/lists/partial" "$root" "$servers/bin"
-((EUID != 0)) || chown _apt "$work" # as whom apt downloads
-# With lists of its own, apt needs no root.
+((EUID != 0)) || chown _apt "$work" # apt downloads as this user
+# Use private package lists, so that apt does not need root.
 apt=(apt-get -qq -o "Dir::State::Lists=$work/lists" -o "Dir::Cache=$work" -o Acquire::Retries=3)
 "${apt[@]}" update
 needed=$("${apt[@]}" --simulate --no-install-recommends --reinstall install "$@" | awk '$1 == "Inst" { print $2 }')

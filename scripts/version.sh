@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prints the version of this tree. It fails unless all files that hold the version agree.
+# Prints the version of this source tree. Fails unless all files that contain the version agree.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -19,7 +19,7 @@ expect clients/python/arion/__init__.py "__version__ = \"$version\""
 expect clients/python-ikv/setup.py "    version=\"$version\","
 expect deploy/helm/arion/Chart.yaml "version: $version"
 expect deploy/helm/arion/Chart.yaml "appVersion: $version"
-# The manual names the files and the image of this release.
+# The manual mentions this release's file and image names, so check those too.
 if git grep -noE '\barion(_ikv)?[-_:][0-9]+\.[0-9]+\.[0-9]+' -- '*.md' ':!test' | grep -v "[-_:]${version%%-*}\$" >&2; then
   echo "error: internal/version/version.go has the version $version, but the lines above name another" >&2
   status=1

@@ -2,15 +2,15 @@
 # Runs go vet with the given flags and packages.
 set -uo pipefail
 
-# stdmethods: Thrift's protocol has a ReadByte of its own.
+# Disable stdmethods, because Thrift's protocol has a ReadByte method with a non-standard signature.
 vet() { go vet -stdmethods=false "$@"; }
 
-# trimpath: as in make build, or everything would be compiled once more.
+# Use -trimpath, as make build does, to reuse its build cache.
 found=$(vet -trimpath "$@" 2>&1)
 status=$?
 
-# What cgo has generated names the checkout that compiled it first, and vet opens those files. If that
-# checkout is gone, vet has to do without the shared builds.
+# Cached cgo output refers to files in the checkout that first compiled it, and vet opens those files. If
+# that checkout has been deleted, run vet without the shared cache entries.
 if [[ $found == *"can't parse raw cgo file"* ]]; then
   vet -trimpath=false "$@"
   exit

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs a command with the oldest or the newest tested Go, or with the tested Go that is not on the PATH.
-# Go fetches it if need be.
+# Runs a command with the oldest or the newest tested Go version, or ("other") with whichever of the two is
+# not on PATH. Go downloads the toolchain if necessary.
 #
 #   with-go.sh oldest|newest|other COMMAND [ARGUMENT]...
 set -euo pipefail
