@@ -1,7 +1,7 @@
-"""Sphinx's configuration for `make site`.
+"""Sphinx configuration for `make site`.
 
-The pages are written to be read on GitHub. MyST parses the same CommonMark, and the hooks below supply the rest:
-navigation, and links to files that are not pages.
+The pages are written to be read on GitHub. MyST parses the same CommonMark, and the hooks below add what is
+missing: navigation, and links to files that are not pages.
 """
 
 import functools
@@ -19,7 +19,7 @@ root_doc = "README"
 include_patterns = ["*.md", "docs/*.md", "docs/*/*.md"]
 exclude_patterns = [".*", "bin", "data", "**/node_modules"]
 myst_heading_anchors = 4
-smartquotes = False  # it would turn the two hyphens of a flag into a dash
+smartquotes = False  # smart quotes would turn a flag's two hyphens into a dash
 highlight_language = "none"
 suppress_warnings = ["misc.highlighting_failure"]  # some examples are fragments
 
@@ -29,12 +29,14 @@ html_copy_source = False
 html_show_copyright = False
 html_use_index = False
 
-# The first alternative matches code, so that the second never matches inside it.
+# The first alternative consumes code blocks and spans, so that links inside them are not matched.
 LINK = re.compile(r"(?P<code>^```.*?^```|`[^`\n]*`)|\]\((?P<path>[^)#:\s]+)(?P<anchor>#[^)\s]*)?\)", re.DOTALL | re.MULTILINE)
 
 
 def resolve(page: str, path: str) -> str:
-    """Returns the target of a relative link as a path from the root, and fails if it does not exist."""
+    """Returns the target of a relative link as a path from the repository root, or raises an error if it is
+    missing.
+    """
     target = ((ROOT / page).parent / path).resolve()
     if not target.exists():
         raise FileNotFoundError(f"{page}.md links to {path}, which does not exist")
@@ -42,7 +44,7 @@ def resolve(page: str, path: str) -> str:
 
 
 def link_to_repository(page: str, text: str, pages: frozenset[str]) -> str:
-    """Makes the links to source files and directories point to the repository."""
+    """Rewrites links to source files and directories so that they point to the GitHub repository."""
 
     def rewrite(link: re.Match[str]) -> str:
         if link["code"]:
@@ -56,7 +58,7 @@ def link_to_repository(page: str, text: str, pages: frozenset[str]) -> str:
 
 
 def linked_pages(page: str, text: str) -> list[str]:
-    """Returns the pages that a text links to without an anchor, in their order."""
+    """Returns the pages that text links to without an anchor, in order of appearance."""
     paths = (link["path"] for link in LINK.finditer(text) if link["path"] and not link["anchor"])
     targets = (resolve(page, path) for path in paths if path.endswith(".md"))
     return list(dict.fromkeys(target.removesuffix(".md") for target in targets))
@@ -64,7 +66,9 @@ def linked_pages(page: str, text: str) -> list[str]:
 
 @functools.cache
 def navigation(pages: frozenset[str]) -> dict[str, dict[str, list[str]]]:
-    """Returns the menu as the captioned entries below each page. It follows the sections of the manual's index."""
+    """Returns the navigation menu as {page: {caption: child pages}}, following the sections of the manual's
+    index.
+    """
     _, *sections = (ROOT / f"{INDEX}.md").read_text().split("\n## ")
     menu = {root_doc: {"": [INDEX]}}
     listed = {root_doc, INDEX}
@@ -88,7 +92,7 @@ def prepare_page(app: Any, page: str, source: list[str]) -> None:
     source[0] = link_to_repository(page, source[0], pages)
     source[0] += "".join(toctree(caption, entries) for caption, entries in menu.get(page, {}).items())
     in_menu = any(page in entries for sections in menu.values() for entries in sections.values())
-    if not in_menu:  # such as the short pages that keep old addresses working
+    if not in_menu:  # for example, the stub pages that keep old URLs working
         source[0] = "---\norphan: true\n---\n" + source[0]
 
 
