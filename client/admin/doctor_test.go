@@ -99,7 +99,8 @@ func answerEach(fake *fakekv.Cluster, texts map[string]string) {
 func TestWhatTheLeaderSaysReachesTheFindings(t *testing.T) {
 	for finding, texts := range map[string]map[string]string{
 		"still reporting just begun": {"repair.status": "error: just begun"},
-		"node n:1 it has started with an empty directory, and is given no replicas yet": {"node.refused": "n:1 waits: for its disk"},
+		"node n:1 it started with an empty directory, so no replicas are assigned to it " +
+			"yet": {"node.refused": "n:1 waits: for its disk"},
 		"node n:1 it is out of service":        {"node.drain-status": "n:1 draining stuck=1 stuck"},
 		"backups night the last backup failed": {"backup.plans": "[" + plan.Plan{Name: "night", Last: plan.Result{Error: "full"}}.Text() + "]"},
 		"table temp shards have no leader":     {"shard.list": "header\n1.0 0000-ffff 4 0 - - no leader"},
@@ -305,7 +306,7 @@ func TestWhatASnapshotHolds(t *testing.T) {
 			Partitions: []*wire.DddPartitionInfo{{Config: &wire.PartitionConfiguration{Pid: &base.Gpid{AppID: 1}, Primary: &base.RPCAddress{}}}}}})
 		now, err := c.fullSnapshot(t.Context())
 		require.NoError(t, err)
-		require.Contains(t, fmt.Sprint(ops.Findings(now, now)), `shard 1.7 it has no leader: the dropped table "temp"`)
+		require.Contains(t, fmt.Sprint(ops.Findings(now, now)), `shard 1.7 it has no leader, so the dropped table "temp"`)
 	})
 	onFake(t, "the sum of a node's disks, although its other calls fail", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		fake.Script(fakekv.Match{RPC: frame.RPCArionStatus}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
@@ -385,10 +386,10 @@ func TestNodesAreAskedOnlyForWhatIsWanted(t *testing.T) {
 // What could not be asked must become a finding. Otherwise the doctor calls the cluster well.
 func TestGapsOfASnapshotAreFindings(t *testing.T) {
 	for call, finding := range map[string]string{
-		frame.RPCDDDDiagnose:              "do not say which shards are stuck",
-		"QUERY_PARTITION_CONFIG_BY_INDEX": "its shards cannot be found",
-		frame.RPCQueryDiskInfo:            "does not answer status requests",
-		frame.RPCListApps:                 "do not list the nodes and tables",
+		frame.RPCDDDDiagnose:              "cannot get the list of stuck shards",
+		"QUERY_PARTITION_CONFIG_BY_INDEX": "its shards cannot be located",
+		frame.RPCQueryDiskInfo:            "does not respond to status requests",
+		frame.RPCListApps:                 "cannot get the list of nodes and tables",
 	} {
 		onFake(t, call, func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 			ok := base.ErrorCodeOf(code.OK)
@@ -425,7 +426,7 @@ func TestPauseBetweenSnapshots(t *testing.T) {
 		findings, _, err := c.Doctor(t.Context(), time.Hour)
 		require.NoError(t, err)
 		require.Equal(t, Critical, findings[0].Severity)
-		require.Contains(t, findings[0].What, "no majority")
+		require.Contains(t, findings[0].What, "lost their quorum")
 		require.LessOrEqual(t, time.Since(begin), 3*ProbeTimeout)
 	})
 }

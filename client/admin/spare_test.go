@@ -103,7 +103,7 @@ func TestDoctorFetchesSettingsAndTheHotKey(t *testing.T) {
 			keys[f.What] = f.HashKey
 		}
 		require.Equal(t, "ada", keys["it is overloaded"])
-		require.Contains(t, keys, "the replica servers differ in the setting raft.tick")
-		require.Contains(t, keys, "the meta servers differ in the setting raft.tick")
+		require.Contains(t, keys, "the replica servers have different values for the setting raft.tick")
+		require.Contains(t, keys, "the meta servers have different values for the setting raft.tick")
 	})
 }

@@ -39,7 +39,7 @@ func TestDoctorReportsOverdueTasks(t *testing.T) {
 		})
 		findings, _, err := c.Doctor(t.Context(), 0)
 		require.NoError(t, err)
-		const want = ` \S+ its task backup-retention is overdue: old backups are not deleted plan nightly: access denied`
+		const want = ` \S+ its task backup-retention is overdue: old backups are not being deleted plan nightly: access denied`
 		require.Regexp(t, "warning meta"+want, fmt.Sprint(findings))
 		require.Regexp(t, "warning node"+want, fmt.Sprint(findings))
 	})
