@@ -58,7 +58,8 @@ func TestCheckNamesWhatWouldStopTheServer(t *testing.T) {
 		{"replica", dir, "[tls]\ncerts = '" + dir + "'", "tls.certs"},
 		{"replica", dir, "[backup]\nkey_file = '" + dir + "/key'", dir + "/key"},
 		{"replica", dir, "[replica]\ndata_dirs = ['a:" + dir + "/typo']", "typo does not exist"},
-		{"replica", dir, "[replica]\ndata_dirs = ['a:" + t.TempDir() + "', 'a:" + t.TempDir() + "']", "the tag a is that of another disk"},
+		{"replica", dir, "[replica]\ndata_dirs = ['a:" + t.TempDir() + "', 'a:" + t.TempDir() + "']",
+			"the tag a is already used by another disk"},
 		{"replica", dir, "[replica]\ndata_dirs = ['" + used + "']", "is not empty"},
 		{"replica", dir, "[replica]\nlog_dir = '" + dir + "/typo'", "replica.log_dir"},
 		{"replica", dir, "memory = '4000000GB'", "lower node.memory"},
@@ -114,7 +115,7 @@ func TestCheckWarnsOfAMissingBackupDirectory(t *testing.T) {
 func TestCheckWarnsOfMemory(t *testing.T) {
 	out, err := checkFile(t, "replica", t.TempDir(), "memory = '1GB'\n[replica]\nblock_cache = '700MB'")
 	require.NoError(t, err)
-	require.Contains(t, out, "warning: replica.block_cache is 409MB and not the 700MB that were given")
+	require.Contains(t, out, "warning: replica.block_cache is 409MB instead of the configured 700MB")
 
 	out, err = checkFile(t, "meta", t.TempDir(), "memory = '4000000GB'\n[rpc]\nlisten = '127.0.0.1:34601'")
 	require.NoError(t, err)

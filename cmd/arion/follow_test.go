@@ -185,5 +185,7 @@ func TestLogOfAFollowerDuringAnOutage(t *testing.T) {
 
 	logged, err := os.ReadFile(stderr.Name())
 	require.NoError(t, err)
-	require.Regexp(t, "^following continues after this error: .*access denied.*\ncatching up with users: 0 records.*\n$", string(logged))
+	require.Regexp(t,
+		"^error while following the table's changes, will retry: .*access denied.*\ncatching up with users: 0 records.*\n$",
+		string(logged))
 }

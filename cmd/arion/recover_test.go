@@ -71,12 +71,12 @@ func TestRebuildOnlyShowsWithoutYes(t *testing.T) {
 func TestRescueRefusesWhereItWouldDoHarm(t *testing.T) {
 	lostMetas(t)
 	const recovery, rebuilding = "meta recover --config m.toml --yes", "meta rebuild --config m.toml --yes --from 127.0.0.1:4"
-	expect(t, recovery, statusFailed, "no meta server has run here")
+	expect(t, recovery, statusFailed, "no meta server has run in this directory")
 	expect(t, rebuilding, statusFailed, "no replica server was found")
 	requireUntouched(t, "data")
 
 	require.NoError(t, os.WriteFile("data/meta.json", []byte("damaged"), 0o600))
-	expect(t, rebuilding, statusFailed, "data is the directory of a meta server")
+	expect(t, rebuilding, statusFailed, "data already belongs to a meta server")
 	running, err := dirlock.Acquire("data")
 	require.NoError(t, err)
 	defer running.Release()
