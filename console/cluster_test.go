@@ -49,7 +49,7 @@ func TestClusterThatIsNotSeenWhole(t *testing.T) {
 	scenario(t, "no meta server, until it starts", unsecured, func(t *testing.T, s *site) {
 		s.kv.Meta(0).Stop()
 		view := fetch[clusterView](s, "cluster", "")
-		require.Contains(t, view.Summary, "no majority")
+		require.Contains(t, view.Summary, "lost their quorum")
 		require.False(t, view.Known)
 		require.NoError(t, s.kv.Meta(0).Start())
 		require.True(t, fetch[clusterView](s, "cluster", "").Known)

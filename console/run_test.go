@@ -123,7 +123,7 @@ func TestSortedScanIsBounded(t *testing.T) {
 	}
 	a := s.run("scan --sort hash_key --columns hash_key", nil)
 	require.Equal(t, command.ExitFailed, a.Exit)
-	require.Contains(t, string(a.Result), "too much to sort")
+	require.Contains(t, string(a.Result), "too large to sort")
 }
 
 func TestCommandThatOutlivesItsLoginKeepsNoConnection(t *testing.T) {
