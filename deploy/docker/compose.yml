@@ -1,11 +1,11 @@
-# A cluster of three nodes to try things with, a meta and a replica server on each.
+# A three-node cluster for trying out Arion, with a meta server and a replica server on each node.
 #
 #   docker compose -f deploy/docker/compose.yml up --build
 #   docker compose -f deploy/docker/compose.yml exec meta1 arion shell --meta 172.30.34.11:34601
 #
 # The console is at http://localhost:34601/console/, and read-only: make changes with the shell.
-# Servers know each other, and tell clients, by IP address; on Linux these lead into the cluster,
-# elsewhere clients run in a container of the same network.
+# Servers advertise their container IP addresses. On Linux these are reachable from the host;
+# on other systems, run clients in a container on the same network.
 name: arion
 
 x-server: &server
@@ -18,7 +18,7 @@ x-server: &server
 
 x-settings: &settings
   ARION_NODE_DIR: /data
-  # Without this, each server would plan with half of the machine's memory.
+  # Without this, each server would size its caches for half of the machine's memory.
   ARION_SERVERS_PER_MACHINE: 6
   ARION_META_SERVERS: 172.30.34.11:34601,172.30.34.12:34601,172.30.34.13:34601
 
