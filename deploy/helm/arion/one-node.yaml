@@ -1,5 +1,5 @@
-# For kind, minikube and other clusters of one node: helm install arion . -f one-node.yaml
-# There are three replica servers, so that tables with the usual three replicas can be made.
+# For kind, minikube and other single-node clusters: helm install arion . -f one-node.yaml
+# There are three replica servers, so that tables can be created with the default of three replicas.
 image: {repository: arion, pullPolicy: Never}
 meta:
   replicas: 1
@@ -15,5 +15,5 @@ replica:
 antiAffinity: preferred
 zone: {from: none}
 minReadySeconds: 5
-# Evicted pods would have nowhere to go, and a drain of the node would never end.
+# Evicted pods would have nowhere to go, so draining the node would never finish.
 disruptionBudget: false

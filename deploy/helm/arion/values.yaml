@@ -1,39 +1,39 @@
 # The defaults are for three or more Kubernetes nodes. docs/operating/kubernetes.md has examples.
 
 image:
-  # Required: where you have pushed the image that `make package` writes.
+  # Required: the repository to which you pushed the image built by `make package`.
   repository: ""
-  # Empty: the chart's appVersion.
+  # Defaults to the chart's appVersion.
   tag: ""
   pullPolicy: IfNotPresent
-  # Names of Secrets.
+  # Names of image pull Secrets.
   pullSecrets: []
 
-# Lets servers convert the raft log of an earlier release, which cannot be undone. Set it only after
+# Allows servers to convert raft logs written by an earlier release. This cannot be undone. Set it only after
 # stopping the whole cluster: see docs/reference/retired-builds.md.
 convert: false
 
 meta:
-  # 1, 3 or 5. Do not change it after installing: pods know the group by this number.
+  # 1, 3 or 5. Do not change it after installing: the list of meta servers is derived from it.
   replicas: 3
-  # An upgrade cannot change storage or storageClass, of either role: see docs/reference/helm.md.
+  # An upgrade cannot change storage or storageClass for either role: see docs/reference/helm.md.
   storage: 10Gi
-  # Empty: the cluster's default.
+  # Defaults to the Kubernetes cluster's default storage class.
   storageClass: ""
   resources:
     requests: {cpu: 250m, memory: 1Gi}
     limits: {memory: 1Gi}
-  # Like `settings` below, for the meta servers alone.
+  # Like `settings` below, but only for the meta servers.
   settings: {}
   nodeSelector: {}
   tolerations: []
 
 replica:
-  # Before you lower it, drain the servers that will go.
+  # Before reducing this number, drain the servers that will be removed.
   replicas: 3
   storage: 100Gi
   storageClass: ""
-  # The server sizes its caches by the memory limit.
+  # The server derives its cache sizes from the memory limit.
   resources:
     requests: {cpu: "2", memory: 4Gi}
     limits: {memory: 4Gi}
@@ -41,74 +41,74 @@ replica:
   nodeSelector: {}
   tolerations: []
 
-# Settings of all servers, by section and key, such as {log: {format: json}}.
+# Settings for all servers, by section and key, such as {log: {format: json}}.
 settings: {}
 
-# Whether two servers of one role may share a Kubernetes node: "required" keeps them apart, and
-# leaves pods pending if nodes are too few; "preferred" does so where it can.
+# How to keep servers of the same role on different Kubernetes nodes. "required" leaves pods pending
+# if there are too few nodes; "preferred" separates them where possible.
 antiAffinity: required
 
 zone:
-  # Where node.zone comes from. "node": an init container reads the label of the pod's node, for which
-  # the chart creates a ClusterRole that may get nodes. "pod": the label of the pod, to which recent
-  # versions of Kubernetes copy it. "none": each server is a zone of its own.
+  # The source of node.zone. "node": an init container reads the label from the pod's node, and the chart
+  # creates a ClusterRole that allows this. "pod": the label is read from the pod, because recent versions
+  # of Kubernetes copy it there. "none": each server is treated as its own zone.
   from: node
   label: topology.kubernetes.io/zone
 
 tls:
-  # A Secret with ca.crt, gossip.key, and POD.crt and POD.key for every pod. Empty: nothing is
-  # encrypted, and whoever reaches a pod may do everything.
+  # A Secret with ca.crt, gossip.key, and POD.crt and POD.key for every pod. If empty, nothing is
+  # encrypted, and anyone who can reach a pod has full access.
   secret: ""
 
 backup:
-  # A ReadWriteMany claim, which becomes backup.dir.
+  # A ReadWriteMany PersistentVolumeClaim to mount as backup.dir.
   claim: ""
-  # A Secret whose entry "key" becomes backup.key_file.
+  # A Secret whose entry "key" is used as backup.key_file.
   keySecret: ""
 
-# Further environment of the servers, in the form of a container's: S3 credentials, OTEL_ variables.
+# Extra environment variables for the servers, in container spec format, such as S3 credentials or OTEL_ variables.
 env: []
 envFrom: []
 podAnnotations: {}
 serviceAccountAnnotations: {}
 priorityClassName: ""
-# null leaves the choice of user to the platform, as OpenShift wants.
+# Set this to null to let the platform choose the user, as OpenShift requires.
 runAsUser: 65532
 
 # How long a server may take to open its port before it is restarted.
 startupSeconds: 1800
 # How long an updated server must have been ready, which includes catching up, before the next one stops.
-# Kubernetes before 1.34 does not wait for this.
+# Kubernetes versions before 1.34 do not honour this delay.
 minReadySeconds: 30
-# Lets an upgrade or rollback fail, before it changes anything, unless every shard and the meta group can spare any
-# one server. Turn it off for an upgrade that is to repair a cluster, or to start one that is stopped.
+# Fails an upgrade or rollback before it changes anything, unless every shard and the meta group can tolerate the
+# loss of any one server. Disable it for an upgrade that is meant to repair a cluster or start a stopped one.
 upgradeCheck:
   enabled: true
-  # How long it waits for that. Keep it below helm's --timeout, which is five minutes by default.
+  # How long to wait for the check to pass. Keep it below helm's --timeout, which is five minutes by default.
   waitSeconds: 120
-  # For Argo CD, which cannot tell an upgrade from an install: set it once the cluster runs.
+  # Runs the check on every sync, because Argo CD cannot distinguish upgrades from installs. Set it once the cluster is up.
   everySync: false
-  # A ResourceQuota must leave room for this pod. null: the same as meta.resources.
+  # A ResourceQuota must leave room for this pod. If null, meta.resources is used.
   resources:
     requests: {cpu: 50m, memory: 128Mi}
     limits: {cpu: 500m, memory: 512Mi}
-  # Added to podAnnotations, and replacing those of the same name: to keep out a sidecar that never ends, for example.
+  # Merged over the top-level podAnnotations, for example to disable a sidecar that never exits.
   podAnnotations: {}
-# How long a pod that is told to stop goes on while a shard or the meta group cannot spare it. 0: it does not wait.
+# How long a terminating pod keeps running while a shard or the meta group needs it for a quorum. 0 disables the wait.
 stopWaitSeconds: 600
-# Lets only one server of each role be evicted at a time.
+# Allows only one server of each role to be evicted at a time.
 disruptionBudget: true
 
 networkPolicy:
   # Closes the raft and gossip ports to all other pods.
   enabled: true
-  # Who may reach the client ports, as NetworkPolicy peers; include Prometheus. Empty: everybody.
+  # The NetworkPolicy peers that may reach the client ports; include Prometheus. If empty, anyone may connect.
   clients: []
 
 # Objects for the Prometheus Operator and for Grafana's sidecar.
 monitoring:
   podMonitor: false
-  # With TLS: a Secret whose entry "token" is that of a user with the role viewer.
+  # Required with TLS: a Secret whose entry "token" holds the token of a user with the viewer role.
   tokenSecret: ""
   # --set-file monitoring.rules=deploy/prometheus/alerts.yml
   rules: ""
@@ -118,6 +118,6 @@ monitoring:
   labels: {}
 
 clusterDomain: cluster.local
-# Uses the names meta-0.meta and replica-0.replica, to take over the disks of a cluster that the
-# manifest of earlier releases made. They resolve only in the same namespace.
+# Uses the names meta-0.meta and replica-0.replica, to reuse the disks of a cluster that was created
+# from the manifest of an earlier release. These names resolve only in the same namespace.
 shortNames: false
