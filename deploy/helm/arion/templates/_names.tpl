@@ -1,16 +1,16 @@
-{{/* The name of the release's objects. With "-replica" it fits the 52 characters of a StatefulSet's. */}}
+{{/* The base name of the release's objects. With "-replica" appended, it must fit the 52-character limit on StatefulSet names. */}}
 {{- define "arion.name" -}}
 {{- $name := ternary .Release.Name (printf "%s-arion" .Release.Name) (contains "arion" .Release.Name) -}}
 {{- if gt (len $name) 44 }}{{ fail "the name of the release is too long for the names of its pods: use at most 38 characters" }}{{ end -}}
 {{- $name -}}
 {{- end }}
 
-{{/* The StatefulSet and Service of a role. Takes (list $ ROLE), as do the next two. */}}
+{{/* The name of a role's StatefulSet and Service. Takes (list $ ROLE), as do the next two. */}}
 {{- define "arion.set" -}}
 {{- $ := index . 0 }}{{ if not $.Values.shortNames }}{{ include "arion.name" $ }}-{{ end }}{{ index . 1 -}}
 {{- end }}
 
-{{/* What follows a pod's name in its DNS name. */}}
+{{/* The suffix that follows a pod's name in its DNS name. */}}
 {{- define "arion.domain" -}}
 {{- $ := index . 0 }}{{ include "arion.set" . }}{{ if not $.Values.shortNames }}.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}{{ end -}}
 {{- end }}

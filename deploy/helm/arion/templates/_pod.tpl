@@ -1,6 +1,6 @@
 {{/* Parts of a server's pod. Unless noted, each takes (list $ ROLE). */}}
 
-{{/* What the server and the init container share. Takes $. */}}
+{{/* The fields shared by the server container and the init container. Takes $. */}}
 {{- define "arion.container" -}}
 image: {{ required "image.repository is required: see docs/operating/kubernetes.md" .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
@@ -32,8 +32,8 @@ imagePullSecrets:
 {{- end }}
 
 {{/*
-Not empty if the upgrade check needs a certificate. It asks the servers as they are before the upgrade,
-and those of a cluster that is only going to accept TLS may not know it yet. Takes $.
+Non-empty if the upgrade check should use a certificate. The check contacts the servers before they are upgraded,
+so if the upgrade sets tls.mode to "accept", they may not have TLS enabled yet. Takes $.
 */}}
 {{- define "arion.checksWithTLS" -}}
 {{- if and .Values.tls.secret (ne (dig "tls" "mode" "" .Values.settings) "accept") }}yes{{ end -}}
@@ -42,7 +42,7 @@ and those of a cluster that is only going to accept TLS may not know it yet. Tak
 {{/* The environment of a server, which holds its settings. */}}
 {{- define "arion.env" -}}
 {{- $ := index . 0 }}{{ $role := index . 1 }}{{ $port := include "arion.port" $role -}}
-{{- /* Gossip resolves its address once, when a restarted pod's name may still lead to its former IP address.
+{{- /* Gossip resolves its address only at start-up, when a restarted pod's name may still resolve to its old IP address.
 An IPv6 address needs the brackets, and an IPv4 address may have them. */ -}}
 {{- $own := dict
   "node.dir" "/data"
@@ -126,7 +126,7 @@ tolerations: {{- toYaml . | nindent 2 }}
       - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
 {{- end }}
 {{- with $.Values.tls.secret }}
-{{- /* All pods of a set have the same volumes, so each picks its directory. A subPath would not see renewals. */}}
+{{- /* All pods of a set mount the same volume, and each uses its own directory in it. A subPath mount would miss certificate renewals. */}}
 - name: certs
   secret:
     secretName: {{ . | quote }}

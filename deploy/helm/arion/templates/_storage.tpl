@@ -1,4 +1,4 @@
-{{/* The bytes of a size. Kubernetes rewrites sizes, such as 1.5Gi to 1536Mi, so their texts cannot be compared. */}}
+{{/* Converts a size to bytes. Kubernetes normalises sizes, such as 1.5Gi to 1536Mi, so they cannot be compared as strings. */}}
 {{- define "arion.bytes" -}}
 {{- $number := regexFind "^[0-9.]+" . -}}
 {{- $units := dict "" 1 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "E" 1e18 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 "Pi" 0x1p50 "Ei" 0x1p60 -}}
@@ -6,8 +6,8 @@
 {{- end }}
 
 {{/*
-Fails if the values change the claim of an existing StatefulSet. Kubernetes would refuse that set only
-after Helm has updated the other one. Takes (list $ ROLE).
+Fails early if the values change the volume claim of an existing StatefulSet. Otherwise Kubernetes would reject
+the change only after Helm had already updated the other StatefulSet. Takes (list $ ROLE).
 */}}
 {{- define "arion.checkStorage" -}}
 {{- $ := index . 0 }}{{ $role := index . 1 }}{{ $values := index $.Values $role -}}

@@ -11,11 +11,11 @@ spec:
     matchLabels: {{- include "arion.selector" . | nindent 6 }}
   podMetricsEndpoints:
     - port: arion
-      # The alerts and the dashboard expect this job, and a server's name outlasts its address.
+      # The alerts and the dashboard expect this job name. Servers are labelled by name because pod addresses change.
       relabelings:
         - {action: replace, targetLabel: job, replacement: arion}
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
-        # This label separates the clusters of one Prometheus.
+        # This label distinguishes clusters that are monitored by the same Prometheus.
         - action: replace
           targetLabel: arion_cluster
           replacement: {{ printf "%s/%s" .Release.Namespace (include "arion.name" .) | quote }}

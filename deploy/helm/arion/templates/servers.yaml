@@ -11,7 +11,7 @@ metadata:
   labels: {{- include "arion.labels" $ | nindent 4 }}
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # they become ready by finding each other
+  publishNotReadyAddresses: true # servers must find each other before they can become ready
   selector: {{- include "arion.roleSelector" $this | nindent 4 }}
   ports: [{name: arion, port: {{ include "arion.port" $role }}}]
 ---
@@ -36,8 +36,8 @@ spec:
     spec:
       serviceAccountName: {{ include "arion.name" $ }}
       automountServiceAccountToken: false
-      enableServiceLinks: false # releases before 1.2 take their variables for misspelt settings
-      terminationGracePeriodSeconds: {{ add $.Values.stopWaitSeconds 100 }} # after that wait, up to 40 for the drain and the rest for the stop
+      enableServiceLinks: false # releases before 1.2 mistake the injected variables for misspelt settings
+      terminationGracePeriodSeconds: {{ add $.Values.stopWaitSeconds 100 }} # the extra 100 s allow up to 40 s for the drain, and the rest for shutdown
       {{- include "arion.podAccess" $ | nindent 6 }}
       {{- include "arion.placement" $this | nindent 6 }}
       {{- if $readsZone }}
@@ -56,7 +56,7 @@ spec:
           {{- include "arion.container" $ | nindent 10 }}
           args: [{{ $role }}{{ if $readsZone }}, --config, /zone/zone.json{{ end }}{{ if $.Values.convert }}, --convert{{ end }}]
           {{- if or (eq $role "replica") $.Values.stopWaitSeconds }}
-          # The server goes on serving until it can be spared, and its leaders have moved. Should that fail, SIGTERM hands them over.
+          # Keep serving until no quorum needs this server and its leaders have moved. If that fails, the server transfers them on SIGTERM.
           lifecycle: {preStop: {exec: {command: [/usr/bin/arion, {{ $role }}, drain{{ with $.Values.stopWaitSeconds }}, --wait={{ int . }}s{{ end }}]}}}
           {{- end }}
           env: {{- include "arion.env" $this | nindent 12 }}
@@ -99,7 +99,7 @@ spec:
         {{- end }}
 {{- if $.Values.disruptionBudget }}
 ---
-# One at a time may be evicted, so that every raft group keeps its majority.
+# Only one pod may be evicted at a time, so that every raft group keeps its majority.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -1,10 +1,10 @@
 {{- /*
 A rolling update stops the pod with the highest number first, even while a lower one is down, and no
-disruption budget governs it. So the upgrade fails before it changes anything, unless every raft group
-can spare any one server. For a conversion the cluster is stopped, and there is nobody to ask.
+disruption budget applies to it. This hook therefore fails the upgrade before it changes anything, unless every
+raft group can tolerate the loss of any one server. It is skipped for a conversion, because the cluster is stopped.
 
 Argo CD renders every sync as an install, and runs pre-upgrade hooks even before the first, when there is no cluster.
-So an install has only the hook for rollbacks, which Helm takes from the revision that it returns to.
+An install therefore defines only the rollback hook, which Helm reads from the revision that it rolls back to.
 */}}
 {{- if and .Values.upgradeCheck.enabled (not .Values.convert) }}
 {{- $pod := printf "%s-0" (include "arion.set" (list . "meta")) }}
@@ -15,7 +15,7 @@ metadata:
   labels: {{- include "arion.labels" . | nindent 4 }}
   annotations:
     helm.sh/hook: {{ if or .Release.IsUpgrade .Values.upgradeCheck.everySync }}pre-upgrade,{{ end }}pre-rollback
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded # a failed one keeps its log
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded # keep a failed hook so that its log can be read
 spec:
   backoffLimit: 0
   template:
