@@ -91,7 +91,7 @@ func TestUnknownLicenceFails(t *testing.T) {
 
 func TestProgramOfAnotherCheckoutFails(t *testing.T) {
 	_, err := moduleComponents([]*debug.Module{{Path: "example.com/lib", Version: "v1.2.3"}}, nil)
-	require.ErrorContains(t, err, "build the program again")
+	require.ErrorContains(t, err, "rebuild the program")
 }
 
 // A new dependency with an unknown licence is found here, long before somebody makes packages.
