@@ -3,5 +3,5 @@
 set -e
 if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
 if [ "$1" = purge ] && [ -d /var/lib/arion ]; then
-  echo "the data of Arion's servers is still in /var/lib/arion; delete it yourself once nobody needs it"
+  echo "Arion's data is still in /var/lib/arion; delete it manually if you no longer need it"
 fi
