@@ -1,6 +1,6 @@
-# Alerts for Prometheus. Their runbook is docs/operating/alerts.md, which has a section for each.
-# They expect the servers of a cluster, metas and replicas, under the job "arion".
-# One Prometheus can watch several clusters if their targets differ in the label arion_cluster, cluster or namespace.
+# Prometheus alerting rules. The runbook, docs/operating/alerts.md, has a section for each alert.
+# The rules expect all meta and replica servers to be scraped under the job "arion".
+# One Prometheus can monitor several clusters if their targets differ in the label arion_cluster, cluster or namespace.
 # Every aggregation must therefore keep those labels, and no join may match on the instance alone.
 groups:
   - name: arion
@@ -11,7 +11,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} is not responding"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-server-does-not-answer-prometheus
       - alert: ArionNoMetaLeader
         expr: >-
@@ -22,7 +22,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "No meta server leads"
+          summary: "The meta servers have no leader"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#no-meta-server-leads
       - alert: ArionWritesMayBeLost
         expr: >-
@@ -37,7 +37,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} shards neither read nor write"
+          summary: "{{ $value }} shards have no leader and cannot serve reads or writes"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#shards-have-no-leader
       - alert: ArionShardNotCommitting
         expr: >-
@@ -45,7 +45,7 @@ groups:
         for: 15s
         labels: {severity: critical}
         annotations:
-          summary: "Shard {{ $labels.table }}.{{ $labels.shard }} has a leader, but has completed no write for {{ $value | humanizeDuration }}"
+          summary: "Shard {{ $labels.table }}.{{ $labels.shard }} has a leader but has not committed any writes for {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-shard-does-not-commit
       - alert: ArionReplicaCannotCatchUp
         expr: >-
@@ -61,7 +61,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanize }} requests a second to table {{ $labels.table }} are rejected for lack of capacity"
+          summary: "{{ $value | humanize }} requests per second to table {{ $labels.table }} are being rejected because of overload"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#the-cluster-is-overloaded
       - alert: ArionSplitStuck
         expr: >-
@@ -69,7 +69,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} splits are stuck, and nobody serves the slots that they have given up"
+          summary: "{{ $value }} shard splits are stuck, and the slots being moved to the new shards are unavailable"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-split-is-stuck
       - alert: ArionZoneLinkCut
         expr: >-
@@ -77,7 +77,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Zones {{ $labels.zone }} and {{ $labels.other }} do not reach each other"
+          summary: "Zones {{ $labels.zone }} and {{ $labels.other }} cannot reach each other"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-zone-is-at-risk
       - alert: ArionZoneHoldsMajority
         expr: >-
@@ -85,7 +85,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} shards would have no majority without zone {{ $labels.zone }}"
+          summary: "{{ $value }} shards would lose their quorum if zone {{ $labels.zone }} failed"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-zone-is-at-risk
       - alert: ArionReplicasMissing
         expr: >-
@@ -93,7 +93,7 @@ groups:
         for: 20m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} shards have missed replicas for 20 minutes"
+          summary: "{{ $value }} shards have been under-replicated for 20 minutes"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#replicas-stay-missing
       - alert: ArionReplicasDiffer
         expr: >-
@@ -117,7 +117,7 @@ groups:
         for: 0m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses writes for lack of disk space"
+          summary: "{{ $labels.instance }} is rejecting writes because it is low on disk space"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-disk-is-full
       - alert: ArionDiskFailed
         expr: >-
@@ -133,7 +133,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "1 of 100 disk syncs of {{ $labels.instance }} takes longer than {{ $value | humanizeDuration }}"
+          summary: "The 99th percentile of disk sync latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-disk-syncs-slowly
       - alert: ArionLogStuck
         expr: >-
@@ -141,7 +141,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "The raft log of {{ $labels.instance }} has not been saved for {{ $value | humanizeDuration }}"
+          summary: "Writes to the raft log on {{ $labels.instance }} have been stuck for {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-raft-log-is-stuck
       - alert: ArionWritesStalled
         expr: >-
@@ -149,7 +149,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "RocksDB has stopped the writes of {{ $value }} replicas on {{ $labels.instance }}"
+          summary: "RocksDB has stalled writes to {{ $value }} replicas on {{ $labels.instance }}"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#rocksdb-has-stopped-writes
       - alert: ArionCompactionBehind
         expr: >-
@@ -157,7 +157,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} slows writes because its compactions are behind"
+          summary: "{{ $labels.instance }} is slowing down writes because compactions are falling behind"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#rocksdb-has-stopped-writes
       - alert: ArionCompactionsFail
         expr: >-
@@ -173,7 +173,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "Most of table {{ $labels.table }} on {{ $labels.instance }} is expired, deleted or overwritten"
+          summary: "Most of the disk space of table {{ $labels.table }} on {{ $labels.instance }} holds expired, deleted or overwritten data"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#space-does-not-come-back
       - alert: ArionClockWrong
         expr: >-
@@ -181,7 +181,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off"
+          summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-clock-is-wrong
       - alert: ArionErrors
         expr: >-
@@ -190,7 +190,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.instance }} fail"
+          summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.instance }} are failing"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#many-requests-fail
       - alert: ArionFilesRunOut
         expr: >-
@@ -206,7 +206,7 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: "A request has met a bug in {{ $labels.instance }}"
+          summary: "A request handler panicked on {{ $labels.instance }}"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-request-has-met-a-bug
       - alert: ArionBackupFailed
         expr: >-
@@ -214,7 +214,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The last backups of {{ $value }} plans have failed for an hour"
+          summary: "{{ $value }} backup plans have been failing for an hour"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-backup-failed
       - alert: ArionBackupOverdue
         expr: >-
@@ -222,14 +222,14 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} plans have no backup that is as new as they promise"
+          summary: "{{ $value }} backup plans are overdue: their latest backup is older than their schedule allows"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-backup-failed
       - alert: ArionBackgroundTaskOverdue
         expr: arion_background_tasks_overdue > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The task {{ $labels.task }} on {{ $labels.instance }} keeps failing or does not run"
+          summary: "The task {{ $labels.task }} on {{ $labels.instance }} keeps failing or is not running"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-background-task-is-overdue
       - alert: ArionArchiveStandsStill
         expr: >-
@@ -245,7 +245,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} deletes changes of {{ $value }} shards before their time"
+          summary: "{{ $labels.instance }} is trimming the change feeds of {{ $value }} shards early for lack of space"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#changes-are-cut-short
       - alert: ArionConsumerGroupBehind
         expr: >-
@@ -260,7 +260,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "The consumer group {{ $labels.group }} of {{ $labels.table }} does not advance"
+          summary: "The consumer group {{ $labels.group }} of {{ $labels.table }} is not making progress"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-consumer-group-falls-behind
       - alert: ArionConsumerGroupLost
         expr: max without (instance) (arion_replica_group_lost) > 0
@@ -275,5 +275,5 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
+          summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-certificate-ends-soon
