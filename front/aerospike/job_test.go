@@ -179,7 +179,7 @@ func TestIncompleteJobNeverPassesForDone(t *testing.T) {
 	other.expect(aerospike.OK, write)
 	c.expect(aerospike.OK, write)
 	for _, s := range []*server{leader, follower} {
-		require.Regexp(t, "^ERROR:1:.*only some.* [1-3] writes were not carried out", s.awaitJob(7))
+		require.Regexp(t, "^ERROR:1:.*only some.* [1-3] writes were not applied", s.awaitJob(7))
 	}
 	require.Contains(t, c.ask("query-show"), "status=failed")
 

@@ -146,9 +146,9 @@ func TestJobWhoseWritesAreDeniedFails(t *testing.T) {
 	c.fill(3)
 	s.Set(setting.DenyClients, "timeout*write")
 	c.expect(aerospike.OK, inSet("s").adding(1).asJob(1))
-	require.Regexp(t, "^ERROR:1:.*only some.*writes were not carried out", s.awaitJob(1))
+	require.Regexp(t, "^ERROR:1:.*only some.*writes were not applied", s.awaitJob(1))
 	s.restartJobs()
-	require.Regexp(t, "^ERROR:1:.*writes were not carried out", c.ask("query-show:id=1"))
+	require.Regexp(t, "^ERROR:1:.*writes were not applied", c.ask("query-show:id=1"))
 }
 
 // The index query has found the record, and a client then moves it out of the range.
