@@ -21,7 +21,7 @@ func TestToolsRestoreFromTheFolderOfPegasus(t *testing.T) {
 		l.SavePegasus(dir, 0)
 		require.Equal(t, code.Corruption, codeOf(handle(l.Context(), l, l.startRestore, q)))
 		l.SavePegasus(dir, 4)
-		l.Refuses("backup.restore file:./ "+dir+" a b until=5 replicas=-", "no changes to go on with")
+		l.Refuses("backup.restore file:./ "+dir+" a b until=5 replicas=-", "no archived changes to replay")
 		require.Equal(t, dir, metatest.FromJSON[[]plan.Summary](t, l.Says("backup.list file:./"))[0].ID)
 		require.Equal(t, code.OK, codeOf(handle(l.Context(), l, l.startRestore, q)))
 		require.Equal(t, setting.Source{URL: metatest.Here, Backup: dir, Table: "a", SkipBad: true}.String(), l.Catalog.TableNamed("b").Envs[setting.RestoredFrom])

@@ -83,7 +83,7 @@ func TestDuplicationRequestsThatAreRefused(t *testing.T) {
 	require.Equal(t, code.AppNotExist, codeOf(handle(l.Context(), l, l.queryDuplication, &admin.DuplicationQueryRequest{AppName: "b"})))
 	require.Equal(t, code.InvalidParameters, l.setDup("a", id, admin.DuplicationStatus_DS_INIT))
 	for _, remote := range []string{"", "onebox2", "x:1,y"} {
-		require.Contains(t, l.addDup("a", remote, "").GetHint(), "named by its meta servers")
+		require.Contains(t, l.addDup("a", remote, "").GetHint(), "by the addresses of its meta servers")
 	}
 	require.Equal(t, before, l.Catalog.Edited)
 }
@@ -121,7 +121,7 @@ func TestTableIsNotDuplicatedToItself(t *testing.T) {
 	l := newLeader(t, 1)
 	l.Create("a", 1)
 	for _, as := range []string{"", "a"} {
-		require.Contains(t, l.addDup("a", "x:1,"+l.Address(1), as).GetHint(), "this very table")
+		require.Contains(t, l.addDup("a", "x:1,"+l.Address(1), as).GetHint(), "cannot be duplicated to itself")
 	}
 	require.Empty(t, l.Proposed)
 	require.Equal(t, code.OK, l.addDup("a", l.Address(1), "b").Err.Code())

@@ -26,7 +26,7 @@ func TestSettingsOfStoredDataCannotBeChanged(t *testing.T) {
 		q := &admin.ConfigurationUpdateAppEnvRequest{AppName: "a", Op: admin.AppEnvOperation_APP_ENV_OP_SET, Keys: []string{name}, Values: []string{value}, ClearPrefix: new("")}
 		r, err := handle(l.Context(), l, l.updateEnvs, q)
 		require.NoError(t, err)
-		require.Contains(t, r.HintMessage, "at the creation of a table only")
+		require.Contains(t, r.HintMessage, "can only be set when the table is created")
 		for _, q.Op = range []admin.AppEnvOperation{admin.AppEnvOperation_APP_ENV_OP_DEL, admin.AppEnvOperation_APP_ENV_OP_CLEAR} {
 			require.Equal(t, code.OK, codeOf(handle(l.Context(), l, l.updateEnvs, q)))
 		}

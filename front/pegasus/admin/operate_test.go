@@ -93,5 +93,5 @@ func TestLevel(t *testing.T) {
 
 	text, err := l.Run("node.drain", metatest.Address(1))
 	require.NoError(t, err)
-	require.Contains(t, text, "nothing moves before it is steady")
+	require.Contains(t, text, "nothing will move until it is set to steady")
 }

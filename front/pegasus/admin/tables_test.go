@@ -155,7 +155,8 @@ func TestEnvs(t *testing.T) {
 		{"no such table", request{AppName: "b", Op: set}, code.AppNotExist, "app cannot be found", none},
 		{"set", request{Op: set, Keys: []string{"default_ttl", "rocksdb.usage_scenario"}, Values: []string{"9", "normal"}}, code.OK, "", both},
 		{"one of two is wrong", request{Op: set, Keys: []string{"rocksdb.usage_scenario", "default_ttl"}, Values: []string{"bulk_load", "soon"}}, code.InvalidParameters, "default_ttl", both},
-		{"a value too few", request{Op: set, Keys: []string{"default_ttl"}}, code.InvalidParameters, "as many values as keys", both},
+		{"a value too few", request{Op: set, Keys: []string{"default_ttl"}}, code.InvalidParameters,
+			"each key needs exactly one value", both},
 		{"remove nothing", request{Op: del}, code.InvalidParameters, "no keys given", both},
 		{"remove one that is not there", request{Op: del, Keys: []string{"z"}}, code.OK, "no key needs to be deleted", both},
 		{"clear a group", request{Op: clear, ClearPrefix: &prefix}, code.OK, "deleted keys:\n    rocksdb.usage_scenario", one},
@@ -241,14 +242,14 @@ func TestOptionsThatMakeNoTable(t *testing.T) {
 		return func(o *admin.CreateAppOptions) { o.Envs[name] = value }
 	}
 	for hint, spoil := range map[string]func(*admin.CreateAppOptions){
-		"of type pegasus":           func(o *admin.CreateAppOptions) { o.AppType = "redis" },
-		"only stateful":             func(o *admin.CreateAppOptions) { o.IsStateful = false },
-		"atomic_idempotent":         func(o *admin.CreateAppOptions) { o.AtomicIdempotent = true },
-		"needs more rights":         env(setting.RestoredFrom, "file:x id a"),
-		"add_dup without -s":        env("duplication.master_cluster", "c"),
-		"rocksdb.num_levels":        env("rocksdb.num_levels", "11"),
-		"--model ordered":           env(setting.KeyOrderName, "natural"),
-		"8 shards for 4 partitions": env(setting.Shards, "8"),
+		"of type pegasus":            func(o *admin.CreateAppOptions) { o.AppType = "redis" },
+		"only stateful":              func(o *admin.CreateAppOptions) { o.IsStateful = false },
+		"atomic_idempotent":          func(o *admin.CreateAppOptions) { o.AtomicIdempotent = true },
+		"requires additional rights": env(setting.RestoredFrom, "file:x id a"),
+		"add_dup without -s":         env("duplication.master_cluster", "c"),
+		"rocksdb.num_levels":         env("rocksdb.num_levels", "11"),
+		"--model ordered":            env(setting.KeyOrderName, "natural"),
+		"8 shards for 4 partitions":  env(setting.Shards, "8"),
 	} {
 		o := options(1, false)
 		spoil(o)
@@ -390,7 +391,7 @@ func TestNoWorkBeginsOnATableThatDoesNotServeYet(t *testing.T) {
 	l.Refuses("backup.create p file:./ every=- keep=- a", "there is no table")
 	l.Refuses(`bulk_load.start a {"url":"file:./"}`, "there is no table")
 	l.Silence(1)
-	require.Contains(t, l.Says("shard.recover all yes"), "no shard of these")
+	require.Contains(t, l.Says("shard.recover all yes"), "all of these shards have a leader")
 	require.Equal(t, before, l.Catalog.Edited)
 }
 
