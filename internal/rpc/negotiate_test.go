@@ -78,9 +78,11 @@ func TestKerberosPrincipalBecomesAUser(t *testing.T) {
 	p := r.dial(t)
 	refused(p, p.authenticate(used), "ada/host@ARION.TEST", "the ticket's authenticator has been used before")
 	p = r.dial(t)
-	refused(p, p.authenticate(&kdc.Client{First: []byte("no ticket")}), acl.Anonymous, "holds no Kerberos ticket")
+	refused(p, p.authenticate(&kdc.Client{First: []byte("no ticket")}), acl.Anonymous,
+		"does not contain a Kerberos ticket")
 	p = r.dial(t)
-	refused(p, p.authenticate(k.Ticket("root/host").Begin(true)), "root/host@ARION.TEST", "cannot be the user root")
+	refused(p, p.authenticate(k.Ticket("root/host").Begin(true)), "root/host@ARION.TEST",
+		"cannot log in as the reserved user root")
 	p = r.dial(t)
 	refused(p, p.negotiate(admin.NegotiationStatus_SASL_CHALLENGE_RESP, nil).Status, acl.Anonymous, "out of order")
 	p = r.dial(t)
