@@ -45,7 +45,7 @@ func TestQueriesFindTheNarrowIndex(t *testing.T) {
 		{query.Query{Where: `$hash_key = "h1" and $sort_key < "11"`}, "", "1 1068", "named hash keys", 2},
 		{query.Query{Where: `status in ("open", "paid")`, OrderBy: newest, Limit: 3}, "status at", "1498 1497 1495",
 			"merged", 20},
-		{query.Query{OrderBy: newest, Limit: 2, Scan: true}, "at", "1499 1498", "only gives the order", 12},
+		{query.Query{OrderBy: newest, Limit: 2, Scan: true}, "at", "1499 1498", "only provides the order", 12},
 		{query.Query{OrderBy: []string{"at"}, Limit: 2, Scan: true}, "", "0 1", "add exists(at)", 1500},
 		{query.Query{Where: "exists(at)", OrderBy: []string{"at"}, Limit: 2}, "at", "0 1", "from the index", 12},
 	} {
@@ -268,14 +268,14 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 	tb.declared = append(tb.declared, x)
 	email := []string{"email"}
 	for says, q := range map[string]query.Query{
-		`prefix of sort keys, "t/"`: {Where: "at = 1"},
-		"only records with email":   {Index: "email", Where: "not exists(email) and at = 1", OrderBy: email},
-		"add exists(email)":         {OrderBy: email},
-		"no single value":           {OrderBy: []string{"tags[*]"}},
-		"is no aggregate":           {Aggregates: []string{"median(at)"}},
-		"count the groups":          {Aggregates: []string{"count(distinct at)"}},
-		"by their own paths":        {GroupBy: email, OrderBy: []string{"at"}},
-		"has no cursor":             {GroupBy: email, Cursor: "x"},
+		`sort key prefix, "t/"`:    {Where: "at = 1"},
+		"only records with email":  {Index: "email", Where: "not exists(email) and at = 1", OrderBy: email},
+		"add exists(email)":        {OrderBy: email},
+		"no single value":          {OrderBy: []string{"tags[*]"}},
+		"is not an aggregate":      {Aggregates: []string{"median(at)"}},
+		"count the groups":         {Aggregates: []string{"count(distinct at)"}},
+		"by the paths to group by": {GroupBy: email, OrderBy: []string{"at"}},
+		"cannot use a cursor":      {GroupBy: email, Cursor: "x"},
 	} {
 		require.ErrorContains(t, tb.refusal(q), says)
 	}
