@@ -165,7 +165,8 @@ func TestBackupThatFailsLeavesNoManifest(t *testing.T) {
 		"cannot unmarshal":       answer("nonsense"),
 		"no shard covers slot 0": answer(backup.Shard{Slots: key.Slots{From: 7, To: key.SlotCount}}),
 		"no shard covers slot 7": answer(backup.Shard{Slots: key.Slots{To: 7}}),
-		"is not in the store":    answer(backup.Shard{Slots: key.Slots{To: key.SlotCount}, Files: []backup.File{{Name: "f", SHA256: strings.Repeat("ab", 32)}}}),
+		"is missing from the store": answer(backup.Shard{Slots: key.Slots{To: key.SlotCount},
+			Files: []backup.File{{Name: "f", SHA256: strings.Repeat("ab", 32)}}}),
 	} {
 		withNodes(t, func(t *testing.T, n *nodes) {
 			spoil(n)
