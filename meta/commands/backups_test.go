@@ -100,7 +100,7 @@ func TestPlanThatIsMadeAgainAtOnceHasANewID(t *testing.T) {
 func TestUnreadablePlanCanBeCancelled(t *testing.T) {
 	l := newLeader(t, 0)
 	l.Must(&catalog.ChangePlan{Name: "p", Now: "{"})
-	l.Refuses("backup.create p file:./ every=- keep=-", "plan of backups")
+	l.Refuses("backup.create p file:./ every=- keep=-", "invalid backup plan")
 	l.Says("backup.cancel p")
 	require.Equal(t, "[]", l.Says("backup.plans"))
 }
