@@ -207,9 +207,9 @@ for name; do
   esac
 done
 if [[ $manager != apt && -n $wanted ]]; then
-  fail "this step needs what Debian calls$wanted" "Install this system's packages for them, and try again." "$in_container"
+  fail "this step needs the equivalents of the Debian packages$wanted" "Install this system's packages for them, and try again." "$in_container"
 fi
-[[ -z $unknown ]] || echo "note: this step also uses what Debian calls$unknown; install whatever of it is missing" >&2
+[[ -z $unknown ]] || echo "note: this step also needs the equivalents of the Debian packages$unknown; install any that are missing" >&2
 
 for part in tools rocksdb lua go; do
   if "have_$part"; then continue; fi
@@ -251,5 +251,5 @@ fi
 fetch_lua() { [[ $(uname -s) == Linux ]] && "$BASH" scripts/fetch-lua.sh --daily; }
 lua_found=$(macro lua.h LUA_VERSION_RELEASE | tr -d '"')
 if ! at_least "$lua_mended" "$lua_found" && ! fetch_lua; then
-  echo "warning: Lua 5.4.$lua_found has known faults; docs/reference/platforms.md tells how to use a later one" >&2
+  echo "warning: Lua 5.4.$lua_found has known bugs; see docs/reference/platforms.md for how to use a newer version" >&2
 fi

@@ -6,7 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 commit=$(git rev-parse --verify --quiet --short=12 "${1:-}^{commit}") || {
-  echo "error: '${1:-}' is no commit of this clone (a shallow clone needs git fetch --unshallow)" >&2
+  echo "error: '${1:-}' is not a commit in this clone (a shallow clone needs git fetch --unshallow)" >&2
   exit 2
 }
 program=$PWD/.build/commits/$commit/arion

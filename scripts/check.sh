@@ -20,5 +20,5 @@ tested=$(for tier in first race drivers; do go run -trimpath ./test/plan $tier; 
 clusters=$(go run -trimpath ./test/plan program)
 # shellcheck disable=SC2046 # one word for each package
 scripts/test.sh short "${@:2}" $(grep -vxF "$clusters" <<<"$tested")
-if left=$(grep -xF "$clusters" <<<"$tested"); then echo "These start clusters, and are left to make test and make test-deep: ${left//$'\n'/ }"; fi
+if left=$(grep -xF "$clusters" <<<"$tested"); then echo "Skipped packages that start clusters (run make test and make test-deep for them): ${left//$'\n'/ }"; fi
 echo "The check of the changes since ${base:0:8} took $SECONDS s."

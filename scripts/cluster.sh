@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A local cluster of separate processes on 127.0.0.1, to be killed at will.
+# Runs a local cluster of separate processes on 127.0.0.1, for failure testing.
 #
 #   cluster.sh start --dir DIR [--metas 3] [--replicas 3]
 #                    [--meta-port 34601] [--replica-port 34801] [--secure] [--convert]
@@ -7,12 +7,12 @@
 #   cluster.sh --dir DIR kill NAME | pause NAME | resume NAME | restart NAME
 #
 # NAME is meta1.. or replica1... start prints READY and the meta list, then
-# returns; on a cluster that was started before it starts what does not run.
-# launch does only that, and waits for nothing. add starts one more replica server.
-# --secure makes certificates first, in DIR/certs: connect with --cert DIR/certs/clients/root.
+# returns; on an existing cluster it starts the servers that are not running.
+# launch starts them without waiting. add starts one more replica server.
+# --secure creates certificates first, in DIR/certs: connect with --cert DIR/certs/clients/root.
 # --convert is passed to the servers that are started, see docs/reference/retired-builds.md.
 # status prints `NAME PID ADDRESS STATE` per server; STATE is running, paused
-# or dead. kill is kill -9; stop asks politely first. Both return once the
+# or dead. kill is kill -9; stop tries a graceful shutdown first. Both return once the
 # ports and the directories are free.
 #
 # The servers divide the memory and the processors of the machine among them.
@@ -129,7 +129,7 @@ port_taken() { (exec 3<>"/dev/tcp/${1%:*}/${1#*:}") 2>/dev/null; }
 launch() {
   local name=$1
   if pid_of "$name" >/dev/null; then return; fi
-  wait_gone "$name" || fail "the former process of $name is still ending"
+  wait_gone "$name" || fail "the previous process of $name has not exited yet"
   if port_taken "$(address_of "$name")"; then
     fail "another process has $(address_of "$name"), the port of $name; choose others with --meta-port and --replica-port"
   fi
@@ -204,7 +204,7 @@ fail_if_ended() {
   for name in "$@"; do
     [[ $(process_state "$(cat "$dir/$name.pid")") == [^ZX] ]] || {
       tail -n 5 "$dir/$name.log" >&2
-      fail "$name ended while starting, see $dir/$name.log"
+      fail "$name exited during start-up, see $dir/$name.log"
     }
   done
 }

@@ -30,7 +30,7 @@ trap 'rm -f "$ready"; kill "$pid" 2>/dev/null && wait "$pid" || true' EXIT
 until meta=$(sed -n 's/^READY //p' "$ready") && [[ -n $meta ]]; do
   if ! kill -0 "$pid" 2>/dev/null; then
     tail -n 100 "$log" | grep -a '^error' | tail -n 1 >&2 || tail -n 5 "$log" >&2
-    echo "beside another onebox: make run DIR=data/other PORT=35601; a shell on what runs already: bin/arion shell" >&2
+    echo "to start a second onebox: make run DIR=data/other PORT=35601; to connect to the running one: bin/arion shell" >&2
     exit 1
   fi
   sleep 0.1

@@ -197,4 +197,4 @@ for SETUP in "${setups[@]}"; do
   done
   stop
 done
-((${#failures[@]} == 0)) || fail "these have failed: ${failures[*]}"
+((${#failures[@]} == 0)) || fail "these tests failed: ${failures[*]}"

@@ -92,7 +92,7 @@ plan() { go run -trimpath ./test/plan "$1"; }
 # run_tier LIST FLAG... tests the packages in one of the lists that test/plan prints.
 run_tier() {
   local packages filter
-  echo 'Building the program with the checks of its invariants.'
+  echo 'Building the program with invariant checks enabled.'
   ARION_BIN=$(build_program)
   export ARION_BIN
   packages=$(plan "$1")

@@ -8,7 +8,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 if ! command -v apt-get >/dev/null; then
-  echo "note: this step also uses what Debian calls $*; install whatever of it is missing" >&2
+  echo "note: this step also needs the equivalents of the Debian packages $*; install any that are missing" >&2
   exit
 fi
 
