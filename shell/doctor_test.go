@@ -46,25 +46,32 @@ func TestDoctorFinds(t *testing.T) {
 		{"all clocks", clocks(600, 600, 600, 600), []string{"warning: cluster: most clocks differ", "4 of 4 clocks", "10m0s ahead", "clock.follow"}, 0},
 		{"clock of a shard", at(1, quietMetrics+"arion_replica_shard_clock_ahead_seconds 3600\n"),
 			[]string{"critical: node <2>: a shard's clock is ahead", "1h0m0s ahead", "remote_command -l <2> replica.clock"}, command.ExitFailed},
-		{"two clocks", clocks(math.NaN(), 0, 60, math.NaN()), []string{"warning: node <3>: its clock and another one differ", "1m0s ahead"}, 0},
-		{"sync latency", at(1, quietMetrics[:strings.Index(quietMetrics, "arion_raft")]+slow), []string{"warning: node <2>: its disk syncs slowly", "of its syncs 1000000 of 1000000 took longer than 51.2ms while watched", "arion bench --sync-dir"}, 0},
+		{"two clocks", clocks(math.NaN(), 0, 60, math.NaN()),
+			[]string{"warning: node <3>: its clock differs from another server's", "1m0s ahead"}, 0},
+		{"sync latency", at(1, quietMetrics[:strings.Index(quietMetrics, "arion_raft")]+slow), []string{"warning: node " +
+			"<2>: its disk syncs are slow", "syncs during the check: 1000000 of 1000000 took longer than 51.2ms",
+			"arion bench --sync-dir"}, 0},
 		{"sync latency of a meta server", func(st *stage, w *world) {
 			w.metrics[st.cluster.Metas()[0]] = quietMetrics[:strings.Index(quietMetrics, "arion_raft")] + slow
-		}, []string{"warning: meta <m>: its disk syncs slowly"}, 0},
+		}, []string{"warning: meta <m>: its disk syncs are slow"}, 0},
 		{"sync latency not measured", at(1, "process_open_fds 1\n"), []string{"note: cluster: the latency of disk syncs is not measured", "arion_raft_log_sync_seconds: <2>", "server_info"}, 0},
 		{"disk room", func(_ *stage, w *world) { w.free = 30000 }, []string{"warning: node <1>: the disk is filling up", "11 %", "node disk"}, 0},
 		{"no disk room", func(_ *stage, w *world) { w.free = 10000 }, []string{"critical: node <1>: the disk is filling up", "3 %"}, command.ExitFailed},
-		{"writes refused", at(1, quietMetrics+"arion_replica_disk_full 1\n"), []string{"critical: node <2>: it refuses writes for lack of disk space", "free, ", "node disk"}, command.ExitFailed},
-		{"file limit", at(2, "process_open_fds 900\nprocess_max_fds 1024\n"), []string{"warning: node <3>: it is running out of file descriptors", "900 of 1024 open", "note: node <3>: the limit of open files is low"}, 0},
+		{"writes refused", at(1, quietMetrics+"arion_replica_disk_full 1\n"), []string{"critical: node <2>: it rejects " +
+			"writes because it is out of disk space", "free, ", "node disk"}, command.ExitFailed},
+		{"file limit", at(2, "process_open_fds 900\nprocess_max_fds 1024\n"), []string{"warning: node <3>: it is " +
+			"running out of file descriptors", "900 of 1024 open", "note: node <3>: the limit on open files is low"}, 0},
 		{"refused by the metas", func(st *stage, w *world) {
 			w.commands["node.refused"] = "127.0.0.1:9  refused, keeps 8 replicas: this catalog is an older copy: it ends earlier\n" +
 				st.cluster.Node(1).Addr() + "  waits: it started with an empty directory"
-		}, []string{"critical: node 127.0.0.1:9: it is refused, keeps 8 replicas", "evidence: this catalog is an older copy: it ends earlier", "bring the right meta servers back",
-			"warning: node <2>: it has started with an empty directory, and is given no replicas yet", "node replace <2>"}, command.ExitFailed},
+		}, []string{"critical: node 127.0.0.1:9: it is refused, keeps 8 replicas",
+			"evidence: this catalog is an older copy: it ends earlier", "bring the original meta servers back",
+			"warning: node <2>: it started with an empty directory, so no replicas are assigned to it yet",
+			"node replace <2>"}, command.ExitFailed},
 		{"missing replicas", func(st *stage, _ *world) { st.run(t, "table replicas temp 5") }, []string{"warning: table temp: shards are missing replicas", "8 of 8: temp.0, temp.1, temp.2, temp.3, temp.4, temp.5, temp.6, temp.7", "cluster status"}, 0},
 		{"leaderless shard", func(st *stage, _ *world) { st.cluster.SetLeader("temp", 5, -1) }, []string{"critical: table temp: shards have no leader", "1 of 8: temp.5", "ddd_diagnose"}, command.ExitFailed},
-		{"hot for reads", at(0, hot("read")), []string{"warning: shard temp.3: it is hot: it takes far more reads",
-			"reads/s, the others", "hot_keys temp.3 # if there are many, shard split temp.3"}, 0},
+		{"hot for reads", at(0, hot("read")), []string{"warning: shard temp.3: it is hot: it receives far more reads",
+			"reads/s, against an average of", "hot_keys temp.3 # if the load is spread over many keys, shard split temp.3"}, 0},
 		{"hot for writes", at(0, hot("write")), []string{"far more writes", "hot_keys temp.3"}, 0},
 		{"failed replica", func(_ *stage, w *world) {
 			w.status = func(r *arion.ReplicaReport) {
@@ -72,7 +79,8 @@ func TestDoctorFinds(t *testing.T) {
 					r.State, r.Error = arion.ReplicaState_FAILED, "block 7 is damaged"
 				}
 			}
-		}, []string{"warning: node <2>: replicas on it do not work: temp.4", "block 7 is damaged", "cluster status"}, 0},
+		}, []string{"warning: node <2>: some of its replicas have failed: temp.4", "block 7 is damaged", "cluster status"},
+			0},
 		{"follower behind", func(_ *stage, w *world) {
 			w.status = func(r *arion.ReplicaReport) {
 				if r.Shard == 6 && r.ReplicaID != r.LeaderReplicaID {
@@ -82,7 +90,8 @@ func TestDoctorFinds(t *testing.T) {
 				}
 			}
 		}, []string{"warning: shard temp.6: a follower is far behind", "49999 log entries", "table stat temp"}, 0},
-		{"level", func(st *stage, _ *world) { st.run(t, "cluster level freezed") }, []string{"the meta level forbids repair", "cluster level steady"}, 0},
+		{"level", func(st *stage, _ *world) { st.run(t, "cluster level freezed") },
+			[]string{"the meta level disables repair", "cluster level steady"}, 0},
 		{"forgotten drain", func(st *stage, w *world) {
 			w.commands["node.drain-status"] = st.cluster.Node(1).Addr() + "  relieved  leaders=0  replicas=8  copies=0  stuck=0  relieved"
 		}, []string{"note: node <2>: it is out of service", "relieved, left: 8 replicas", "node resume <2>"}, 0},
@@ -91,7 +100,7 @@ func TestDoctorFinds(t *testing.T) {
 		{"stuck shard", func(_ *stage, w *world) { w.stuck = "no replica is alive" }, []string{"critical: shard temp.3: it has no leader", "no replica is alive", "shard recover temp.3 --dry-run"}, command.ExitFailed},
 		{"silent node", func(st *stage, _ *world) {
 			st.cluster.Script(fakekv.Match{RPC: "RPC_ARION_STATUS", Node: st.cluster.Node(1)}, 0, fakekv.Action{Error: "ERR_BUSY"})
-		}, []string{"warning: node <2>: it does not answer status requests", "remote_command -l <2> server-stat"}, 0},
+		}, []string{"warning: node <2>: it does not respond to status requests", "remote_command -l <2> server-stat"}, 0},
 	} {
 		t.Run(tc.name, simulated(func(t *testing.T, st *stage) {
 			w := newWorld(st.cluster)        // not locked: nothing is asked yet, and a case may run a command
@@ -168,11 +177,11 @@ func TestDoctorSeesTheMetaQuorum(t *testing.T) {
 		require.Contains(t, st.out.String(), "nothing found")
 		cluster.Meta(2).Stop()
 		require.Zero(t, st.run(t, "doctor --watch_for 1ms"), st.out.String())
-		require.Contains(t, st.out.String(), "warning: meta "+cluster.Metas()[2]+": it does not answer")
-		require.Contains(t, st.out.String(), "2 of 3 meta servers are at work, 2 are needed")
+		require.Contains(t, st.out.String(), "warning: meta "+cluster.Metas()[2]+": it does not respond")
+		require.Contains(t, st.out.String(), "2 of 3 meta servers are running, and 2 are needed")
 		cluster.Meta(1).Stop()
 		require.Equal(t, command.ExitFailed, st.run(t, "doctor --watch_for 1ms"), st.out.String())
-		require.Contains(t, st.out.String(), "critical: cluster: the meta servers have no majority")
-		require.Contains(t, st.out.String(), "1 of 3 meta servers are at work, 2 are needed")
+		require.Contains(t, st.out.String(), "critical: cluster: the meta servers have lost their quorum")
+		require.Contains(t, st.out.String(), "1 of 3 meta servers are running, and 2 are needed")
 	})
 }

@@ -32,7 +32,8 @@ func TestJobs(t *testing.T) {
 		{"shard split temp.1 5000", "RPC_CLI_CLI_CALL", &base.String{V: "error: no such shard"}, 1, []string{"no such shard"}},
 		{"compact start temp", "START_MANUAL_COMPACT", &admin.StartAppManualCompactResponse{Err: ok(), HintMsg: "succeed"}, 0, []string{"started"}},
 		{"compact status temp -o json", "QUERY_MANUAL_COMPACT_STATUS", &admin.QueryAppManualCompactResponse{Err: ok(), Progress: &progress}, 0, []string{`"percent":40`}},
-		{"compact status temp", "QUERY_MANUAL_COMPACT_STATUS", &admin.QueryAppManualCompactResponse{Err: refused("ERR_INVALID_STATE")}, 0, []string{"no compaction", "automatic ones"}},
+		{"compact status temp", "QUERY_MANUAL_COMPACT_STATUS", &admin.QueryAppManualCompactResponse{Err: refused(
+			"ERR_INVALID_STATE")}, 0, []string{"no compaction", "automatic compactions"}},
 		{"compact start temp", "START_MANUAL_COMPACT", &admin.StartAppManualCompactResponse{Err: refused(
 			"ERR_SERVICE_NOT_ACTIVE")}, 1, []string{"ERR_SERVICE_NOT_ACTIVE", "does not support"}},
 		{"detect_hotkey -a 1 -p 0 -c start", "RPC_DETECT_HOTKEY", &admin.DetectHotkeyResponse{Err: ok()}, 0, []string{"ask with: detect_hotkey -a 1 -p 0"}},

@@ -253,6 +253,6 @@ func TestLongCursorIsLeftOut(t *testing.T) {
 	long := strings.Repeat("x", 60000)
 	require.Zero(t, st.run(t, "set h "+long+" v; set h y v"), st.out.String())
 	require.Zero(t, st.run(t, "full_scan --no_value -n 1"), st.out.String())
-	require.Contains(t, st.out.String(), "-o json shows it")
+	require.Contains(t, st.out.String(), "use -o json to see it")
 	require.Less(t, st.out.Len(), 2*len(long), "the record alone")
 }

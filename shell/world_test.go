@@ -62,7 +62,7 @@ func newWorld(cluster *fakekv.Cluster) *world {
 		"backup.cancel":   `plan "nightly" is ended; what it made stays`,
 		"backup.list":     oneBackup,
 		"backup.restore":  "7",
-		"backup.restores": `[{"Table":"temp2","From":"file:x 20261217-030000 0 temp","Replicas":3,"Opened":1,"Notes":["shard 0 on 127.0.0.1:34801: restores from a backup: 40 % of 70 MB"]}]`,
+		"backup.restores": `[{"Table":"temp2","From":"file:x 20261217-030000 0 temp","Replicas":3,"Opened":1,"Notes":["shard 0 on 127.0.0.1:34801: restoring from a backup: 40 % of 70 MB"]}]`,
 		"bulk_load.start": "OK",
 		"bulk_load.list": `[{"table":"temp","load":{"id":1,"state":"succeeded","url":"file:x"},"percent":-1},` +
 			`{"table":"other","load":{"id":1,"state":"failed","url":"file:y"},"percent":-1,"trouble":"nothing was loaded"}]`,
