@@ -95,7 +95,7 @@ func TestOnlyAStandaloneServerGetsOneReplicaUnasked(t *testing.T) {
 			if tc.exit == 0 {
 				require.Contains(t, said, "the table has only one replica")
 			} else {
-				require.Contains(t, said, "cannot place it")
+				require.Contains(t, said, "cannot place the table")
 			}
 		})
 	}

@@ -28,7 +28,7 @@ func TestImportInfersTypesOfWholeColumns(t *testing.T) {
 			"import x.csv --document --types n=money":                      "COLUMN=TYPE",
 			"import x.csv --document --types m=int":                        `no column "m"`,
 			"import x.csv --document --decimal_comma":                      "--types",
-			"import x.csv --document --generate_keys --hash_key_column id": "leave out",
+			"import x.csv --document --generate_keys --hash_key_column id": "cannot be combined",
 		})
 	})
 }

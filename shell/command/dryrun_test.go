@@ -64,7 +64,8 @@ func TestDiskOfEachReplica(t *testing.T) {
 func TestSecondChangeOfTheReplicaCountMustWait(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.refuse(frame.RPCSetMaxReplicaCount, "ERR_OPERATION_DISABLED")
-		require.Regexp(t, `(?s)ERR_OPERATION_DISABLED.*still under way.*cluster status`, s.ends(ExitBusy, "table replicas temp 2"))
+		require.Regexp(t, `(?s)ERR_OPERATION_DISABLED.*still in progress.*cluster status`,
+			s.ends(ExitBusy, "table replicas temp 2"))
 	})
 }
 

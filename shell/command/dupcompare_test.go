@@ -11,9 +11,9 @@ import (
 func TestSwitchComparesBeforeItOpensAWayBack(t *testing.T) {
 	put := func(s *twoSites, key, value string) { s.far.Put("temp", []byte(key), []byte("s"), []byte(value)) }
 	for shows, diverge := range map[string]func(*twoSites){
-		"1 records here and 0 there": func(*twoSites) {},
-		"1 records here and 2 there": func(s *twoSites) { put(s, "k0", "v"); put(s, "old", "v") },
-		"are not the same":           func(s *twoSites) { put(s, "k0", "other") },
+		"1 records in this cluster and 0 in the other": func(*twoSites) {},
+		"1 records in this cluster and 2 in the other": func(s *twoSites) { put(s, "k0", "v"); put(s, "old", "v") },
+		"expiry times differ":                          func(s *twoSites) { put(s, "k0", "other") },
 	} {
 		onTwoSites(t, shows, func(t *testing.T, s *twoSites) {
 			s.readyToSwitch()
@@ -39,7 +39,7 @@ func TestSwitchComparesBeforeItOpensAWayBack(t *testing.T) {
 		s.readyToSwitch()
 		s.set(s.here, setting.DenyClients, denyWrites)
 		put(s, "new", "v")
-		require.Contains(t, s.ends(ExitFailed, "dup switch temp"), "denies writes as before")
+		require.Contains(t, s.ends(ExitFailed, "dup switch temp"), "still denies writes")
 		require.True(t, s.standsBy(s.here))
 	})
 	onTwoSites(t, "tables that send to each other are not compared", func(_ *testing.T, s *twoSites) {

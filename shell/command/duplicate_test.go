@@ -146,7 +146,8 @@ func TestDupAdd(t *testing.T) {
 	})
 	onTwoSites(t, "without a copy is no success before the shards send", func(t *testing.T, s *twoSites) {
 		s.far.CreateTable("temp", 4)
-		require.Contains(t, s.ends(ExitInDoubt, "dup add temp --pegasus_id 2 --no_copy --to "+s.to), "let no client write")
+		require.Contains(t, s.ends(ExitInDoubt, "dup add temp --pegasus_id 2 --no_copy --to "+s.to),
+			"do not let clients write")
 		require.True(t, s.destinations(s.here)[0].NoCopy)
 	})
 	for _, rpc := range []string{frame.RPCListApps, frame.RPCListNodes, frame.RPCCreateApp} {
@@ -164,14 +165,14 @@ func TestDupAdd(t *testing.T) {
 		s.rejects(map[string]string{
 			"dup add temp":                       "--to",
 			"dup add temp --to nowhere":          "nor a profile",
-			"dup add temp --to " + meta0:         "this very table",
+			"dup add temp --to " + meta0:         "duplicated to itself",
 			"dup add temp --pegasus_id 128" + to: "1 to 127",
 			"dup add temp --no_copy" + to:        "--pegasus_id",
 			"dup add temp --certs /etc" + to:     "not a path",
 			"dup add temp --certs ../keys" + to:  "not a path",
 			"dup add locks" + to:                 "cannot be duplicated",
 			"dup add sets --pegasus_id 2" + to:   "model records",
-			"dup add sets" + to:                  "another protocol",
+			"dup add sets" + to:                  "different client protocol",
 		})
 		require.Zero(t, s.far.Count(frame.RPCCreateApp))
 		require.Empty(t, s.cells("table", "dup ls"))
@@ -306,7 +307,7 @@ func TestWhatASwitchWaitsFor(t *testing.T) {
 			s.ctrlCAfter(8*time.Second + poll/2)
 			state := "nothing was changed"
 			if tc.denies {
-				state = "--table temp gives it up"
+				state = "--table temp to abandon the switch"
 			}
 			require.Contains(t, s.ends(ExitInterrupted, "dup switch temp"), state)
 			require.Equal(t, tc.denies, s.standsBy(s.here))
@@ -331,7 +332,7 @@ func TestFailedSwitchIsFinishedByTheNext(t *testing.T) {
 			if step == 2 {
 				cluster.Script(update, 1, fakekv.Action{})
 			}
-			require.Contains(t, s.ends(ExitInDoubt, "dup switch temp"), "may deny writes")
+			require.Contains(t, s.ends(ExitInDoubt, "dup switch temp"), "may be denying writes")
 			require.Equal(t, step > 0, s.standsBy(s.here))
 			require.Equal(t, step < 2, s.standsBy(s.there))
 

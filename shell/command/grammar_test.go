@@ -126,7 +126,7 @@ func TestNothingTypedIsDropped(t *testing.T) {
 		cursor := " --cursor " + s.object("scan d --limit 1")["cursor"].(string)
 		s.rejects(map[string]string{
 			"scan u" + cursor:                                         "another hash key",
-			"scan d --below a" + cursor:                               "another range",
+			"scan d --below a" + cursor:                               "a different range",
 			"scan d --prefix c" + cursor:                              "different value filter",
 			"scan d --reverse" + cursor:                               "another direction",
 			"clear_data --prefix ab --prefix a":                       "more than once",
@@ -134,10 +134,10 @@ func TestNothingTypedIsDropped(t *testing.T) {
 			"check_and_set d -c a -t exist -s x -v 1 -s y -v 2":       "more than once",
 			"check_and_set d -c a -t bytes_equal -o 1 -o 2 -s x -v 1": "more than once",
 			"grant ada reader t --part a --part b":                    "more than once",
-			"compact start t -a other":                                "stands for the argument",
-			"table double t 8 -p 16":                                  "stands for the argument",
-			"table stat t -a other":                                   "stands for the argument",
-			"node disk a:1 -n b:1":                                    "stands for the argument",
+			"compact start t -a other":                                "conflicts with the argument",
+			"table double t 8 -p 16":                                  "conflicts with the argument",
+			"table stat t -a other":                                   "conflicts with the argument",
+			"node disk a:1 -n b:1":                                    "conflicts with the argument",
 		})
 	})
 }

@@ -39,7 +39,7 @@ func TestStoredFieldsDecideAnAmbiguousHeader(t *testing.T) {
 		s.rejects(map[string]string{
 			importDocuments + " --header_line 0":                        "starts at 1",
 			importDocuments + " --header_line 2":                        "the next line with text is 3",
-			importDocuments + " --header_line 9":                        "ends above that line",
+			importDocuments + " --header_line 9":                        "ends before that line",
 			importDocuments + " --header_line 1 --hash_key_column item": `no column "item"`,
 		})
 	})

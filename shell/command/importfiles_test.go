@@ -37,7 +37,7 @@ func TestImportResumesInTheFileThatStoppedIt(t *testing.T) {
 	s.write("b.csv", "no,header\nc,3\n")
 	out := s.ends(ExitFailed, "import *.csv")
 	require.Contains(t, out, "b.csv: there is no column")
-	_, resume, _ := strings.Cut(out, "the same with")
+	_, resume, _ := strings.Cut(out, "repeat the command with")
 	resume, _, _ = strings.Cut(resume, "\n")
 
 	s.write("0.csv", "hash_key,value\n")
@@ -54,7 +54,7 @@ func TestImportResumesInsideALaterFile(t *testing.T) {
 	s.write("a.csv", "hash_key,value\na,1\nb,2\n")
 	s.write("b.csv", "hash_key,value\nc,3\nbroken\nd,4\n")
 	out := s.ends(ExitFailed, "import a.csv b.csv -b 1 --max_errors 1")
-	_, resume, _ := strings.Cut(out, "the same with")
+	_, resume, _ := strings.Cut(out, "repeat the command with")
 	resume, _, _ = strings.Cut(resume, "\n")
 	s.ok("del c ''")
 	require.Contains(t, s.ends(ExitFailed, "import a.csv b.csv"+resume), `4 records imported into "temp", 1 rejected`)

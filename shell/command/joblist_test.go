@@ -259,7 +259,7 @@ func TestWaitDoesNotReportTheSuccessOfAnotherJob(t *testing.T) {
 	scenario(t, "bulk load", func(t *testing.T, s *testShell) {
 		s.says("bulk_load.start", "OK")
 		s.says("bulk_load.list", load(1, setting.LoadStaging), load(2, setting.LoadSucceeded))
-		require.Contains(t, s.ends(ExitFailed, "bulk_load start temp s3://b --wait"), "another load has taken")
+		require.Contains(t, s.ends(ExitFailed, "bulk_load start temp s3://b --wait"), "another load has replaced it")
 	})
 	const first, second = `[{"Table":"temp","From":"file:x 1 0 a"}]`, `[{"Table":"temp","From":"file:x 2 0 a"}]`
 	for name, next := range map[string]string{"second restore": second, "new empty table": "[]"} {

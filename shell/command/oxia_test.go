@@ -18,7 +18,7 @@ func TestForeignFileIsNoCursor(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.feedOf("a")
 		s.write("c", foreign)
-		require.Contains(t, s.ends(ExitFailed, "changes -n 1 --cursor_file c"), "name another file")
+		require.Contains(t, s.ends(ExitFailed, "changes -n 1 --cursor_file c"), "use another file")
 		require.Equal(t, foreign, s.read("c"))
 	})
 }

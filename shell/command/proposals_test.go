@@ -74,13 +74,13 @@ func TestProposalsThatCannotWorkAreNotSent(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		requests := s.proposals()
 		s.rejects(map[string]string{
-			"shard remove temp.1 " + node1:                "only replica",
+			"shard remove temp.1 " + node1:                "only working replica",
 			"shard remove temp.0 " + spareNode:            "has no replica",
 			"shard add temp.0 " + node1:                   "already",
 			"shard lead temp.0 " + node0:                  "already",
 			"shard lead temp.1 " + node0:                  "has no replica",
 			"shard lead temp.2 " + node0:                  "has no shard 2",
-			"shard split temp":                            "is no shard",
+			"shard split temp":                            "is not a valid shard name",
 			"balance -g 1.0 -p move_pri -f a":             "--to is missing",
 			"balance -g 1.0 -p swap -f a -t b":            "swap",
 			"balance -g 1.4 -p move_pri -f a -t b":        "has 4 partitions",

@@ -69,7 +69,7 @@ func TestQueryGoesOnAtItsCursorAndWithMore(t *testing.T) {
 		}
 		require.Contains(t, s.ok(open), "type more")
 		s.ok(`query --where 'status = "lost"'`)
-		require.Equal(t, "There is no more.", s.ok("more"))
+		require.Equal(t, "No more results.", s.ok("more"))
 	})
 }
 
@@ -104,7 +104,7 @@ func TestMistakesInExpressionsAreLocatedAndSendNothing(t *testing.T) {
 			"index create temp x 'a['":                           "at the end",
 			"index create temp x a b c d e":                      "1 to 4 paths",
 			"clear_data --yes --where ''":                        "empty",
-			"clear_data --yes --arg x":                           "more values than question marks",
+			"clear_data --yes --arg x":                           "too many values for the ?",
 			"clear_data --yes --where 'a = 1' --where 'b = 1'":   "more than once",
 			"update k s --set 'a = 1' --if 'a = 1' --if 'b = 1'": "more than once",
 			"update k s --set 'a = 1' --if ''":                   "empty",

@@ -38,7 +38,7 @@ func TestMoreShowsEachRowOnce(t *testing.T) {
 			require.NotContains(t, s.ok(line), "type more", "a pipe gets no pages")
 			s.onScreen()
 			require.ElementsMatch(t, want, s.pages(line, `row\d+`))
-			require.Equal(t, "There is no more.", s.ok("more"))
+			require.Equal(t, "No more results.", s.ok("more"))
 		})
 	}
 }

@@ -56,7 +56,7 @@ func TestValueThatIsTooLarge(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok("envs set replica.max_value_size 2KB")
 		s.refuse("PUT", "ERR_INVALID_DATA")
-		require.Contains(t, s.ends(ExitUsage, "set k s v"), "takes 2048 bytes")
+		require.Contains(t, s.ends(ExitUsage, "set k s v"), "size limit is 2048 bytes")
 		s.refuse(frame.RPCListApps, "ERR_ACL_DENY")
 		require.Contains(t, s.ends(ExitUsage, "set k s v"), "split the value")
 	})

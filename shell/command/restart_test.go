@@ -133,7 +133,7 @@ func TestRestartRidesOutFailures(t *testing.T) {
 		boot := prepare(s)
 		time.AfterFunc(3*time.Second, s.refuse(frame.RPCListApps, "ERR_ACL_DENY").Remove)
 		time.AfterFunc(6*time.Second, func() { boot.Add(1) })
-		require.Equal(t, 1, strings.Count(s.ok("cluster restart --node "+node0), "do not answer"))
+		require.Equal(t, 1, strings.Count(s.ok("cluster restart --node "+node0), "are not responding"))
 	})
 	scenario(t, "of the node, which are no restart", func(t *testing.T, s *testShell) {
 		prepare(s)

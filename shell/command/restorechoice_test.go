@@ -46,7 +46,7 @@ func TestRestoreOfANameThatChangedHands(t *testing.T) {
 		out := s.ok("backup restore file:x a --as c --until latest")
 		require.Equal(t, []string{"file:x b2 then c until=9000 replicas=-"}, s.asked("backup.restore"))
 		require.Contains(t, out, "c: as of 1970-01-01T00:00:09Z, from table then in backup b2")
-		require.Contains(t, out, "--backup b1 restores that one")
+		require.Contains(t, out, "--backup b1 to restore that table")
 	})
 	scenario(t, "an earlier moment has the former table", func(t *testing.T, s *testShell) {
 		s.hasPlace("["+nightly+","+ofThen+"]", swapped, archivedTo9)
@@ -61,7 +61,7 @@ func TestRestoreOfANameThatChangedHands(t *testing.T) {
 	unset, zero := knownAs(1, "a"), knownAs(1, "a")
 	unset.Envs, zero.Envs = map[string]string{"changes.archive": "file:x"}, map[string]string{"changes.archive": "file:x", "changes.keep": "0"}
 	for shows, place := range map[string]backups.Place{
-		"gone to another table": swapped, "file:y now": ownerOf(moved), `cluster "new"`: succeeded,
+		"given to another table": swapped, "file:y now": ownerOf(moved), `cluster "new"`: succeeded,
 		"changes.keep is unset": ownerOf(unset), "unset or 0": ownerOf(zero),
 	} {
 		scenario(t, "refused unless the backup is named: "+shows, func(t *testing.T, s *testShell) {
@@ -148,9 +148,11 @@ func TestRestoreSaysThatTheBackupIsOlderThanTheArchive(t *testing.T) {
 	archived := knownAs(1, "a")
 	archived.Envs = map[string]string{"changes.archive": "file:x", "changes.keep": "900"}
 	for envs, want := range map[string][]string{
-		`{}`:                           {warning, "changes.archive of c is restored as in the backup (unset); it has since become file:x"},
+		`{}`: {warning,
+			"changes.archive of c is restored to its value in the backup (unset); it was later changed to file:x"},
 		`{"changes.archive":"file:x"}`: {warning},
-		`{"changes.archive":"file:x","changes.keep":"600"}`: {"changes.keep of c is restored as in the backup (600); it has since become 900"},
+		`{"changes.archive":"file:x","changes.keep":"600"}`: {"changes.keep of c is restored to its value in the backup " +
+			"(600); it was later changed to 900"},
 	} {
 		scenario(t, envs, func(t *testing.T, s *testShell) {
 			s.hasPlace("["+nightly+"]", ownerOf(archived), `{"Envs":`+envs+`}`)

@@ -16,7 +16,7 @@ import (
 // advisedFlags requires a command to fail, and returns the flags that its error suggests for continuing.
 func (s *testShell) advisedFlags(exit int, line string) string {
 	s.t.Helper()
-	_, flags, advised := strings.Cut(s.ends(exit, line), "the same with")
+	_, flags, advised := strings.Cut(s.ends(exit, line), "repeat the command with")
 	require.True(s.t, advised, s.errs.String())
 	return flags
 }

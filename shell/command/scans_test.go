@@ -87,7 +87,7 @@ func TestFailedScanGoesOn(t *testing.T) {
 		scenario(t, line, func(t *testing.T, s *testShell) {
 			s.ok("multi_set k a 1 b 2")
 			busy := s.refuse(frame.RPCArionSelect, "ERR_DISK_INSUFFICIENT")
-			_, cursor, advised := strings.Cut(s.ends(ExitBusy, line), "the same with")
+			_, cursor, advised := strings.Cut(s.ends(ExitBusy, line), "repeat the command with")
 			require.True(t, advised, s.errs.String())
 			busy.Remove()
 			require.Equal(t, "b", s.cells("sort_key", line+cursor))
@@ -139,7 +139,7 @@ func TestScanInterruptedInsideAPageMissesNothing(t *testing.T) {
 		s.ok("multi_set k a 1 b 2 c 3")
 		ctx, interrupt := context.WithCancel(t.Context())
 		s.ctx, s.Printer.Out = ctx, writerFunc(func([]byte) { interrupt() })
-		_, cursor, advised := strings.Cut(s.ends(ExitInterrupted, "scan k"), "the same with")
+		_, cursor, advised := strings.Cut(s.ends(ExitInterrupted, "scan k"), "repeat the command with")
 		require.True(t, advised)
 		s.Printer.Out = &s.out
 		require.Contains(t, s.cells("sort_key", "scan k"+cursor), "b c")

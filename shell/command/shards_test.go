@@ -27,7 +27,7 @@ func TestNamesOfShards(t *testing.T) {
 	})
 	scenario(t, "an empty part names nothing", func(t *testing.T, s *testShell) {
 		s.says("shard.list", twoShards)
-		s.rejects(map[string]string{"shard split .0": "is no shard", "shard split temp.": "has no shard"})
+		s.rejects(map[string]string{"shard split .0": "is not a valid shard name", "shard split temp.": "has no shard"})
 		require.Empty(t, s.asked("shard.split"))
 	})
 	scenario(t, "a new table does not stand in for a dropped one", func(t *testing.T, s *testShell) {

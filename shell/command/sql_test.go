@@ -95,7 +95,7 @@ func TestNoPartOfAStatementIsIgnored(t *testing.T) {
 				"limit 0":                          "at least 1",
 				"limit 1 --limit 2":                "duplicates",
 				"--where id=1":                     "cannot be combined",
-				"--arg 1":                          "more values",
+				"--arg 1":                          "too many values",
 				"--table other":                    "different tables",
 				"--like t1":                        "printed rows",
 				"--dry-rnu":                        "did you mean",
@@ -125,7 +125,7 @@ func TestNoPartOfAStatementIsIgnored(t *testing.T) {
 func TestSpellingsOfOtherShellsGetAdvice(t *testing.T) {
 	simulate(t, func(_ *testing.T, s *testShell) {
 		s.rejects(map[string]string{
-			`set k s {status: "open", n: 4}`:    "names in double quotes",
+			`set k s {status: "open", n: 4}`:    "names need double quotes",
 			"update temp n = 1 where id = 2":    "update <table> set",
 			"get k s | less":                    "pager on",
 			`select n from temp where n = 1\G`:  "-o vertical",

@@ -26,5 +26,5 @@ func TestWordsOfOtherStoresLeadToVerbs(t *testing.T) {
 		require.True(t, v != nil || e.Reason != "", "%s leads to %s", e.Words, e.Here)
 	}
 	require.Equal(t, "in Arion, use import", cli.Suggestion([]string{"LOAD", "x.csv"}))
-	require.Contains(t, cli.Suggestion([]string{"disk-balance"}), "by itself")
+	require.Contains(t, cli.Suggestion([]string{"disk-balance"}), "automatically")
 }

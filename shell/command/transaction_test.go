@@ -70,7 +70,7 @@ func TestMistakeInATransactionIsExplained(t *testing.T) {
 		require.Zero(t, s.kv.Count("TRANSACT"))
 		require.Contains(t, s.ends(ExitUsage, valid+"set b s "+strings.Repeat("v", 1<<20+1)), "envs set replica.max_value_size")
 		s.refuse("TRANSACT", "ERR_HANDLER_NOT_FOUND")
-		require.Contains(t, s.ends(ExitFailed, valid), "no transactions across hash keys")
+		require.Contains(t, s.ends(ExitFailed, valid), "does not support transactions across hash keys")
 	})
 }
 

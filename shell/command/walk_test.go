@@ -228,7 +228,7 @@ func TestCopy(t *testing.T) {
 	scenario(t, "a page that was not written comes again", func(t *testing.T, s *testShell) {
 		s.fill("k", 40, "v")
 		full := s.kv.Script(fakekv.Match{Table: "other", Partition: 2}, 0, fakekv.Action{Error: "ERR_DISK_INSUFFICIENT"})
-		_, resume, _ := strings.Cut(s.ends(ExitBusy, "copy_data -a other"), "the same with")
+		_, resume, _ := strings.Cut(s.ends(ExitBusy, "copy_data -a other"), "repeat the command with")
 		full.Remove()
 		s.ok("copy_data -a other" + resume)
 		require.Equal(t, s.records("temp"), s.records("other"))
