@@ -182,7 +182,7 @@ func TestDamagedBackup(t *testing.T) {
 	require.NoError(t, err)
 	f.c.Eventually("refusal", func() error {
 		text, err := f.command("backup.restores")
-		if err == nil && !strings.Contains(text, "other content than when it was put there") {
+		if err == nil && !strings.Contains(text, "does not match the manifest") {
 			err = errors.New(text)
 		}
 		return err

@@ -114,7 +114,7 @@ func TestBank(t *testing.T) {
 		if line := "backup restore file:x bank --wait -r 1 --as " + name; until == "" {
 			f.shell(0, line)
 		} else {
-			require.Contains(t, f.shell(0, line+" --until "+until), "are left out")
+			require.Contains(t, f.shell(0, line+" --until "+until), "are omitted")
 		}
 		sum, writes := f.balance(name)
 		require.Zero(t, sum, name)
