@@ -84,7 +84,7 @@ func (s *site) lostZones(ctx context.Context) error {
 			v.Stop()
 		}
 	}
-	if err := s.doctorSays(ctx, "has not been checked"); err != nil {
+	if err := s.doctorSays(ctx, "were not checked"); err != nil {
 		return err
 	}
 	began, survivor := time.Now(), s.metas[2]
