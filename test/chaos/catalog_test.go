@@ -63,7 +63,8 @@ func TestForeignCatalogs(t *testing.T) {
 	loadUntil(t, two, 100, func() { require.NoError(t, p.Kill(everybody...)) })
 	d.copy("right", p.MetaNames()...)
 
-	for drawer, says := range map[string]string{"none": "without the tables that the node holds", "older": "this catalog is an older copy"} {
+	for drawer, says := range map[string]string{"none": "a different cluster with the same name",
+		"older": "this catalog is an older copy"} {
 		d.put(drawer, p.MetaNames()...)
 		require.NoError(t, p.Launch())
 		for _, name := range p.Replicas() {
@@ -73,7 +74,7 @@ func TestForeignCatalogs(t *testing.T) {
 		_, err := v.Admin.CreateTable(context.Background(), "three", admin.CreateOptions{
 			Partitions: partitions, Replicas: copies, Envs: map[string]string{setting.Shards: strconv.Itoa(partitions)},
 		})
-		require.ErrorContains(t, err, "no table is made while", drawer)
+		require.ErrorContains(t, err, "cannot create tables while", drawer)
 		require.NoError(t, p.Kill(everybody...))
 	}
 

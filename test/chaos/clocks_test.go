@@ -71,7 +71,7 @@ func TestClocksLeap(t *testing.T) {
 						require.NoError(t, c.SetClock(name, 0))
 					}
 				}
-				l.check("right again")
+				l.check("back in sync")
 			}
 		}
 		tables, err := a.ListTables(ctx, admin.StatusDropped)
@@ -119,11 +119,11 @@ func TestMetaClockLeapsWhileANodeIsAway(t *testing.T) {
 				return err
 			})
 		}
-		says("repair.status", "to go)")
+		says("repair.status", "left)")
 		require.NoError(t, c.SetClock(c.MetaNames()[0], 8*24*time.Hour))
 		says("clock.list", "192h")
 		text, err := admin.New(conn).RemoteCommand(context.Background(), c.Metas()[0], "repair.status")
 		require.NoError(t, err)
-		require.Contains(t, text, "to go)")
+		require.Contains(t, text, "left)")
 	})
 }

@@ -161,10 +161,11 @@ func TestAllServersPutBack(t *testing.T) {
 		putBack(t, filepath.Join(copied, name), filepath.Join(p.Dir, name))
 	}
 	require.NoError(t, p.StartAll())
-	cluster.Eventually(t, patience, "a plan", func() error { return v.command("shard.recover", "written until", "all") })
+	cluster.Eventually(t, patience, "a plan", func() error { return v.command("shard.recover", "last written at", "all") })
 	require.NoError(t, v.command("repair.status", "older copy"))
 	require.Empty(t, v.Leaders(context.Background()))
-	cluster.Eventually(t, patience, "recovery", func() error { return v.command("shard.recover", "is formed anew", "all", "yes") })
+	cluster.Eventually(t, patience, "recovery",
+		func() error { return v.command("shard.recover", "is being rebuilt", "all", "yes") })
 	require.NoError(t, evening.Verify(context.Background()))
 	cluster.Eventually(t, patience, "all replicas", func() error { return v.Whole(context.Background(), partitions, copies) })
 	agreed(t, v)
@@ -197,7 +198,7 @@ func TestCopyBesideTheServer(t *testing.T) {
 		}
 		defer resp.Body.Close()
 		said, err := io.ReadAll(resp.Body)
-		if err == nil && !strings.Contains(string(said), "runs at "+p.Addr("replica1")) {
+		if err == nil && !strings.Contains(string(said), "is already running at "+p.Addr("replica1")) {
 			err = fmt.Errorf("it says %s", said)
 		}
 		return err

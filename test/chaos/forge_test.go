@@ -45,7 +45,7 @@ func TestForgedRaft(t *testing.T) {
 	for name, pid := range pids {
 		require.Equal(t, pid, p.Pid(name), name)
 		require.NoError(t, p.Signal(name, syscall.Signal(0)), "%s has ended", name)
-		require.Contains(t, p.Log(name), "raft message refused", "the lies reached %s", name)
+		require.Contains(t, p.Log(name), "raft message rejected", "the lies reached %s", name)
 	}
 }
 

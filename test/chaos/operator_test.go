@@ -143,8 +143,10 @@ func TestTwoOfThreeLost(t *testing.T) {
 		t.Logf("the doctor says:\n%s", said)
 		return nil
 	})
-	cluster.Eventually(t, patience, "a plan", func() error { return v.command("shard.recover", "would be formed anew", "all") })
-	cluster.Eventually(t, patience, "recovery", func() error { return v.command("shard.recover", "is formed anew", "all", "yes") })
+	cluster.Eventually(t, patience, "a plan",
+		func() error { return v.command("shard.recover", "would be rebuilt", "all") })
+	cluster.Eventually(t, patience, "recovery",
+		func() error { return v.command("shard.recover", "is being rebuilt", "all", "yes") })
 	require.NoError(t, ledger.Verify(context.Background()))
 	loadUntil(t, ledger, 100, nil)
 
