@@ -29,7 +29,7 @@ func TestNewerBytes(t *testing.T) {
 		err := read([]byte(future + "\x01 and what nobody knows yet, long enough"))
 		require.Error(t, err, name)
 		require.Contains(t, err.Error(), "99", name)
-		require.Contains(t, err.Error(), "this build knows", name)
+		require.Contains(t, err.Error(), "this build supports", name)
 		require.Contains(t, err.Error(), "newer release", name)
 	}
 }

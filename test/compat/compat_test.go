@@ -53,7 +53,7 @@ func TestNewerRefused(t *testing.T) {
 			// A server that cannot open one replica goes on with the others, so it need not end.
 			box := launch.Start(t, exec.Command(cluster.Binary(t), "onebox", "--dir", dir, "--table", "kept:2"))
 			line := box.Await(regexp.QuoteMeta(path) + " has format 99")
-			require.Contains(t, line, "this build knows")
+			require.Contains(t, line, "this build supports")
 			require.Contains(t, line, "release")
 			after, err := os.ReadFile(path)
 			require.NoError(t, err)
