@@ -44,7 +44,7 @@ func TestSearchesAndRecordsHaveAddresses(t *testing.T) {
 	require.NotContains(t, evaluate[string](s, "document.body.innerText"), "Lovelace")
 
 	s.open("data/ordered?key=hex:ff")
-	s.shows("Choose a record")
+	s.shows("Select a record")
 	s.open("data/records?key=nobody&key=")
 	s.shows("has been deleted")
 

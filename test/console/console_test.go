@@ -213,13 +213,14 @@ const tooWide = `document.documentElement.scrollWidth <= innerWidth ? '' : [...d
 func TestPages(t *testing.T) {
 	s := newStage(t)
 	s.open("")
-	s.shows("There is no table yet.")
-	s.shows("There are figures only since")
+	s.shows("There are no tables yet.")
+	s.shows("Data is available only since")
 	s.table("users")
 	require.NoError(t, s.client.Table("users").Set(t.Context(), []byte("ada"), []byte("name"), []byte(`{"first":"Ada"}`)))
 	for _, page := range []struct{ at, shows string }{
 		{"", "created with"}, {"nodes", "Meta servers"}, {"tables", "all 3"}, {"events", "joined"}, {"heat", "Hottest keys"}, {"heat/users/1.0", "serving"}, {"table/users", "default_ttl"}, {"create", "Replicas"},
-		{"data/users", "ada"}, {"changes/users", "keeps no changes"}, {"backups", "everything"}, {"node/" + s.cluster.Addr(s.cluster.Replicas()[0]), "users.0"}, {"slow", "The last requests"}, {"shell/doctor", "Tab completes"},
+		{"data/users", "ada"}, {"changes/users", "has no change feed"}, {"backups", "everything"}, {"node/" +
+			s.cluster.Addr(s.cluster.Replicas()[0]), "users.0"}, {"slow", "Recent requests"}, {"shell/doctor", "Tab completes"},
 	} {
 		s.open(page.at)
 		s.shows(page.shows)
@@ -287,15 +288,16 @@ func TestDeadNode(t *testing.T) {
 	s.shows("Act now: node " + s.cluster.Addr(dead) + " is not alive. All data can still be read and written.")
 	s.shows(s.cluster.Addr(dead) + " stopped answering")
 	s.shows("All data can be read and written without it. Replicas are missing in users")
-	s.shows("Repair waits for a node to return or join")
+	s.shows("Repair is waiting for a node to return or join")
 	s.shows("CPUs in use, busiest node")
-	s.shows("1 shard without all replicas")
+	s.shows("1 shard with missing replicas")
 	s.accessible()
 	s.keep("dead-node")
 	for _, page := range []struct{ name, at, shows string }{
 		{"table", "table/users", " on " + s.cluster.Addr(dead) + " is away"}, {"node", "node/" + s.cluster.Addr(dead), "Node " + s.cluster.Addr(dead) + " is not alive"}, {"heat", "heat", "Incomplete"},
 		{"nodes", "nodes", "is not alive"}, {"tables", "tables", "lacks a replica"},
-		{"events", "events", "stopped answering"}, {"data", "data/users", "ada"}, {"changes", "changes/users", "keeps no changes"}, {"slow", "slow", "No request was slow."},
+		{"events", "events", "stopped answering"}, {"data", "data/users", "ada"},
+		{"changes", "changes/users", "has no change feed"}, {"slow", "slow", "No slow requests."},
 		{"backups", "backups", "everything"}, {"create", "create", "the cluster has 2 nodes alive"},
 	} {
 		s.open(page.at)
@@ -319,7 +321,7 @@ func TestDropTable(t *testing.T) {
 	require.True(t, evaluate[bool](s, `document.querySelector('dialog .danger').disabled`))
 	s.do(chromedp.SendKeys("dialog input", "users"))
 	s.press("Confirm")
-	s.shows("There is no table yet.")
+	s.shows("There are no tables yet.")
 	s.open("create")
 	s.press("Recall …")
 	s.press("Confirm")

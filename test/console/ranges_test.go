@@ -29,7 +29,7 @@ func TestRangeNewestFirst(t *testing.T) {
 	s.filter("Sort key below", "2024")
 	s.do(chromedp.SendKeys(`//label[contains(., "Order")]/select`, "h"))
 	s.press("Search")
-	s.shows("Only the records of one hash key are in order")
+	s.shows("Records are sorted only within a hash key")
 	s.filter("Hash key is", "ada")
 	s.press("Search")
 	s.shows("2 records")

@@ -29,7 +29,7 @@ func TestEditRecord(t *testing.T) {
 		t.Log(m.model)
 		s.run("", "table create "+m.model+" --model "+m.model)
 		s.open("data/" + m.model)
-		s.shows("No record was found.")
+		s.shows("No records found.")
 		create := func() {
 			s.press("New record")
 			for label, text := range m.key {
@@ -40,7 +40,7 @@ func TestEditRecord(t *testing.T) {
 		create()
 		s.shows("1 record")
 		create()
-		s.shows("There is a record with this key already")
+		s.shows("A record with this key already exists")
 
 		s.openRecord(m.model)
 		require.Contains(t, evaluate[string](s, `document.querySelector('textarea').value`), `"id": 9223372036854775807`)
@@ -68,7 +68,7 @@ func TestEditRecord(t *testing.T) {
 		s.openRecord(m.model)
 		s.press("Delete")
 		s.press("Confirm")
-		s.shows("No record was found.")
+		s.shows("No records found.")
 	}
 }
 
@@ -190,7 +190,7 @@ func TestHiddenContents(t *testing.T) {
 	hide("on")
 	require.NotContains(t, report("HOT-KEYS", "(hidden)"), "secret")
 	require.NotContains(t, report("slow_log", "(hidden)"), "secret")
-	require.Contains(t, s.run("", "cluster settings hide_contents off"), "is not changed in the console")
+	require.Contains(t, s.run("", "cluster settings hide_contents off"), "cannot be changed in the console")
 	for _, line := range []string{"get ada name", "FULL-SCAN", "compare_exchange ada name a b", "incr ada name 0", "bins scan", "detect_hotkey"} {
 		require.Contains(t, s.run("users", line), "hides records", line)
 	}

@@ -47,7 +47,7 @@ func TestPastedLinesStaySeparate(t *testing.T) {
 	s.shows("not as one JSON value")
 	s.keep("ambiguous")
 	s.press("Cancel")
-	s.shows("Left as it was.")
+	s.shows("Cancelled. Nothing was changed.")
 	require.JSONEq(t, `{"id":2,"region":"eu"}`, stored("2"))
 	require.Equal(t, "a\nb", stored("3"))
 
@@ -78,5 +78,5 @@ func TestDialogStaysOpenDuringPolls(t *testing.T) {
 	require.True(t, evaluate[bool](s, `document.activeElement.matches('dialog:modal input')`))
 	s.do(chromedp.SendKeys("dialog input", "rs"))
 	s.press("Confirm")
-	s.shows("There is no table yet.")
+	s.shows("There are no tables yet.")
 }

@@ -42,7 +42,7 @@ func TestStrainShowsAtAGlance(t *testing.T) {
 	s := newStage(t)
 	s.table("users")
 	s.open("")
-	for _, text := range []string{"All replicas have caught up", "No overload", "Compactions keep up"} {
+	for _, text := range []string{"All replicas have caught up", "No overload", "Compactions are keeping up"} {
 		s.shows(text)
 	}
 	view := s.view()

@@ -9,7 +9,7 @@ import (
 
 // watchForDenial notes if the page says, however briefly, that a table does not exist.
 const watchForDenial = `window.denied = false;
-	new MutationObserver(() => { denied ||= document.body.textContent.includes('no such table'); })
+	new MutationObserver(() => { denied ||= document.body.textContent.includes('Table not found'); })
 		.observe(document.body, {subtree: true, childList: true, characterData: true});
 	true`
 
@@ -33,7 +33,7 @@ func TestCreateATableFromThePageOfTables(t *testing.T) {
 	s.shows("This cannot be done")
 	s.shows("exists")
 	s.open("table/missing")
-	s.shows("There is no such table.")
+	s.shows("Table not found.")
 }
 
 func TestIndentedJSONIsListedOnOneLine(t *testing.T) {
