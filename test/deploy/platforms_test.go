@@ -60,12 +60,12 @@ func TestToolsOfTheTestsAreCheckedBeforeTheBuild(t *testing.T) {
 	fedora := map[string]string{"dnf": fakeManager, "curl": ""}
 	said, err := runOn(t, fedora, "make test")
 	require.Error(t, err)
-	require.Regexp(t, `(?s)needs what Debian calls iproute2 .*thrift-compiler.*container`, said)
+	require.Regexp(t, `(?s)needs the equivalents of the Debian packages iproute2 .*thrift-compiler.*container`, said)
 	require.NotContains(t, said, "BUILT")
 
 	said, err = runOn(t, fedora, "scripts/bootstrap.sh curl fio")
 	require.NoError(t, err, said)
-	require.Contains(t, said, "also uses what Debian calls fio;")
+	require.Contains(t, said, "also needs the equivalents of the Debian packages fio;")
 }
 
 func TestSetUpWithoutRoot(t *testing.T) {
