@@ -189,7 +189,7 @@ func TestSenderStopsWhileTwoClustersCouldBeTheReceiver(t *testing.T) {
 				time.Sleep(90 * time.Second)
 				r.requireLacks(r.first, "after")
 				r.requireLacks(r.second, "before")
-				why := fmt.Sprintf("now leads to cluster %d", r.second.Connect().ClusterID())
+				why := fmt.Sprintf("now points to cluster %d", r.second.Connect().ClusterID())
 				require.Contains(t, r.shell("dup ls -o json"), why)
 				require.Contains(t, r.shell("doctor -o json"), why)
 				r.requireSendsTo(resolve(r))

@@ -23,7 +23,7 @@ func TestSwitchComparesTablesOfBins(t *testing.T) {
 	a.shell("dup add t --to " + b.MetaList())
 	out, err := arion(t, "--meta "+a.MetaList()+" dup switch t")
 	require.Error(t, err, out)
-	require.Contains(t, out, "1 records on both sides")
+	require.Contains(t, out, "both tables have 1 records")
 
 	a.Eventually("writes are allowed again", func() error { return write(a, "later") })
 	a.shell("dup switch t")

@@ -80,18 +80,18 @@ func TestMistakesOfAnOperator(t *testing.T) {
 		require.Contains(t, out, want)
 	}
 	to := " t --to " + a.MetaList()
-	says("dup add"+to, "this very table")
+	says("dup add"+to, "duplicated to itself")
 	says("dup add"+to+" --as one --certs /etc/certs", "not a path")
 	says("dup ls misspelt", "TABLE_NOT_FOUND")
 
 	a.shell("dup add" + to + " --as one")
 	a.shell("dup add" + to + " --as two")
-	require.ErrorContains(t, a.admin.ReplaceEnv(t.Context(), table, setting.DuplicateTo, "", "[]"), "somebody else")
-	require.ErrorContains(t, a.admin.ReplaceEnv(t.Context(), table, setting.DuplicateTo, "[]", ""), "somebody else")
-	says("dup rm"+to, "sent to several")
+	require.ErrorContains(t, a.admin.ReplaceEnv(t.Context(), table, setting.DuplicateTo, "", "[]"), "changed concurrently")
+	require.ErrorContains(t, a.admin.ReplaceEnv(t.Context(), table, setting.DuplicateTo, "[]", ""), "changed concurrently")
+	says("dup rm"+to, "duplicated to several")
 	a.shell("dup rm t --as two")
 	a.shell("dup pause t --as one")
 	says("doctor", "its duplication is paused")
 	a.shell("dup rm t")
-	says("dup rm t", "sent nowhere")
+	says("dup rm t", "has no duplications")
 }
