@@ -78,17 +78,17 @@ func TestUpgrade(t *testing.T) {
 	says(c, fmt.Sprintf("nothing to finalize: the release level is %d,", old), finalize) // a new cluster starts there
 
 	restart("replica1", next)
-	says(c, c.Addr("meta1")+" knows only level", finalize)
+	says(c, c.Addr("meta1")+" only supports level", finalize)
 	restart("replica1", old) // one can go back
 	c.WaitReady()
 	restart("meta1", next)
-	says(c, c.Addr("replica1")+" knows only level", finalize)
+	says(c, c.Addr("replica1")+" only supports level", finalize)
 	restart("replica1", next)
 	says(c, "the release level is now", finalize)
 	says(c, fmt.Sprint("\narion_cluster_release_level ", next), page(c, "replica1", "/metrics"))
 
 	restart("replica1", old)
-	says(c, "start it with the newer release", page(c, "replica1", "/readyz"))
+	says(c, "start the server with the newer release", page(c, "replica1", "/readyz"))
 	restart("replica1", next)
 	c.WaitReady()
 	restart("meta1", old)
