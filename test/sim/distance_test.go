@@ -173,7 +173,7 @@ func TestBoundedReadsFollowASwap(t *testing.T) {
 			s.Net().SetLink(s.Host(meta), s.Host(follower), memnet.Link{Cut: true})
 		}
 		_, said, _ := s.Shell(t.Context(), "table", "swap", "t", "u", "--yes")
-		require.Contains(t, said, "the tables are swapped, but")
+		require.Contains(t, said, "the tables were swapped, but")
 		require.NoError(t, s.Connect().Table("t").Set(t.Context(), aHashKey, aSortKey, []byte("new")))
 		time.Sleep(5 * time.Second)
 		for range 10 {

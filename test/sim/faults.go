@@ -155,7 +155,7 @@ func stop(s strike) func() error {
 			return
 		}
 		delayed = delayed || s.delays.affect(name)
-		if !delayed || !strings.Contains(err.Error(), "raft has not let go") {
+		if !delayed || !strings.Contains(err.Error(), "raft did not release") {
 			s.run.fail(violated("runs", "%s of %s does not stop: %v", name, s.name, err))
 		}
 	}, nothing)

@@ -198,7 +198,7 @@ func (s *site) dismiss(name string) {
 func (s *site) rightlyRefuses(name string, err error) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.Contains(s.dismissed, name) && strings.Contains(err.Error(), "was taken out of the group")
+	return slices.Contains(s.dismissed, name) && strings.Contains(err.Error(), "was removed from the group")
 }
 
 // engine returns the faults of a replica server's storage engine.
