@@ -65,8 +65,8 @@ var addressCases = []struct{ line, prints string }{
 	{"shard remove t.0 FOLLOWER", "accepted"},
 
 	// These are refused, for a reason which shows that the server was recognised.
-	{"shard add t.0 FOLLOWER", "error.*has a replica of it already"},
-	{"node replace NODE --dry-run", "error.*NAME does not wait"},
+	{"shard add t.0 FOLLOWER", "error.*already has a replica of the shard"},
+	{"node replace NODE --dry-run", "error.*NAME is not waiting"},
 	{"node replace NODE", "error.*NAME does not wait"},
 	{"node forget NODE --dry-run", "error.*NAME is alive"},
 	{"node forget NODE", "error.*NAME is alive"},

@@ -18,7 +18,7 @@ func TestDiskOfEachReplicaIsShownAfterDoubling(t *testing.T) {
 		dir, _ := c.AddDisk(server, "new")
 		r.refused("last disk", "node", "remove_disk", node, "data", "--dry-run")
 		r.refused("no disk", "node", "move_to_disk", node, "t.1", "new", "--dry-run")
-		r.refused("does not wait", "node", "replace", node, "--dry-run")
+		r.refused("is not waiting", "node", "replace", node, "--dry-run")
 		r.shell("table", "double", "t")
 		time.Sleep(time.Minute)
 		r.shell("node", "add_disk", node, "new:"+dir)

@@ -59,7 +59,7 @@ func TestRealVolumes(t *testing.T) {
 	added := wire.NewAddNewDiskResponse()
 	call(frame.RPCAddNewDisk, &wire.AddNewDiskRequest{DiskStr: "b:" + b + ",c:" + b + "/missing"}, added)
 	require.Equal(t, code.InvalidParameters, added.Err.Code())
-	require.Contains(t, added.GetErrHint(), "added before that: b")
+	require.Contains(t, added.GetErrHint(), "added before the failure: b")
 	tables := wire.NewQueryAppInfoResponse()
 	call(frame.RPCQueryAppInfo, wire.NewQueryAppInfoRequest(), tables)
 	migrate := func(from, to string) code.Code {

@@ -257,7 +257,7 @@ func TestOperatorsSeeGroupsThatStallOrLoseChanges(t *testing.T) {
 		shell(t, c, "group owner g --none --table inbox")
 		w := startWorker(t, c, o, hang)
 		time.Sleep(70 * time.Second)
-		requireState("stalled", "g has workers, but does not advance")
+		requireState("stalled", "g has workers, but is not advancing")
 		w.stop()
 
 		shell(t, c, "envs set changes.keep 2 --table inbox")

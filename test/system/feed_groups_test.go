@@ -313,7 +313,7 @@ func TestOperatorsSeeAndMendAGroupThatFails(t *testing.T) {
 		require.True(t, j.has(0)())
 		require.Regexp(t, `failing.*user0.*no such address`, shell(t, c, "group list --table inbox -o json"))
 		findings, _, _ := c.Shell(t.Context(), "doctor", "-o", "json")
-		require.Contains(t, findings, "mailer is held up by a change that fails")
+		require.Contains(t, findings, "mailer is blocked by a change that its workers fail to process")
 		require.Contains(t, findings, "idle will lose changes unless it catches up")
 
 		shell(t, c, "group reset mailer --to now --table inbox")

@@ -176,7 +176,7 @@ func TestFeedEndsAndEmbeddedReaderStartsAgain(t *testing.T) {
 		time.Sleep(time.Second) // both wait at the servers
 
 		s.shell("envs set changes.keep 60 --table other")
-		require.Contains(t, s.shell("table swap users other"), "its cursors end")
+		require.Contains(t, s.shell("table swap users other"), "its cursors become invalid")
 		s.shell("set late s v --table other")
 		for change, err := range feed.All() {
 			require.ErrorIs(t, err, client.ErrChangesLost, "%s", change.HashKey)
@@ -202,7 +202,7 @@ func TestArchiveRestoresBothSidesOfASwap(t *testing.T) {
 			return time.Now().Add(-15 * time.Second).UTC().Format(time.RFC3339)
 		}
 		moments := map[string]string{"before": write("before")}
-		require.Contains(t, s.shell("table swap users other"), "needs a backup of its new records")
+		require.Contains(t, s.shell("table swap users other"), "requires a backup of its new records")
 		moments["after"] = write("after")
 		for value, moment := range moments {
 			s.shell("backup restore file:saved users --wait --as " + value + " --until " + moment)
@@ -233,7 +233,8 @@ func TestRollbackKeepsTheDatabaseNumberAndOtherStepsWarn(t *testing.T) {
 		expect(t, counters, 1)
 		s.shell("backup create file:saved users --wait")
 		expect(t, counters, 2, 3)
-		require.Contains(t, s.shell("backup restore file:saved users --as then --wait"), "then does not get Redis database 5")
+		require.Contains(t, s.shell("backup restore file:saved users --as then --wait"),
+			"then is not assigned Redis database 5")
 		require.Contains(t, s.shell("table swap users then"), "Redis database 5 stays with the name users")
 		expect(t, counters, 2)
 		require.Contains(t, s.shell("cluster events"), "swapped with then")
@@ -243,7 +244,7 @@ func TestRollbackKeepsTheDatabaseNumberAndOtherStepsWarn(t *testing.T) {
 			require.Contains(t, s.shell(command), warning)
 		}
 		warns("table rename users broken", "Redis database 5 stays with this table")
-		warns("table drop broken", "Redis database 5 goes with this table")
+		warns("table drop broken", "Redis database 5 is dropped with this table")
 		s.shell("envs set redis.database 5 --table then")
 		warns("table recall broken", "without Redis database 5")
 	})

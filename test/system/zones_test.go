@@ -165,7 +165,7 @@ func TestNoRecoveryIsAdvisedForShardsBeyondACutLink(t *testing.T) {
 		require.Contains(t, s.metrics(), `arion_meta_zone_link_cut{other="c",zone="a"} 1`)
 		said := s.doctor()
 		require.Contains(t, said, "the link between zones a and c is cut")
-		require.NotRegexp(t, "recover|not alive|can be read and written|neither read", said)
+		require.NotRegexp(t, "recover|not alive|can be read and written|cannot be read or written", said)
 	})
 }
 
@@ -251,15 +251,15 @@ func TestRunbookForTwoLostZones(t *testing.T) {
 		s.PowerOff(append([]string{"meta1", "meta2"}, lost...)...)
 		time.Sleep(10 * time.Second)
 		said := s.doctor()
-		require.Contains(t, said, "has not been checked")
+		require.Contains(t, said, "were not checked")
 		require.Contains(t, said, "arion meta recover")
 
 		s.Stop(survivor)
 		_, err := meta.Recover(t.Context(), s.Config(survivor), meta.Deps{Log: logrus.NewEntry(s.Log()), Env: env.Env{Network: s.Host(survivor)}}, true)
 		require.NoError(t, err)
 		s.Restart(survivor)
-		require.Equal(t, shards, strings.Count(s.must("shard recover all --dry-run"), "would be formed anew"))
-		require.Equal(t, shards, strings.Count(s.must("shard recover all"), "is formed anew"))
+		require.Equal(t, shards, strings.Count(s.must("shard recover all --dry-run"), "would be rebuilt"))
+		require.Equal(t, shards, strings.Count(s.must("shard recover all"), "is being rebuilt"))
 		for i := range keys {
 			s.Eventually("the record is read", func() error {
 				_, err := s.tables["c"].Get(t.Context(), fmt.Append(nil, "key", i), nil)
