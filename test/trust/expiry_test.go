@@ -36,7 +36,7 @@ func TestAllCertificatesExpired(t *testing.T) {
 			s.Restart(name)
 		}
 		_, err = client.Open(ctx, s.Metas(), append(s.ClientOptions(), client.WithCertificate(filepath.Join(s.certs, cert.Root)))...)
-		require.ErrorContains(t, err, "ended at "+end.UTC().Format(time.RFC3339)+", and the server's clock says")
+		require.ErrorContains(t, err, "expired at "+end.UTC().Format(time.RFC3339)+" (the server's clock shows")
 		_, err = client.Open(ctx, s.Metas(), append(s.ClientOptions(), client.WithCertificate(s.issue(t, cert.Root, false)))...)
 		require.ErrorContains(t, err, "the server's certificate: x509: certificate has expired")
 

@@ -43,7 +43,7 @@ func TestAccountAndPasskeyOfIKV(t *testing.T) {
 	s.Eventually("a write with the passkey", func() error { return upsert(authority, "secret", "city") })
 	require.ErrorContains(t, upsert(authority, "wrong", "city"), secrets.ErrUnproven.Error())
 	require.NoError(t, upsert(own, "ignored", "city"))
-	require.ErrorContains(t, upsert(own, "ignored", "town"), `"city", which is the partitioning key`)
+	require.ErrorContains(t, upsert(own, "ignored", "town"), `missing the partitioning key field "city"`)
 
 	r, err := ikvclient.NewDefaultIKVReader(options(authority, "wrong"))
 	require.NoError(t, err)

@@ -184,7 +184,7 @@ func TestConsole(t *testing.T) {
 	_, text = ask(browser, "run", get, "")
 	require.Contains(t, text, `"value":{"utf8":"1"}`)
 	_, text = ask(program, "run", `{"line":"count_data --resume /etc/hostname","table":"temp"}`, "Bearer "+token)
-	require.Contains(t, text, "out of reach")
+	require.Contains(t, text, "cannot access files")
 	for _, header := range []string{"Bearer arion_x", "Basic YWRhOndyb25n", secrets.Basic("", "x"), "x"} {
 		status, _ = ask(program, "run", get, header)
 		require.Equal(t, http.StatusUnauthorized, status, header)
