@@ -123,7 +123,7 @@ func changeAccess(ctx context.Context, c *cli.Run, p cli.Plan, change acl.Change
 	return c.Change(ctx, p.Fixed, func(_ context.Context, a *admin.Admin) error {
 		// Ignore the callback's context, which could expire while the user is typing a password.
 		var warnings []string
-		_ = c.Brief(ctx, func(ctx context.Context) error { warnings = doubts(ctx, a, change); return nil })
+		_ = c.Brief(ctx, func(ctx context.Context) error { warnings = changeWarnings(ctx, a, change); return nil })
 		summary, err := apply(a)
 		if err != nil {
 			return err
@@ -285,7 +285,7 @@ func showUsers(c *cli.Run, rules *acl.Rules) error {
 
 // question parses the arguments of the can command, which are either USER RIGHT [TABLE] or USER do RIGHT [on
 // TABLE].
-func question(c *cli.Run) (right, table string, ok bool) {
+func parseCanArguments(c *cli.Run) (right, table string, ok bool) {
 	if c.Text(1) != "do" {
 		return c.Text(1), c.Optional(2, ""), len(c.Args) <= 3
 	}
@@ -295,7 +295,7 @@ func question(c *cli.Run) (right, table string, ok bool) {
 // runCan checks whether a user has a right. It fetches the access rules from the meta servers and evaluates
 // them locally.
 func runCan(ctx context.Context, c *cli.Run) error {
-	right, table, ok := question(c)
+	right, table, ok := parseCanArguments(c)
 	if !ok {
 		return cli.Usagef("invalid arguments; use `can USER RIGHT [TABLE]` or `can USER do RIGHT [on TABLE]`")
 	}

@@ -16,9 +16,9 @@ import (
 // does not exist yet. A command with a misspelt name therefore succeeds, so this file warns about likely
 // typos.
 
-// doubts returns warnings about a change before it is applied. Checks are skipped if the caller lacks the
+// changeWarnings returns warnings about a change before it is applied. Checks are skipped if the caller lacks the
 // right to read the rules or tables that they need.
-func doubts(ctx context.Context, a *admin.Admin, change acl.Change) (warnings []string) {
+func changeWarnings(ctx context.Context, a *admin.Admin, change acl.Change) (warnings []string) {
 	if change.Do == acl.DoDropUser && !acl.ValidExternal(change.User) && change.User != acl.Anonymous {
 		return []string{"a certificate or Kerberos principal for " + change.User +
 			" remains valid, and will get the rights of any future user with that name"}
