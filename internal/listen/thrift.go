@@ -27,10 +27,10 @@ func IsThrift(first []byte) bool {
 // thriftRefusal encodes advice as the reply to a Thrift client's first call. It returns nil if the client
 // does not use Thrift.
 func thriftRefusal(nc net.Conn, first []byte, advice string) []byte {
-	if !IsThrift(first) || nc.SetDeadline(time.Now().Add(partingTime)) != nil {
+	if !IsThrift(first) || nc.SetDeadline(time.Now().Add(drainTimeout)) != nil {
 		return nil
 	}
-	return dialect.Refusal(io.LimitReader(&Peeked{Conn: nc, First: first}, partingBytes), advice)
+	return dialect.Refusal(io.LimitReader(&Peeked{Conn: nc, First: first}, drainBytes), advice)
 }
 
 // isThriftJSON reports whether the first bytes match Thrift's unframed JSON protocol.

@@ -17,11 +17,11 @@ import (
 // logs the cause, and also sends it to the client if the client's protocol can carry an error message.
 
 const (
-	// partingTime and partingBytes limit how long and how much the server reads from a rejected client. The
+	// drainTimeout and drainBytes limit how long and how much the server reads from a rejected client. The
 	// request must be read, because closing a socket with unread data resets the connection, which may discard
 	// the reply.
-	partingTime  = time.Second
-	partingBytes = 64 << 10
+	drainTimeout = time.Second
+	drainBytes   = 64 << 10
 )
 
 // noTLSAnswer is the reply to a TLS client on a port without TLS. It is deliberately not a TLS record, so
@@ -63,10 +63,10 @@ func (c *conn) turnAway(nc net.Conn, advice string, answer []byte) {
 	if advice != "" {
 		c.srv.throttle.Log(c.srv.opts.Log.WithField("remote", c.nc.RemoteAddr()), logrus.InfoLevel, advice, advice)
 	}
-	if len(answer) == 0 || nc.SetDeadline(time.Now().Add(partingTime)) != nil {
+	if len(answer) == 0 || nc.SetDeadline(time.Now().Add(drainTimeout)) != nil {
 		return
 	}
 	if _, err := nc.Write(answer); err == nil {
-		_, _ = io.CopyN(io.Discard, nc, partingBytes) // drain until the client closes the connection or the deadline passes
+		_, _ = io.CopyN(io.Discard, nc, drainBytes) // drain until the client closes the connection or the deadline passes
 	}
 }
