@@ -25,7 +25,7 @@ func Check(home, logDir string, listed []string) (added []string, _ error) {
 	}
 	l.node, l.dryRun = id.NodeID, true
 	known := l.Disks()
-	if err := l.enlist(l.now.Load(), listed); err != nil {
+	if err := l.addListed(l.now.Load(), listed); err != nil {
 		return nil, err
 	}
 	for _, d := range l.Disks() {

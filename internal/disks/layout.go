@@ -112,17 +112,17 @@ func Open(home string, node identity.ID, listed []string) (*Layout, error) {
 	if len(listed) == 0 {
 		return l, nil
 	}
-	return l, l.edit(func(r *record) error { return l.enlist(r, listed) })
+	return l, l.edit(func(r *record) error { return l.addListed(r, listed) })
 }
 
 // enlist adds the listed disks to r.
-func (l *Layout) enlist(r *record, listed []string) (err error) {
+func (l *Layout) addListed(r *record, listed []string) (err error) {
 	wanted := make([]Disk, len(listed))
 	for i, text := range listed {
 		if wanted[i], err = parse(text); err != nil {
 			return fmt.Errorf("replica.data_dirs: %w", err)
 		}
-		l.follow(r, wanted[i].Dir)
+		l.updateMountPoint(r, wanted[i].Dir)
 	}
 	if len(r.Disks) == 1 {
 		r.Disks[0].Removed = !slices.ContainsFunc(wanted, func(d Disk) bool { return l.isHome(d.Dir) })

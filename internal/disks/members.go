@@ -102,7 +102,7 @@ func (l *Layout) index(r *record, dir string) int {
 }
 
 // follow updates the path of a recorded disk that has been remounted at dir.
-func (l *Layout) follow(r *record, dir string) {
+func (l *Layout) updateMountPoint(r *record, dir string) {
 	b, err := readLabel(dir)
 	i := slices.IndexFunc(r.Disks, func(d Disk) bool { return d.ID == b.DiskID })
 	if err == nil && i > 0 && l.Present(r.Disks[i]) != nil {
@@ -121,7 +121,7 @@ func (l *Layout) Add(text string) (added Disk, err error) {
 		return d, fmt.Errorf("%q is not a clean absolute path", text)
 	}
 	err = l.edit(func(r *record) error {
-		l.follow(r, d.Dir)
+		l.updateMountPoint(r, d.Dir)
 		i := l.index(r, d.Dir)
 		if i < 0 {
 			return l.add(r, d)
