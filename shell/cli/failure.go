@@ -395,9 +395,9 @@ func isCanceled(err error) bool {
 	return errors.Is(err, context.Canceled) || errors.Is(err, client.ErrCanceled)
 }
 
-// stoppedKinds maps each kind of admin.Failure to an error code and an exit status. A status of 0 means that
+// operationFailures maps each kind of admin.Failure to an error code and an exit status. A status of 0 means that
 // the status of the cause is used. ExitInDoubt becomes ExitInterrupted if the user interrupted the operation.
-var stoppedKinds = map[error]struct {
+var operationFailures = map[error]struct {
 	code string
 	exit int
 }{
@@ -413,7 +413,7 @@ func failureOfOperation(e *admin.Failure, verb string) render.Failure {
 	if errors.Is(e.Kind, client.ErrInvalidArgument) {
 		return failureOf(&UsageError{Text: e.What, Try: e.Advice}, verb)
 	}
-	kind := stoppedKinds[e.Kind]
+	kind := operationFailures[e.Kind]
 	switch {
 	case kind.exit == ExitInDoubt:
 		kind.exit = ExitHalfDone(e.Cause)

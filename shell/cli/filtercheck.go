@@ -214,7 +214,7 @@ func (f *filterCheck) negatedFields(ctx context.Context, updated []string) {
 			cause: fmt.Sprintf("no sampled record has the field %s, and its test holds wherever it is missing", term.Path),
 			fix:   "check its spelling and case",
 		}
-		if meant, evident := meantField(term.Path, f.c.Session.Table, known); meant != "" {
+		if meant, evident := likelyIntendedField(term.Path, f.c.Session.Table, known); meant != "" {
 			d.fix = "write " + meant
 			deletes := len(updated) == 0
 			d.stops = !sets(updated, term.Path) && (evident || (deletes && f.suitsOperands(ctx, meant, term)))
@@ -276,10 +276,10 @@ func letters(path string) string { return strings.ToLower(punctuation.ReplaceAll
 // likely typo.
 const shortestTypo = 5
 
-// meantField returns the known path that the unknown path is probably a misspelling of, or "". evident is
+// likelyIntendedField returns the known path that the unknown path is probably a misspelling of, or "". evident is
 // true if both consist of the same letters. Names that differ in a letter, such as shipped and shipper, may
 // well be different fields.
-func meantField(path, table string, known []string) (meant string, evident bool) {
+func likelyIntendedField(path, table string, known []string) (meant string, evident bool) {
 	path = arrayPosition.ReplaceAllString(path, "[*]")
 	if slices.Contains(known, path) { // the field exists, but the sampled arrays are shorter
 		return "", false

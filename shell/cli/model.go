@@ -66,7 +66,7 @@ var modelAdvice = map[string]string{
 }
 
 // OnModel marks verbs as supporting only tables of the given data model. The model is not checked before a
-// request, because that would cost a query to the meta servers. blameModel uses the mark afterwards to
+// request, because that would cost a query to the meta servers. explainWrongModel uses the mark afterwards to
 // explain a failure.
 func OnModel(model string, lists ...[]Verb) []Verb {
 	verbs := slices.Concat(lists...)
@@ -116,11 +116,11 @@ func (s *Session) ModelOf(ctx context.Context, table string) string {
 	return known.name
 }
 
-// blameModel replaces err with a clearer error if the likely cause is that the table has a different data
+// explainWrongModel replaces err with a clearer error if the likely cause is that the table has a different data
 // model from the one v supports. Servers reject such a request with only an error code, and a request for
 // bins times out waiting for its namespace. For a usage error only the cached model is consulted, so that a
 // typo is reported without delay.
-func (i *Invocation) blameModel(ctx context.Context, v *Verb, err error) error {
+func (i *Invocation) explainWrongModel(ctx context.Context, v *Verb, err error) error {
 	s := i.Session
 	unserved := errors.Is(err, client.ErrTimeout) || errors.Is(err, client.ErrUnavailable)
 	switch {
@@ -136,7 +136,7 @@ func (i *Invocation) blameModel(ctx context.Context, v *Verb, err error) error {
 // required data model. It is for verbs that take the table as an argument and therefore do not set Model.
 // Call it while that table is the current table.
 func (i *Invocation) BlameModel(ctx context.Context, needed string, err error) error {
-	return i.blameModel(ctx, &Verb{Model: needed}, err)
+	return i.explainWrongModel(ctx, &Verb{Model: needed}, err)
 }
 
 // WrongModel returns the error for a table whose data model is not the required one. It returns nil if model

@@ -46,7 +46,7 @@ func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 		err = c.run(ctx, v)
 	}
 	if err != nil {
-		return i.fail(i.suggestTable(ctx, i.blameModel(ctx, v, err)))
+		return i.fail(i.suggestTable(ctx, i.explainWrongModel(ctx, v, err)))
 	}
 	c.warnOfUnused(v, unread())
 	c.warnOfPartialView()
