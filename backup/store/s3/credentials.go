@@ -19,8 +19,8 @@ const (
 	// roleTimeout is the timeout for fetching the credentials of an IAM role. On a machine without a role, the
 	// metadata service may never respond.
 	roleTimeout = 5 * time.Second
-	// askAgainAfter is the delay before retrying when no source returned new credentials.
-	askAgainAfter = 10 * time.Second
+	// credentialRetryDelay is the delay before retrying when no source returned new credentials.
+	credentialRetryDelay = 10 * time.Second
 )
 
 // keyChain returns credentials from the first source that provides them. If no source does, requests are sent
@@ -97,7 +97,7 @@ func (c *keyChain) RetrieveWithCredContext(cc *credentials.CredContext) (credent
 		}
 		if kept, ok := s.unexpired(); ok && err != nil {
 			found, value = s, kept
-			retryAt = time.Now().Add(min(askAgainAfter, time.Until(kept.Expiration)))
+			retryAt = time.Now().Add(min(credentialRetryDelay, time.Until(kept.Expiration)))
 			failures = append(failures, fmt.Sprintf("renewing them failed: %v", err))
 			break
 		}
@@ -113,7 +113,7 @@ func (c *keyChain) RetrieveWithCredContext(cc *credentials.CredContext) (credent
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if found.Provider == nil {
-		retryAt = time.Now().Add(askAgainAfter)
+		retryAt = time.Now().Add(credentialRetryDelay)
 	}
 	c.current, c.name = found.Provider, found.name
 	c.failures, c.retryAt = failures, retryAt

@@ -22,19 +22,19 @@ const (
 	maxListing = 8 << 20
 )
 
-// inTurns is a transport that limits how many large listings are decoded concurrently. A large listing holds
+// decodeLimiter is a transport that limits how many large listings are decoded concurrently. A large listing holds
 // a slot of the semaphore turns from its arrival until its body is closed.
-type inTurns struct {
+type decodeLimiter struct {
 	http.RoundTripper
 	turns chan struct{}
 }
 
-// decodeInTurns wraps t so that decoding listings uses at most half of the CPUs.
-func decodeInTurns(t http.RoundTripper) inTurns {
-	return inTurns{t, make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
+// limitDecoding wraps t so that decoding listings uses at most half of the CPUs.
+func limitDecoding(t http.RoundTripper) decodeLimiter {
+	return decodeLimiter{t, make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
 }
 
-func (t inTurns) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t decodeLimiter) RoundTrip(r *http.Request) (*http.Response, error) {
 	reply, err := t.RoundTripper.RoundTrip(r)
 	if err != nil || reply.StatusCode != http.StatusOK || !r.URL.Query().Has("list-type") {
 		return reply, err
@@ -49,20 +49,20 @@ func (t inTurns) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	select {
 	case t.turns <- struct{}{}:
-		reply.Body = &turn{reply.Body, sync.OnceFunc(func() { <-t.turns })}
+		reply.Body = &limitedBody{reply.Body, sync.OnceFunc(func() { <-t.turns })}
 		return reply, nil
 	case <-r.Context().Done():
 		return nil, r.Context().Err()
 	}
 }
 
-// turn is a response body that releases its semaphore slot when it is closed.
-type turn struct {
+// limitedBody is a response body that releases its semaphore slot when it is closed.
+type limitedBody struct {
 	io.Reader
 	end func()
 }
 
-func (t *turn) Close() error {
+func (t *limitedBody) Close() error {
 	t.end()
 	return nil
 }

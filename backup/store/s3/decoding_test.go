@@ -28,7 +28,9 @@ func TestOnlyLongListingsWaitForATurn(t *testing.T) {
 		get := func(target string, size replyOf) error {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			reply, err := inTurns{RoundTripper: size}.RoundTrip(httptest.NewRequestWithContext(ctx, http.MethodGet, target, nil)) // no turn ever comes
+			// no turn ever comes
+			reply, err := decodeLimiter{RoundTripper: size}.RoundTrip(httptest.NewRequestWithContext(ctx, http.MethodGet,
+				target, nil))
 			if err != nil {
 				return err
 			}

@@ -118,7 +118,7 @@ func TestCredentialsOutlastAFailedRenewal(t *testing.T) {
 			after         time.Duration
 			offered, used string
 		}{
-			{0, "one", "one"}, {50 * time.Minute, "", "one"}, {askAgainAfter, "two", "two"},
+			{0, "one", "one"}, {50 * time.Minute, "", "one"}, {credentialRetryDelay, "two", "two"},
 			{time.Hour - time.Second, "", "two"}, {time.Second, "", ""},
 		} {
 			time.Sleep(step.after)

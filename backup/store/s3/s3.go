@@ -150,10 +150,10 @@ func wrongRegion(err error) bool {
 	return status == http.StatusBadRequest || status == http.StatusMovedPermanently
 }
 
-// wholeBytes is the largest object that the library uploads in a single request. The library retries such a
+// maxSinglePutBytes is the largest object that the library uploads in a single request. The library retries such a
 // request only if it can rewind the body, so Put buffers these objects. For larger objects, the library
 // buffers each part itself.
-const wholeBytes = 16 << 20
+const maxSinglePutBytes = 16 << 20
 
 func (b *bucket) Put(ctx context.Context, name string, size int64, r io.Reader) error {
 	// A bucket with Object Lock rejects objects and parts that have no checksum. MD5 is the checksum that every
@@ -163,7 +163,7 @@ func (b *bucket) Put(ctx context.Context, name string, size int64, r io.Reader) 
 		_, err := c.PutObject(ctx, b.name, b.prefix+name, body, size, options)
 		return err
 	}
-	if size > wholeBytes {
+	if size > maxSinglePutBytes {
 		if b.local.Load() != nil { // r can only be read once, so determine the region first
 			_, _ = b.Has(ctx, name) // the upload reports any other error
 		}

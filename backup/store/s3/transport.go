@@ -33,6 +33,6 @@ func sharedTransport(secure bool) (http.RoundTripper, error) {
 	}
 	t.MaxIdleConns, t.MaxIdleConnsPerHost = idleConnections, idleConnections
 	authorities, _ := os.ReadFile(os.Getenv("SSL_CERT_FILE")) // the library also ignores an unreadable file
-	shared, _ := transports.LoadOrStore(transportKey{secure, string(authorities), stallTimeout}, decodeInTurns(t))
+	shared, _ := transports.LoadOrStore(transportKey{secure, string(authorities), stallTimeout}, limitDecoding(t))
 	return shared.(http.RoundTripper), nil
 }
