@@ -25,9 +25,9 @@ import (
 // adding it to a timestamp cannot overflow.
 const MostEvery = math.MaxInt32
 
-// leastEvery is the minimum interval of a backup plan, in seconds. There is a minimum because each backup has
+// minBackupIntervalSec is the minimum interval of a backup plan, in seconds. There is a minimum because each backup has
 // to visit every shard.
-const leastEvery = 60
+const minBackupIntervalSec = 60
 
 // CreateBackup stores a backup plan and returns the id of its first backup without waiting for it to finish.
 // The first backup starts immediately, even for a repeating plan.
@@ -37,8 +37,8 @@ func (s *Service) CreateBackup(ctx context.Context, state *catalog.State, p plan
 			"%q is not a valid plan name: the name is used in file names, so it may only contain letters, digits, _ and -",
 			p.Name)
 	}
-	if p.Every != 0 && p.Every < leastEvery {
-		return "", invalid("the backup interval must be at least %[2]d s (got %[1]d s)", p.Every, leastEvery)
+	if p.Every != 0 && p.Every < minBackupIntervalSec {
+		return "", invalid("the backup interval must be at least %[2]d s (got %[1]d s)", p.Every, minBackupIntervalSec)
 	}
 	p.First = s.Now().Unix()
 	return s.EnterPlan(ctx, state, p.Begin(s.Now()))
@@ -71,7 +71,7 @@ func (s *Service) EnterPlan(ctx context.Context, state *catalog.State, p plan.Pl
 	if _, err := s.Backups.Check(ctx, p.To); err != nil {
 		return "", storeError(err)
 	}
-	s.forgetPlans(ctx, state, p.Name)
+	s.deleteOldPlans(ctx, state, p.Name)
 	return p.Run, s.ReplacePlan(ctx, state, p)
 }
 
@@ -119,9 +119,9 @@ func (s *Service) unusedSecond(lastID string) time.Time {
 // oldPlan is how long a finished one-off plan is kept so that operators can see its result.
 const oldPlan = 7 * 24 * time.Hour
 
-// forgetPlans deletes one-off plans that ended more than oldPlan ago, but not their backups. It
+// deleteOldPlans deletes one-off plans that ended more than oldPlan ago, but not their backups. It
 // skips the plan named except, whose text the caller is about to compare and swap.
-func (s *Service) forgetPlans(ctx context.Context, state *catalog.State, except string) {
+func (s *Service) deleteOldPlans(ctx context.Context, state *catalog.State, except string) {
 	for name, text := range state.Plans() {
 		if p, err := plan.Parse(text); err == nil && name != except && p.Every == 0 && p.Run == "" && s.Now().Sub(time.Unix(p.Last.UnixSec, 0)) > oldPlan {
 			_ = s.apply(ctx, &catalog.ChangePlan{Name: name, Was: text}) // on failure, the next call retries

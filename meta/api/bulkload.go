@@ -183,7 +183,7 @@ func (s *Service) LoadProgress(ctx context.Context, state *catalog.State, t *cat
 		return ops.TableLoad{Table: t.Name, Load: l, Percent: ops.Unknown, Trouble: l.Error}
 	}
 	reports := map[[2]int64]ops.ReplicaLoad{} // by group and replica
-	for _, answer := range s.tellNodes(ctx, state, "replica.bulk-loads") {
+	for _, answer := range s.runOnNodes(ctx, state, "replica.bulk-loads") {
 		var some []ops.ReplicaLoad
 		_ = json.Unmarshal([]byte(answer), &some) // a node that did not reply contributes no reports
 		for _, r := range some {
@@ -205,9 +205,9 @@ func (s *Service) LoadProgress(ctx context.Context, state *catalog.State, t *cat
 	return ops.SumLoad(t.Name, l, shards)
 }
 
-// tellNodes runs a remote command on all live nodes in parallel and returns their replies. The reply is empty
+// runOnNodes runs a remote command on all live nodes in parallel and returns their replies. The reply is empty
 // for a node that is dead, fails or exceeds loadAskTimeout.
-func (s *Service) tellNodes(ctx context.Context, state *catalog.State, command string, args ...string) []string {
+func (s *Service) runOnNodes(ctx context.Context, state *catalog.State, command string, args ...string) []string {
 	return peer.Each(ctx, loadAskTimeout, state.Nodes(), func(ctx context.Context, n *catalog.Node) string {
 		if !s.Tracker.Alive(n.ID) {
 			return ""
@@ -256,7 +256,7 @@ func (s *Service) DriveLoad(ctx context.Context, state *catalog.State, t *catalo
 		l.State = setting.LoadSucceeded
 	case l.State == setting.LoadIngesting && len(sum.Ready) > 0:
 		orders, _ := json.Marshal(sum.Ready) // plain data always encodes
-		s.tellNodes(ctx, state, "replica.ingest", string(orders))
+		s.runOnNodes(ctx, state, "replica.ingest", string(orders))
 		return
 	default:
 		return

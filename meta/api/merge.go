@@ -40,7 +40,7 @@ func (s *Service) MergeCatalog(ctx context.Context, state *catalog.State, addrs 
 		return nil, err
 	}
 	if len(addrs) == 0 {
-		addrs = s.forgotten()
+		addrs = s.serversToMerge()
 	}
 	if len(addrs) == 0 {
 		return nil, nil
@@ -71,10 +71,10 @@ func (s *Service) awaitWarmUp(ctx context.Context) error {
 	return nil
 }
 
-// forgotten returns the addresses of the servers that are refused because they hold state that is missing
+// serversToMerge returns the addresses of the servers that are refused because they hold state that is missing
 // from the catalog. Servers that are refused because they belong to another cluster have nothing to merge and
 // are skipped.
-func (s *Service) forgotten() []string {
+func (s *Service) serversToMerge() []string {
 	var out []string
 	for _, r := range s.Tracker.Refusals() {
 		if r.Blocks {

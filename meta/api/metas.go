@@ -62,7 +62,7 @@ type MetaServer struct {
 // to appear.
 func (s *Service) MetaGroup(ctx context.Context, state *catalog.State) (all []MetaServer) {
 	leader, _ := s.Group.Leader()
-	idle := s.idleMetas(ctx, state)
+	idle := s.metaProblems(ctx, state)
 	for _, id := range slices.Sorted(maps.Keys(state.Metas())) {
 		m, role := state.Meta(id), cmp.Or(idle[id], "follower")
 		if m.State == catalog.MetaRemoved || m.State == catalog.MetaJoining {
@@ -75,9 +75,9 @@ func (s *Service) MetaGroup(ctx context.Context, state *catalog.State) (all []Me
 	return all
 }
 
-// idleMetas probes the voting followers in parallel. It maps each replica id to a short description
+// metaProblems probes the voting followers in parallel. It maps each replica id to a short description
 // of the problem, or to "" if the server is healthy.
-func (s *Service) idleMetas(ctx context.Context, state *catalog.State) map[uint64]string {
+func (s *Service) metaProblems(ctx context.Context, state *catalog.State) map[uint64]string {
 	leader, _ := s.Group.Leader()
 	ids := slices.DeleteFunc(slices.Collect(maps.Keys(state.LiveMetas())), func(id uint64) bool {
 		return id == leader || state.Meta(id).State != catalog.MetaVoting
@@ -145,7 +145,7 @@ func (s *Service) RemoveMeta(ctx context.Context, state *catalog.State, name str
 // working majority. Such a removal would stay pending, and since only one change is allowed at a time, it
 // would block the replacement of the dead servers.
 func (s *Service) checkMajorityWithout(ctx context.Context, state *catalog.State, leaving uint64) error {
-	idle := s.idleMetas(ctx, state)
+	idle := s.metaProblems(ctx, state)
 	if idle[leaving] != "" {
 		return nil // the majority that elected the leader is unaffected
 	}

@@ -52,7 +52,7 @@ func (s *Service) RecoverShards(ctx context.Context, state *catalog.State, match
 			}
 			r := Recovery{Table: t, Shard: i, Allowed: true}
 			if entry, why := v.Stopped(); entry != 0 {
-				r.Text, r.Err = s.passOver(ctx, t, i, entry, why, really)
+				r.Text, r.Err = s.skipLogEntry(ctx, t, i, entry, why, really)
 			} else if best, copies, err := s.survivor(state, v, answering); err != nil {
 				r.Err, r.Allowed = fault.Wrap(fault.WrongState, err), false
 			} else {
@@ -80,9 +80,10 @@ func (s *Service) answering(ctx context.Context, state *catalog.State) map[int64
 	return out
 }
 
-// passOver instructs the replicas of a shard to skip a log entry that none of them can read. The raft group
+// skipLogEntry instructs the replicas of a shard to skip a log entry that none of them can read. The raft group
 // and all other entries are kept.
-func (s *Service) passOver(ctx context.Context, t *catalog.Table, index int32, entry int64, why string, really bool) (string, error) {
+func (s *Service) skipLogEntry(ctx context.Context, t *catalog.Table, index int32, entry int64, why string,
+	really bool) (string, error) {
 	if !really {
 		return fmt.Sprintf("would skip log entry %d, losing its writes, and keep all other entries: %s", entry, why), nil
 	}
@@ -161,7 +162,7 @@ func (s *Service) survivor(state *catalog.State, v track.View, answering map[int
 		case r.Voting:
 			there++
 		}
-		if best.ID == 0 || goesFurther(r, best) {
+		if best.ID == 0 || moreUpToDate(r, best) {
 			best = r
 		}
 	}
@@ -187,7 +188,7 @@ func bestDamaged(v track.View) (best track.Replica, voters int) {
 		if r.Voting {
 			voters++
 		}
-		if best.ID == 0 || goesFurther(r, best) {
+		if best.ID == 0 || moreUpToDate(r, best) {
 			best = r
 		}
 	}
@@ -215,10 +216,10 @@ func unusable(r track.Replica) bool {
 	return empty || !r.NodeUp || r.Outdated || r.State == arion.ReplicaState_LOST || r.State == arion.ReplicaState_FAILED
 }
 
-// goesFurther reports whether a is a better base for recovery than b. Two outdated copies are
+// moreUpToDate reports whether a is a better base for recovery than b. Two outdated copies are
 // compared like logs in a raft election, by last term and then by length. Otherwise the higher
 // index wins, and a tie goes to the replica that is not outdated.
-func goesFurther(a, b track.Replica) bool {
+func moreUpToDate(a, b track.Replica) bool {
 	if a.Outdated && b.Outdated && a.LogTerm != b.LogTerm {
 		return a.LogTerm > b.LogTerm
 	}

@@ -50,8 +50,8 @@ func (s *Service) PrepareRestore(ctx context.Context, state *catalog.State, from
 	return r, nil
 }
 
-// scanPatience is how long ScanArchive waits for a result.
-const scanPatience = time.Second
+// scanWaitTimeout is how long ScanArchive waits for a result.
+const scanWaitTimeout = time.Second
 
 // ScanArchive searches for gaps in the archive that a restore would read. If the result is marked Unscanned,
 // the search continues in the background. PrepareRestore and PreviewRestore take its progress into account.
@@ -63,7 +63,7 @@ func (s *Service) ScanArchive(ctx context.Context, from setting.Source) (plan.Re
 	if len(r.Saved.Shards) == 0 {
 		return plan.Reach{}, invalid("backup %s has no archive", from.Backup)
 	}
-	ctx, cancel := context.WithTimeout(ctx, scanPatience)
+	ctx, cancel := context.WithTimeout(ctx, scanWaitTimeout)
 	defer cancel()
 	reach, err := s.Backups.ScanArchive(ctx, r.at, from.URL, from.Backup, r.Saved, lastRead(from))
 	return reach, readError(err)

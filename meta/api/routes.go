@@ -43,9 +43,9 @@ func (s *Service) Demanded(replicas []*arion.ReplicaReport, now time.Time) []int
 	return s.demand.among(replicas, now)
 }
 
-// demandLife is how long a table stays in demand after a routing query. Waiting clients repeat their query
+// demandTTL is how long a table stays in demand after a routing query. Waiting clients repeat their query
 // more often than this.
-const demandLife = 10 * time.Second
+const demandTTL = 10 * time.Second
 
 // demand records which tables clients have recently requested routes for. A server with a thousand replicas
 // takes many seconds to open them all, so it opens the replicas of these tables first.
@@ -68,7 +68,7 @@ func (d *demand) note(table int32, now time.Time) {
 func (d *demand) among(replicas []*arion.ReplicaReport, now time.Time) (tables []int32) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	maps.DeleteFunc(d.asked, func(_ int32, at time.Time) bool { return now.Sub(at) > demandLife })
+	maps.DeleteFunc(d.asked, func(_ int32, at time.Time) bool { return now.Sub(at) > demandTTL })
 	for _, r := range replicas {
 		if _, asked := d.asked[r.TableID]; asked && (r.State == arion.ReplicaState_OPENING || r.State == arion.ReplicaState_KEPT) {
 			tables = append(tables, r.TableID)

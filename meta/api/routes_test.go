@@ -20,6 +20,6 @@ func TestDemand(t *testing.T) {
 	d.note(1, now)
 	d.note(2, now)
 	require.Equal(t, []int32{2}, d.among(reports, now))
-	require.Empty(t, d.among(reports, now.Add(2*demandLife)))
+	require.Empty(t, d.among(reports, now.Add(2*demandTTL)))
 	require.Empty(t, d.asked)
 }

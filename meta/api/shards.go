@@ -28,7 +28,8 @@ type Shard struct {
 // Shard describes the shard of t with the given index.
 func (s *Service) Shard(state *catalog.State, t *catalog.Table, index int32) Shard {
 	v := s.Tracker.Shard(t, index)
-	out := Shard{LeaderReplica: v.Leader, Working: living(v), Term: max(v.Term, t.Shards[index].Term, 1), Applied: v.Applied, SizeBytes: v.SizeBytes}
+	out := Shard{LeaderReplica: v.Leader, Working: runningReplicas(v), Term: max(v.Term, t.Shards[index].Term, 1),
+		Applied: v.Applied, SizeBytes: v.SizeBytes}
 	if n := state.Node(v.Leader.NodeID); v.Leader.ID != 0 && n != nil {
 		out.Leader = n.RPCAddress
 	}
@@ -38,8 +39,8 @@ func (s *Service) Shard(state *catalog.State, t *catalog.Table, index int32) Sha
 	return out
 }
 
-// living returns the number of running replicas: the caught-up followers, plus the leader if it is up.
-func living(v track.View) int {
+// runningReplicas returns the number of running replicas: the caught-up followers, plus the leader if it is up.
+func runningReplicas(v track.View) int {
 	n := len(v.Secondaries())
 	if v.LeaderUp {
 		n++
@@ -109,7 +110,7 @@ func (s *Service) Health(t *catalog.Table, byPartition bool) (h Health) {
 		switch {
 		case !v.LeaderUp:
 			h.Dead += weight
-		case living(v) < int(t.ReplicaCount):
+		case runningReplicas(v) < int(t.ReplicaCount):
 			h.Partial += weight
 		default:
 			h.Full += weight
