@@ -63,9 +63,9 @@ func (o *op) change(c *change) {
 		return
 	}
 	if o.details != 0 {
-		o.tellInDetail(c)
+		o.addToFeedInDetail(c)
 	} else if o.follow {
-		o.tell(c)
+		o.addToFeed(c)
 	}
 	if o.state.Indexes.OfFields() {
 		o.reindexFields(c)
@@ -102,7 +102,7 @@ func (o *op) remember(c *change) bool {
 // tell adds a change to the change feed. It must be called before the change is added to the overlay, or the
 // new record would be mistaken for the previous one. The removal of a record that does not exist is not
 // reported.
-func (o *op) tell(c *change) {
+func (o *op) addToFeed(c *change) {
 	if c.cause == unseen && !c.removes {
 		return
 	}

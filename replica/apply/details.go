@@ -33,12 +33,12 @@ func (o *op) hasEnoughOldValues(w kv.Write) bool {
 	return o.old.entry > entryOldBytes && !ordered
 }
 
-// tellInDetail adds a change to the feed of a table that reports old values or expiries. If the record being
+// addToFeedInDetail adds a change to the feed of a table that reports old values or expiries. If the record being
 // replaced has expired and its expiry has not been reported yet, the expiry is reported first. The exception
 // is a record that a transaction renewed before it expired, but whose lock is only now being rolled forward.
-func (o *op) tellInDetail(c *change) {
+func (o *op) addToFeedInDetail(c *change) {
 	if c.cause == unseen && (!c.removes || !o.state.Slots.Owns(c.key)) {
-		o.tell(c)
+		o.addToFeed(c)
 		return
 	}
 	before, stored := o.peek(c.key)
@@ -46,7 +46,7 @@ func (o *op) tellInDetail(c *change) {
 	case !stored, c.cause != owed && !o.resolve(c.key, &before):
 	case o.foundExpired(c, &before) && o.visible(c.key, &before):
 		o.cancelTimer(c.key, before.Expire)
-		o.tellExpiry(c.key, before.value, before.Expire)
+		o.addExpiryToFeed(c.key, before.value, before.Expire)
 	case o.foundAlive(c), o.visible(c.key, &before):
 		o.cancelTimer(c.key, before.Expire)
 		o.giveOldValue(before.value)
@@ -59,13 +59,13 @@ func (o *op) tellInDetail(c *change) {
 	default:
 		o.fireTimer(c.key, before.Expire)
 	}
-	o.tell(c)
+	o.addToFeed(c)
 	o.changes.feed.Replaces(nil)
 	switch {
 	case c.removes || !o.state.Timers.Run():
 	case c.header.ExpiredAt(o.nowSec): // already expired, so a compaction could drop it before a timer fires
 		o.cancelTimer(c.key, c.header.Expire)
-		o.tellExpiry(c.key, c.value, c.header.Expire)
+		o.addExpiryToFeed(c.key, c.value, c.header.Expire)
 	default:
 		o.setTimer(c.key, c.header.Expire)
 	}
@@ -129,7 +129,7 @@ func (o *op) giveOldValue(value []byte) {
 	o.changes.feed.Replaces(value)
 }
 
-func (o *op) tellExpiry(key, value []byte, expire uint32) {
+func (o *op) addExpiryToFeed(key, value []byte, expire uint32) {
 	o.giveOldValue(value)
 	o.changes.feed.Expired(key, expire)
 }

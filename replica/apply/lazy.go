@@ -32,12 +32,12 @@ type Limits struct {
 // them, before any replica is opened, so that a hash key with a few records counts as large.
 var EagerLimits = Limits{Records: 2048, Expiries: 256}
 
-// owes reports whether each changed record must be reported to the change feed or to another cluster.
-func (o *op) owes() bool { return o.follow || o.state.DeletesFrom > 0 }
+// reportsChanges reports whether each changed record must be reported to the change feed or to another cluster.
+func (o *op) reportsChanges() bool { return o.follow || o.state.DeletesFrom > 0 }
 
 // visitsDeletes reports whether each deleted record must go through op.change, either now or in a later
 // background pass.
-func (o *op) visitsDeletes() bool { return o.owes() || o.state.Indexes.OfFields() }
+func (o *op) visitsDeletes() bool { return o.reportsChanges() || o.state.Indexes.OfFields() }
 
 // eagerLimit returns the maximum number of a hash key's records that a lazy write changes individually. 0
 // means no limit.
@@ -45,7 +45,7 @@ func (o *op) eagerLimit(prefix []byte, expiry bool) int {
 	switch {
 	case (expiry || o.visitsDeletes()) && o.state.Deferred.Full(prefix):
 		return 0
-	case expiry && !o.owes():
+	case expiry && !o.reportsChanges():
 		return o.limits.Expiries
 	}
 	return o.limits.Records
@@ -84,7 +84,7 @@ func (o *op) removeAll(s kv.Span) error {
 	o.inherited = inheritedExpiry{} // adding a rule may leave the batch length unchanged, so reset the cache explicitly
 	s = kv.Span{Lower: bytes.Clone(s.Lower), Upper: bytes.Clone(s.Upper)}
 	needsPass := o.visitsDeletes()
-	if needsPass && !o.owes() && o.made <= maxMade && o.has(release.UnindexedDeletes) {
+	if needsPass && !o.reportsChanges() && o.made <= maxMade && o.has(release.UnindexedDeletes) {
 		indexed, all, err := o.indexedRows(s)
 		if err != nil {
 			return err
@@ -163,7 +163,7 @@ func (o *op) expireAll(s kv.Span, keyMS uint64) error {
 // get a higher version, so the rule does not affect them. If r.SinceMS is zero, it is set to the current
 // time.
 func (o *op) addRule(r deferred.Rule) error {
-	r.SinceMS, r.Owed = cmp.Or(r.SinceMS, o.stampMS), o.owes() || r.Removes && o.visitsDeletes()
+	r.SinceMS, r.Owed = cmp.Or(r.SinceMS, o.stampMS), o.reportsChanges() || r.Removes && o.visitsDeletes()
 	if o.has(release.StampedRules) {
 		r.StampMS = o.stampMS
 	}

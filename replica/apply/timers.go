@@ -147,7 +147,7 @@ func (o *op) endTimer(stored []byte, expire uint32) (value []byte, alive bool) {
 func (o *op) fireTimer(stored []byte, expire uint32) int {
 	value, alive := o.endTimer(stored, expire)
 	if alive {
-		o.tellExpiry(stored, value, expire)
+		o.addExpiryToFeed(stored, value, expire)
 	}
 	return len(value)
 }
