@@ -269,7 +269,7 @@ func (m *importer) read(size int) (batch *importBatch, read int, err error) {
 			err = m.reject(bad, map[string]any{"text": bad.Text})
 		case err != nil:
 			m.unreadable, err = true, fmt.Errorf("%s: %w", m.current(), err)
-		case m.census.comesAgain(r):
+		case m.census.hasLaterDuplicate(r):
 			err = m.rejectRecord(r, m.in.Line(), errors.New("a later row also has "+describeKey(r)))
 		case hasExpired(r.Expires, now):
 			m.state.Expired++

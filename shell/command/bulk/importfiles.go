@@ -79,7 +79,7 @@ func (m *importer) open(ctx context.Context) (err error) {
 		return err
 	}
 	if m.c.IsStrict() && !m.dry {
-		if err := m.rehearse(ctx, resumes); err != nil {
+		if err := m.strictDryRun(ctx, resumes); err != nil {
 			return err
 		}
 	}

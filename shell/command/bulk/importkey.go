@@ -127,9 +127,9 @@ func (c *keyCensus) flaw(column string) (string, error) {
 	return "", nil
 }
 
-// comesAgain reports whether a later record has the same key as r. It must be called for the records in input
+// hasLaterDuplicate reports whether a later record has the same key as r. It must be called for the records in input
 // order.
-func (c *keyCensus) comesAgain(r transfer.Record) bool {
+func (c *keyCensus) hasLaterDuplicate(r transfer.Record) bool {
 	if c.repeats == 0 {
 		return false
 	}

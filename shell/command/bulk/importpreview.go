@@ -42,7 +42,7 @@ func (m *importer) readDry(ctx context.Context, shown int64) error {
 			return cmp.Or(err, ctx.Err())
 		}
 	}
-	return m.c.CheckStrict(m.doubts())
+	return m.c.CheckStrict(m.strictWarnings())
 }
 
 // preview performs the dry run of an import and prints its summary.

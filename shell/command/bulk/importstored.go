@@ -93,7 +93,7 @@ func (m *importer) refreshesTable(ctx context.Context, o transfer.Options) (foun
 			}
 			fileEnds := fault != nil && !errors.As(fault, new(*transfer.Malformed))
 			if len(rows) == lookupsAtOnce || fileEnds {
-				found, err = m.hasEdition(ctx, rows, o.HashKey)
+				found, err = m.hasStoredVersion(ctx, rows, o.HashKey)
 				rows = nil
 			}
 			return !found && err == nil
@@ -107,7 +107,7 @@ func (m *importer) refreshesTable(ctx context.Context, o transfer.Options) (foun
 	return found, nil
 }
 
-func (m *importer) hasEdition(ctx context.Context, rows []transfer.Record, keyColumn string) (bool, error) {
+func (m *importer) hasStoredVersion(ctx context.Context, rows []transfer.Record, keyColumn string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, m.c.Session.Timeout)
 	defer cancel()
 	var lookups []func() ([]byte, error)
@@ -117,7 +117,7 @@ func (m *importer) hasEdition(ctx context.Context, rows []transfer.Record, keyCo
 	for i, result := range lookups {
 		stored, err := result()
 		switch {
-		case errors.Is(err, client.ErrNotFound), isFinal(err), mayNotRead(err):
+		case errors.Is(err, client.ErrNotFound), isPermanentRejection(err), mayNotRead(err):
 		case err != nil:
 			return false, err
 		case areAlike(fieldsOf(stored), fieldsOf(rows[i].Value), keyColumn):

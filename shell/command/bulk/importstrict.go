@@ -12,7 +12,7 @@ import (
 
 // rehearse performs the dry run of a strict import on a copy of m. It must be called after settlePlan and
 // before beginPass.
-func (m *importer) rehearse(ctx context.Context, resumes bool) error {
+func (m *importer) strictDryRun(ctx context.Context, resumes bool) error {
 	// Spool pipes only now: doing so before the plan is made would change the choice of key.
 	if err := m.spoolPipes("--strict"); err != nil {
 		return err
@@ -34,10 +34,10 @@ func (m *importer) rehearse(ctx context.Context, resumes bool) error {
 	return err
 }
 
-// doubts returns the warnings that stop a strict import. It must be called after all files have been read.
+// strictWarnings returns the warnings that stop a strict import. It must be called after all files have been read.
 // Warnings about an empty file or the table's expiry rules, and the readers' notices, are excluded because
 // they involve no guessing.
-func (m *importer) doubts() []string {
+func (m *importer) strictWarnings() []string {
 	m.keepWarnings()
 	all := slices.Concat(m.warnings, m.planWarnings(), m.fileWarnings, m.repeats.warnings())
 	if len(m.causes) > 0 {

@@ -20,9 +20,10 @@ import (
 // that the table will never accept to the reason. If err is not nil, the whole batch must be retried.
 type importTarget func(ctx context.Context, batch []transfer.Record) (refused map[int]error, err error)
 
-// isFinal reports whether err means that the record itself is invalid or too large, so that retrying cannot
+// isPermanentRejection reports whether err means that the record itself is invalid or too large, so that
+// retrying cannot
 // help.
-func isFinal(err error) bool {
+func isPermanentRejection(err error) bool {
 	return errors.Is(err, client.ErrInvalidArgument) || errors.Is(err, client.ErrTooLarge)
 }
 
@@ -67,7 +68,7 @@ func writeRows(ctx context.Context, c *cli.Run, t *client.Table, batch []transfe
 			e = cmp.Or(err, alone[0])
 		}
 		switch {
-		case isFinal(e):
+		case isPermanentRejection(e):
 			refused[i] = e
 		case e != nil:
 			return nil, e
@@ -99,7 +100,7 @@ func writeBins(ctx context.Context, c *cli.Run, b *client.Bins, batch []transfer
 		failures := []error{err}
 		for i, e := range errs {
 			switch {
-			case !isFinal(e):
+			case !isPermanentRejection(e):
 				failures = append(failures, e)
 			case time.Until(records[i].Expires) > longestBinTTL:
 				refused[from+i] = errors.New("the record expires in more than ten years, which the bins model does not allow")
@@ -130,7 +131,8 @@ func writeOrdered(ctx context.Context, c *cli.Run, o *client.Ordered, partitions
 			continue
 		}
 		group.Go(func() error {
-			if errs[i] = c.Brief(ctx, func(ctx context.Context) error { return putOrdered(ctx, o, r) }); isFinal(errs[i]) {
+			if errs[i] = c.Brief(ctx,
+				func(ctx context.Context) error { return putOrdered(ctx, o, r) }); isPermanentRejection(errs[i]) {
 				return nil
 			}
 			return errs[i]

@@ -120,7 +120,7 @@ func (r *redisCopy) eachSurplus(ctx context.Context, visit func(names [][]byte, 
 				last = name
 			}
 		}
-		surplus, err := r.lackedBy(servers, names)
+		surplus, err := r.missingFromSource(servers, names)
 		if err != nil {
 			return false, err
 		}
@@ -141,9 +141,9 @@ func (r *redisCopy) belongsInSource(row *client.Row) bool {
 	return r.source.Match == "" || glob.Match([]byte(r.source.Match), row.HashKey)
 }
 
-// lackedBy returns the names that do not exist in the source. It queries the servers in turn, until each name
+// missingFromSource returns the names that do not exist in the source. It queries the servers in turn, until each name
 // has been checked by the server that owns it.
-func (r *redisCopy) lackedBy(servers []*transfer.RedisServer, names [][]byte) (all [][]byte, _ error) {
+func (r *redisCopy) missingFromSource(servers []*transfer.RedisServer, names [][]byte) (all [][]byte, _ error) {
 	for i, server := range servers {
 		lacked, elsewhere, err := server.Lacks(names)
 		if err != nil {
