@@ -52,9 +52,9 @@ func changesFlags(f *pflag.FlagSet) {
 	natsFlags(f)
 }
 
-// followed is the content of a cursor file: a position in the change feed, and the length of the output file
+// checkpoint is the content of a cursor file: a position in the change feed, and the length of the output file
 // at that position.
-type followed struct {
+type checkpoint struct {
 	Cursor client.ChangesCursor
 	File   string // base name of --to; only this file may be truncated to Bytes
 	Bytes  int64  // length of the output file
@@ -96,7 +96,7 @@ func runChanges(ctx context.Context, c *cli.Run) error {
 	if kept == "" && to != cli.StdStream && !strings.Contains(to, "://") {
 		kept = to + ".cursor"
 	}
-	var from followed
+	var from checkpoint
 	if err := cli.ReadCursor(kept, &from); err != nil {
 		return err
 	}
@@ -135,7 +135,7 @@ const keepEvery = time.Second
 // write. For the same reason, the current page is finished even after --count is reached. No checkpoint is
 // taken after the sink fails.
 func followChanges(ctx context.Context, c *cli.Run, follower *client.Changes, out sink, kept string) error {
-	at := followed{File: filepath.Base(c.FlagText("to"))}
+	at := checkpoint{File: filepath.Base(c.FlagText("to"))}
 	var last time.Time
 	keep := func() (err error) {
 		if at.Bytes, err = out.keep(ctx); err != nil {
@@ -186,7 +186,7 @@ func deliver(ctx context.Context, out sink, c *client.Change) error {
 // openSink opens the destination named by --to. A file is truncated to the length saved in the checkpoint. It
 // is an error if the file is shorter than that, or if it is not empty and the checkpoint belongs to another
 // file.
-func openSink(c *cli.Run, to string, from followed) (sink, error) {
+func openSink(c *cli.Run, to string, from checkpoint) (sink, error) {
 	if isNATS(to) {
 		return connectNATS(c, to)
 	}

@@ -149,17 +149,19 @@ func resetGroup(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	act := fmt.Sprintf("reset the consumer group %s to %s", cli.Quoted(c.Text(0)), start)
-	return losePlace(ctx, c, act, func(ctx context.Context, t *client.Table) error { return t.ResetGroup(ctx, c.Text(0), start) })
+	return discardPosition(ctx, c, act,
+		func(ctx context.Context, t *client.Table) error { return t.ResetGroup(ctx, c.Text(0), start) })
 }
 
 func deleteGroup(ctx context.Context, c *cli.Run) error {
 	act := "delete the consumer group " + cli.Quoted(c.Text(0))
-	return losePlace(ctx, c, act, func(ctx context.Context, t *client.Table) error { return t.DeleteGroup(ctx, c.Text(0)) })
+	return discardPosition(ctx, c, act,
+		func(ctx context.Context, t *client.Table) error { return t.DeleteGroup(ctx, c.Text(0)) })
 }
 
-// losePlace runs a command that discards a consumer group's position in the feed, and therefore needs
+// discardPosition runs a command that discards a consumer group's position in the feed, and therefore needs
 // confirmation.
-func losePlace(ctx context.Context, c *cli.Run, act string, do func(context.Context, *client.Table) error) error {
+func discardPosition(ctx context.Context, c *cli.Run, act string, do func(context.Context, *client.Table) error) error {
 	plan := cli.Plan{Act: act, Object: c.Text(0), Lost: true}
 	groups, err := groupsOf(ctx, c)
 	switch i := slices.IndexFunc(groups, func(g client.GroupStatus) bool { return g.Name == plan.Object }); {

@@ -87,7 +87,7 @@ func (s *natsSink) put(ctx context.Context, c *client.Change, line []byte) error
 	if s.busy == nil {
 		s.busy, s.fresh = map[string]bool{}, map[uint32]struct{}{}
 	}
-	for len(s.waits) > 0 && (m.isRule() || s.busy[string(c.HashKey)] || len(s.waits)+1 >= natsWindow) {
+	for len(s.waits) > 0 && (m.isWipeOrDrop() || s.busy[string(c.HashKey)] || len(s.waits)+1 >= natsWindow) {
 		if err := s.settleOldest(ctx); err != nil {
 			return err
 		}
@@ -95,13 +95,13 @@ func (s *natsSink) put(ctx context.Context, c *client.Change, line []byte) error
 	if err := s.send(ctx, m); err != nil {
 		return err
 	}
-	if s.waits, s.busy[string(c.HashKey)] = append(s.waits, m), true; m.isRule() {
+	if s.waits, s.busy[string(c.HashKey)] = append(s.waits, m), true; m.isWipeOrDrop() {
 		return s.settleOldest(ctx)
 	}
 	return nil
 }
 
-func (m *natsMessage) isRule() bool {
+func (m *natsMessage) isWipeOrDrop() bool {
 	return m.change.Kind == client.ChangeWipe || m.change.Kind == client.ChangeDrop
 }
 
@@ -170,7 +170,7 @@ func (s *natsSink) settleOldest(ctx context.Context) error {
 		}
 		api, refused := errors.AsType[*jetstream.APIError](err)
 		switch {
-		case err == nil && !s.overtaken(m, ack):
+		case err == nil && !s.needsNewID(m, ack):
 			s.waits = s.waits[1:]
 			delete(s.busy, string(m.change.HashKey))
 			return nil
@@ -179,7 +179,7 @@ func (s *natsSink) settleOldest(ctx context.Context) error {
 			err = s.send(ctx, m)
 		case refused && api.ErrorCode == natsTooLarge:
 			err = s.sendWithoutValue(ctx, m, "the stream's max_msg_size")
-		case ctx.Err() == nil && (waits || (attempt < natsAttempts && mayHeal(err))):
+		case ctx.Err() == nil && (waits || (attempt < natsAttempts && isTransient(err))):
 			if waits && rejections == natsAttempts {
 				s.say("NATS keeps rejecting messages because it is busy; still retrying")
 			}
@@ -215,8 +215,8 @@ func isBusy(err error) bool {
 	return ok && api.Code == http.StatusTooManyRequests
 }
 
-// mayHeal reports whether err may be transient, that is, caused by a leader election, a restart or overload.
-func mayHeal(err error) bool {
+// isTransient reports whether err may be transient, that is, caused by a leader election, a restart or overload.
+func isTransient(err error) bool {
 	if api, ok := errors.AsType[*jetstream.APIError](err); ok {
 		return api.Code >= 500 || isBusy(err) || api.Code == 409 // 409: the first attempt is still being stored
 	}
@@ -228,13 +228,13 @@ func mayHeal(err error) bool {
 // restart, the stream may store an earlier change to a key, because that change had never arrived or its ID
 // had left the duplicate window, and then discard a later change as a duplicate. Without the resend, the
 // older value would end up last in the stream.
-func (s *natsSink) overtaken(m *natsMessage, ack *jetstream.PubAck) bool {
+func (s *natsSink) needsNewID(m *natsMessage, ack *jetstream.PubAck) bool {
 	hash := crc32.ChecksumIEEE(m.change.HashKey) % freshHashes
 	_, fresh := s.fresh[hash]
 	if ack.Duplicate {
-		return !m.repeat && (fresh || s.freshRule || m.isRule() && len(s.fresh) > 0)
+		return !m.repeat && (fresh || s.freshRule || m.isWipeOrDrop() && len(s.fresh) > 0)
 	}
-	s.fresh[hash], s.freshRule = struct{}{}, s.freshRule || m.isRule()
+	s.fresh[hash], s.freshRule = struct{}{}, s.freshRule || m.isWipeOrDrop()
 	return false
 }
 
