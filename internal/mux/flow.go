@@ -50,8 +50,8 @@ type flow struct {
 	// slow shard, and do not delay new requests.
 	newest  int64
 	latency wheel.Time
-	// meanwhile is the number of requests that succeeded while the request measured by latency was pending.
-	meanwhile int64
+	// succeededDuring is the number of requests that succeeded while the request measured by latency was pending.
+	succeededDuring int64
 	// unloaded is the latency of a request that does not queue behind others.
 	unloaded wheel.Time
 	// strictUntil is the time of the last failed or rejected request, plus strictFor.
@@ -96,7 +96,7 @@ func (f *flow) admits(left, now wheel.Time) bool {
 	if now < f.strictUntil {
 		allowed = spare / 3
 	}
-	rate := max(f.rate, float64(f.meanwhile)/float64(f.latency)) // the second term reacts immediately to an increase
+	rate := max(f.rate, float64(f.succeededDuring)/float64(f.latency)) // the second term reacts immediately to an increase
 	if float64(backlog) < rate*float64(f.unloaded+max(allowed, spare-maxMargin)) {
 		return true
 	}
@@ -127,7 +127,7 @@ func (p place) fail(now wheel.Time) {
 // until all of its requests have timed out.
 func (p place) abandon(now wheel.Time) {
 	if f := p.flow; f != nil && p.number > f.newest && now-p.sentAt > f.latency {
-		f.latency, f.meanwhile = now-p.sentAt, f.succeeded-p.before
+		f.latency, f.succeededDuring = now-p.sentAt, f.succeeded-p.before
 	}
 	p.fail(now)
 }
@@ -145,7 +145,7 @@ func (p place) succeed(now wheel.Time) {
 		f.unloaded += (latency - f.unloaded) / 8
 	}
 	if f.pending, f.succeeded = f.pending-1, f.succeeded+1; p.number > f.newest {
-		f.newest, f.latency, f.meanwhile = p.number, latency, f.succeeded-p.before
+		f.newest, f.latency, f.succeededDuring = p.number, latency, f.succeeded-p.before
 	}
 	if now > f.moved && f.took >= rateInterval { // do not end the interval within a batch of replies
 		f.rate = max(f.rate*rateDecay, float64(f.served)/float64(f.took))
