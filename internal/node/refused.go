@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// refusalMemory is how long a rejected server stays in the metric. Such a server retries every few seconds.
-	refusalMemory = time.Minute
+	// refusalRetention is how long a rejected server stays in the metric. Such a server retries every few seconds.
+	refusalRetention = time.Minute
 	// maxRefused limits the number of time series in the metric, because any client can trigger a rejection.
 	maxRefused = 64
 )
@@ -49,7 +49,7 @@ func (s *refusedServers) observe(e auth.Event) {
 }
 
 func (s *refusedServers) expireLocked() {
-	maps.DeleteFunc(s.last, func(_ string, at time.Time) bool { return time.Since(at) > refusalMemory })
+	maps.DeleteFunc(s.last, func(_ string, at time.Time) bool { return time.Since(at) > refusalRetention })
 }
 
 func (s *refusedServers) Describe(out chan<- *prometheus.Desc) { out <- refusedServer }

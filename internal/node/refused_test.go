@@ -28,7 +28,7 @@ func TestRefusedServersAreRememberedForAWhile(t *testing.T) {
 			s.observe(auth.Event{Remote: fmt.Sprintf("10.0.0.%d:5", i), Call: frame.RPCArionSync, Err: acl.ErrRefused})
 		}
 		require.Equal(t, maxRefused, series())
-		time.Sleep(refusalMemory + time.Second)
+		time.Sleep(refusalRetention + time.Second)
 		require.Zero(t, series())
 	})
 }
