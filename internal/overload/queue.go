@@ -34,8 +34,8 @@ const (
 	MaxWait = 5 * time.Second
 	// maxMargin is the maximum time that Late reserves for executing a request and sending the reply.
 	maxMargin = 100 * time.Millisecond
-	// rateMemory is the approximate period over which a Queue measures its throughput.
-	rateMemory = 250 * time.Millisecond
+	// rateWindow is the approximate period over which a Queue measures its throughput.
+	rateWindow = 250 * time.Millisecond
 	// maxIdleItems is the maximum capacity that an empty Queue retains.
 	maxIdleItems = 4096
 )
@@ -154,7 +154,7 @@ func (q *Queue[T]) All() iter.Seq[*T] {
 func (q *Queue[T]) Pop(now time.Time) T {
 	first := q.items[q.head]
 	q.items[q.head] = item[T]{}
-	if q.took > rateMemory && q.served > 1 {
+	if q.took > rateWindow && q.served > 1 {
 		q.took, q.served = q.took/2, q.served/2
 	}
 	if now.After(q.moved) {
