@@ -78,13 +78,13 @@ func runHotkey(ctx context.Context, c *cli.Run) error {
 		if err != nil {
 			return err
 		}
-		return hotkeySaid(c, id, kind, action, addr, key)
+		return printHotkeyResult(c, id, kind, action, addr, key)
 	})
 }
 
-// hotkeySaid prints the result of detect_hotkey and suggests the next command. That command names the node
+// printHotkeyResult prints the result of detect_hotkey and suggests the next command. That command names the node
 // explicitly, because detection keeps running on the node where it was started even if the leader moves.
-func hotkeySaid(c *cli.Run, id admin.PartitionID, kind, action, addr, key string) error {
+func printHotkeyResult(c *cli.Run, id admin.PartitionID, kind, action, addr, key string) error {
 	s := render.Summary{Fields: []render.Field{{Name: "partition_id", Value: fmt.Sprintf("%d.%d", id.Table, id.Index)}, {Name: "hotkey_type", Value: kind}}}
 	again := fmt.Sprintf("detect_hotkey -a %d -p %d -t %s -d %s -c ", id.Table, id.Index, kind, addr)
 	switch action {

@@ -30,7 +30,7 @@ func runTop(ctx context.Context, c *cli.Run) error {
 	if every < 100*time.Millisecond {
 		return cli.Usagef("--interval must be at least 100ms")
 	}
-	before, err := takeLook(ctx, c)
+	before, err := takeSnapshot(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func runTop(ctx context.Context, c *cli.Run) error {
 		if err := cli.Sleep(ctx, every); err != nil {
 			return c.Ended(err)
 		}
-		after, err := takeLook(ctx, c)
+		after, err := takeSnapshot(ctx, c)
 		if err != nil {
 			return c.Ended(err)
 		}
@@ -78,7 +78,7 @@ func ShowLoad(c *cli.Run, screen *Screen, before, after *ops.Cluster) error {
 	return nil
 }
 
-func takeLook(ctx context.Context, c *cli.Run) (now *ops.Cluster, err error) {
+func takeSnapshot(ctx context.Context, c *cli.Run) (now *ops.Cluster, err error) {
 	err = c.AdministerFor(ctx, c.Session.Timeout+admin.ProbeTimeout, func(ctx context.Context, a *admin.Admin) error {
 		now, err = a.Snapshot(ctx, admin.Detail{Metrics: true, Disks: true})
 		return err
@@ -97,8 +97,8 @@ func PageOf(printer render.Printer, before, after *ops.Cluster) (title, text str
 	}
 	width := printer.Width
 	printer.Width = 0 // drop columns that do not fit, instead of switching to the vertical layout
-	out.WriteString(fitting(&printer, width, lessOfNodes, func() { nodeTable(&printer, before, after) }))
-	out.WriteString("\n" + fitting(&printer, width, lessOfTables, func() { tableTable(&printer, before, after) }))
+	out.WriteString(fitting(&printer, width, optionalNodeColumns, func() { nodeTable(&printer, before, after) }))
+	out.WriteString("\n" + fitting(&printer, width, optionalTableColumns, func() { tableTable(&printer, before, after) }))
 	alive := 0
 	for _, n := range after.Nodes {
 		if n.Alive {
@@ -193,8 +193,9 @@ func tableLoads(before, after *ops.Cluster) []Load {
 
 // The columns that top drops, in this order, when the screen is too narrow.
 var (
-	lessOfNodes  = []string{"replicas", "failed", "disk_free", "memory", "scans", "cpu_percent", "leaders", "read_p99_ms", "write_p99_ms", "state"}
-	lessOfTables = []string{"led", "lag", "shards", "scans", "bytes", "hottest"}
+	optionalNodeColumns = []string{"replicas", "failed", "disk_free", "memory", "scans", "cpu_percent", "leaders",
+		"read_p99_ms", "write_p99_ms", "state"}
+	optionalTableColumns = []string{"led", "lag", "shards", "scans", "bytes", "hottest"}
 )
 
 // fitting renders a table with draw, dropping the columns in less one at a time until the table fits in width
