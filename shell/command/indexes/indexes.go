@@ -85,7 +85,7 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return &cli.UsageError{Text: err.Error(), Try: "usage: " + cli.Usage(c.Verb)}
 	}
-	if err := doubtDirections(c, x.Paths); err != nil {
+	if err := checkDirectionWords(c, x.Paths); err != nil {
 		return err
 	}
 	title := titleOf(table, x.Name)
@@ -120,9 +120,9 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// doubtDirections detects SQL's asc and desc among the paths, which is probably a mistake. They are also
+// checkDirectionWords detects SQL's asc and desc among the paths, which is probably a mistake. They are also
 // valid field names, so this is an error at the prompt but only a warning in a script.
-func doubtDirections(c *cli.Run, paths []string) error {
+func checkDirectionWords(c *cli.Run, paths []string) error {
 	for _, path := range paths[1:] {
 		if !strings.EqualFold(path, "asc") && !strings.EqualFold(path, "desc") {
 			continue
