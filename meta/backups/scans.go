@@ -20,9 +20,9 @@ const (
 	// is requested again.
 	maxRunningScans = 4
 	scanTimeout     = time.Hour
-	// gapFor is how long the result of a scan that found a gap is kept, so that a doctor run that happens only
+	// gapResultTTL is how long the result of a scan that found a gap is kept, so that a doctor run that happens only
 	// hourly still sees it.
-	gapFor = 24 * time.Hour
+	gapResultTTL = 24 * time.Hour
 )
 
 // scans holds this server's background scans, keyed by the backup and table from which each starts.
@@ -121,7 +121,7 @@ func (k *Scheduler) startScan(at store.Store, key saved, t *backup.Table, untilM
 	if before != nil && (!before.ended || !before.told && before.untilMS == untilMS) {
 		return before
 	}
-	if s.stopped || s.running == maxRunningScans || before == nil && len(s.all) == maxRemembered {
+	if s.stopped || s.running == maxRunningScans || before == nil && len(s.all) == maxCached {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), scanTimeout)
@@ -144,9 +144,9 @@ func (k *Scheduler) startScan(at store.Store, key saved, t *backup.Table, untilM
 		r.ended = true
 		switch now := k.o.Now(); {
 		case r.reach.Gap != "":
-			r.expires = now.Add(gapFor)
-		case now.After(r.expires) || r.expires.After(now.Add(soundFor)):
-			r.expires = now.Add(soundFor)
+			r.expires = now.Add(gapResultTTL)
+		case now.After(r.expires) || r.expires.After(now.Add(verifiedTTL)):
+			r.expires = now.Add(verifiedTTL)
 		}
 	})
 	return r

@@ -22,14 +22,14 @@ const (
 	// checkTimeout is the timeout of Unprotected. It is short because the shell waits only a third of its own
 	// timeout for each meta server.
 	checkTimeout = 2 * time.Second
-	// soundFor is how long a verified archive is still assumed to be intact when there is no time to list it
+	// verifiedTTL is how long a verified archive is still assumed to be intact when there is no time to list it
 	// again.
-	soundFor = 5 * time.Minute
+	verifiedTTL = 5 * time.Minute
 	// recheckAfter is the minimum interval between two listings of an intact archive. An archive does not get
 	// new pages more often than this.
 	recheckAfter = 5 * time.Second
-	// maxRemembered is the maximum number of cached manifests, and of cached archive checks.
-	maxRemembered = 4096
+	// maxCached is the maximum number of cached manifests, and of cached archive checks.
+	maxCached = 4096
 )
 
 // memory caches manifests and archive checks, to avoid repeated reads from the stores.
@@ -46,7 +46,7 @@ type saved struct {
 }
 
 func remember[V any](m map[saved]V, k saved, v V) map[saved]V {
-	if m == nil || len(m) >= maxRemembered {
+	if m == nil || len(m) >= maxCached {
 		m = map[saved]V{}
 	}
 	m[k] = v
@@ -100,7 +100,7 @@ func (k *Scheduler) Unprotected(ctx context.Context) []plan.Unprotected {
 			if why != nil {
 				// The store responded, but the check ran out of time.
 				unscanned := errors.Is(why, errUnscanned) || err == nil && errors.Is(why, ctx.Err())
-				if underWay(state, url, t.Name) {
+				if backupInProgress(state, url, t.Name) {
 					why = fmt.Errorf("%w; a backup of the table is in progress", why)
 				}
 				all = append(all, plan.Unprotected{
@@ -119,8 +119,8 @@ func (k *Scheduler) Unprotected(ctx context.Context) []plan.Unprotected {
 	return out
 }
 
-// underWay reports whether a plan is backing up a table to url.
-func underWay(state *catalog.State, url, table string) bool {
+// backupInProgress reports whether a plan is backing up a table to url.
+func backupInProgress(state *catalog.State, url, table string) bool {
 	return slices.ContainsFunc(plansOf(state), func(p plan.Plan) bool { return p.Run != "" && p.To == url && covers(p, table) })
 }
 
@@ -173,7 +173,7 @@ type listedPlace struct {
 func (k *Scheduler) checkArchives(ctx context.Context, p listedPlace, tables []*catalog.Table) map[int64]error {
 	problems := map[int64]error{}
 	for _, t := range tables {
-		problems[t.Number] = k.protects(ctx, p, t.Number, soundFor)
+		problems[t.Number] = k.protects(ctx, p, t.Number, verifiedTTL)
 	}
 	for _, t := range tables {
 		if problems[t.Number] != nil {
@@ -197,15 +197,16 @@ func (k *Scheduler) protects(ctx context.Context, p listedPlace, table int64, ma
 			return unread(err)
 		}
 		if t := m.Numbered(table); t != nil {
-			return k.goesOn(ctx, p.at, saved{p.url, id, table}, t, maxAge)
+			return k.checkContinuity(ctx, p.at, saved{p.url, id, table}, t, maxAge)
 		}
 	}
 	return errors.New("no backup at this location contains the table")
 }
 
-// goesOn checks that the archive continues without a gap from the backup s, using only the names of the
+// checkContinuity checks that the archive continues without a gap from the backup s, using only the names of the
 // archive's pages. It skips the check if it succeeded within maxAge.
-func (k *Scheduler) goesOn(ctx context.Context, at store.Store, s saved, t *backup.Table, maxAge time.Duration) error {
+func (k *Scheduler) checkContinuity(ctx context.Context, at store.Store, s saved, t *backup.Table,
+	maxAge time.Duration) error {
 	k.memory.mu.Lock()
 	checked := k.memory.sound[s]
 	k.memory.mu.Unlock()
