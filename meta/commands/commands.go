@@ -79,7 +79,7 @@ func (s *Server) accept(req *rpc.Request) {
 	e, f := auth.Event{Remote: req.Remote, Call: audited(q), Table: strings.Join(tablesOf(q), ","), Want: Rights(q.Cmd)}, formOf(req)
 	if e.Err = s.commandRefusal(req.Who(), q); e.Err != nil {
 		s.Guard.Audit(req.Who(), e)
-		req.Reply(&base.String{V: answerOf("", fault.Wrap(fault.Denied, e.Err), f.codes)})
+		req.Reply(&base.String{V: encodeReply("", fault.Wrap(fault.Denied, e.Err), f.codes)})
 		return
 	}
 	origin := s.OriginOf(req)
@@ -109,9 +109,9 @@ func (s *Server) call(ctx context.Context, q *admin.Command, f form) string {
 		Serve: s.serve(c, q.Arguments, f, &answer.V), NewReply: func() frame.Message { return &answer },
 	})
 	if lost && fault.Of(err) == fault.Unavailable {
-		return answerOf("", dispatch.ErrUnanswered, f.codes)
+		return encodeReply("", dispatch.ErrUnanswered, f.codes)
 	}
-	text := answerOf(answer.V, err, f.codes)
+	text := encodeReply(answer.V, err, f.codes)
 	if lost && remotecmd.Outcome(text) != nil {
 		text += "; before that, " + dispatch.ErrUnanswered.Error()
 	}
@@ -131,7 +131,7 @@ func (s *Server) acceptForwarded(req *rpc.Request) {
 		return
 	}
 	s.ServeForwarded(req, dispatch.WriteTimeout, s.serve(c, q.Arguments, f, &text), func(err error) frame.Message {
-		return &base.String{V: answerOf(text, err, f.codes)}
+		return &base.String{V: encodeReply(text, err, f.codes)}
 	})
 }
 
@@ -146,9 +146,9 @@ func (s *Server) serve(c *command, args []string, f form, text *string) func(con
 	}
 }
 
-// answerOf encodes the result of a command as the single string that the RPC returns. A rejection by the
+// encodeReply encodes the result of a command as the single string that the RPC returns. A rejection by the
 // catalog is always prefixed with its Pegasus status, which scripts may match, whether or not codes is set.
-func answerOf(text string, err error, codes bool) string {
+func encodeReply(text string, err error, codes bool) string {
 	if err == nil {
 		return text
 	}
