@@ -47,8 +47,8 @@ const (
 	// unacknowledgedTimeout is the TCP user timeout. It detects dead connections to servers of earlier
 	// releases, which send no receipts.
 	unacknowledgedTimeout = 3 * time.Second
-	// suspicion is how long delivering returns false for a peer after a connection to it timed out.
-	suspicion = 5 * time.Second
+	// suspectPeriod is how long delivering returns false for a peer after a connection to it timed out.
+	suspectPeriod = 5 * time.Second
 )
 
 // links holds the host's outgoing connections.
@@ -133,11 +133,11 @@ func (ls *links) delivering(target Target) bool {
 	if peer == nil {
 		return false
 	}
-	if at := peer.silentAt.Load(); at != nil && time.Since(*at) < suspicion {
+	if at := peer.silentAt.Load(); at != nil && time.Since(*at) < suspectPeriod {
 		return false
 	}
 	c := peer.lane[laneEntries].conn.Load()
-	return c != nil && c.life.Err() == nil && c.confirms() && c.owed() && c.silence.Load() < linkPatience/2
+	return c != nil && c.life.Err() == nil && c.confirms() && c.owed() && c.silence.Load() < linkTimeoutRounds/2
 }
 
 // suspect is called when a connection to the peer has timed out. The peer may no longer be at its address, so
@@ -322,7 +322,7 @@ func (l *link) dropWaiting() {
 
 // redial replaces the connection. If the peer is unreachable, it sleeps for redialPause and returns false.
 func (l *link) redial() bool {
-	c, err := l.connect(l.life, kindMessages, linkPatience)
+	c, err := l.connect(l.life, kindMessages, linkTimeoutRounds)
 	if err != nil {
 		if h, address := l.host, l.host.book.Lookup(l.target); l.life.Err() == nil {
 			h.quiet.Log(h.log.WithError(err).WithField("peer", address), logrus.WarnLevel, address,

@@ -70,9 +70,9 @@ const roomInterval = 500 * time.Millisecond
 // may not exceed the free disk space beyond the reserve, so they use at most half of the space that would
 // otherwise be free.
 type backlogRoom struct {
-	cramped  atomic.Bool
-	looking  atomic.Bool
-	lookedAt time.Time
+	cramped   atomic.Bool
+	looking   atomic.Bool
+	checkedAt time.Time
 }
 
 // noteBacklogs is called at each tick with the total size of the retained entries, and updates room.cramped.
@@ -83,10 +83,10 @@ func (h *Host) noteBacklogs(bytes uint64, now time.Time) {
 		r.cramped.Store(false)
 		return
 	}
-	if now.Sub(r.lookedAt) < roomInterval || r.looking.Swap(true) {
+	if now.Sub(r.checkedAt) < roomInterval || r.looking.Swap(true) {
 		return
 	}
-	r.lookedAt = now
+	r.checkedAt = now
 	h.workers.Go(func() {
 		defer r.looking.Store(false)
 		_, available, err := fsys.Space(h.o.Dir)

@@ -30,8 +30,8 @@ const (
 	// A connection is closed after this many rounds without a receipt. Counting rounds instead of time ensures
 	// that a pause of this process is not mistaken for an unresponsive peer. Snapshots have a higher limit,
 	// because they are expensive to restart.
-	linkPatience     = 4
-	snapshotPatience = 10
+	linkTimeoutRounds     = 4
+	snapshotTimeoutRounds = 10
 )
 
 var errSilent = errors.New("the peer has not acknowledged the data sent to it")

@@ -188,7 +188,7 @@ func TestPeerWithoutReceiptsKeepsItsConnections(t *testing.T) {
 func TestSnapshotOutlastsABusyReceiver(t *testing.T) {
 	for _, step := range transferSteps {
 		withTransferHeldAt(t, step, func(c *cluster, held *gate, a, b, d *member) {
-			time.Sleep(2 * snapshotPatience * receiptInterval)
+			time.Sleep(2 * snapshotTimeoutRounds * receiptInterval)
 			held.open()
 			c.awaitRecovery(a, b, d)
 			require.Equal(c.t, 1, a.machine.hooks.count(atCheckpoint))

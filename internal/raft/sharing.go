@@ -9,13 +9,13 @@ import (
 // Large batches give a single table the best throughput. While several tables are writing, batches are kept
 // small instead, because a lightly loaded table has to wait for the batch in progress.
 
-// sharingMemory is how long a host is considered shared after two different tables have written.
-const sharingMemory = time.Second
+// sharingWindow is how long a host is considered shared after two different tables have written.
+const sharingWindow = time.Second
 
 // sharing tracks whether more than one table has written recently.
 type sharing struct {
 	// last is the table that wrote most recently. switched is set if last has changed since the previous tick,
-	// and lately is set if it has changed within sharingMemory.
+	// and lately is set if it has changed within sharingWindow.
 	last             atomic.Uint64
 	switched, lately atomic.Bool
 	switchedAt       time.Time // accessed only by age
@@ -33,7 +33,7 @@ func (s *sharing) age(now time.Time) {
 	if s.switched.Load() {
 		s.switchedAt = now
 	}
-	s.lately.Store(now.Sub(s.switchedAt) < sharingMemory)
+	s.lately.Store(now.Sub(s.switchedAt) < sharingWindow)
 	s.switched.Store(false)
 }
 

@@ -94,7 +94,7 @@ func (g *Group) transferSnapshot(ctx context.Context, e core.Envelope) error {
 	if peer == nil {
 		return errors.New("the address of the receiving server is not known")
 	}
-	conn, err := peer.connect(ctx, kindSnapshots, snapshotPatience)
+	conn, err := peer.connect(ctx, kindSnapshots, snapshotTimeoutRounds)
 	if err != nil {
 		return err
 	}
