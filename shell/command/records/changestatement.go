@@ -28,8 +28,8 @@ var (
 	deleteClauses = regexp.MustCompile(`(?is)^\s*from\b(?P<table>.*?)` + lastClauses)
 )
 
-// lackingInChanges lists the SQL features that update and delete do not support.
-var lackingInChanges = []sqlFeature{
+// unsupportedInChanges lists the SQL features that update and delete do not support.
+var unsupportedInChanges = []sqlFeature{
 	sqlComments, subqueries,
 	{`\sreturning\b`, "returning", "use select to see the records before or after the change"},
 	{`\s(join|using)\s|=.*\sfrom\s`, "joins", "select from the other table first, and pass the values to the in operator"},
@@ -59,7 +59,7 @@ func runChangeStatement(ctx context.Context, c *cli.Run, clauses *regexp.Regexp,
 	table, tableErr := readTable(clause["table"], form)
 	actions, where, err := readExpressions(c, clause)
 	if err := cmp.Or(tableErr, err, readLimit(c, clause["limit"])); err != nil {
-		return blameSQL(lackingInChanges, text, err)
+		return explainUnsupportedSQL(unsupportedInChanges, text, err)
 	}
 	c.Args = []string{table}
 	if c.Deletes {

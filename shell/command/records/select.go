@@ -63,7 +63,7 @@ func readSelect(c *cli.Run) (*request, error) {
 	r := &request{table: c.TableInUse()}
 	r.Query = client.Query{Scan: true, Index: c.FlagText("index"), Cursor: cursor}
 	if err := r.readStatement(c, text); err != nil {
-		return nil, blameSQL(lacking, text, err)
+		return nil, explainUnsupportedSQL(unsupportedInSelect, text, err)
 	}
 	r.Limit = c.FlagInt("limit")
 	// Let the servers project the fields only if all paths are plain object members. Projection compacts the
@@ -148,7 +148,7 @@ func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) er
 	if !matched {
 		c.ExplainNoMatch(ctx, r.Query)
 	}
-	warnings := r.doubtsOnElements()
+	warnings := r.elementFilterWarnings()
 	for _, aggregate := range r.Aggregates {
 		if n := skipped[aggregate]; n > 0 {
 			warnings = append(warnings,
@@ -161,9 +161,9 @@ func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) er
 	return c.DoneWithWarnings(s, warnings)
 }
 
-// doubtsOnElements returns a warning if the filter tests elements of the same array that an aggregate reads.
+// elementFilterWarnings returns a warning if the filter tests elements of the same array that an aggregate reads.
 // The user probably expects the filter to select elements, but it selects whole records.
-func (r *request) doubtsOnElements() (warnings []string) {
+func (r *request) elementFilterWarnings() (warnings []string) {
 	where, _ := expr.ParseFilter(r.Where) // only an empty filter fails here, and a nil filter has no terms
 	for _, aggregate := range r.Aggregates {
 		argument, err := expr.ParsePaths(argumentOf(aggregate))

@@ -37,7 +37,7 @@ var (
 )
 
 // lacking lists the SQL features that select does not support.
-var lacking = []sqlFeature{
+var unsupportedInSelect = []sqlFeature{
 	sqlComments, subqueries,
 	{`\b(union|intersect|except)\b`, "union, intersect or except", "combine the filters with the operators or, and, not"},
 	{`\bjoin\b|\bfrom\s+[^\s,]+(\s+\w+)?\s*,`, "joins",
@@ -52,10 +52,10 @@ var lacking = []sqlFeature{
 	{`^\s*\d+\s*$`, "numbered databases", "switch tables with use <table>"},
 }
 
-// blameSQL improves the parse error err by naming the unsupported SQL feature that text appears to use, if
+// explainUnsupportedSQL improves the parse error err by naming the unsupported SQL feature that text appears to use, if
 // any. The keywords of these features are also valid field names, so it is called only for statements that
 // failed to parse.
-func blameSQL(features []sqlFeature, text string, err error) error {
+func explainUnsupportedSQL(features []sqlFeature, text string, err error) error {
 	for _, feature := range features {
 		if regexp.MustCompile("(?i)" + feature.pattern).MatchString(cli.MaskQuoted(text)) {
 			return &cli.UsageError{Text: "Arion has no " + feature.what + " (" + err.Error() + ")", Try: feature.try}
