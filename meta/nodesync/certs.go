@@ -56,9 +56,9 @@ func (s *Server) soleHolder(ctx context.Context, state *catalog.State, n *catalo
 	return nil
 }
 
-// runs reports whether n responds at its address within whoTimeout.
+// runs reports whether n responds at its address within identityProbeTimeout.
 func (s *Server) runs(ctx context.Context, n *catalog.Node) bool {
-	ctx, cancel := context.WithTimeout(ctx, whoTimeout)
+	ctx, cancel := context.WithTimeout(ctx, identityProbeTimeout)
 	defer cancel()
 	return peer.StatusOf(ctx, s.Caller, n.RPCAddress, n.ID, true) != nil
 }
@@ -69,7 +69,7 @@ func (s *Server) certAt(ctx context.Context, addr string) string {
 	if s.o.TLS == nil {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, whoTimeout/2)
+	ctx, cancel := context.WithTimeout(ctx, identityProbeTimeout/2)
 	defer cancel()
 	plain, err := s.o.Env.DialPeer(ctx, "tcp", addr)
 	if err != nil {

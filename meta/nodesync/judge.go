@@ -126,17 +126,17 @@ func (s *Server) gone(state *catalog.State, node int64, reports []*arion.Replica
 	return out
 }
 
-func (s *Server) tellUnmounted(e *arion.NodeEndpoint, old *catalog.Node) string {
+func (s *Server) warnUnmounted(e *arion.NodeEndpoint, old *catalog.Node) string {
 	text := s.Unmounted(e.RPCAddress, old)
 	s.throttle.Log(s.Log.WithField("node", e.RPCAddress), logrus.WarnLevel, "unmounted "+e.RPCAddress,
 		"not assigning replicas to a replica server yet: "+text)
 	return text
 }
 
-// takeIn starts a background merge for a server that was missing when the catalog was rebuilt. No
+// mergeLateServer starts a background merge for a server that was missing when the catalog was rebuilt. No
 // confirmation is needed, since the operator requested the rebuild. Only one such merge runs at a time; a
 // server that is skipped triggers it again with its next SYNC.
-func (s *Server) takeIn(state *catalog.State, e *arion.NodeEndpoint) {
+func (s *Server) mergeLateServer(state *catalog.State, e *arion.NodeEndpoint) {
 	if n := state.Node(e.NodeID); n == nil || !n.Missing || !s.merging.CompareAndSwap(false, true) {
 		return
 	}

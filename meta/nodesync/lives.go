@@ -15,15 +15,15 @@ import (
 	"github.com/arionkv/arion/meta/peer"
 )
 
-// whoTimeout is the timeout for checking which process is listening at a node's address. After a timeout, the
+// identityProbeTimeout is the timeout for checking which process is listening at a node's address. After a timeout, the
 // node retries with its next SYNC.
-const whoTimeout = time.Second
+const identityProbeTimeout = time.Second
 
-// secondLife is the error for a process that uses the node id of another running process, because it was
+// duplicateNodeError is the error for a process that uses the node id of another running process, because it was
 // started on a copy of that process's directory.
-type secondLife struct{ error }
+type duplicateNodeError struct{ error }
 
-func (e secondLife) Unwrap() error { return e.error }
+func (e duplicateNodeError) Unwrap() error { return e.error }
 
 // registered ensures that the catalog records the node's current life, that is, this run of the server. If
 // the node's directory never reached the log position that the node last reported, it is an older copy. The
@@ -96,11 +96,11 @@ func (s *Server) heard(n *catalog.Node) identity.Position {
 }
 
 // soleLife checks for a second process with the same node id by calling the node's registered address. If a
-// different process responds there, that process stays and the sender of q gets a secondLife error. Otherwise
+// different process responds there, that process stays and the sender of q gets a duplicateNodeError error. Otherwise
 // soleLife returns the sender's log position, taken from the fresh reply where possible, so that a delayed
 // SYNC is not mistaken for a rollback.
 func (s *Server) soleLife(ctx context.Context, old *catalog.Node, q *arion.SyncRequest) (end uint64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, whoTimeout)
+	ctx, cancel := context.WithTimeout(ctx, identityProbeTimeout)
 	defer cancel()
 	r := peer.StatusOf(ctx, s.Caller, old.RPCAddress, q.Node.NodeID, false)
 	there := r != nil
@@ -120,5 +120,5 @@ func (s *Server) soleLife(ctx context.Context, old *catalog.Node, q *arion.SyncR
 	s.throttle.Log(s.Log.WithFields(logrus.Fields{"node": fmt.Sprintf("%016x", old.ID), "address": q.Node.RPCAddress, "runs_at": old.RPCAddress}),
 		logrus.ErrorLevel, "second life "+q.Node.RPCAddress,
 		"two processes are running with copies of the same node directory; refusing the second")
-	return 0, secondLife{code.Errorf(code.InconsistentState, "%s", hint)}
+	return 0, duplicateNodeError{code.Errorf(code.InconsistentState, "%s", hint)}
 }

@@ -179,11 +179,11 @@ func TestLateServerIsMergedOnceAtATime(t *testing.T) {
 		l.Caller = metatest.Hanging{}
 
 		release := l.Overload() // an attempt that finds no room must not block later ones
-		l.takeIn(l.Catalog, h.Node)
+		l.mergeLateServer(l.Catalog, h.Node)
 		release()
 
 		for range 3 {
-			l.takeIn(l.Catalog, h.Node)
+			l.mergeLateServer(l.Catalog, h.Node)
 			time.Sleep(dispatch.WriteTimeout)
 			require.EqualValues(t, 1, l.Running())
 		}

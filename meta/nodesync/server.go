@@ -39,7 +39,7 @@ type Server struct {
 	o        Options
 	throttle *obs.Throttle
 	copies   copies
-	merging  atomic.Bool // set while takeIn is running a merge
+	merging  atomic.Bool // set while mergeLateServer is running a merge
 }
 
 // throttleInterval is the minimum interval between repeats of the same warning.
@@ -59,7 +59,7 @@ func (s *Server) Register(mux *rpc.Mux) {
 		req.Reply(&arion.StatusResponse{Err: base.ErrorCodeOf(code.OK), Node: s.o.Self, Replicas: []*arion.ReplicaReport{s.catalogReport()}})
 	})
 	mux.Handle(frame.RPCArionMetaList, s.listMetas)
-	mux.Handle(frame.RPCArionMetas, s.tellMetas)
+	mux.Handle(frame.RPCArionMetas, s.serveMetaAddresses)
 	mux.Handle(frame.RPCArionClock, s.compareClock)
 }
 

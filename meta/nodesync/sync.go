@@ -64,7 +64,7 @@ func (s *Server) Sync(ctx context.Context, q *arion.SyncRequest, came time.Time,
 		return syncRefusal(code.IncompleteData)
 	} else if d != nil {
 		s.endStaleEra(ctx, state, q)
-		s.takeIn(state, q.Node)
+		s.mergeLateServer(state, q.Node)
 		return s.syncFailure(s.refuse(state, q, d))
 	}
 	if state, err = s.registered(ctx, state, q, cert); err != nil {
@@ -88,7 +88,7 @@ func (s *Server) Sync(ctx context.Context, q *arion.SyncRequest, came time.Time,
 	r.Clock = s.Clocks.Answer(q.Node.NodeID, q.Clock, came)
 	r.Gone, r.Demanded = s.gone(state, q.Node.NodeID, held), s.Demanded(q.Replicas, came)
 	if old := s.Predecessor(state, state.Node(q.Node.NodeID)); old != nil {
-		r.Hint = s.tellUnmounted(q.Node, old)
+		r.Hint = s.warnUnmounted(q.Node, old)
 	}
 	if q.Starting {
 		r.CatchingUp = s.catchingUp(state, q.Node.NodeID)
@@ -115,7 +115,7 @@ func (s *Server) syncFailure(err error) *arion.SyncResponse {
 		r.Err = base.ErrorCodeOf(code.ForwardToOthers)
 		r.LeaderAddress, _ = s.LeaderAddress()
 	} else if known := dispatch.WireError(err); known != nil {
-		r.Err, r.Hint, r.Expelled = base.ErrorCodeOf(known.Code), known.Hint, errors.As(err, new(secondLife))
+		r.Err, r.Hint, r.Expelled = base.ErrorCodeOf(known.Code), known.Hint, errors.As(err, new(duplicateNodeError))
 	}
 	return r
 }

@@ -17,8 +17,8 @@ import (
 // are not reporting. It is also the timeout for those calls.
 const inviteEvery = 2 * time.Second
 
-// tellMetas serves RPC_ARION_METAS from the local catalog, so that it works without a leader.
-func (s *Server) tellMetas(req *rpc.Request) {
+// serveMetaAddresses serves RPC_ARION_METAS from the local catalog, so that it works without a leader.
+func (s *Server) serveMetaAddresses(req *rpc.Request) {
 	whereabouts.Serve(req, s.Guard, func([]int32) *arion.MetasResponse {
 		if s.Group.Removed() { // its catalog is no longer updated
 			return &arion.MetasResponse{}
