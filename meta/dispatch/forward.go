@@ -49,7 +49,7 @@ type Call struct {
 // returned by Serve, or ErrUnanswered, or an error with the code fault.Unavailable. lost reports that an
 // earlier attempt of a repeatable call may have been executed.
 func (d *Dispatcher) OnLeader(ctx context.Context, c Call) (lost bool, err error) {
-	awaited, cancel := whileAwaited(ctx)
+	awaited, cancel := withSenderDeadline(ctx)
 	defer cancel()
 	for {
 		changed := d.Group.Changed()

@@ -7,7 +7,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-type patienceKey struct{}
+type senderDeadlineKey struct{}
 
 // WithPatience records in ctx how long the sender of a request waits for the reply. OnLeader starts no
 // further attempt after that time, because the sender may already have retried on another server and sent a
@@ -20,12 +20,12 @@ func WithPatience(ctx context.Context, h *frame.Header) context.Context {
 	if !h.Reroutes || h.TimeoutMS <= 0 {
 		return ctx
 	}
-	return context.WithValue(ctx, patienceKey{}, time.Now().Add(time.Duration(h.TimeoutMS)*time.Millisecond))
+	return context.WithValue(ctx, senderDeadlineKey{}, time.Now().Add(time.Duration(h.TimeoutMS)*time.Millisecond))
 }
 
-// whileAwaited returns a context that is also cancelled when the sender's timeout expires.
-func whileAwaited(ctx context.Context) (context.Context, context.CancelFunc) {
-	if until, known := ctx.Value(patienceKey{}).(time.Time); known {
+// withSenderDeadline returns a context that is also cancelled when the sender's timeout expires.
+func withSenderDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
+	if until, known := ctx.Value(senderDeadlineKey{}).(time.Time); known {
 		return context.WithDeadline(ctx, until)
 	}
 	return context.WithCancel(ctx)

@@ -20,7 +20,7 @@ func TestWhoseTimeoutIsBelieved(t *testing.T) {
 		ctx := WithPatience(t.Context(), &tc.header)
 		_, cutShort := ctx.Deadline()
 		require.False(t, cutShort, name)
-		awaited, cancel := whileAwaited(ctx)
+		awaited, cancel := withSenderDeadline(ctx)
 		_, ends := awaited.Deadline()
 		cancel()
 		require.Equal(t, tc.want, ends, name)
