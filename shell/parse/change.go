@@ -48,10 +48,10 @@ func (r *statementReader) follows(word string) bool {
 
 func (r *statementReader) isChange() bool { return r.follows("set") || r.follows("from") }
 
-// changeGoesOn reports whether the line next continues an update or delete, even though it may look like a
+// changeContinues reports whether the line next continues an update or delete, even though it may look like a
 // command. Fields can have the same names as commands, such as count and version, and a missing comma before
 // such a field must not cut off the where clause.
-func (r *statementReader) changeGoesOn(next string) bool {
+func (r *statementReader) changeContinues(next string) bool {
 	if r.last == "" || !r.isChange() {
 		return false
 	}

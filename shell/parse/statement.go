@@ -136,7 +136,7 @@ func (r *statementReader) skipToWord() bool {
 			return rest != "" && rest[0] != ';'
 		}
 		goesOn := openLine.MatchString(r.last) || clauseStart.MatchString(rest) || emptyLine.MatchString(rest)
-		if len(r.words) > 0 && !goesOn && !r.changeGoesOn(rest) {
+		if len(r.words) > 0 && !goesOn && !r.changeContinues(rest) {
 			return false
 		}
 		r.at++
