@@ -29,14 +29,14 @@ func checkCreation(ctx context.Context, c *cli.Run, p *cli.Plan, name string, o 
 	if err := checkReplicaCount(c, o.Replicas); err != nil {
 		return err
 	}
-	t := underway(ctx, c, name)
+	t := findLiveTable(ctx, c, name)
 	if t == nil {
 		p.Unchecked = "whether the name is allowed, and whether enough nodes are in service"
 		return nil
 	}
 	o = onlyAsGiven(c, o, t)
 	shape := plural.Count(t.Partitions, "partition") + " of " + plural.Count(t.Replicas, "replica")
-	if o.FailIfExists || !isAsAsked(t, o) {
+	if o.FailIfExists || !matchesRequest(t, o) {
 		return c.WouldFail(fmt.Sprintf("table %s exists with %s and the model %s", cli.Quoted(name), shape, t.Model()), "table show "+cli.AsWord(name)+" describes it")
 	}
 	if differences := o.Differences(*t); len(differences) > 0 {
@@ -103,7 +103,7 @@ func createTable(ctx context.Context, c *cli.Run, name string, o admin.CreateOpt
 		return err
 	})
 	if errors.Is(err, client.ErrTimeout) {
-		if t := underway(ctx, c, name); t != nil && isAsAsked(t, o) {
+		if t := findLiveTable(ctx, c, name); t != nil && matchesRequest(t, o) {
 			id, err = t.ID, nil
 		}
 	}
@@ -113,7 +113,7 @@ func createTable(ctx context.Context, c *cli.Run, name string, o admin.CreateOpt
 	ready := func(ctx context.Context, a *admin.Admin) error { return a.WaitReady(ctx, name) }
 	err = c.AdministerFor(ctx, wholeTimeout, ready)
 	if errors.Is(err, client.ErrTimeout) {
-		if t := underway(ctx, c, name); t != nil && t.Status == admin.StatusAvailable {
+		if t := findLiveTable(ctx, c, name); t != nil && t.Status == admin.StatusAvailable {
 			return id, false, nil
 		}
 		err = c.AdministerFor(ctx, createTimeout, ready)
@@ -121,9 +121,9 @@ func createTable(ctx context.Context, c *cli.Run, name string, o admin.CreateOpt
 	return id, err == nil, unfinished(ctx, c, name, err)
 }
 
-// isAsAsked reports whether t has the partition count, replica count and model requested in o. Other settings
+// matchesRequest reports whether t has the partition count, replica count and model requested in o. Other settings
 // are not compared.
-func isAsAsked(t *admin.Table, o admin.CreateOptions) bool {
+func matchesRequest(t *admin.Table, o admin.CreateOptions) bool {
 	return t.Partitions == o.Partitions && t.Replicas == o.Replicas &&
 		t.Model() == cmp.Or(o.Envs[setting.ModelName], cli.ModelRecords)
 }
@@ -137,9 +137,9 @@ func listTables(ctx context.Context, c *cli.Run, s admin.Status) (tables []admin
 	return tables, err
 }
 
-// underway returns the table with the given name in any state except dropped. It returns nil if there is no
+// findLiveTable returns the table with the given name in any state except dropped. It returns nil if there is no
 // such table or the lookup fails.
-func underway(ctx context.Context, c *cli.Run, name string) (found *admin.Table) {
+func findLiveTable(ctx context.Context, c *cli.Run, name string) (found *admin.Table) {
 	tables, _ := listTables(ctx, c, admin.StatusUnknown)
 	for _, t := range tables {
 		if t.Name == name && t.Status != admin.StatusDropped {
@@ -159,7 +159,7 @@ func unfinished(ctx context.Context, c *cli.Run, name string, err error) error {
 			Cause: "its partitions made no progress for a minute, so the meta servers dropped the table",
 			Try:   "run doctor and node list to find the problem with the replica servers, then create the table again"}
 	case errors.Is(err, client.ErrTimeout) && ctx.Err() == nil:
-		if t := underway(ctx, c, name); t != nil {
+		if t := findLiveTable(ctx, c, name); t != nil {
 			return &cli.Refusal{Exit: cli.ExitInDoubt, Code: "UNFINISHED", What: "create table " + cli.Quoted(name),
 				Cause: fmt.Sprintf(
 					"the table is %s, and not all of its replicas are running yet; creation continues in the background", t.Status),

@@ -68,7 +68,7 @@ func afterTable(run func(context.Context, *cli.Run) error) func(context.Context,
 		}
 		// A word without a dot before a known setting is treated as a table name even if no such table exists, so
 		// that a misspelt name cannot change the current table instead.
-		if setting.Find(c.Text(1)) != nil && !strings.Contains(c.Text(0), ".") || underway(ctx, c, c.Text(0)) != nil {
+		if setting.Find(c.Text(1)) != nil && !strings.Contains(c.Text(0), ".") || findLiveTable(ctx, c, c.Text(0)) != nil {
 			c.NamesTable(c.Text(0))
 			defer c.Session.UseTable(c.Text(0))()
 			c.Args = c.Args[1:]
@@ -157,7 +157,7 @@ func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []str
 	case envs[table][first] != "":
 	case isTable && !hasAny && c.TableIsDefault():
 		return first, keys[1:], nil
-	case isTable && ((c.Session.Interactive && !given) || losesForGood(envs[table], keys)):
+	case isTable && ((c.Session.Interactive && !given) || causesPermanentLoss(envs[table], keys)):
 		command := "envs del " + strings.Join(cli.Mapped(keys[1:], cli.AsWord), " ") + " --table "
 		return "", nil, &cli.UsageError{
 			Text: fmt.Sprintf("%q is a table, but %q is in use", first, table),
@@ -174,15 +174,15 @@ func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []str
 	return table, keys, nil
 }
 
-// losesForGood reports whether deleting the settings keys would cause a loss that setting them again cannot
+// causesPermanentLoss reports whether deleting the settings keys would cause a loss that setting them again cannot
 // undo: removing records, or disabling a change feed, an index or a protection.
-func losesForGood(envs map[string]string, keys []string) bool {
+func causesPermanentLoss(envs map[string]string, keys []string) bool {
 	named := func(key string) bool { return slices.Contains(keys, key) }
 	// even if it does not parse: it may come from a later release
 	if named(setting.RecordIndexesName) && envs[setting.RecordIndexesName] != "" {
 		return true
 	}
-	return len(endsWith(envs, named))+len(endedIndexes(envs, nil, named)) > 0 || removedBy(envs, nil, named) != ""
+	return len(disabledFeatures(envs, named))+len(endedIndexes(envs, nil, named)) > 0 || removedBy(envs, nil, named) != ""
 }
 
 func runDelEnvs(ctx context.Context, c *cli.Run) error {
@@ -194,7 +194,7 @@ func runDelEnvs(ctx context.Context, c *cli.Run) error {
 	named := func(key string) bool { return slices.Contains(keys, key) }
 	return onEnvs(ctx, c, "delete "+strings.Join(keys, ", "), nil, named, false, func(ctx context.Context, a *admin.Admin, table string) (string, error) {
 		hint, err := a.DelEnvs(ctx, table, keys...)
-		return envsGone(c, "del app envs succeed", hint), err
+		return deletedEnvsText(c, "del app envs succeed", hint), err
 	})
 }
 
@@ -218,13 +218,13 @@ func runClearEnvs(ctx context.Context, c *cli.Run) error {
 	below := func(key string) bool { return prefix == "" || strings.HasPrefix(key, prefix+".") }
 	return onEnvs(ctx, c, what, nil, below, true, func(ctx context.Context, a *admin.Admin, table string) (string, error) {
 		hint, err := a.ClearEnvs(ctx, table, prefix)
-		return envsGone(c, "clear app envs succeed", hint), err
+		return deletedEnvsText(c, "clear app envs succeed", hint), err
 	})
 }
 
-// envsGone formats the result of deleting settings. hint is the server's reply, which lists the deleted keys
+// deletedEnvsText formats the result of deleting settings. hint is the server's reply, which lists the deleted keys
 // one per line, and pegasus is the message for Pegasus-compatible output.
-func envsGone(c *cli.Run, pegasus, hint string) string {
+func deletedEnvsText(c *cli.Run, pegasus, hint string) string {
 	text := c.Wording("OK", pegasus)
 	if strings.HasPrefix(hint, "deleted keys") {
 		text = c.Wording("settings removed", pegasus)
@@ -250,7 +250,7 @@ func onEnvs(ctx context.Context, c *cli.Run, what string, sets map[string]string
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		t, err := a.GetTable(ctx, table)
 		p := cli.Plan{Act: what + " of table " + cli.Quoted(table), Radius: plural.Count(t.Partitions, "partition")}
-		ends = strings.Join(append(endsWith(t.Envs, deletes), endedIndexes(t.Envs, sets, deletes)...), "; ")
+		ends = strings.Join(append(disabledFeatures(t.Envs, deletes), endedIndexes(t.Envs, sets, deletes)...), "; ")
 		if ends != "" {
 			p.Radius += "; this ends " + ends
 		}
@@ -271,9 +271,9 @@ func onEnvs(ctx context.Context, c *cli.Run, what string, sets map[string]string
 	})
 }
 
-// endsWith describes the features and protections that a table loses if the settings matched by goes are
+// disabledFeatures describes the features and protections that a table loses if the settings matched by goes are
 // deleted. Restoring the settings later does not recover what was missed in the meantime.
-func endsWith(envs map[string]string, goes func(key string) bool) (ends []string) {
+func disabledFeatures(envs map[string]string, goes func(key string) bool) (ends []string) {
 	v, _ := setting.Parse(envs) // settings that fail to parse are not in effect
 	for _, d := range v.Duplicates {
 		if goes(setting.DuplicateTo) {

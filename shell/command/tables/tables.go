@@ -261,7 +261,7 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 	if allowed, err := c.Proceed(p); !allowed {
 		return err
 	}
-	before := underway(ctx, c, name) // the servers' reply does not show whether the table already existed
+	before := findLiveTable(ctx, c, name) // the servers' reply does not show whether the table already existed
 	id, whole, err := createToFit(ctx, c, name, onlyAsGiven(c, o, before))
 	if err != nil {
 		return err
@@ -441,7 +441,7 @@ func runRename(ctx context.Context, c *cli.Run) error {
 	if err := needsTable(ctx, c, c.Text(0)); err != nil {
 		return err
 	}
-	if c.FlagOn("dry_run") && underway(ctx, c, c.Text(1)) != nil {
+	if c.FlagOn("dry_run") && findLiveTable(ctx, c, c.Text(1)) != nil {
 		return fmt.Errorf("%s: %w", cli.Quoted(c.Text(1)), admin.ErrTableExists)
 	}
 	act := fmt.Sprintf("rename table %s to %s", cli.Quoted(c.Text(0)), cli.Quoted(c.Text(1)))
