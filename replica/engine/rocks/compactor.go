@@ -34,7 +34,7 @@ type compactor struct {
 	quiet     atomic.Bool   // lsm.View.Quiet
 	writtenAt time.Time     // accessed only by the maintainer
 	// look determines when to replan even though no table has changed.
-	look atomic.Pointer[nextLook]
+	look atomic.Pointer[replanTrigger]
 
 	mu      sync.Mutex
 	ended   *sync.Cond // signalled when a job ends
@@ -48,9 +48,9 @@ type compactor struct {
 	backoff time.Duration
 }
 
-// nextLook holds the conditions for replanning: a time, a clock value and a read count. Reaching any of them
+// replanTrigger holds the conditions for replanning: a time, a clock value and a read count. Reaching any of them
 // triggers a new plan.
-type nextLook struct {
+type replanTrigger struct {
 	at    time.Time
 	clock uint32 // 0 means never
 	reads uint64
@@ -69,7 +69,7 @@ func (c *compactor) init(s *store) {
 	c.s, c.ended, c.jobs = s, sync.NewCond(&c.mu), map[*lsm.Job]context.CancelFunc{}
 	c.planner.TableBytes = s.opener.cfg.TableBytes
 	c.figures.Store(new(lsm.Figures))
-	c.look.Store(new(nextLook))
+	c.look.Store(new(replanTrigger))
 	c.allotted.Store(&allotment{jobs: float64(s.opener.cfg.Threads)})
 	if st := new(syscall.Stat_t); syscall.Stat(s.dir, st) == nil {
 		c.device = uint64(st.Dev) //nolint:unconvert // its type differs between systems
@@ -187,7 +187,7 @@ func (c *compactor) publishLocked(v lsm.View) {
 	v.Clock = c.s.clock()
 	f := c.planner.Figures(v)
 	c.figures.Store(&f)
-	look := &nextLook{at: v.Now.Add(lookInterval), clock: f.ExpiresAt, reads: v.Reads + readsPerLook}
+	look := &replanTrigger{at: v.Now.Add(lookInterval), clock: f.ExpiresAt, reads: v.Reads + readsPerLook}
 	for _, at := range []time.Time{c.retryAt, c.planner.PausedUntil()} {
 		if at.After(v.Now) && at.Before(look.at) {
 			look.at = at

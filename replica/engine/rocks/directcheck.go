@@ -34,7 +34,8 @@ func (d *direct) confirmed(v *directView, k, value []byte, found bool) bool {
 	// Rule out a race: a concurrent write would be in a memtable or would have started a new epoch, and a bulk
 	// load would have closed the view.
 	if _, unchanged := d.probe(v, k); unchanged && d.view.Load() == v {
-		d.distrust(fmt.Errorf("%s: a direct get of stored key %x returned %s, but RocksDB returned %s", d.s.dir, k,
+		d.disableAfterMismatch(fmt.Errorf("%s: a direct get of stored key %x returned %s, but RocksDB returned %s", d.s.dir,
+			k,
 			describeAnswer(value, found), describeAnswer(want, exists)))
 	}
 	return false
@@ -65,7 +66,7 @@ func (w *walk) confirmed(p *engine.Page) bool {
 		}
 	}
 	if d.view.Load() == w.sn.view { // otherwise the clock may have been set back
-		d.distrust(fmt.Errorf("%s: a direct scan differs from RocksDB's iterator at stored key %x", d.s.dir, k))
+		d.disableAfterMismatch(fmt.Errorf("%s: a direct scan differs from RocksDB's iterator at stored key %x", d.s.dir, k))
 	}
 	return false
 }
@@ -108,7 +109,7 @@ func (d *direct) mayBeDropped(k, value []byte) bool {
 }
 
 // distrust disables direct reads until the database is reopened, and reports the difference.
-func (d *direct) distrust(difference error) {
+func (d *direct) disableAfterMismatch(difference error) {
 	d.suspend()
 	d.s.opener.directMismatches.Add(1)
 	if d.misread != nil {
