@@ -41,9 +41,9 @@ func (c *Core) saveSynced() uint64 {
 	return c.saveCount + uint64(len(c.saves))
 }
 
-// tellsTooEarly reports whether m would reveal the commit of a membership change before that commit is
+// revealsUnsyncedCommit reports whether m would reveal the commit of a membership change before that commit is
 // durable on this replica.
-func (c *Core) tellsTooEarly(m *proto.Message) bool {
+func (c *Core) revealsUnsyncedCommit(m *proto.Message) bool {
 	return c.saveCount < c.syncedAfter && m.Commit >= c.unsynced
 }
 

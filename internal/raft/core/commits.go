@@ -24,7 +24,7 @@ func (c *Core) holdCommit(m *proto.Message) bool {
 	case len(m.Entries) == 0 && c.acknowledged && !awaited:
 		p.held, c.out.HoldsCommit = *m, true
 		return true
-	case c.travelsQuietly(p, m):
+	case c.mayOmitCommit(p, m):
 		m.Commit = p.told
 	default:
 		p.told, p.held = m.Commit, proto.Message{}
@@ -32,10 +32,10 @@ func (c *Core) holdCommit(m *proto.Message) bool {
 	return false
 }
 
-// travelsQuietly reports whether an append may carry the commit index that was last sent to its receiver,
+// mayOmitCommit reports whether an append may carry the commit index that was last sent to its receiver,
 // instead of the current one. That index must cover every membership change in the log, because a follower
 // that receives a change must know that the previous change is committed.
-func (c *Core) travelsQuietly(p *peer, m *proto.Message) bool {
+func (c *Core) mayOmitCommit(p *peer, m *proto.Message) bool {
 	small := len(m.Entries) == 1 && len(m.Entries[0].Cmd) <= maxQuietBytes
 	toldLater := p.holds() && min(p.held.Commit, p.held.Index) == m.Commit
 	return small && toldLater && p.told >= max(c.termStart, c.announced)

@@ -95,7 +95,7 @@ type Core struct {
 	snapshots
 	backlogs
 	stalls
-	suspicions
+	persistentFaults
 }
 
 // peer is another replica of the group.
@@ -173,7 +173,7 @@ func (c *Core) Step(now Conditions, from proto.Target, m *proto.Message) error {
 		c.hearPulseReply(m)
 		return nil
 	case proto.MsgStarted:
-		c.welcome(m.From)
+		c.handleStarted(m.From)
 	default:
 		if !c.admits(m) || !c.fitsLog(m) || c.handsOverFor(m) {
 			return nil
@@ -314,7 +314,7 @@ func (c *Core) envelope(m proto.Message) (Envelope, bool) {
 func (c *Core) send(m proto.Message) {
 	switch e, ok := c.envelope(m); {
 	case !ok || c.now.Stalled:
-	case c.tellsTooEarly(&m):
+	case c.revealsUnsyncedCommit(&m):
 		last := &c.saves[len(c.saves)-1]
 		last.addressed = append(last.addressed, e)
 	default:

@@ -31,9 +31,9 @@ type elections struct {
 	// silence counts the ticks since the last message from a leader. timeout is the number of ticks until the
 	// next campaign.
 	silence, timeout int
-	// patience is the minimum election timeout in ticks. It is ElectionTicks, or more if the leader's
+	// minTimeout is the minimum election timeout in ticks. It is ElectionTicks, or more if the leader's
 	// heartbeats are too infrequent for that value.
-	patience int
+	minTimeout int
 	// eager is set on the lowest-numbered member of a new group until it has seen an election.
 	eager bool
 }
@@ -41,7 +41,7 @@ type elections struct {
 // beginElections starts the election timer. A new group cannot have a live leader, so its lowest-numbered
 // member campaigns immediately, and again whenever another member announces that it has started.
 func (c *Core) beginElections(stored Stored) {
-	c.patience = c.cfg.ElectionTicks
+	c.minTimeout = c.cfg.ElectionTicks
 	c.resetTimeout()
 	if !stored.New {
 		c.promised = stored.Promised
@@ -60,7 +60,7 @@ func (c *Core) beginElections(stored Stored) {
 }
 
 // welcome handles MsgStarted by resending the messages that an initial member missed because it started late.
-func (c *Core) welcome(id uint64) {
+func (c *Core) handleStarted(id uint64) {
 	if !c.leads() {
 		c.campaignEarly()
 		return
@@ -75,13 +75,14 @@ func (c *Core) campaignEarly() {
 	}
 }
 
-func (c *Core) resetTimeout() { c.timeout = c.patience + c.random.IntN(c.cfg.ElectionTicks) }
+func (c *Core) resetTimeout() { c.timeout = c.minTimeout + c.random.IntN(c.cfg.ElectionTicks) }
 
 // adaptTo extends the election timeout to more than two heartbeat intervals of the leader that sent m, whose
 // configuration may differ.
 func (c *Core) adaptTo(m *proto.Message) {
-	if patience := max(c.cfg.ElectionTicks, int(2*min(m.HeartbeatInterval(), maxHeartbeatInterval)/c.cfg.Tick)+1); patience != c.patience {
-		c.patience = patience
+	if minTimeout := max(c.cfg.ElectionTicks,
+		int(2*min(m.HeartbeatInterval(), maxHeartbeatInterval)/c.cfg.Tick)+1); minTimeout != c.minTimeout {
+		c.minTimeout = minTimeout
 		c.resetTimeout()
 	}
 }
@@ -90,7 +91,7 @@ func (c *Core) adaptTo(m *proto.Message) {
 func (c *Core) tickFollower() {
 	c.silence++
 	c.timeout--
-	c.asleep = c.asleep && c.silence < c.patience
+	c.asleep = c.asleep && c.silence < c.minTimeout
 	switch {
 	case c.eager:
 		c.campaignEarly()
@@ -115,7 +116,7 @@ func (c *Core) standBackTicks() int {
 	for i := range c.peers {
 		longer = max(longer, c.peers[i].lease-c.ownLease())
 	}
-	return standBack*c.patience + int(2*min(longer, maxHeartbeatInterval)/c.cfg.Tick)
+	return standBack*c.minTimeout + int(2*min(longer, maxHeartbeatInterval)/c.cfg.Tick)
 }
 
 // admits reports whether the replica should process m. It returns false for election messages that the
@@ -133,12 +134,12 @@ func (c *Core) admits(m *proto.Message) bool {
 			return false
 		}
 		// An unfit candidate with a shorter timeout must not pre-empt this replica's own campaign.
-		if m.Kind == proto.MsgPreVote && m.Unfit && c.silence < c.patience+c.cfg.ElectionTicks {
+		if m.Kind == proto.MsgPreVote && m.Unfit && c.silence < c.minTimeout+c.cfg.ElectionTicks {
 			return false
 		}
 		// The library ignores candidates while it has a known leader. The candidate's timer may be up to one tick
 		// ahead.
-		if c.silence >= c.patience-1 {
+		if c.silence >= c.minTimeout-1 {
 			_ = c.node.ForgetLeader()
 		}
 	}

@@ -46,7 +46,7 @@ func (c *Core) tickLeader(pulse bool) {
 		c.repeatTakeOver()
 		if c.leads() {
 			c.eachFollower(c.measurePace)
-			c.makeWayIfStalled()
+			c.resignIfStalled()
 		}
 		if c.quiet++; c.quiet >= idleElections*c.cfg.ElectionTicks && c.quiet%c.cfg.ElectionTicks == 0 && c.settled() {
 			c.asleep = true

@@ -73,9 +73,9 @@ func (c *Core) unfit() bool {
 	return c.now.Unfit || c.now.Time.Before(c.abstainUntil) || c.applyStall.ticksAt(c.applied.Index) >= c.stallTicks()
 }
 
-// makeWayIfStalled gives up leadership if committing or applying has stalled and another replica would do
+// resignIfStalled gives up leadership if committing or applying has stalled and another replica would do
 // better. It runs at each tick of a leader that is awake.
-func (c *Core) makeWayIfStalled() {
+func (c *Core) resignIfStalled() {
 	c.led++
 	successor := c.overtaker()
 	c.unreached = countIf(c.unreached, c.commitStall.ticks > 0 && c.othersCouldCommit())
@@ -152,18 +152,19 @@ func (c *Core) abstain(reason string) {
 // would require a follower with the complete log. Without the order, the shard would have to wait for the
 // longest of its followers' election timeouts.
 func (c *Core) resign() {
-	var heir, longest uint64
+	var successorID, longest uint64
 	for i := range c.peers {
 		p := &c.peers[i]
-		if _, votes := c.members.Voting[p.id]; votes && !p.unfit && c.heardLately(p) && (heir == 0 || c.match(p.id) > longest) {
-			heir, longest = p.id, c.match(p.id)
+		if _, votes := c.members.Voting[p.id]; votes && !p.unfit && c.heardLately(p) &&
+			(successorID == 0 || c.match(p.id) > longest) {
+			successorID, longest = p.id, c.match(p.id)
 		}
 	}
 	c.barred = max(c.barred, c.state.Term)
 	c.revokeLease()
 	c.stepDown()
-	if heir != 0 {
-		c.send(proto.Message{Kind: proto.MsgTakeOver, To: heir, Term: c.state.Term})
+	if successorID != 0 {
+		c.send(proto.Message{Kind: proto.MsgTakeOver, To: successorID, Term: c.state.Term})
 	}
 }
 

@@ -47,7 +47,7 @@ const (
 
 // suspicions tracks problems that are acted on only if they persist. A single bad message may come from
 // outside the group, whereas a real leader keeps resending.
-type suspicions struct{ unreadable, disputed, short streak }
+type persistentFaults struct{ unreadable, disputed, short streak }
 
 type streak struct{ first, last time.Time }
 
