@@ -75,7 +75,7 @@ func findHeader(in *textfile.Reader, m *mapper) (*header, error) {
 		candidates = string(cmp.Or(m.Delimiter, '\t'))
 	}
 	search := headerSearch{m: m}
-	for search.goesOn() {
+	for search.continues() {
 		atStart := len(search.titles) == 0
 		line, err := in.Line(maxHeader)
 		switch {
@@ -160,7 +160,7 @@ func readHeader(in *textfile.Reader, line textfile.Piece, s splitter, m *mapper)
 	if err != nil {
 		return nil, err
 	}
-	giveBack(in, whole, len(line.Text), line.End)
+	unreadExtraLines(in, whole, len(line.Text), line.End)
 	h := &header{splitter: s, row: row{line: line.Line, text: whole.Text}}
 	if fault != nil {
 		return h, nil //nolint:nilerr // a line that is no row is a title, not a failure
@@ -172,7 +172,7 @@ func readHeader(in *textfile.Reader, line textfile.Piece, s splitter, m *mapper)
 		h.allowForRowNames(in, m)
 	}
 	width := len(h.cells)
-	if m.inventsNames() {
+	if m.generatesNames() {
 		width = len(s.spans)
 	}
 	h.nameColumns(m, width)

@@ -107,8 +107,8 @@ type dialect struct {
 	delimiter byte
 	outline   outline
 	header    outlineRow
-	// merits is the dialect's score. Scores are compared lexicographically, and the greater one wins.
-	merits []int64
+	// score is the dialect's score. Scores are compared lexicographically, and the greater one wins.
+	score []int64
 }
 
 func newDialect(delimiter byte, o outline, m *mapper) dialect {
@@ -120,7 +120,7 @@ func newDialect(delimiter byte, o outline, m *mapper) dialect {
 	for _, merit := range []bool{
 		len(h.cells) > 0,
 		h.width > 1,
-		h.keyPlace(m) >= 0,
+		h.keyIndex(m) >= 0,
 		m.prefers(delimiter),
 		fitting == len(below) && !h.hasValues() && o.headsValues(at),
 		2*fitting > len(below),
@@ -129,9 +129,9 @@ func newDialect(delimiter byte, o outline, m *mapper) dialect {
 		if merit {
 			points = 1
 		}
-		d.merits = append(d.merits, points)
+		d.score = append(d.score, points)
 	}
-	d.merits = append(d.merits, -h.line, int64(fitting-len(below)))
+	d.score = append(d.score, -h.line, int64(fitting-len(below)))
 	return d
 }
 
@@ -140,9 +140,9 @@ func chooseDialect(lines []textfile.Piece, candidates string, m *mapper) (dialec
 	for _, delimiter := range []byte(candidates) {
 		all = append(all, newDialect(delimiter, outlineOf(lines, m.headerSplitter(delimiter), candidates), m))
 	}
-	slices.SortStableFunc(all, func(a, b dialect) int { return slices.Compare(b.merits, a.merits) })
+	slices.SortStableFunc(all, func(a, b dialect) int { return slices.Compare(b.score, a.score) })
 	best := all[0]
-	if len(all) > 1 && best.header.width > 1 && slices.Equal(best.merits, all[1].merits) {
+	if len(all) > 1 && best.header.width > 1 && slices.Equal(best.score, all[1].score) {
 		return best, errTwoDelimiters(best.header.line, best.delimiter, all[1].delimiter)
 	}
 	return best, nil

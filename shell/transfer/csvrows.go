@@ -113,7 +113,7 @@ func (r *csvRows) nextRow() (textfile.Piece, error) {
 		if r.backslashes {
 			return whole, malformed(whole.Line, whole.Text, plainEscapeFault(fault))
 		}
-		first := giveBack(r.in, whole, len(line.Text), line.End)
+		first := unreadExtraLines(r.in, whole, len(line.Text), line.End)
 		return first, malformed(first.Line, first.Text, fault)
 	}
 }

@@ -31,9 +31,9 @@ type splitter struct {
 	spans []span
 	at    int // offset at which scan continues
 	open  int // start of the quoted cell that scan is in; 0 if none
-	// goesOn is true if the line ends with a carriage return that is part of its last cell, so the row
+	// continues is true if the line ends with a carriage return that is part of its last cell, so the row
 	// continues.
-	goesOn bool
+	continues bool
 	// inQuotes is true if escapedCell has read an opening quote but not yet the closing one.
 	inQuotes bool
 	closed   int // offset of the last closing quote that escapedCell has read
@@ -68,7 +68,7 @@ func (s *splitter) split(text []byte) error {
 }
 
 func (s *splitter) reset() {
-	s.spans, s.at, s.open, s.closed, s.goesOn, s.inQuotes = s.spans[:0], 0, 0, 0, false, false
+	s.spans, s.at, s.open, s.closed, s.continues, s.inQuotes = s.spans[:0], 0, 0, 0, false, false
 }
 
 func (s *splitter) scan(text []byte) error {
@@ -171,7 +171,7 @@ func (s *splitter) filled(text []byte) int {
 }
 
 // splitRow splits the row that starts with the line first, reading more lines while a quoted cell is open. It
-// returns everything that it has read as one piece, which can be passed to giveBack. fault is set if the text
+// returns everything that it has read as one piece, which can be passed to unreadExtraLines. fault is set if the text
 // is not a valid row, and err if the file cannot be read.
 func (s *splitter) splitRow(in *textfile.Reader, first textfile.Piece) (whole textfile.Piece, fault, err error) {
 	s.reset()
@@ -181,7 +181,7 @@ func (s *splitter) splitRow(in *textfile.Reader, first textfile.Piece) (whole te
 		if s.onlyLineFeeds && whole.End == "\r\n" {
 			whole.Text, whole.End = append(whole.Text, '\r'), "\n"
 		}
-		s.goesOn = s.onlyLineFeeds && whole.End == "\r"
+		s.continues = s.onlyLineFeeds && whole.End == "\r"
 		if fault = s.scan(whole.Text); !errors.Is(fault, errOpenQuote) {
 			return whole, fault, nil
 		}
@@ -207,10 +207,10 @@ func (s *splitter) splitRow(in *textfile.Reader, first textfile.Piece) (whole te
 	}
 }
 
-// giveBack returns the first line of whole and unreads the remaining lines. n is the length of the first
+// unreadExtraLines returns the first line of whole and unreads the remaining lines. n is the length of the first
 // line, and end is its line ending. This way a stray quote causes only one row to be rejected, rather than
 // every row up to the next quote.
-func giveBack(in *textfile.Reader, whole textfile.Piece, n int, end string) textfile.Piece {
+func unreadExtraLines(in *textfile.Reader, whole textfile.Piece, n int, end string) textfile.Piece {
 	if len(whole.Text) > n && len(whole.Text) >= n+len(end) {
 		in.Unread(textfile.Piece{Line: whole.Line + 1, Text: whole.Text[n+len(end):], End: whole.End})
 	}

@@ -11,7 +11,7 @@ type headerSearch struct {
 	closest *header
 }
 
-func (s *headerSearch) goesOn() bool {
+func (s *headerSearch) continues() bool {
 	return len(s.titles) == 0 || (s.m.HeaderLine == 0 && len(s.titles) < maxTitleLines)
 }
 

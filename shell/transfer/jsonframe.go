@@ -55,7 +55,7 @@ func (f *jsonFramer) next() error {
 		if done || !f.piece.More && (wholeLine || f.depth == 0) {
 			return nil
 		}
-		if goesOn, err := f.advanceInDocument(); !goesOn {
+		if continues, err := f.advanceInDocument(); !continues {
 			return err
 		}
 	}
@@ -74,7 +74,7 @@ func (f *jsonFramer) advanceInDocument() (bool, error) {
 	}
 	if err := f.advance(); err != nil {
 		if errors.Is(err, io.EOF) {
-			f.giveBackDoubted()
+			f.unreadPossibleDocuments()
 			return false, nil // the parser will report what is missing
 		}
 		return false, err
@@ -84,7 +84,7 @@ func (f *jsonFramer) advanceInDocument() (bool, error) {
 	}
 	if bytes.HasPrefix(f.piece.Text, []byte("{")) && (f.array == 0 || f.fault != nil) {
 		if !f.expectsValue() {
-			f.giveBackDoubted()
+			f.unreadPossibleDocuments()
 			return false, nil
 		}
 		if f.doubtAt == 0 {
@@ -101,9 +101,9 @@ func (f *jsonFramer) expectsValue() bool {
 	return f.fault == nil && bytes.ContainsAny(text[len(text)-1:], ",[:")
 }
 
-// giveBackDoubted truncates a malformed document before the first continuation line that starts with a brace,
+// unreadPossibleDocuments truncates a malformed document before the first continuation line that starts with a brace,
 // and unreads the rest, which may contain separate documents.
-func (f *jsonFramer) giveBackDoubted() {
+func (f *jsonFramer) unreadPossibleDocuments() {
 	if f.doubtAt == 0 {
 		return
 	}

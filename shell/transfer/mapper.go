@@ -68,7 +68,7 @@ func newMapper(o Options, f Format) *mapper {
 		m.value = m.want(o.Value, "value", "--value_column")
 		m.needed = append(m.needed, m.value)
 	}
-	set, expires, ttl := m.unlessNamed("set"), m.unlessNamed("expires"), m.unlessNamed("ttl_seconds")
+	set, expires, ttl := m.exportColumnName("set"), m.exportColumnName("expires"), m.exportColumnName("ttl_seconds")
 	if o.Model == setting.ModelBins && !f.isJSON() { // export never writes bins as CSV, so its column names do not apply
 		if expires, ttl = "", ""; o.Set != "" {
 			set = ""
@@ -97,9 +97,9 @@ func (m *mapper) want(name, usual, flag string) *wanted {
 	return w
 }
 
-// unlessNamed returns name, one of export's column names, or "" if the user has named the columns. In that
+// exportColumnName returns name, one of export's column names, or "" if the user has named the columns. In that
 // case the file is not an export, and a column called expires, for example, is ordinary data.
-func (m *mapper) unlessNamed(name string) string {
+func (m *mapper) exportColumnName(name string) string {
 	if m.named() {
 		return ""
 	}

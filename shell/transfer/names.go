@@ -14,9 +14,9 @@ import (
 // counted from 1.
 const unnamedPrefix = "column"
 
-// inventsNames reports whether names are generated for unnamed and repeated columns. It is false with
+// generatesNames reports whether names are generated for unnamed and repeated columns. It is false with
 // --column_names, where an empty name omits the column.
-func (m *mapper) inventsNames() bool { return m.takesAll() && len(m.ColumnNames) == 0 }
+func (m *mapper) generatesNames() bool { return m.takesAll() && len(m.ColumnNames) == 0 }
 
 // nameColumns assigns the final names to the header's columns, and adds unnamed columns until there are width
 // of them. It then counts how many of the required columns are present.
@@ -31,7 +31,7 @@ func (h *header) nameColumns(m *mapper, width int) {
 		switch {
 		case c.name == "":
 			named = h.unnamedColumn(m, i)
-		case seen[c.name] && m.inventsNames() && !m.flagNames(c.column):
+		case seen[c.name] && m.generatesNames() && !m.flagNames(c.column):
 			named = h.newName(c.name)
 			named.note = fmt.Sprintf("column %d repeats the name %.60q, and is stored as %.70q", i+1, c.name, named.name)
 		}
@@ -64,7 +64,7 @@ func (h *header) widen(m *mapper, width int) {
 }
 
 func (h *header) unnamedColumn(m *mapper, i int) *column {
-	if !m.inventsNames() {
+	if !m.generatesNames() {
 		return &column{unnamed: true, note: fmt.Sprintf("column %d has no name and is not imported", i+1)}
 	}
 	c := h.newName(unnamedPrefix + strconv.Itoa(i+1))

@@ -80,7 +80,7 @@ func (s *splitter) escapedCell(text []byte) error {
 	}
 	cell := span{from: from, to: s.at}
 	switch {
-	case s.at == len(text) && s.goesOn:
+	case s.at == len(text) && s.continues:
 		s.open = from + 1
 		return errOpenQuote
 	case s.inQuotes:

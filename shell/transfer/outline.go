@@ -73,7 +73,7 @@ func (o outline) findHeader(m *mapper, withRivals bool) int {
 	for i, r := range o[:min(len(o), maxTitleLines)] {
 		switch {
 		case len(r.cells) < 2:
-		case r.keyPlace(m) >= 0 && (i == 0 || o.namesKey(i, m)):
+		case r.keyIndex(m) >= 0 && (i == 0 || o.namesKey(i, m)):
 			return i
 		case i == 0 || m.Header:
 		case o[:i].allSingle() && o.followsTitles(i):
@@ -87,7 +87,7 @@ func (o outline) findHeader(m *mapper, withRivals bool) int {
 	}
 	if len(o) > 0 && len(o[first].cells) == 1 { // a single-column list of keys can also have a title
 		for i, r := range o[:min(len(o), maxTitleLines)] {
-			if len(r.cells) == 1 && r.keyPlace(m) == 0 && (i == 0 || o.namesKey(i, m)) {
+			if len(r.cells) == 1 && r.keyIndex(m) == 0 && (i == 0 || o.namesKey(i, m)) {
 				return i
 			}
 		}
@@ -98,7 +98,7 @@ func (o outline) findHeader(m *mapper, withRivals bool) int {
 // namesKey reports whether row i, which contains a key column name such as ID, is the header. It could
 // instead be data: ID is also the code for Idaho.
 func (o outline) namesKey(i int, m *mapper) bool {
-	at := o[i].keyPlace(m)
+	at := o[i].keyIndex(m)
 	needsKey := !m.Document && m.KeyPrefix == ""
 	switch {
 	case fold(o[i].cells[at]) == recordHeader[0] && (i == 1 || needsKey): // hash_key is unlikely to occur as data
@@ -246,7 +246,7 @@ func (o outline) widest() (most int) {
 // later row could also be the header.
 func (o outline) settle(m *mapper) int64 {
 	chosen := o.header(m)
-	if o[chosen].keyPlace(m) < 0 {
+	if o[chosen].keyIndex(m) < 0 {
 		o.warnOfRivals(chosen, m)
 	} else if m.KeyPrefix == "" {
 		return o[chosen].line
@@ -254,13 +254,13 @@ func (o outline) settle(m *mapper) int64 {
 	if !o[:chosen].allSingle() || (len(o[chosen].cells) == 1 && !m.Header) {
 		m.countedSince(countsSettledHeaders)
 	}
-	if !m.Header && o[chosen].keyPlace(m) < 0 && o.looksLikeData(chosen) {
+	if !m.Header && o[chosen].keyIndex(m) < 0 && o.looksLikeData(chosen) {
 		m.warnOfDataAsHeader(o[chosen].line)
 	}
 	for i := chosen + 1; i < min(len(o), maxTitleLines) && !m.Header; i++ {
-		at := o[i].keyPlace(m)
+		at := o[i].keyIndex(m)
 		beginsData := i == chosen+1 && at == 0 // in this position, a header is at least as likely as a code
-		if at >= 0 && o[chosen].keyPlace(m) < 0 && !o[i].hasValues() && (beginsData || !o.isAmongCodes(i, at)) {
+		if at >= 0 && o[chosen].keyIndex(m) < 0 && !o[i].hasValues() && (beginsData || !o.isAmongCodes(i, at)) {
 			m.warnings.add(o[i].line, fmt.Sprintf("the row is stored as data; if it is the header, give %s %s",
 				m.key.flag, o[i].cells[at]))
 		}
@@ -293,8 +293,8 @@ func (r outlineRow) fits(other outlineRow) bool {
 	return other.width >= len(r.cells) && len(other.cells) <= r.width
 }
 
-// keyPlace returns the index of the first cell that is a usual key column name, or -1 if there is none.
-func (r outlineRow) keyPlace(m *mapper) int {
+// keyIndex returns the index of the first cell that is a usual key column name, or -1 if there is none.
+func (r outlineRow) keyIndex(m *mapper) int {
 	return slices.IndexFunc(r.cells, func(text string) bool {
 		return fold(text) == m.UsualKey() || (m.Document && slices.Contains(IDColumns, fold(text)))
 	})

@@ -27,7 +27,7 @@ type RedisKey struct {
 func (k *RedisKey) IsCopied() bool { return (k.Type == "string" || k.Type == "hash") && k.Fault == nil }
 
 // leave marks the key as not copied because of fault, and discards its records.
-func (k *RedisKey) leave(fault error) { k.Fault, k.Records, k.rest = fault, nil, "" }
+func (k *RedisKey) markUncopyable(fault error) { k.Fault, k.Records, k.rest = fault, nil, "" }
 
 // IsWhole reports whether all of the key's fields have been read. If not, RedisServer.NextFields returns
 // more.
@@ -201,14 +201,14 @@ func (r *RedisServer) receive(keys []RedisKey) (read, rest []RedisKey, err error
 func (r *RedisServer) findEmptyField(k *RedisKey) error {
 	found, err := redis.Bool(r.second.Do("HEXISTS", k.Name, ""))
 	if found {
-		k.leave(errEmptyField)
+		k.markUncopyable(errEmptyField)
 	}
 	return err
 }
 
 func (k *RedisKey) add(field, value []byte, expires time.Time) {
 	if record, err := redisRecord(k.Name, field, value, HashExpiry{Key: k.Expires, Field: expires}); err != nil {
-		k.leave(err)
+		k.markUncopyable(err)
 	} else if k.Fault == nil {
 		k.Records = append(k.Records, record)
 	}

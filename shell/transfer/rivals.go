@@ -11,9 +11,9 @@ import (
 // rows from being skipped as a preamble. A table and a preamble can have exactly the same shape, so the field
 // names of the documents already stored are checked first.
 
-// sureCaption matches labels that occur only in a preamble. Unlike caption, it excludes words that are also
+// preambleLabel matches labels that occur only in a preamble. Unlike caption, it excludes words that are also
 // column names, such as "date" and "author".
-var sureCaption = regexp.MustCompile(`(?i)(:| by| on| at| of| balance)$|^((export|print)(ed)?|generated|report)\b`)
+var preambleLabel = regexp.MustCompile(`(?i)(:| by| on| at| of| balance)$|^((export|print)(ed)?|generated|report)\b`)
 
 // statementLabel matches the labels of the period and totals above the rows of a bank statement.
 var statementLabel = regexp.MustCompile(`(?i)^(from|to|start|end|period|total)\b|\bbalance\b`)
@@ -25,7 +25,7 @@ func (o outline) rivalOf(first, i int, m *mapper) int {
 		return o.chooseByFields(first, i, o[first].outranks(o[i:]), m)
 	}
 	for top := i - 1; top >= first; top-- {
-		belowCaption := o[top].afterGap && sureCaption.MatchString(o[first].cell(0))
+		belowCaption := o[top].afterGap && preambleLabel.MatchString(o[first].cell(0))
 		begins := top == first || belowCaption || o[first:top].mostFilled() < o[top].filled()
 		if begins && o[top:i].isTable(o[i:]) {
 			endsInSight := len(o) < outlineRows // otherwise there are too many rows below for them to be a summary
@@ -114,12 +114,12 @@ const longestSummary = 3
 // describes reports whether the table o is only a preamble for the rows in below, like the balances at the
 // top of a bank statement.
 func (o outline) describes(below outline) bool {
-	hasCaption := sureCaption.MatchString(o[0].cell(0)) && !o[1:].columnHasOnly(0, isValue)
+	hasCaption := preambleLabel.MatchString(o[0].cell(0)) && !o[1:].columnHasOnly(0, isValue)
 	longest := len(o) - 1
 	if longest > 2 {
 		longest *= longestSummary
 	}
-	isLabel := func(text string) bool { return sureCaption.MatchString(text) || statementLabel.MatchString(text) }
+	isLabel := func(text string) bool { return preambleLabel.MatchString(text) || statementLabel.MatchString(text) }
 	return hasCaption || o[1:].columnHasOnly(0, isLabel) || len(below)-1 > longest
 }
 

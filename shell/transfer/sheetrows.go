@@ -82,7 +82,7 @@ func (r *sheetRows) findHeader() (*header, error) {
 		return r.guessHeader()
 	}
 	search := headerSearch{m: r.m}
-	for search.goesOn() && r.peek(0) {
+	for search.continues() && r.peek(0) {
 		h := r.headerOf(r.ahead[0])
 		if len(r.m.ColumnNames) > 0 {
 			given := headerOf(r.m.ColumnNames, h.line, r.m)
