@@ -35,7 +35,7 @@ type Queue struct {
 // Add takes ownership of a deleted file that is open for writing. The file is simply closed if it is small,
 // if its disk is low on space, or if it is still accessible through another link or descriptor.
 func (q *Queue) Add(f *os.File) {
-	if !worthSteps(f) || !q.push(f) {
+	if !shouldFreeGradually(f) || !q.push(f) {
 		_ = f.Close() // the contents are no longer needed
 	}
 }

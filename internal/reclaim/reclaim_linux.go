@@ -8,7 +8,7 @@ import (
 	"github.com/arionkv/arion/internal/env/fsys"
 )
 
-func worthSteps(f *os.File) bool {
+func shouldFreeGradually(f *os.File) bool {
 	var file unix.Stat_t
 	if unix.Fstat(int(f.Fd()), &file) != nil || file.Size <= StepBytes {
 		return false
