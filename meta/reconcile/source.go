@@ -25,12 +25,12 @@ const (
 	// answerTime is the extra time that a call waits for the reply, beyond the replica server's time limit for
 	// reading.
 	answerTime = time.Minute
-	// verdictLife is how long the result of a verification stays valid. A leader whose verification failed is
+	// verdictTTL is how long the result of a verification stays valid. A leader whose verification failed is
 	// checked again after this time.
-	verdictLife = 15 * time.Second
-	// completeVerdictLife is how long the result of a complete, successful verification stays valid. It is long
+	verdictTTL = 15 * time.Second
+	// completeVerdictTTL is how long the result of a complete, successful verification stays valid. It is long
 	// because the replacement may have to wait for other copies first.
-	completeVerdictLife = 24 * time.Hour
+	completeVerdictTTL = 24 * time.Hour
 )
 
 // source identifies a shard's leader in one term, whose data is verified before another replica's data is
@@ -96,7 +96,7 @@ type verdict struct {
 
 func newSourceChecks() *sourceChecks {
 	return &sourceChecks{
-		calls: newCalls[string](0), cancels: newCalls[source](verdictLife),
+		calls: newCalls[string](0), cancels: newCalls[source](verdictTTL),
 		wanted: map[source]bool{}, running: map[source]bool{}, recent: map[source]verdict{},
 	}
 }
@@ -187,13 +187,13 @@ func (l *Loop) readAll(ctx context.Context, address string, id shardID, e extent
 func (e extent) judge(answer string) (readable bool, life time.Duration) {
 	switch result := resultOf(answer); {
 	case e == untilTimeout:
-		return result != readFailed, verdictLife
+		return result != readFailed, verdictTTL
 	case result == readComplete:
-		return true, completeVerdictLife
+		return true, completeVerdictTTL
 	case result == readTimedOut:
 		return false, proofAgain
 	}
-	return false, verdictLife
+	return false, verdictTTL
 }
 
 // readResult is the outcome of replica.checksum.

@@ -82,7 +82,7 @@ func (l *Loop) reclaimOn(ctx context.Context, node, wanted int64) bool {
 			break
 		}
 		deletable -= r.Bytes
-		if !l.provenElsewhere(ctx, r) {
+		if !l.successorsVerified(ctx, r) {
 			continue
 		}
 		answer := l.askTrash(ctx, address, "delete", r.Name)
@@ -101,9 +101,9 @@ func (l *Loop) askTrash(ctx context.Context, address string, args ...string) str
 	return peer.Command(ctx, l.o.Caller, address, ops.TrashCommand, args...)
 }
 
-// provenElsewhere makes the successors of a trashed replica read all their data, and reports whether they all
+// successorsVerified makes the successors of a trashed replica read all their data, and reports whether they all
 // succeeded.
-func (l *Loop) provenElsewhere(ctx context.Context, r ops.TrashedReplica) bool {
+func (l *Loop) successorsVerified(ctx context.Context, r ops.TrashedReplica) bool {
 	before := l.successors(r)
 	if before == nil || !l.proofs.begin(r.Name, l.o.Now()) {
 		return false
