@@ -23,8 +23,8 @@ const (
 	// probation is how long a node still counts as impaired after its fault has cleared, so that an
 	// intermittent fault moves leaders only once.
 	probation = time.Minute
-	// networkLife is how long a computed Network is cached.
-	networkLife = 200 * time.Millisecond
+	// networkCacheTTL is how long a computed Network is cached.
+	networkCacheTTL = 200 * time.Millisecond
 )
 
 // Link identifies the connection between two zones by their names, in alphabetical order.
@@ -53,12 +53,12 @@ func (w *Network) Severed(zone string) bool {
 	return false
 }
 
-// Network evaluates the links between the nodes in s. The result is cached for networkLife.
+// Network evaluates the links between the nodes in s. The result is cached for networkCacheTTL.
 func (t *Tracker) Network(s *catalog.State) *Network {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := t.now()
-	if now.Sub(t.judged) < networkLife {
+	if now.Sub(t.judged) < networkCacheTTL {
 		return t.network
 	}
 	probes := t.probesLocked(s, now)
