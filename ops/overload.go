@@ -20,9 +20,9 @@ const (
 )
 
 const (
-	// leastOverload is the minimum rate of rejections per second, averaged over ten seconds, at which a table
+	// minOverloadRate is the minimum rate of rejections per second, averaged over ten seconds, at which a table
 	// is reported. A lower rate indicates only a short burst.
-	leastOverload = 1.0
+	minOverloadRate = 1.0
 	// hotShare is the minimum fraction of a shard's requests that one hash key must receive to be reported as a
 	// cause.
 	hotShare = 0.2
@@ -57,7 +57,8 @@ func Overloads(now *Cluster) []Overload {
 			tables[table] = o
 		}
 	}
-	all := slices.DeleteFunc(slices.Collect(maps.Values(tables)), func(o Overload) bool { return o.Rate < leastOverload })
+	all := slices.DeleteFunc(slices.Collect(maps.Values(tables)),
+		func(o Overload) bool { return o.Rate < minOverloadRate })
 	slices.SortFunc(all, func(a, b Overload) int { return cmp.Or(cmp.Compare(b.Rate, a.Rate), cmp.Compare(a.Table, b.Table)) })
 	return all
 }
@@ -97,7 +98,7 @@ func (d *doctor) overloads() {
 func (d *doctor) throttles() {
 	services := TableServices(d.before, d.now)
 	for _, t := range d.now.Tables {
-		if rate := services[t.Name].Rejections["throttle"]; rate >= leastOverload {
+		if rate := services[t.Name].Rejections["throttle"]; rate >= minOverloadRate {
 			d.find(Note, "table "+t.Name, "its configured throttle is rejecting requests",
 				fmt.Sprintf("%.0f requests/s are rejected as busy", rate),
 				"if the limit is no longer needed, delete it; envs get "+t.Name)

@@ -69,7 +69,7 @@ func (d *doctor) repairsWithoutRoom() {
 				}
 				waiting[n] = append(waiting[n], name)
 				needed[n] = max(needed[n], missing)
-				if hasOneSoundReplica(reports) {
+				if hasOneHealthyReplica(reports) {
 					fragile[n] = append(fragile[n], name)
 				}
 			}
@@ -90,9 +90,9 @@ func (d *doctor) repairsWithoutRoom() {
 	}
 }
 
-// hasOneSoundReplica reports whether a shard has at least one broken replica and exactly one healthy, serving
+// hasOneHealthyReplica reports whether a shard has at least one broken replica and exactly one healthy, serving
 // replica.
-func hasOneSoundReplica(reports []placedReport) bool {
+func hasOneHealthyReplica(reports []placedReport) bool {
 	sound, broken := 0, 0
 	for _, r := range reports {
 		if isBroken(r.ReplicaReport) {

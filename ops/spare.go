@@ -14,8 +14,8 @@ import (
 // MetaGroup is the Group.Name of the meta servers' own raft group.
 const MetaGroup = "meta"
 
-// leastRedundant is the size of the smallest group that keeps its quorum when one voter fails.
-const leastRedundant = 3
+// minRedundantVoters is the size of the smallest group that keeps its quorum when one voter fails.
+const minRedundantVoters = 3
 
 // Group describes the voters of a raft group, either a shard or the meta servers, for quorum calculations.
 // Its methods are the single place that decides whether a group can spare a replica. Only voters that have
@@ -76,9 +76,9 @@ func (g Group) Needs() (needs []Need) {
 		if v.Node == "" || g.CanStop(v.ID) {
 			continue
 		}
-		need := Need{Group: g.Name, Node: v.Node, Always: max(g.Wanted, len(g.Voters)) < leastRedundant}
+		need := Need{Group: g.Name, Node: v.Node, Always: max(g.Wanted, len(g.Voters)) < minRedundantVoters}
 		var reasons []string
-		if len(g.Voters) < leastRedundant {
+		if len(g.Voters) < minRedundantVoters {
 			reasons = append(reasons, "it has only "+plural.Count(len(g.Voters), "voting replica"))
 		}
 		for _, other := range g.Voters {
