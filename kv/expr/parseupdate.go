@@ -127,7 +127,7 @@ func (p *parser) change() action {
 	case p.called() == "if_not_exists":
 		a.verb, a.operand = verbDefault, p.defaultOf(&a.path)
 	case p.peek() == '$' || p.word() != "" && !isReserved(p.word()):
-		a.operand = p.ownSum(&a.path)
+		a.operand = p.selfIncrement(&a.path)
 	default:
 		a.verb, a.operand = verbSet, p.document()
 	}

@@ -83,7 +83,7 @@ func rawIntervals(n *node) (set []interval) {
 		if n.op == opBeginsWith {
 			same = WithPrefix(text)
 		}
-		set = append(set, interval{Span: beside(n.op, same, Span{})})
+		set = append(set, interval{Span: comparisonSpan(n.op, same, Span{})})
 	}
 	return set
 }
@@ -127,12 +127,12 @@ func indexInterval(o op, v value) interval {
 	case cut && o == opGreater:
 		o = opGreaterOrEqual
 	}
-	return interval{beside(o, WithPrefix(v.appendKey(nil)), keysOf(v.kind)), !o.orders()}
+	return interval{comparisonSpan(o, WithPrefix(v.appendKey(nil)), keysOf(v.kind)), !o.orders()}
 }
 
-// beside returns the part of the span all that the comparison o selects. same is the part that is equal to
+// comparisonSpan returns the part of the span all that the comparison o selects. same is the part that is equal to
 // the operand.
-func beside(o op, same, all Span) Span {
+func comparisonSpan(o op, same, all Span) Span {
 	switch o {
 	case opLess:
 		return Span{all.From, same.From}
@@ -163,14 +163,14 @@ func (s Span) And(t Span) Span {
 	if bytes.Compare(t.From, s.From) > 0 {
 		s.From = t.From
 	}
-	if s.outlasts(t) {
+	if s.extendsPast(t) {
 		s.To = t.To
 	}
 	return s
 }
 
 // Within reports whether the bounds of s are within the bounds of t.
-func (s Span) Within(t Span) bool { return bytes.Compare(s.From, t.From) >= 0 && !s.outlasts(t) }
+func (s Span) Within(t Span) bool { return bytes.Compare(s.From, t.From) >= 0 && !s.extendsPast(t) }
 
 // Has reports whether a key is in the span.
 func (s Span) Has(key []byte) bool { return bytes.Compare(s.From, key) <= 0 && s.endsAfter(key) }
@@ -180,7 +180,7 @@ func (s Span) Empty() bool { return !s.endsAfter(s.From) }
 
 func (s Span) endsAfter(key []byte) bool { return s.To == nil || bytes.Compare(key, s.To) < 0 }
 
-func (s Span) outlasts(t Span) bool { return t.To != nil && s.endsAfter(t.To) }
+func (s Span) extendsPast(t Span) bool { return t.To != nil && s.endsAfter(t.To) }
 
 // unite sorts intervals in place, merges those that overlap, and removes empty ones.
 func unite(set []interval) []interval {
@@ -196,7 +196,7 @@ func unite(set []interval) []interval {
 		}
 		last := &out[len(out)-1]
 		last.single = last.single && in.single
-		if in.outlasts(last.Span) {
+		if in.extendsPast(last.Span) {
 			last.To = in.To
 		}
 	}
@@ -207,7 +207,7 @@ func unite(set []interval) []interval {
 // that no interval ends in the middle of a single key.
 func intersect(a, b []interval) (out []interval) {
 	for len(a) > 0 && len(b) > 0 {
-		if a[0].outlasts(b[0].Span) {
+		if a[0].extendsPast(b[0].Span) {
 			a, b = b, a
 		}
 		in := interval{a[0].And(b[0].Span), a[0].single || b[0].single}

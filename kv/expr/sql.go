@@ -110,8 +110,8 @@ func (p *parser) like(left path) node {
 	return p.test(start, o, left, textConstant(text))
 }
 
-// ownSum parses the right-hand side of "n = n + 1", and returns the amount to add.
-func (p *parser) ownSum(target *path) []byte {
+// selfIncrement parses the right-hand side of "n = n + 1", and returns the amount to add.
+func (p *parser) selfIncrement(target *path) []byte {
 	start := p.pos
 	source := p.path()
 	own := source.equal(target)
