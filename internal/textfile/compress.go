@@ -43,21 +43,21 @@ func Decompress(r io.Reader) (*bufio.Reader, error) {
 
 // Unpack is like Decompress, but also accepts known binary file types.
 func Unpack(r io.Reader) (*bufio.Reader, error) {
-	in := bufio.NewReader(&failingForGood{r: r})
+	in := bufio.NewReader(&stickyErrorReader{r: r})
 	switch {
 	case HasPrefix(in, "\x1f\x8b"):
 		z, err := gzip.NewReader(in)
 		if err != nil {
 			return nil, damaged("gzip", err)
 		}
-		return bufio.NewReader(&failingForGood{r: z, compression: "gzip"}), nil
+		return bufio.NewReader(&stickyErrorReader{r: z, compression: "gzip"}), nil
 	// pzstd output starts with a skippable frame
 	case HasPrefix(in, "\x28\xb5\x2f\xfd"), HasPrefix(in, "\x50\x2a\x4d\x18"):
 		z, err := zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
 		if err != nil {
 			return nil, damaged("zstd", err)
 		}
-		return bufio.NewReader(&failingForGood{r: z, compression: "zstd"}), nil
+		return bufio.NewReader(&stickyErrorReader{r: z, compression: "zstd"}), nil
 	}
 	return in, nil
 }
@@ -74,15 +74,15 @@ func HasPrefix(in *bufio.Reader, prefix string) bool {
 	return true
 }
 
-// failingForGood is a reader that keeps returning its first error, which bufio.Reader.Peek would otherwise
+// stickyErrorReader is a reader that keeps returning its first error, which bufio.Reader.Peek would otherwise
 // report only once.
-type failingForGood struct {
+type stickyErrorReader struct {
 	r           io.Reader
 	compression string // the format that r decompresses; empty if none
 	err         error
 }
 
-func (f *failingForGood) Read(p []byte) (n int, err error) {
+func (f *stickyErrorReader) Read(p []byte) (n int, err error) {
 	if f.err == nil {
 		n, f.err = f.r.Read(p)
 		if f.compression != "" && f.err != nil && !errors.Is(f.err, io.EOF) {
