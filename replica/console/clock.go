@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// aheadNoticed is how far a shard's clock must be ahead to be reported. A smaller difference could be
+	// minReportedSkew is how far a shard's clock must be ahead to be reported. A smaller difference could be
 	// ordinary skew between nodes.
-	aheadNoticed = 10 * time.Second
+	minReportedSkew = 10 * time.Second
 	// clockBackTimeout limits how long the command waits for one shard. The operation continues after the
 	// timeout.
 	clockBackTimeout = time.Minute
@@ -58,7 +58,7 @@ func (c *Console) eachClockAhead(args []string, visit func(*host.Replica, time.D
 	var lines []string
 	for _, name := range slices.Sorted(maps.Keys(replicas)) {
 		r := replicas[name]
-		if ahead := r.ClockAhead(); r.Leading() && ahead >= aheadNoticed {
+		if ahead := r.ClockAhead(); r.Leading() && ahead >= minReportedSkew {
 			lines = append(lines, visit(r, ahead.Round(time.Second)))
 		}
 	}
