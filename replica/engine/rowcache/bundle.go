@@ -82,7 +82,7 @@ func (e *cached) fromBundle(k *hashKey, o *engine.IterOptions) engine.Iter {
 // admit reads a hash key into b and caches it, if that is worthwhile. It reports whether b now contains the
 // hash key.
 func (e *cached) admit(k *hashKey, b *bundleBuffer, o *engine.IterOptions) bool {
-	if !k.deservesBundle() {
+	if !k.shouldCacheBundle() {
 		return false
 	}
 	err := b.read(e.Engine, k.prefix, o)
@@ -97,9 +97,9 @@ func (e *cached) admit(k *hashKey, b *bundleBuffer, o *engine.IterOptions) bool 
 	return err == nil
 }
 
-// deservesBundle records a cache miss, and reports whether the hash key should be cached: it must have missed
+// shouldCacheBundle records a cache miss, and reports whether the hash key should be cached: it must have missed
 // recently, and not have been written since.
-func (k *hashKey) deservesBundle() bool {
+func (k *hashKey) shouldCacheBundle() bool {
 	s := k.shard
 	s.mu.Lock()
 	defer s.mu.Unlock()
