@@ -114,8 +114,8 @@ func (c *Change) Run(ctx context.Context, t Table, q Query) (Tally, error) {
 		return Tally{}, &Refusal{ErrInvalid, err}
 	}
 	q.NoValue = true
-	var owesSweep bool
-	q.Cursor, owesSweep = strings.CutPrefix(q.Cursor, sweepCursorMark)
+	var needsSweep bool
+	q.Cursor, needsSweep = strings.CutPrefix(q.Cursor, sweepCursorMark)
 	r := &changeRun{Change: c, table: t, query: q, filter: filter, began: time.Now()}
 	switch {
 	case c.DryRun:
@@ -123,7 +123,7 @@ func (c *Change) Run(ctx context.Context, t Table, q Query) (Tally, error) {
 	case strings.HasPrefix(q.Cursor, keyCursorMark):
 		err = r.byKeys(ctx, q.Cursor)
 	default:
-		err = r.byPages(ctx, q.Cursor, owesSweep)
+		err = r.byPages(ctx, q.Cursor, needsSweep)
 	}
 	return r.tally, err
 }
@@ -147,8 +147,8 @@ func (r *changeRun) left() int { return cmp.Or(r.query.Limit, math.MaxInt) - int
 
 // byPages alternates between reading a page and changing its records. If a delete may have missed records in
 // this way, it finishes with a sweep, in which byKeys deletes the remaining matches.
-func (r *changeRun) byPages(ctx context.Context, cursor string, owesSweep bool) error {
-	fromStart := cursor == "" || owesSweep // records before a caller's cursor must not be deleted
+func (r *changeRun) byPages(ctx context.Context, cursor string, needsSweep bool) error {
+	fromStart := cursor == "" || needsSweep // records before a caller's cursor must not be deleted
 	for {
 		run, keys, next, err := r.readPage(ctx, cursor)
 		if err != nil {
@@ -159,14 +159,14 @@ func (r *changeRun) byPages(ctx context.Context, cursor string, owesSweep bool) 
 		}
 		r.tally.Index = cmp.Or(run.Index, r.tally.Index)
 		err = r.change(ctx, keys, func(last []byte) string {
-			return run.cursorAt(boundOf(startingBehind(last, r.query.Reverse), r.query.Reverse))
+			return run.cursorAt(boundOf(startingAfter(last, r.query.Reverse), r.query.Reverse))
 		})
 		if err != nil || r.left() == 0 {
 			return err
 		}
 		paged := cursor != "" || next != ""
-		owesSweep = owesSweep || run.torn || (paged && (run.movesInIndex() || run.movesInOrder()))
-		sweeps := owesSweep && fromStart && r.tally.Failed == 0 // a sweep would count rejected records twice
+		needsSweep = needsSweep || run.torn || (paged && (run.movesInIndex() || run.movesInOrder()))
+		sweeps := needsSweep && fromStart && r.tally.Failed == 0 // a sweep would count rejected records twice
 		switch {
 		case next != "" && !r.shouldPause():
 			cursor = next
@@ -176,7 +176,7 @@ func (r *changeRun) byPages(ctx context.Context, cursor string, owesSweep bool) 
 		case sweeps && release.ElementWise.In(run.description.Level): // every server then understands the prefix
 			r.tally.Cursor = sweepCursorMark + next
 		default:
-			r.tally.Cursor, r.tally.MayHaveMissed = next, owesSweep
+			r.tally.Cursor, r.tally.MayHaveMissed = next, needsSweep
 		}
 		return nil
 	}
@@ -211,9 +211,9 @@ func (r *changeRun) step(full int) int {
 	return min(full, firstStep+int(r.tally.Matched))
 }
 
-// change writes the given records in batches. cursorBehind must return the cursor that resumes an update
+// change writes the given records in batches. cursorAfter must return the cursor that resumes an update
 // after a stored key.
-func (r *changeRun) change(ctx context.Context, keys []Key, cursorBehind func(last []byte) string) error {
+func (r *changeRun) change(ctx context.Context, keys []Key, cursorAfter func(last []byte) string) error {
 	size := changeBatch
 	if r.Batch > 0 {
 		size = min(size, r.Batch)
@@ -228,7 +228,7 @@ func (r *changeRun) change(ctx context.Context, keys []Key, cursorBehind func(la
 			r.Checkpoint("")
 		default:
 			last := tried[len(tried)-1]
-			r.Checkpoint(cursorBehind(key.AppendStored(nil, last.HashKey, last.SortKey)))
+			r.Checkpoint(cursorAfter(key.AppendStored(nil, last.HashKey, last.SortKey)))
 		}
 		if err == nil && r.Progress != nil {
 			err = r.Progress(r.tally)

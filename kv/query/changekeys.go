@@ -90,10 +90,10 @@ func (r *changeRun) resumeKeys(cursor string) (run *Run, from []byte, err error)
 // changeSet changes the records in set until it is time to pause. It returns the stored key at which to
 // resume, or nil if no records remain.
 func (r *changeRun) changeSet(ctx context.Context, run *Run, set *keySet) (next []byte, _ error) {
-	cursorBehind := func(last []byte) string { return keyCursorMark + run.cursorAt(above(last)) }
+	cursorAfter := func(last []byte) string { return keyCursorMark + run.cursorAt(above(last)) }
 	for keys := set.keys; len(keys) > 0; {
 		n := min(len(keys), r.step(changeBatch))
-		if err := r.change(ctx, decodeKeys(keys[:n]), cursorBehind); err != nil {
+		if err := r.change(ctx, decodeKeys(keys[:n]), cursorAfter); err != nil {
 			return nil, err
 		}
 		keys = keys[n:]

@@ -18,9 +18,9 @@ import (
 // This file converts between the state of a Run and a Token.
 
 const (
-	// minProgress is the number of non-matching records that a shard must have examined for the cursor to save
+	// minRowsToSave is the number of non-matching records that a shard must have examined for the cursor to save
 	// its progress. Less work is cheap to repeat.
-	minProgress = 256
+	minRowsToSave = 256
 	// maxProgressBytes limits the size of the saved progress, so that a cursor fits in a URL.
 	maxProgressBytes = 4 << 10
 	// sortedIndex is the value of Token.Index for a top-N sort, whose bound is a rank. It cannot collide with
@@ -63,8 +63,8 @@ func startingAt(position []byte, reverse bool) expr.Span {
 	return expr.Span{From: bytes.Clone(position)}
 }
 
-// startingBehind returns the range of everything after position in the direction of the read.
-func startingBehind(position []byte, reverse bool) expr.Span {
+// startingAfter returns the range of everything after position in the direction of the read.
+func startingAfter(position []byte, reverse bool) expr.Span {
 	if reverse {
 		return expr.Span{To: bytes.Clone(position)}
 	}
@@ -96,7 +96,7 @@ func (r *Run) cursor(ctx context.Context, paused bool) string {
 	case r.ordering.has(needsSort):
 		t.Index, t.Bound = sortedIndex, boundOf(r.order.ranks, q.Reverse)
 	case r.last != nil:
-		t.Bound = boundOf(startingBehind(r.last, q.Reverse), q.Reverse)
+		t.Bound = boundOf(startingAfter(r.last, q.Reverse), q.Reverse)
 	}
 	if bytes.Equal(t.Bound, r.token.Bound) {
 		t.Setbacks = r.token.Setbacks
@@ -104,7 +104,7 @@ func (r *Run) cursor(ctx context.Context, paused bool) string {
 	var floor []byte
 	r.Left = fromBound(t.Bound, q.Reverse)
 	if paused {
-		_, floor = r.foremost()
+		_, floor = r.earliestStream()
 		r.Left = fromBound(floor, q.Reverse)
 	}
 	if !r.extended() && !r.table.OwnCursors { // the next page may go to a server of the previous release
@@ -129,7 +129,7 @@ func (r *Run) encodeProgress(paused bool) (progress []byte) {
 		return nil
 	}
 	for _, s := range r.streams {
-		if s.inVain == 0 || s.inVain < minProgress && !paused {
+		if s.unmatchedRows == 0 || s.unmatchedRows < minRowsToSave && !paused {
 			continue
 		}
 		var left expr.Span
@@ -223,7 +223,8 @@ func (r *Run) resumeProgress(ctx context.Context) error {
 	q, c := &r.request, cursor.New(plain, ErrToken)
 	q.Positions = q.Positions.And(fromBound(c.Field(), q.Reverse))
 	for c.Len() > 0 {
-		s := shardStream{ended: readFlag(&c), left: q.Positions.And(fromBound(c.Field(), q.Reverse)), inVain: minProgress}
+		s := shardStream{ended: readFlag(&c), left: q.Positions.And(fromBound(c.Field(), q.Reverse)),
+			unmatchedRows: minRowsToSave}
 		for range c.Count(2) {
 			slots := readSlots(&c)
 			ok = ok && slots.Valid() && overlap(slots, q.Slots) == slots

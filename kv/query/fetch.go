@@ -236,7 +236,7 @@ func (r *Run) take(s *shardStream, a *Answer) error {
 	r.count += int64(a.Count)
 	r.built += min(max(a.Built, s.slots[0].From), s.slots[0].To) - s.slots[0].From
 	s.requests++
-	s.inVain += max(a.Examined-a.Count, 0)
+	s.unmatchedRows += max(a.Examined-a.Count, 0)
 	s.ended, s.left = len(a.Next) == 0, a.Left(s.left, r.request.Reverse)
 	s.oversized = len(a.Rows) == 0 && a.Stop == kv.StopAtBytes
 	if !r.reduces() {

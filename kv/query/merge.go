@@ -131,7 +131,7 @@ func (r *Run) inOrder(ctx context.Context, visit func(Record) bool) (more bool, 
 // nothing if the shards have to sort the records.
 func (r *Run) merge(ctx context.Context, visit func(Record) bool) (more bool, err error) {
 	for fetched := false; err == nil && !r.ordering.has(needsSort); {
-		due, at := r.foremost()
+		due, at := r.earliestStream()
 		switch {
 		case due == nil || r.wanted == 0:
 			return due != nil, nil

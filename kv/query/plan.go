@@ -177,7 +177,7 @@ func (p *Plan) findStreams(spans []expr.Span) {
 	var last []byte
 	for _, s := range spans {
 		prefix := s.From[:expr.KeyLen(s.From, p.ordering.skip)]
-		s = s.And(behind(prefix, p.Positions))
+		s = s.And(prefixSpan(prefix, p.Positions))
 		if s.Empty() {
 			continue
 		}
@@ -194,8 +194,8 @@ func (p *Plan) findStreams(spans []expr.Span) {
 	}
 }
 
-// behind returns the span s with prefix prepended to all its keys.
-func behind(prefix []byte, s expr.Span) expr.Span {
+// prefixSpan returns the span s with prefix prepended to all its keys.
+func prefixSpan(prefix []byte, s expr.Span) expr.Span {
 	if len(prefix) == 0 {
 		return s
 	}
@@ -216,7 +216,7 @@ func (p *Plan) storedSpans() (spans []expr.Span) {
 		sortKeys = expr.Span{}
 	}
 	for _, hashKey := range p.hashKeys {
-		s := behind(key.AppendStored(nil, hashKey, nil), sortKeys).And(all)
+		s := prefixSpan(key.AppendStored(nil, hashKey, nil), sortKeys).And(all)
 		if !s.Empty() {
 			spans = append(spans, s)
 		}

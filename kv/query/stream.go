@@ -19,9 +19,9 @@ type shardStream struct {
 	ended bool        // nothing remains to be fetched
 	// oversized is true if the next record exceeds the stream's share of memory. The record is then only
 	// fetched when the merge needs it.
-	oversized bool
-	requests  int
-	inVain    int // number of records that were examined and did not match
+	oversized     bool
+	requests      int
+	unmatchedRows int // number of records that were examined and did not match
 }
 
 func (s *shardStream) needsFetch() bool { return len(s.rows) == 0 && !s.ended }
@@ -146,8 +146,8 @@ func (r *Run) keepServed(s *shardStream, a *Answer) {
 		}
 	}
 	s.slots = served
-	r.addStreams(shardStream{left: s.left, inVain: s.inVain}, refused, false)
-	r.addStreams(shardStream{left: s.left, inVain: s.inVain}, unknown, true)
+	r.addStreams(shardStream{left: s.left, unmatchedRows: s.unmatchedRows}, refused, false)
+	r.addStreams(shardStream{left: s.left, unmatchedRows: s.unmatchedRows}, unknown, true)
 }
 
 // batch appends the streams for which test returns true, up to the limit on concurrent requests.
@@ -164,9 +164,9 @@ func (r *Run) batch(streams []*shardStream, test func(*shardStream) bool) []*sha
 	return streams
 }
 
-// foremost returns the stream whose next record may precede all others. It also returns that record's
+// earliestStream returns the stream whose next record may precede all others. It also returns that record's
 // position or, if the record has not been fetched, a bound on it.
-func (r *Run) foremost() (first *shardStream, at []byte) {
+func (r *Run) earliestStream() (first *shardStream, at []byte) {
 	for _, s := range r.streams {
 		head, ok := r.headOf(s)
 		order := bytes.Compare(head, at)

@@ -129,7 +129,7 @@ func (r *Run) deliverSorted(visit func(Record) bool) (more bool, _ error) {
 	}
 	for i := range r.top.rows {
 		row := &r.top.rows[i]
-		r.order.ranks = startingBehind(row.Key, r.request.Reverse)
+		r.order.ranks = startingAfter(row.Key, r.request.Reverse)
 		if err := r.deliver(row, visit); err != nil || r.wanted == 0 {
 			return r.top.dropped || i+1 < len(r.top.rows), err
 		}
