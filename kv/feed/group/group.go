@@ -181,7 +181,7 @@ func (s *state) serve(q *Request, nowMS uint64) (r Reply, _ error) {
 		return r, nil
 	}
 	s.Workers[q.Worker] = member{pace: own, Failure: failure}
-	if balanced, moved := s.assign(q.Worker, s.due(q.Worker)); q.Do == Claim {
+	if balanced, moved := s.assign(q.Worker, s.targetSlots(q.Worker)); q.Do == Claim {
 		s.Ranges = balanced
 	} else {
 		r.Rebalance = moved
@@ -196,9 +196,9 @@ func (s *state) owns(worker string, rs Ranges) bool {
 	})
 }
 
-// due returns the slots that a worker should own. The slots are divided equally among the workers, in name
+// targetSlots returns the slots that a worker should own. The slots are divided equally among the workers, in name
 // order.
-func (s *state) due(worker string) key.Slots {
+func (s *state) targetSlots(worker string) key.Slots {
 	i, n := slices.Index(slices.Sorted(maps.Keys(s.Workers)), worker), len(s.Workers)
 	return key.Slots{From: uint32(i * key.SlotCount / n), To: uint32((i + 1) * key.SlotCount / n)}
 }
