@@ -189,7 +189,7 @@ func (r *run) walk(from []byte, values bool, visit func(name []byte, rec Record)
 			return true
 		}
 		if r.store != nil {
-			fits = r.afford(r.cost(name, len(rec.Value)))
+			fits = r.chargeWork(r.cost(name, len(rec.Value)))
 		}
 		return fits && visit(name, rec)
 	})
@@ -203,7 +203,7 @@ func (r *run) cost(name []byte, valueLen int) int {
 }
 
 // afford charges the given number of bytes as work, and reports whether the total is still within MaxWork.
-func (r *run) afford(bytes int) bool {
+func (r *run) chargeWork(bytes int) bool {
 	r.work += bytes
 	return r.work <= MaxWork
 }
@@ -211,7 +211,7 @@ func (r *run) afford(bytes int) bool {
 // mayWrite charges for a write, and reports whether the operation may proceed. It must be the last check
 // before the operation's first change, because changes cannot be undone. At this point the result must
 // already be appended, or be only a few bytes long.
-func (r *run) mayWrite(bytes int) bool { return r.err == nil && !r.out.full() && r.afford(bytes) }
+func (r *run) mayWrite(bytes int) bool { return r.err == nil && !r.out.full() && r.chargeWork(bytes) }
 
 // put stores a record, or deletes it if its own expiry is not in the future.
 func (r *run) put(name, value []byte, e Expiry) {
