@@ -24,8 +24,8 @@ const (
 	AccountDir = "/var/run/secrets/kubernetes.io/serviceaccount"
 
 	requestTimeout = 30 * time.Second
-	// maxAnswer limits the response size. It exceeds the size of the largest object that Kubernetes stores.
-	maxAnswer = 4 << 20
+	// maxResponseSize limits the response size. It exceeds the size of the largest object that Kubernetes stores.
+	maxResponseSize = 4 << 20
 )
 
 // NodeLabels returns the labels of a node. The API server's address comes from the environment variables that
@@ -54,7 +54,7 @@ func NodeLabels(ctx context.Context, accountDir, node string) (map[string]string
 		Message  string // set in error responses
 		Metadata struct{ Labels map[string]string }
 	}
-	err = json.NewDecoder(io.LimitReader(reply.Body, maxAnswer)).Decode(&answer)
+	err = json.NewDecoder(io.LimitReader(reply.Body, maxResponseSize)).Decode(&answer)
 	if reply.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("the API server returned %s: %s", reply.Status, answer.Message)
 	}
