@@ -8,9 +8,9 @@ import (
 	"github.com/arionkv/arion/internal/version"
 )
 
-// levelPatience is the maximum wait for the meta servers' first response, which usually arrives within 100
+// levelTimeout is the maximum wait for the meta servers' first response, which usually arrives within 100
 // ms.
-const levelPatience = 2 * time.Second
+const levelTimeout = 2 * time.Second
 
 // releaseLevel holds the cluster's release level, as reported to the node since it started.
 type releaseLevel struct {
@@ -43,7 +43,7 @@ func (h *Host) LevelForRequests() int32 {
 	if !l.known.Load() {
 		select {
 		case <-l.asked:
-		case <-time.After(levelPatience):
+		case <-time.After(levelTimeout):
 			l.endWait()
 		}
 	}

@@ -43,7 +43,7 @@ func TestRequestsAfterARestartAreNotGivenLevelZero(t *testing.T) {
 func TestRequestsWaitForTheLevelOnlyOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &Host{level: releaseLevel{asked: make(chan struct{})}}
-		time.AfterFunc(levelPatience/2, func() {
+		time.AfterFunc(levelTimeout/2, func() {
 			h.level.set(2)
 			h.level.endWait()
 		})
@@ -53,7 +53,7 @@ func TestRequestsWaitForTheLevelOnlyOnce(t *testing.T) {
 		for range 2 {
 			require.Equal(t, version.Level, silent.LevelForRequests())
 		}
-		require.Equal(t, levelPatience, time.Since(began))
+		require.Equal(t, levelTimeout, time.Since(began))
 	})
 }
 

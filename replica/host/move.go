@@ -22,8 +22,8 @@ import (
 const (
 	// moveInterval is the interval between checks for disk imbalance, and the delay after a failed move.
 	moveInterval = 10 * time.Second
-	// claimPatience is how long a move waits for a replica that is being opened or split.
-	claimPatience = time.Minute
+	// claimTimeout is how long a move waits for a replica that is being opened or split.
+	claimTimeout = time.Minute
 )
 
 // ErrNoReplica means that the node has no replica of a shard.
@@ -222,7 +222,7 @@ func (h *Host) detachForMove(s *slot) error {
 
 // claim reserves a slot for a move, after waiting until no other operation uses the slot or needs its files.
 func (h *Host) claim(s *slot) error {
-	ctx, cancel := context.WithTimeout(h.ctx, claimPatience)
+	ctx, cancel := context.WithTimeout(h.ctx, claimTimeout)
 	defer cancel()
 	for ; ctx.Err() == nil; wait.Sleep(ctx, 100*time.Millisecond) {
 		h.mu.Lock()

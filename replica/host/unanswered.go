@@ -19,7 +19,7 @@ func unanswered(failure error) error {
 	if failure == nil {
 		return errors.New(state)
 	}
-	advice := mistake(failure)
+	advice := configAdvice(failure)
 	switch {
 	case advice != "":
 	case errors.Is(failure, rpc.ErrUnreachable):
@@ -35,16 +35,16 @@ func unanswered(failure error) error {
 // reveal a particular misconfiguration. An error from the pool's circuit breaker does not overwrite a more
 // informative earlier error.
 func (h *Host) noteFailureLocked(err error) (news bool) {
-	found, known := mistake(err), mistake(h.failure)
+	found, known := configAdvice(err), configAdvice(h.failure)
 	if found != "" || known == "" || !errors.Is(err, mux.ErrOpen) {
 		h.failure = err
 	}
 	return !h.synced && found != "" && found != known
 }
 
-// mistake returns advice on the misconfiguration that causes a SYNC call to fail with this error, or "" if
+// configAdvice returns advice on the misconfiguration that causes a SYNC call to fail with this error, or "" if
 // there is none. A rejection by one meta server is enough, even if the others are down.
-func mistake(failure error) string {
+func configAdvice(failure error) string {
 	var remote *net.OpError
 	switch {
 	case hasCode(failure, code.ACLDeny), hasCode(failure, code.Unauthenticated):

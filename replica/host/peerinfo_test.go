@@ -64,7 +64,7 @@ func TestANodeWithoutMetasLearnsFromOthers(t *testing.T) {
 func TestOnlyADesertedNodeFollowsAnInvitation(t *testing.T) {
 	h := told(t, time.Hour, "old:1", arion.TableConfig{})
 	h.Invited(5, []string{"copy:1"}) // its own still answer, if only that they have no leader
-	h.link.failing.Store(new(time.Now().Add(-2 * deserted)))
+	h.link.failing.Store(new(time.Now().Add(-2 * invitationDelay)))
 	h.Invited(6, []string{"foreign:1"})
 	h.Invited(5, []string{"rebuilt:1"})
 	require.Equal(t, []string{"old:1", "rebuilt:1", "configured:1"}, h.Metas())

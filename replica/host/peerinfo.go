@@ -19,15 +19,15 @@ import (
 // authorise or route them by a name that now belongs to another table.
 
 const (
-	// outOfTouch is how long after the last reply from the meta servers a node starts to ask its peers.
-	outOfTouch = 2 * syncInterval
+	// askPeersAfter is how long after the last reply from the meta servers a node starts to ask its peers.
+	askPeersAfter = 2 * syncInterval
 	// peersAsked is the number of peers that a node asks per syncInterval. It limits the traffic while all meta
 	// servers are down.
 	peersAsked = 4
-	// deserted is how long all known meta servers must have been unresponsive before the node accepts an
+	// invitationDelay is how long all known meta servers must have been unresponsive before the node accepts an
 	// invitation from another one. A meta server that was started from a copied directory also sends
 	// invitations, and must not take over the node during an election.
-	deserted = 5 * time.Second
+	invitationDelay = 5 * time.Second
 )
 
 // hearsay is the state used to exchange information with other replica servers while the meta servers are
@@ -69,7 +69,7 @@ func (h *Host) Invited(clusterID int64, metas []string) {
 	h.mu.Lock()
 	ours := h.obeyed.ClusterID == clusterID
 	h.mu.Unlock()
-	if ours && h.link.unansweredFor() > deserted {
+	if ours && h.link.unansweredFor() > invitationDelay {
 		h.link.metas.Hint(metas)
 	}
 }
@@ -103,7 +103,7 @@ func (h *Host) keepInTouch() {
 func (h *Host) askPeers() {
 	h.mu.Lock()
 	peers, q := h.link.hearsay.peers, &arion.MetasRequest{Tables: slices.Collect(maps.Keys(h.tables))}
-	lost := time.Since(h.lastSync) > outOfTouch
+	lost := time.Since(h.lastSync) > askPeersAfter
 	h.mu.Unlock()
 	if !lost || h.link.metas.Members() == nil {
 		return
@@ -126,7 +126,7 @@ func (h *Host) askPeers() {
 func (h *Host) hear(r *arion.MetasResponse) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if r.ClusterID != h.obeyed.ClusterID || time.Since(h.lastSync) <= outOfTouch {
+	if r.ClusterID != h.obeyed.ClusterID || time.Since(h.lastSync) <= askPeersAfter {
 		return
 	}
 	h.link.metas.Hint(r.Metas)
