@@ -10,7 +10,7 @@ type snapshot struct {
 
 // NewSnapshot implements engine.Engine.
 func (v *View) NewSnapshot(o engine.SnapshotOptions) (s engine.Snapshot, err error) {
-	v.steadily(func(rs *epoch) {
+	v.withStableRules(func(rs *epoch) {
 		if s != nil {
 			s.Close()
 		}

@@ -71,7 +71,7 @@ func (v *View) Switch(rules *Rules, wipes Wipes, write func() error) error {
 
 // steadily calls read with the current rules, and calls it again under the lock if they changed in the
 // meantime. The rules passed to the last call were in effect throughout that call.
-func (v *View) steadily(read func(*epoch)) {
+func (v *View) withStableRules(read func(*epoch)) {
 	if e := v.current.Load(); e != nil {
 		if read(e); v.current.Load() == e {
 			return
@@ -109,7 +109,7 @@ func (v *View) GetCached(key, dst []byte) ([]byte, bool) {
 
 func (v *View) get(read func(e engine.Engine, key, dst []byte) ([]byte, bool, error), key, dst []byte) (value []byte, found bool, err error) {
 	var rules *epoch
-	v.steadily(func(rs *epoch) {
+	v.withStableRules(func(rs *epoch) {
 		rules = rs
 		value, found, err = read(v.Engine, key, dst)
 	})
@@ -166,7 +166,7 @@ func (v *View) MultiGetFromMemory(keys [][]byte, p *engine.Page) error {
 
 func (v *View) multiGet(read func(engine.Engine, [][]byte, *engine.Page) error, keys [][]byte, p *engine.Page) (err error) {
 	var rules *epoch
-	v.steadily(func(rs *epoch) { rules, err = rs, read(v.Engine, keys, p) })
+	v.withStableRules(func(rs *epoch) { rules, err = rs, read(v.Engine, keys, p) })
 	if err == nil {
 		rules.showPage(keys, p)
 	}
@@ -195,7 +195,7 @@ func (rs *epoch) showPage(keys [][]byte, p *engine.Page) {
 
 // NewIter implements engine.Engine.
 func (v *View) NewIter(o engine.IterOptions) (it engine.Iter, err error) {
-	v.steadily(func(rs *epoch) {
+	v.withStableRules(func(rs *epoch) {
 		if it != nil {
 			it.Close()
 		}
