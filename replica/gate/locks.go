@@ -37,9 +37,9 @@ type Resolver interface {
 func (g *Gate) SetResolver(r Resolver) { g.resolver.Store(&r) }
 
 const (
-	// lockPatience is how long a read waits for a lock before it queries the transaction's monitor. Most locks
+	// lockWaitBeforeResolve is how long a read waits for a lock before it queries the transaction's monitor. Most locks
 	// are released much sooner.
-	lockPatience = 50 * time.Millisecond
+	lockWaitBeforeResolve = 50 * time.Millisecond
 	// askTimeout is the timeout for one query of a transaction's monitor. maxLockWait is the longest that a
 	// read without a deadline waits for locks.
 	askTimeout  = time.Second
@@ -86,7 +86,7 @@ func (p *Pass) resolve(locks []Lock) {
 	}
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
-	askAt, uncommitted, resolved := time.Now().Add(lockPatience), map[uint64]bool{}, p.replica
+	askAt, uncommitted, resolved := time.Now().Add(lockWaitBeforeResolve), map[uint64]bool{}, p.replica
 	for len(locks) > 0 && resolved != nil {
 		l := &locks[0]
 		if uncommitted[l.ID] {
@@ -104,7 +104,7 @@ func (p *Pass) resolve(locks []Lock) {
 				return
 			}
 			if uncommitted[l.ID] = p.gate.uncommitted(ctx, p.table.ID, l); !uncommitted[l.ID] {
-				askAt = time.Now().Add(lockPatience)
+				askAt = time.Now().Add(lockWaitBeforeResolve)
 			}
 		case <-ctx.Done():
 			p.refuse(kv.ErrContended)
