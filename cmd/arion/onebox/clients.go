@@ -103,8 +103,8 @@ func (o *Options) guide(tables []admin.Table) string {
 	return text.String()
 }
 
-// mostNamed limits the number of names listed, so that each kind of client fits on one line.
-const mostNamed = 4
+// maxListedNames limits the number of names listed, so that each kind of client fits on one line.
+const maxListedNames = 4
 
 // named formats a list of names preceded by noun, such as "tables a, b". If the list is empty, it suggests
 // command, the shell command that creates one.
@@ -114,8 +114,8 @@ func named(noun string, names []string, command string) string {
 		return "no " + noun + " yet: " + command
 	case len(names) == 1:
 		return noun + " " + names[0]
-	case len(names) > mostNamed:
-		return fmt.Sprintf("%ss %s and %d more", noun, strings.Join(names[:mostNamed], ", "), len(names)-mostNamed)
+	case len(names) > maxListedNames:
+		return fmt.Sprintf("%ss %s and %d more", noun, strings.Join(names[:maxListedNames], ", "), len(names)-maxListedNames)
 	}
 	return noun + "s " + strings.Join(names, ", ")
 }
