@@ -61,7 +61,7 @@ func (s *Server) commandMeta(name string, args ...string) error {
 	err := s.metas.CallMetas(frame.RPCCLICall, &admin.Command{Cmd: name, Arguments: args}, &refused, func() error { return nil })
 	switch {
 	case err != nil:
-		return unanswered(err)
+		return asTimeout(err)
 	case refused.V != "":
 		return errors.New(refused.V)
 	}
@@ -70,7 +70,7 @@ func (s *Server) commandMeta(name string, args ...string) error {
 
 // unanswered wraps err in kv.ErrTimeout, so that the front reports a timeout to its client. It is used when
 // no meta server has confirmed or rejected a call.
-func unanswered(err error) error { return fmt.Errorf("%w: %w", kv.ErrTimeout, err) }
+func asTimeout(err error) error { return fmt.Errorf("%w: %w", kv.ErrTimeout, err) }
 
 // latestRules fetches the access rules from the meta servers. Unlike this node's copy, they include
 // every acknowledged change.
@@ -123,7 +123,7 @@ func (s *Server) editSetting(who *auth.Caller, table, key string, edit settingEd
 func (s *Server) tryEdit(who *auth.Caller, name, key string, edit settingEdit) (done bool, err error) {
 	tables, err := s.metas.Tables()
 	if err != nil {
-		return false, unanswered(err)
+		return false, asTimeout(err)
 	}
 	i := slices.IndexFunc(tables, func(t *route.Description) bool { return t.Name == name && t.Settings.Model == setting.ModelBins })
 	if i < 0 {
@@ -161,7 +161,7 @@ func (s *Server) updateSetting(who *auth.Caller, table, name, value string, form
 		return false, fmt.Errorf("%w: %s", acl.ErrRefused, reply.HintMessage)
 	}
 	if err != nil && !invalid {
-		return false, unanswered(err)
+		return false, asTimeout(err)
 	}
 	return done, err
 }

@@ -10,10 +10,10 @@ import (
 
 // gossiped implements route.Cluster using gossip. The router uses it to choose where to forward a request.
 // Stale information is harmless, because a server that is no longer the leader rejects the request.
-type gossiped struct{ *Server }
+type gossipView struct{ *Server }
 
 // EachReport implements route.Cluster.
-func (s gossiped) EachReport(f func(route.Report)) {
+func (s gossipView) EachReport(f func(route.Report)) {
 	s.gossip.EachReport(func(node int64, r *arion.ReplicaReport) {
 		if r.State == arion.ReplicaState_SERVING {
 			f(route.Report{
@@ -25,7 +25,7 @@ func (s gossiped) EachReport(f func(route.Report)) {
 }
 
 // Address implements route.Cluster. It uses only addresses from the meta servers, not from gossip; see learn.
-func (s gossiped) Address(node int64) string { return (*s.addresses.Load())[node] }
+func (s gossipView) Address(node int64) string { return (*s.addresses.Load())[node] }
 
 // others returns the addresses of the other replica servers by node id, for Aerospike's peer list. It starts
 // with the list from the meta servers, and then adds, updates and removes entries according to gossip.

@@ -39,8 +39,8 @@ func TestGossipAddsPeersButDivertsNoRequests(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			s := gossiping(t, &arion.NodeEndpoint{NodeID: tc.node, Boot: 1, Role: tc.role, RPCAddress: "rumour:1"})
 			require.Equal(t, tc.want, s.others())
-			require.Equal(t, "two:1", gossiped{s}.Address(2))
-			require.Empty(t, gossiped{s}.Address(4))
+			require.Equal(t, "two:1", gossipView{s}.Address(2))
+			require.Empty(t, gossipView{s}.Address(4))
 		})
 	}
 }
@@ -55,6 +55,6 @@ func TestOnlyServingReplicasGuideTheGate(t *testing.T) {
 	})
 
 	var got []route.Report
-	gossiped{s}.EachReport(func(r route.Report) { got = append(got, r) })
+	gossipView{s}.EachReport(func(r route.Report) { got = append(got, r) })
 	require.Equal(t, []route.Report{{Node: 2, Table: 3, Shard: 4, Replica: 5, Leader: 6, Term: 7, Slots: key.Slots{From: 8, To: 9}}}, got)
 }

@@ -254,7 +254,7 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 		Log: deps.Log.WithField("component", "gate"), Registerer: deps.Registry,
 	})
 	s.router = route.New(route.Options{
-		Gate: s.gate, Host: s.host, Node: s.self, Address: endpoint.RPCAddress, Cluster: gossiped{s},
+		Gate: s.gate, Host: s.host, Node: s.self, Address: endpoint.RPCAddress, Cluster: gossipView{s},
 		Peers: peer.New(s.forwards, s.host.Metas), Registerer: deps.Registry,
 	})
 	s.local = inventory.New(s.host, deps.Registry)
@@ -326,7 +326,7 @@ func (s *Server) Ready() error {
 //  5. Raft is closed, and the final log position is reported to the meta servers.
 //  6. Connections to other servers are closed.
 //
-// If Deps.Linger is set, sendClientsAway runs first. Later calls to Close wait for the first call and return
+// If Deps.Linger is set, redirectClients runs first. Later calls to Close wait for the first call and return
 // its result.
 func (s *Server) Close(ctx context.Context) error {
 	s.closeOnce.Do(func() { s.closeErr = s.close(ctx) })
@@ -337,7 +337,7 @@ func (s *Server) Close(ctx context.Context) error {
 func (s *Server) close(ctx context.Context) error {
 	var errs []error
 	if s.linger {
-		s.sendClientsAway(ctx)
+		s.redirectClients(ctx)
 	}
 	if s.throttle != nil {
 		s.throttle.Close()
