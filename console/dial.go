@@ -10,8 +10,8 @@ import (
 )
 
 var (
-	errSocket   = errors.New("the console does not connect to Unix sockets: specify the server as HOST:PORT")
-	errStranger = errors.New("the console connects only to the servers of its cluster (see node list)")
+	errSocket    = errors.New("the console does not connect to Unix sockets: specify the server as HOST:PORT")
+	errNotMember = errors.New("the console connects only to the servers of its cluster (see node list)")
 )
 
 // namingServers lists the commands that connect to a user-supplied address, which must be checked against the
@@ -48,7 +48,7 @@ func (v *visitor) dialMember(ctx context.Context, network, address string) (net.
 	if member := memberAt(ctx, members, address); member != "" {
 		return v.dial(ctx, network, member)
 	}
-	return nil, errors.Join(errStranger, err)
+	return nil, errors.Join(errNotMember, err)
 }
 
 // memberAt returns the entry of members that refers to the same server as address, or "" if there is none.

@@ -55,8 +55,8 @@ func TestCommandsConnectOnlyToTheCluster(t *testing.T) {
 		require.Zero(t, connections.Load(), line)
 	}
 	refused := s.run("server_info -l "+stranger.Listener.Addr().String(), nil)
-	require.Contains(t, string(refused.Result), errStranger.Error())
-	require.NotContains(t, string(s.run("server_info", nil).Result), errStranger.Error())
+	require.Contains(t, string(refused.Result), errNotMember.Error())
+	require.NotContains(t, string(s.run("server_info", nil).Result), errNotMember.Error())
 }
 
 func TestMembersAreRecognisedByNameAndByNumber(t *testing.T) {
