@@ -33,9 +33,9 @@ const (
 	// largeRunMemory is the heap memory, including garbage, that is needed to apply and store the largest
 	// write.
 	largeRunMemory = 256 << 20
-	// longestTurn limits how long a shard may hold a permit for a large run, so that a full or hung disk does
+	// maxPermitHold limits how long a shard may hold a permit for a large run, so that a full or hung disk does
 	// not block other shards for long.
-	longestTurn = 30 * time.Second
+	maxPermitHold = 30 * time.Second
 )
 
 // heapLimit returns the process's Go memory limit, which is derived from node.memory.
@@ -75,7 +75,7 @@ func (l *largeRun) end() {
 	l.large.giveBack()
 }
 
-// runTurn is one permit of a semaphore, which is released automatically after longestTurn.
+// runTurn is one permit of a semaphore, which is released automatically after maxPermitHold.
 type runTurn struct {
 	of     *semaphore.Weighted
 	expiry *time.Timer // nil if no permit is held
@@ -86,7 +86,7 @@ func (t *runTurn) take(turns *semaphore.Weighted) {
 		return
 	}
 	_ = turns.Acquire(context.Background(), 1) // fails only if the context is done
-	t.of, t.expiry = turns, time.AfterFunc(longestTurn, func() { turns.Release(1) })
+	t.of, t.expiry = turns, time.AfterFunc(maxPermitHold, func() { turns.Release(1) })
 }
 
 func (t *runTurn) giveBack() {

@@ -154,7 +154,7 @@ func (p *Shard) HurryRolls() { p.proposer.hurryRolls() }
 // These timeouts define how long a monitor is left to its transaction's coordinator before it counts as
 // abandoned. They use the monotonic clock, so a clock change cannot shorten them.
 const (
-	rollPatience = 5 * time.Second
+	rollTimeout = 5 * time.Second
 	// finishedLife is much longer than a coordinator keeps working on an attempt.
 	finishedLife = 2 * time.Minute
 )
@@ -184,7 +184,7 @@ func (p *Shard) Abandoned() *Abandoned {
 	}
 	for _, m := range t.monitors {
 		switch age, committed := now.Sub(m.since), m.State == txn.StateCommitted; {
-		case committed && age >= rollPatience:
+		case committed && age >= rollTimeout:
 			a.Committed = append(a.Committed, m.Decided)
 		case !committed && age >= finishedLife && txn.Overdue(m.Deadline, nowSec):
 			a.Finished = append(a.Finished, m.Decided)

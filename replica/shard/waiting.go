@@ -38,10 +38,10 @@ const maxWaiters = 4096
 
 var errOwed = fmt.Errorf("%w: a large change to this hash key is still being added to the change feed", kv.ErrBusy)
 
-// passPatience is how long a transaction step waits for a pass while its attempt may hold locks in other
+// passWaitLimit is how long a transaction step waits for a pass while its attempt may hold locks in other
 // shards. After that, the coordinator releases the locks and retries, so that those hash keys are not blocked
 // by the pass too.
-const passPatience = 20 * time.Millisecond
+const passWaitLimit = 20 * time.Millisecond
 
 // heldUp reports whether a write has to wait for a deferred rule.
 func (r *proposer) heldUp(op kv.Write) bool {
@@ -291,7 +291,7 @@ func (r *proposer) takeFree() (free, contended []write) {
 			contended = append(contended, w.write)
 			return true
 		}
-		if soon := time.Now().Add(passPatience); heldUp && spansShards(w.op) && soon.Before(w.giveUp) {
+		if soon := time.Now().Add(passWaitLimit); heldUp && spansShards(w.op) && soon.Before(w.giveUp) {
 			w.giveUp = soon
 			r.wakeBy(soon)
 		}
