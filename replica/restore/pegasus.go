@@ -54,7 +54,7 @@ func (r *Restorer) convert(ctx context.Context, to Target) error {
 		to.progress(ctx, int64(i), int64(t.Partitions), fmt.Sprintf("%d partitions", t.Partitions))
 		if holds(c.slots, i, t.Partitions) {
 			err = c.partition(t, i)
-			if from.SkipBad && errors.Is(err, errUnfit) {
+			if from.SkipBad && errors.Is(err, errBadPartition) {
 				// the backup store itself is reachable
 				if _, gone := pegasus.Open(ctx, at, from.Backup, from.Table); gone == nil {
 					r.Log.WithError(err).WithField("shard", to.Name).WithField("partition",
@@ -88,8 +88,8 @@ func holds(slots key.Slots, index, count int32) bool {
 	return p.From < slots.To && slots.From < p.To
 }
 
-// errUnfit marks a backup partition whose files are missing or damaged.
-var errUnfit = errors.New("partition is incomplete or damaged")
+// errBadPartition marks a backup partition whose files are missing or damaged.
+var errBadPartition = errors.New("partition is incomplete or damaged")
 
 // A conversion holds the state of convert. Partitions are downloaded and read one at a time, so only one of
 // them uses temporary disk space.
@@ -120,7 +120,7 @@ func (c *conversion) fetch(t *pegasus.Table, index int32) (*pegasus.Checkpoint, 
 		if err != nil {
 			return nil, err
 		}
-		w := patientWriter{jobs.Writer(c.ctx, out), c.awaitSpace}
+		w := spaceAwareWriter{jobs.Writer(c.ctx, out), c.awaitSpace}
 		if err := errors.Join(point.Fetch(c.ctx, f, w), out.Close()); err != nil {
 			return nil, err
 		}
@@ -128,12 +128,12 @@ func (c *conversion) fetch(t *pegasus.Table, index int32) (*pegasus.Checkpoint, 
 	return point, nil
 }
 
-// partition copies the shard's records from one partition of the backup. An error that wraps errUnfit
+// partition copies the shard's records from one partition of the backup. An error that wraps errBadPartition
 // occurred before any record was copied, so the partition can be skipped cleanly.
 func (c *conversion) partition(t *pegasus.Table, index int32) error {
 	point, err := c.fetch(t, index)
 	if errors.Is(err, backup.ErrDamaged) || errors.Is(err, store.ErrNotExist) {
-		return fmt.Errorf("%w: %w", errUnfit, err)
+		return fmt.Errorf("%w: %w", errBadPartition, err)
 	}
 	if err != nil {
 		return err

@@ -62,13 +62,13 @@ type Target struct {
 	AwaitSpace func() error
 }
 
-// A patientWriter waits for disk space before each write; see Target.AwaitSpace.
-type patientWriter struct {
+// A spaceAwareWriter waits for disk space before each write; see Target.AwaitSpace.
+type spaceAwareWriter struct {
 	w          io.Writer
 	awaitSpace func() error
 }
 
-func (p patientWriter) Write(b []byte) (int, error) {
+func (p spaceAwareWriter) Write(b []byte) (int, error) {
 	if err := p.awaitSpace(); err != nil {
 		return 0, err
 	}
@@ -228,7 +228,7 @@ func (r *Restorer) fetch(ctx context.Context, f backup.File, from store.Store, p
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(patientWriter{jobs.Writer(ctx, store.Steady(out)), to.AwaitSpace}, in)
+	_, err = io.Copy(spaceAwareWriter{jobs.Writer(ctx, store.Steady(out)), to.AwaitSpace}, in)
 	if err = errors.Join(err, out.Sync(), out.Close()); err != nil {
 		return err
 	}
