@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// maxRemembered limits the entries in one generation of the replay cache, which then takes about 50 MB. This
+// maxReplayEntries limits the entries in one generation of the replay cache, which then takes about 50 MB. This
 // allows 1,600 new connections per second. Only connections with a valid ticket add an entry.
-const maxRemembered = 1_000_000
+const maxReplayEntries = 1_000_000
 
 var (
 	errReplay  = errors.New("the ticket's authenticator has been used before")
@@ -40,7 +40,7 @@ func (c *replayCache) use(authenticator []byte, now time.Time) error {
 	switch {
 	case lately || earlier:
 		return errReplay
-	case len(c.current) >= maxRemembered:
+	case len(c.current) >= maxReplayEntries:
 		return errTooMany
 	}
 	c.current[sum] = struct{}{}
