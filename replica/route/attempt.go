@@ -46,9 +46,9 @@ const (
 )
 
 var (
-	errFenced      = fmt.Errorf("%w: an attempt at the transaction took too long and was aborted", kv.ErrBusy)
-	errForgotten   = errors.New("the transaction's outcome is too old to be determined")
-	errResultsLost = fmt.Errorf("%w: the transaction was committed, but its results were lost with the leader's reply",
+	errFenced         = fmt.Errorf("%w: an attempt at the transaction took too long and was aborted", kv.ErrBusy)
+	errOutcomeExpired = errors.New("the transaction's outcome is too old to be determined")
+	errResultsLost    = fmt.Errorf("%w: the transaction was committed, but its results were lost with the leader's reply",
 		kv.ErrTimeout)
 )
 
@@ -432,7 +432,7 @@ func (a *attempt) commit(ctx context.Context) (kv.Verdict, error) {
 			a.doubtful = append(a.doubtful, a.ID) // its monitor may have been created and already deleted
 			if a.receipt == nil {
 				a.release(kv.KeyRollBack)
-				return kv.Verdict{}, errForgotten
+				return kv.Verdict{}, errOutcomeExpired
 			}
 		}
 	}

@@ -478,7 +478,7 @@ var errManyWipes = fmt.Errorf("%w: the shard has too many wipes whose records ha
 // written the audit log entry unless the call will be retried.
 func (c *Call) failed(err error, byLeader bool) {
 	s := &c.state
-	if !s.retries.covers(err) && !c.retime(err) && !c.outwaits(err) {
+	if !s.retries.covers(err) && !c.retime(err) && !c.retriesInDoubt(err) {
 		if !byLeader {
 			c.audit(err)
 		}

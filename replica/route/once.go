@@ -58,10 +58,10 @@ func (c *Call) retime(refusal error) bool {
 	return true
 }
 
-// outwaits reports whether a write with an unknown outcome should be retried after an error that would be
+// retriesInDoubt reports whether a write with an unknown outcome should be retried after an error that would be
 // final for a first attempt. A full disk or a deny setting does not reveal whether the earlier attempt was
 // applied, and may clear before the call's deadline.
-func (c *Call) outwaits(refusal error) bool {
+func (c *Call) retriesInDoubt(refusal error) bool {
 	s := &c.state
 	return s.doubt && s.retries&retryBusy != 0 && (errors.Is(refusal, kv.ErrNoSpace) || errors.Is(refusal, kv.ErrDenied))
 }

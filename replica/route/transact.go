@@ -248,8 +248,8 @@ type again struct{ cause error }
 
 func (e *again) Error() string { return e.cause.Error() }
 
-// hastyTries is the number of lock conflicts after which a Hasty client's transaction fails.
-const hastyTries = 2
+// maxConflictsWithoutWait is the number of lock conflicts after which a Hasty client's transaction fails.
+const maxConflictsWithoutWait = 2
 
 // run makes attempts until one produces a verdict or a final error, or time runs out.
 func (co *coordination) run(ctx context.Context) (v kv.Verdict, err error) {
@@ -276,7 +276,7 @@ func (co *coordination) run(ctx context.Context) (v kv.Verdict, err error) {
 		hasty := co.client.Hasty
 		co.patient = !hasty
 		pauses := !first || hasty // an immediate hasty retry would conflict with its own locks
-		if hasty && co.contended >= hastyTries || pauses && !pace.wait(ctx) ||
+		if hasty && co.contended >= maxConflictsWithoutWait || pauses && !pace.wait(ctx) ||
 			ctx.Err() != nil || time.Now().After(pace.Until) {
 			err = gaveUp(retry.cause)
 			break
