@@ -19,9 +19,9 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// maxPatience is the maximum time spent on one transaction request, since the client may have disconnected
+// maxTransactionWait is the maximum time spent on one transaction request, since the client may have disconnected
 // long ago. A client that is still waiting resends its request.
-const maxPatience = 30 * time.Second
+const maxTransactionWait = 30 * time.Second
 
 // RegisterTransactions registers the handlers for transactions across hash keys with m. Unlike other calls,
 // these do not have to be sent to a leader, because the router on any server can coordinate them.
@@ -65,10 +65,10 @@ func decodeTransaction(b []byte) (kv.Transaction, error) {
 }
 
 // coordinate calls run and replies to req with the resulting verdict. The context passed to run expires at
-// the request's deadline, or after maxPatience if that is sooner.
+// the request's deadline, or after maxTransactionWait if that is sooner.
 func coordinate(req *rpc.Request, table string, writes bool, run func(context.Context, route.Client) (kv.Verdict, error)) {
 	defer req.Rescue()
-	patience := maxPatience
+	patience := maxTransactionWait
 	if deadline := req.Deadline(); !deadline.IsZero() {
 		patience = min(patience, time.Until(deadline))
 	}
