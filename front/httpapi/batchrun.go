@@ -136,11 +136,11 @@ func (b *batchRun) pay(bytes int) bool {
 }
 
 // finish records the result of operation i and marks the next operation on the same record as ready. If i is
-// a write whose error blocks later operations (see holdsUp), those operations fail instead.
+// a write whose error blocks later operations (see blockedBy), those operations fail instead.
 func (b *batchRun) finish(i int, err error) {
 	b.errs[i] = err
 	for later := b.next[i]; later != 0; later = b.next[later] {
-		held := b.holdsUp(err)
+		held := b.blockedBy(err)
 		if held == nil || b.ops[i].kind == kv.KindGet {
 			b.ready = append(b.ready, later)
 			return

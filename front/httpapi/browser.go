@@ -43,10 +43,10 @@ func mayBeBrowser(r *http.Request) bool {
 // form.
 func has(r *http.Request, header string) bool { return len(r.Header[header]) > 0 }
 
-// forbidInterpretation sets headers that stop browsers and proxies from executing, embedding or caching a
+// setSecurityHeaders sets headers that stop browsers and proxies from executing, embedding or caching a
 // response. A stored value can contain untrusted HTML or scripts, and it is served from the same origin as
 // the console.
-func forbidInterpretation(h http.Header) {
+func setSecurityHeaders(h http.Header) {
 	h["Cache-Control"] = noStore
 	h["Content-Security-Policy"] = sandbox
 	h["Cross-Origin-Resource-Policy"] = sameOrigin

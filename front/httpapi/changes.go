@@ -148,7 +148,7 @@ func (r *feedRequest) follow(ctx context.Context) (err error) {
 
 func (r *feedRequest) startOfFeed(ctx context.Context) (group.Ranges, error) {
 	return group.RangesFrom(r.start, func(slot uint32) (group.Range, error) {
-		return patiently(ctx, func() (group.Range, error) { return r.shardAt(ctx, slot) })
+		return retryUnavailable(ctx, func() (group.Range, error) { return r.shardAt(ctx, slot) })
 	})
 }
 

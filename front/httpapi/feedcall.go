@@ -185,7 +185,7 @@ func isUnavailable(err error) bool { return err != nil && asFailure(err).Code ==
 
 // patiently retries attempt while it fails as unavailable, for example during a leader election. It gives up
 // after gateway.CallTimeout.
-func patiently[T any](ctx context.Context, attempt func() (T, error)) (T, error) {
+func retryUnavailable[T any](ctx context.Context, attempt func() (T, error)) (T, error) {
 	for end := time.Now().Add(gateway.CallTimeout); ; {
 		v, err := attempt()
 		if !isUnavailable(err) || time.Now().After(end) || !wait.Sleep(ctx, feedRetry) {

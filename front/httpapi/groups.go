@@ -14,7 +14,7 @@ import (
 func (r *feedRequest) coordinate(ctx context.Context, do group.Action, ranges group.Ranges) (group.Reply, error) {
 	q := group.Request{Do: do, Group: r.cursor.Group, Worker: r.cursor.Worker, Epoch: r.cursor.Epoch, Ranges: ranges, Failure: r.failure}
 	q.Owner, q.Lost = r.params["owner"], r.lost
-	a, err := patiently(ctx, func() (feedAnswer, error) {
+	a, err := retryUnavailable(ctx, func() (feedAnswer, error) {
 		return r.callLeader(ctx, 0, &feedCall{Group: &changefeed.GroupCall{Table: r.id, Name: r.table, Request: q}})
 	})
 	if a.Reply.Missing {

@@ -77,7 +77,7 @@ func (h *Handler) Before(next http.Handler) http.Handler {
 
 // ServeHTTP implements http.Handler.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	forbidInterpretation(w.Header())
+	setSecurityHeaders(w.Header())
 	ctx := r.Context()
 	if r.Method != http.MethodGet && r.Method != http.MethodHead { // complete a write even if the client disconnects
 		ctx = context.WithoutCancel(ctx)

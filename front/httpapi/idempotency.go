@@ -27,12 +27,12 @@ var errKeyReused = failure{Status: http.StatusUnprocessableEntity, Code: "key_re
 
 var errResultsLost = failure{Status: http.StatusConflict, Code: "results_lost", Message: kv.Detail(kv.ErrResultsLost)}
 
-// holdsUp decides whether later operations on a record may run after a write to that record returned err. It
+// blockedBy decides whether later operations on a record may run after a write to that record returned err. It
 // returns nil if they may, and otherwise the error to report for them.
 //
 // If the batch is idempotent, a retry executes the failed write again but only replays the stored results of
 // the later operations. Letting them run would therefore apply the writes out of order.
-func (r *request) holdsUp(err error) error {
+func (r *request) blockedBy(err error) error {
 	if err == nil || r.key == "" && r.writeIDs.IsZero() {
 		return nil
 	}
