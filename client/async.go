@@ -90,7 +90,7 @@ func (s *spawned[T]) run(f func(context.Context) (T, error), end func(cause erro
 	defer func() { end(cause) }()
 	if s.task.slot.Load() != nil {
 		defer s.task.releaseSlots()
-		stopTimer := afterFunc(longestStart, s.task.releaseSlots)
+		stopTimer := afterFunc(maxSlotHold, s.task.releaseSlots)
 		defer stopTimer()
 	}
 	v, err := f(&s.task)

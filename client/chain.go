@@ -172,7 +172,7 @@ func (ch *chain) inherit(from *chain) []*gatheredWork {
 	ch.joinLocked(owner)
 	ch.hasEffects = ch.hasEffects || hasEffects
 	for _, work := range leftRunning {
-		ch.answerForLocked(work)
+		ch.trackRunningLocked(work)
 	}
 	if ctx != nil {
 		ch.ctx = ctx

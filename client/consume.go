@@ -42,9 +42,9 @@ type ConsumeOptions struct {
 const (
 	// maxHandlerPause is the maximum delay between two attempts to handle a change.
 	maxHandlerPause = 5 * time.Second
-	// groupPatience is the timeout of a worker's request. It is short enough to allow several requests within
+	// groupRequestTimeout is the timeout of a worker's request. It is short enough to allow several requests within
 	// one lease.
-	groupPatience = group.Lease / 3
+	groupRequestTimeout = group.Lease / 3
 )
 
 // Consume runs one worker of a consumer group until ctx is done or the feed fails permanently, for example
@@ -108,7 +108,7 @@ type worker struct {
 // report sends the worker's progress to the server. The worker measures its lease from before the request, so
 // the lease expires on the worker before it expires on the server.
 func (w *worker) report(ctx context.Context, do group.Action) (group.Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, groupPatience)
+	ctx, cancel := context.WithTimeout(ctx, groupRequestTimeout)
 	defer cancel()
 	w.mu.Lock()
 	q := group.Request{Do: do, Group: w.o.Group, Worker: w.name, Epoch: w.epoch, Ranges: w.share.Advance(w.inPage), Failure: w.failure}

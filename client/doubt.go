@@ -48,9 +48,9 @@ func inDoubt(err error, work []*gatheredWork) error {
 	return err
 }
 
-// isUnknownBeyondDoubt reports whether err has an unknown outcome that is final, as opposed to a doubt that
+// isDefinitelyUnknown reports whether err has an unknown outcome that is final, as opposed to a doubt that
 // may be cleared later.
-func isUnknownBeyondDoubt(err error) bool {
+func isDefinitelyUnknown(err error) bool {
 	return anyError(err, func(e *Error) bool { return e.Unknown && e.doubt == nil })
 }
 
@@ -106,7 +106,7 @@ func earlier(a, b time.Time) time.Time {
 // for at most delay, and at most half of the time that remains in ctx.
 func withoutDoubt(ctx context.Context, err error, delay time.Duration) error {
 	doubts := doubtsOf(err)
-	if len(doubts) == 0 || isUnknownBeyondDoubt(err) {
+	if len(doubts) == 0 || isDefinitelyUnknown(err) {
 		return err
 	}
 	if deadline, ok := ctx.Deadline(); ok {

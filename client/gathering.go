@@ -51,7 +51,7 @@ func (g *gathering) leaveMembersRunning(err error) {
 	}
 	g.chain.mu.Lock()
 	defer g.chain.mu.Unlock()
-	g.chain.answerForLocked(g.work)
+	g.chain.trackRunningLocked(g.work)
 }
 
 // gatheredWork tracks the members that were still running when a gathering fired, so that later steps can

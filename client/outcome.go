@@ -55,7 +55,7 @@ func (e *amendedError) Error() string {
 // would otherwise imply that nothing was written. A definite result such as ErrNotFound is returned
 // unchanged.
 func afterWrites(err error) error {
-	if err == nil || !isInterruption(err) || isUnknownBeyondDoubt(err) {
+	if err == nil || !isInterruption(err) || isDefinitelyUnknown(err) {
 		return err
 	}
 	return amended(err, func(e *Error) { e.setUnknown(nil) })
@@ -86,9 +86,9 @@ func (ch *chain) mayHaveWrittenLocked() bool {
 	return ch.writes.Load() > 0 || slices.ContainsFunc(ch.leftRunning, (*gatheredWork).mayWrite)
 }
 
-// answerForLocked makes the chain's errors account for possible writes by the members that a gathering left
+// trackRunningLocked makes the chain's errors account for possible writes by the members that a gathering left
 // running.
-func (ch *chain) answerForLocked(work *gatheredWork) {
+func (ch *chain) trackRunningLocked(work *gatheredWork) {
 	switch {
 	case !work.mayWrite():
 	case len(ch.leftRunning) < maxLeftRunning:

@@ -113,9 +113,9 @@ func (t *task) countWrites(n int64) {
 	}
 }
 
-// longestStart is the maximum time for which a function holds its slot. The limit is needed because a
+// maxSlotHold is the maximum time for which a function holds its slot. The limit is needed because a
 // function may never make a call, or may wait for a function that is started later.
-const longestStart = 100 * time.Millisecond
+const maxSlotHold = 100 * time.Millisecond
 
 // admit blocks until c can accept another call, as a single call would. The limit on calls in flight does not
 // cover functions that have not made their first call yet, so such functions have a separate limit. Without
@@ -135,7 +135,7 @@ func (t *task) admit(ctx context.Context, c *Client) {
 }
 
 // releaseSlots releases the slots of t and its parent tasks. It is called when they make a call, or when
-// longestStart has passed.
+// maxSlotHold has passed.
 func (t *task) releaseSlots() {
 	for ; t != nil; t = t.parent {
 		if slot := t.slot.Swap(nil); slot != nil {
