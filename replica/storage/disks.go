@@ -27,8 +27,8 @@ import (
 const (
 	// probeInterval is the interval between health checks of a disk.
 	probeInterval = 5 * time.Second
-	// probePatience is how long a health check may take before the disk is considered failed.
-	probePatience = 30 * time.Second
+	// probeTimeout is how long a health check may take before the disk is considered failed.
+	probeTimeout = 30 * time.Second
 )
 
 // A Set manages the disks of a node. Its exported fields must be set before OpenDisks is called. It is safe
@@ -172,8 +172,8 @@ func (s *Set) watchDisks(all []*Disk) {
 func (s *Set) MeasureDisks() {
 	s.LogDisk.Measure()
 	for _, d := range s.Disks() {
-		if since := d.probing.Load(); since != nil && time.Since(*since) > probePatience {
-			d.setFailure(fmt.Errorf("%s has not responded for %v", d.dir, probePatience))
+		if since := d.probing.Load(); since != nil && time.Since(*since) > probeTimeout {
+			d.setFailure(fmt.Errorf("%s has not responded for %v", d.dir, probeTimeout))
 		}
 		if d != s.LogDisk {
 			d.SetLowWater(s.LogDisk.LowWater())
