@@ -99,7 +99,7 @@ func (p parts) locate(k string) (location, error) {
 		}
 		at, ok := p.resolve(k, all)
 		settled := time.Now().After(end)
-		if ok && (settled || !p.mayBeTakenBack(at)) {
+		if ok && (settled || !p.mayBeRolledBack(at)) {
 			return at, nil
 		}
 		if settled || !p[0].pause(p[0].ctx, settlePause) {
@@ -108,10 +108,10 @@ func (p parts) locate(k string) (location, error) {
 	}
 }
 
-// mayBeTakenBack reports whether the current record at a location may still be rolled back. This is possible
+// mayBeRolledBack reports whether the current record at a location may still be rolled back. This is possible
 // if it supersedes another record and is so new that its writer may not have checked for duplicates yet; see
 // confirm.
-func (p parts) mayBeTakenBack(at location) bool {
+func (p parts) mayBeRolledBack(at location) bool {
 	return at.superseded != nil && at.current.version.CreatedTimestamp+uint64(settleTime.Milliseconds()) > p[0].clock.UnixMS(time.Now())
 }
 
