@@ -45,11 +45,11 @@ func (d *departure) note(req *rpc.Request, now time.Time) {
 	}
 }
 
-// tellOfMove handles a request that was rejected because leadership has moved. If the client is due for a
-// route refresh, tellOfMove replies with the error that triggers one, and returns true. A scan is interrupted
+// triggerRouteRefresh handles a request that was rejected because leadership has moved. If the client is due for a
+// route refresh, triggerRouteRefresh replies with the error that triggers one, and returns true. A scan is interrupted
 // in this way only if the server is stopping. The scan keeps its position, so the client can retry the
 // request.
-func (c *recordRequest) tellOfMove(refusal error) bool {
+func (c *recordRequest) triggerRouteRefresh(refusal error) bool {
 	d := &c.records.departure
 	if !keepsRoutes(c.Request) || c.kind.wide && !d.leaving.Load() {
 		return false

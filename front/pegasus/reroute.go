@@ -14,7 +14,7 @@ func (c *recordRequest) reroute(refusal error) bool {
 		c.gather()
 		return true
 	}
-	return c.placeUnhashed(refusal) || c.tellOfMove(refusal) || c.relayScan(refusal) || c.followLeader(refusal)
+	return c.placeUnhashed(refusal) || c.triggerRouteRefresh(refusal) || c.relayScan(refusal) || c.followLeader(refusal)
 }
 
 // readOn is like reroute, but for a read that the shard executed and cannot answer on its own. In these cases
