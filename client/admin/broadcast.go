@@ -90,8 +90,8 @@ func (a *Admin) survey(ctx context.Context, addrs []string, command string, args
 	})
 }
 
-// living returns the addresses of the nodes that are alive.
-func living(nodes []Node) (addrs []string) {
+// liveAddrs returns the addresses of the nodes that are alive.
+func liveAddrs(nodes []Node) (addrs []string) {
 	for _, n := range nodes {
 		if n.Alive {
 			addrs = append(addrs, n.Addr)
@@ -105,7 +105,7 @@ func living(nodes []Node) (addrs []string) {
 // fails, gather returns the error together with the lists of the servers before it.
 func gather[T any](ctx context.Context, a *Admin, command string, from func(item *T, node string)) (all []T, err error) {
 	nodes, err := a.ListNodes(ctx)
-	for _, answer := range a.survey(ctx, living(nodes), command) {
+	for _, answer := range a.survey(ctx, liveAddrs(nodes), command) {
 		var list []T
 		if answer.Err != nil {
 			return all, answer.Err
@@ -127,7 +127,7 @@ func gather[T any](ctx context.Context, a *Admin, command string, from func(item
 func gatherAvailable[T any](ctx context.Context, a *Admin, nodes []Node, command string, args ...string) (all []T, failures error) {
 	ctx, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 	defer cancel()
-	return decodeAvailable[T](a.survey(ctx, living(nodes), command, args...))
+	return decodeAvailable[T](a.survey(ctx, liveAddrs(nodes), command, args...))
 }
 
 // decodeAvailable decodes the JSON replies among answers, and skips the others. It fails only if every answer

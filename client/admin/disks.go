@@ -33,7 +33,7 @@ func (a *Admin) Disks(ctx context.Context, only string) ([]NodeDisks, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 	defer cancel()
-	asked := living(withoutNames(nodes))
+	asked := liveAddrs(withoutNames(nodes))
 	all := inParallel(asked, func(addr string) NodeDisks {
 		disks, err := a.QueryDisks(ctx, addr, "")
 		return NodeDisks{addr, disks, err}

@@ -46,12 +46,12 @@ func (d Duplication) within(t Table) (Duplication, error) {
 	all, err := duplicationsOf(&t)
 	i := slices.IndexFunc(all, func(to Destination) bool { return to.ID == d.To.ID })
 	if i < 0 {
-		return d, cmp.Or(err, notSentThere(t.Name))
+		return d, cmp.Or(err, errNoSuchDestination(t.Name))
 	}
 	return Duplication{Table: t, To: all[i]}, nil
 }
 
-func notSentThere(table string) error {
+func errNoSuchDestination(table string) error {
 	return &Failure{Kind: client.ErrNotFound, What: fmt.Sprintf("table %q is not duplicated to that destination", table),
 		Advice: "run dup ls to see its destinations"}
 }
@@ -185,7 +185,7 @@ func (a *Admin) AddDuplication(ctx context.Context, d Duplication, there ...clie
 	if err := a.checkRightToSet(ctx, &d.Table, setting.DuplicateTo, setting.DuplicationsText(d.stored(d.To))); err != nil {
 		return err
 	}
-	if err := a.makeThere(ctx, d, there); err != nil {
+	if err := a.ensureDestinationTable(ctx, d, there); err != nil {
 		return err
 	}
 	if err := a.setDuplications(ctx, &d.Table, d.stored(d.To)); err != nil || !d.To.NoCopy {
@@ -214,10 +214,11 @@ func (a *Admin) openOther(ctx context.Context, metas []string, options []client.
 	return other, err
 }
 
-// makeThere ensures that the destination cluster has a table with the same model. A new table gets the source
+// ensureDestinationTable ensures that the destination cluster has a table with the same model. A new table
+// gets the source
 // table's settings, except those that are specific to this site, and no more replicas than the destination
 // has nodes. On Apache Pegasus, the table must already exist.
-func (a *Admin) makeThere(ctx context.Context, d Duplication, options []client.Option) error {
+func (a *Admin) ensureDestinationTable(ctx context.Context, d Duplication, options []client.Option) error {
 	other, err := a.openOther(ctx, d.To.Metas, options)
 	if err != nil {
 		return &Failure{Kind: client.ErrUnavailable, What: "the other cluster cannot be reached", Why: err.Error(),
@@ -276,7 +277,7 @@ func (a *Admin) FindDuplication(ctx context.Context, table string, metas []strin
 		return d, &Failure{Kind: client.ErrNotFound, What: fmt.Sprintf("table %q has no duplications", table),
 			Advice: "run dup add to create one"}
 	case d.at < 0:
-		return d, notSentThere(table)
+		return d, errNoSuchDestination(table)
 	case slices.ContainsFunc(known[d.at+1:], named):
 		return d,
 			misuse("the table is duplicated to several destinations", "select one with --to and --as, as shown by dup ls")

@@ -65,19 +65,19 @@ func (e *Failure) Unwrap() []error {
 // changes despite the timeout.
 func (e *Failure) Timeout() bool { return timeouts.Is(e.Cause) }
 
-// sentence is an error that matches its kind in errors.Is, but does not include the kind's text in its
+// kindError is an error that matches its kind in errors.Is, but does not include the kind's text in its
 // message. Unlike Failure, it has no separate advice.
-type sentence struct {
+type kindError struct {
 	kind error
 	text string
 }
 
-func (e *sentence) Error() string { return e.text }
-func (e *sentence) Unwrap() error { return e.kind }
+func (e *kindError) Error() string { return e.text }
+func (e *kindError) Unwrap() error { return e.kind }
 
 // failure returns an error that has the formatted message and matches kind in errors.Is.
 func failure(kind error, format string, args ...any) error {
-	return &sentence{kind, fmt.Sprintf(format, args...)}
+	return &kindError{kind, fmt.Sprintf(format, args...)}
 }
 
 // explain adds a reason to an Error for which the server gave none. The reason is stored in Cause, because

@@ -241,7 +241,7 @@ func (a *Admin) outcome(ctx context.Context, kind, object string, ran bool) erro
 		}
 	case kind == JobDrain && ran:
 		if j, err := a.Job(ctx, kind, object); j == nil {
-			return cmp.Or(err, errCalledOff)
+			return cmp.Or(err, errDrainCancelled)
 		}
 		return nil
 	case ran || kind == JobBulkLoad || kind == JobIndex: // Job has already checked the result, and a compaction has none

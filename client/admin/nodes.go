@@ -85,7 +85,7 @@ func (a *Admin) Drains(ctx context.Context) ([]Job, error) {
 // because a node that has just restarted starts receiving replicas only a moment later.
 const stuckAfter = 5 * time.Second
 
-var errCalledOff = failure(ErrJobFailed, "the drain was cancelled: the node is back in service")
+var errDrainCancelled = failure(ErrJobFailed, "the drain was cancelled: the node is back in service")
 
 // WaitDrained waits until a drain has finished, and returns its final status. If no other node can take the
 // remaining replicas, it returns the status and ErrStuck. It fails with ErrNoJob if the node is not being
@@ -101,7 +101,7 @@ func (a *Admin) WaitDrained(ctx context.Context, node string) (status string, er
 		case len(jobs) == 0 && said == "":
 			return "", failure(ErrNoJob, "%s is not being drained", node)
 		case len(jobs) == 0:
-			return "", errCalledOff
+			return "", errDrainCancelled
 		case jobs[0].State == "moving", jobs[0].State == "relieved" && a.stillNeeded(ctx, node):
 			moving = time.Now()
 		case jobs[0].State != "stuck":

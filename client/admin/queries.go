@@ -58,7 +58,7 @@ func (a *Admin) surveyQueries(ctx context.Context) querySurvey {
 	ctx, cancel := context.WithTimeout(ctx, 2*a.probeTimeout(ctx))
 	defer cancel()
 	answers := inParallel([]string{hotQueriesCommand, indexUseCommand}, func(command string) []Answer {
-		return a.survey(ctx, living(nodes), command)
+		return a.survey(ctx, liveAddrs(nodes), command)
 	})
 	costs := decodeOrNote[[]QueryCost](answers[0], "queries", &omitted)
 	uses := decodeOrNote[[]IndexUse](answers[1], "index usage", &omitted)

@@ -126,7 +126,7 @@ func (r *restore) noteChanges(p *pick, known *plan.Known) {
 	both := maps.Collect(maps.All(known.Envs))
 	maps.Insert(both, maps.All(p.preview.Envs))
 	for _, name := range slices.Sorted(maps.Keys(both)) {
-		if value := known.Envs[name]; value != p.preview.Envs[name] && !passingSetting(name) {
+		if value := known.Envs[name]; value != p.preview.Envs[name] && !isTransientSetting(name) {
 			r.note("setting %s of %s is restored to its value in the backup (%s); it was later changed to %s", name, p.name,
 				cmp.Or(p.preview.Envs[name], "unset"), cmp.Or(value, "unset"))
 		}
@@ -138,9 +138,9 @@ func (r *restore) noteChanges(p *pick, known *plan.Known) {
 	}
 }
 
-// passingSetting reports whether a setting only records the state of a job, so that there is no need to
+// isTransientSetting reports whether a setting only records the state of a job, so that there is no need to
 // restore it.
-func passingSetting(name string) bool {
+func isTransientSetting(name string) bool {
 	return name == setting.BulkLoadName || name == setting.RestoredFrom || strings.HasPrefix(name, "manual_compact.once.")
 }
 

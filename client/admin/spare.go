@@ -41,9 +41,9 @@ func (a *Admin) CheckStop(ctx context.Context, addr string) (needs []Need, err e
 	return append(slices.DeleteFunc(needs, func(n Need) bool { return n.Always }), lasting...), nil
 }
 
-// unansweredPatience is how long WaitCanStop keeps retrying while the meta servers do not respond. It covers
+// unresponsiveTimeout is how long WaitCanStop keeps retrying while the meta servers do not respond. It covers
 // an election and the few seconds in which a new leader collects reports.
-const unansweredPatience = 20 * time.Second
+const unresponsiveTimeout = 20 * time.Second
 
 // WaitCanStop waits until CheckStop returns only needs that waiting cannot resolve, and returns those needs.
 // If ctx is done first, the error describes what is still preventing the server from stopping.
@@ -62,7 +62,7 @@ func (a *Admin) WaitCanStop(ctx context.Context, addr string) (lasting []Need, e
 				waitsFor = need.String()
 				a.say("%s", waitsFor)
 			}
-		case errors.Is(err, client.ErrNotFound), errors.Is(err, client.ErrDenied), time.Since(answered) > unansweredPatience:
+		case errors.Is(err, client.ErrNotFound), errors.Is(err, client.ErrDenied), time.Since(answered) > unresponsiveTimeout:
 			return nil, err
 		case waitsFor == "":
 			waitsFor = err.Error()

@@ -19,10 +19,10 @@ import (
 type Swap = ops.Swap
 
 const (
-	// swapPatience is the maximum time to wait for a swap to be confirmed. It is longer than the time needed to
+	// swapTimeout is the maximum time to wait for a swap to be confirmed. It is longer than the time needed to
 	// detect a dead server.
-	swapPatience = time.Minute
-	swapPause    = 100 * time.Millisecond
+	swapTimeout = time.Minute
+	swapPause   = 100 * time.Millisecond
 )
 
 // SwapTables atomically exchanges the names of two tables, together with the settings that belong to a name,
@@ -118,7 +118,7 @@ func (a *Admin) incomingNotes(ctx context.Context, table string) []string {
 // waiting for the replica servers to confirm. ErrUnfinished means that the tables were swapped, but the
 // servers in Swap.Unconfirmed may not have received the change yet.
 func (a *Admin) ApplySwap(ctx context.Context, plan Swap) (Swap, error) {
-	ctx, cancel := context.WithTimeout(ctx, swapPatience)
+	ctx, cancel := context.WithTimeout(ctx, swapTimeout)
 	defer cancel()
 	var pending error // the outcome of earlier attempts, which a later failure must not hide
 	for {

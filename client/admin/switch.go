@@ -20,10 +20,10 @@ import (
 // decision.
 const denyWrites = setting.StandbyDenial
 
-// sureAfter is how long all shards must continuously report that they have sent all changes. It allows time
+// drainedPeriod is how long all shards must continuously report that they have sent all changes. It allows time
 // for the setting that denies writes to reach every server, so that a newly elected leader also denies
 // writes.
-const sureAfter = 3 * time.Second
+const drainedPeriod = 3 * time.Second
 
 // SwitchOptions configure Switch.
 type SwitchOptions struct {
@@ -378,20 +378,20 @@ func (h *handover) await(ctx context.Context, what string, done func(sum ops.Dup
 	return cmp.Or(err, obstacle)
 }
 
-// closeBehind is the lag below which a switchover starts denying writes. Clients cannot write until the
+// maxSwitchLag is the lag below which a switchover starts denying writes. Clients cannot write until the
 // remaining changes have been sent.
-const closeBehind = 5 * time.Second
+const maxSwitchLag = 5 * time.Second
 
 // waitCaughtUp waits until every shard has finished its initial copy, is sending without errors, and lags by
-// less than closeBehind. Nothing has been changed at this point, so it is safe to interrupt.
+// less than maxSwitchLag. Nothing has been changed at this point, so it is safe to interrupt.
 func (h *handover) waitCaughtUp(ctx context.Context) error {
 	return h.await(ctx, "waiting until the other cluster has nearly caught up; writes are still allowed",
 		func(sum ops.DuplicationSummary, whole bool) bool {
-			return whole && sum.State == ops.DuplicationFollows && sum.Error == "" && sum.BehindMS < closeBehind.Milliseconds()
+			return whole && sum.State == ops.DuplicationFollows && sum.Error == "" && sum.BehindMS < maxSwitchLag.Milliseconds()
 		})
 }
 
-// waitDrained waits until all shards have continuously reported for sureAfter that their last write has been
+// waitDrained waits until all shards have continuously reported for drainedPeriod that their last write has been
 // sent. Any poll that fails or misses a shard restarts that period.
 func (h *handover) waitDrained(ctx context.Context) error {
 	var since time.Time
@@ -403,7 +403,7 @@ func (h *handover) waitDrained(ctx context.Context) error {
 		if since.IsZero() {
 			since = time.Now()
 		}
-		return time.Since(since) > sureAfter
+		return time.Since(since) > drainedPeriod
 	})
 }
 
