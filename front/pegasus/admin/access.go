@@ -45,7 +45,7 @@ func (s *front) refusal(who *auth.Caller, need needs.Need, q any) error {
 	if !s.Guard.Restricts(who) {
 		return nil
 	}
-	if !release.CheckedChanges.In(s.Group.State().Settings.ReleaseLevel) && sendsAway(q) {
+	if !release.CheckedChanges.In(s.Group.State().Settings.ReleaseLevel) && exportsData(q) {
 		need.Want |= acl.Read
 	}
 	if _, lists := q.(*admin.ConfigurationListAppsRequest); lists && s.Guard.MayAnywhere(who, need.Want) {
@@ -70,10 +70,10 @@ func (s *front) refusal(who *auth.Caller, need needs.Need, q any) error {
 	return nil
 }
 
-// sendsAway reports whether a request configures archiving or duplication, which send a table's data
+// exportsData reports whether a request configures archiving or duplication, which send a table's data
 // elsewhere. It matters only during an upgrade: a leader that runs an older release relies on this server to
 // require the read right for such requests.
-func sendsAway(q any) bool {
+func exportsData(q any) bool {
 	sends := func(env string) bool { return env == setting.ArchiveChanges || env == setting.DuplicateTo }
 	switch q := q.(type) {
 	case *admin.ConfigurationUpdateAppEnvRequest:

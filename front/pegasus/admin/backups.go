@@ -33,8 +33,8 @@ const (
 	s3Prefix      = "s3://"
 )
 
-// placeOf translates a Pegasus provider and path into the URL of a backup store.
-func placeOf(provider, path string) (url string, err error) {
+// storeURLOf translates a Pegasus provider and path into the URL of a backup store.
+func storeURLOf(provider, path string) (url string, err error) {
 	switch {
 	case (provider == localProvider || provider == "local") && strings.HasPrefix(path, "/"):
 		return localPrefix + "//" + path, nil
@@ -49,7 +49,7 @@ func placeOf(provider, path string) (url string, err error) {
 		provider, path, localProvider, s3Provider)
 }
 
-// providerOf translates a store URL back into a Pegasus provider and path; see placeOf.
+// providerOf translates a store URL back into a Pegasus provider and path; see storeURLOf.
 func providerOf(url string) (provider, path string) {
 	if path, ok := strings.CutPrefix(url, s3Prefix); ok {
 		return s3Provider, path
@@ -68,7 +68,7 @@ func (s *front) startBackup(ctx context.Context, state *catalog.State, q *admin.
 	if t == nil || t.Status != catalog.StatusAvailable {
 		return fault.Errorf(fault.WrongState, "there is no table %d", q.AppID)
 	}
-	url, err := placeOf(q.BackupProviderType, q.GetBackupPath())
+	url, err := storeURLOf(q.BackupProviderType, q.GetBackupPath())
 	if err != nil {
 		return err
 	}
@@ -102,26 +102,26 @@ func (s *front) queryBackup(ctx context.Context, state *catalog.State, q *admin.
 	return nil
 }
 
-// backupMeant returns the ID of the Arion backup that a restore request refers to, or "" if there is none.
+// requestedBackup returns the ID of the Arion backup that a restore request refers to, or "" if there is none.
 // Requests identify a backup by its start time, which backups from several plans may share. If q names a
 // policy, only that plan's backups match. Otherwise the table's one-off plan is preferred.
-func backupMeant(ids []string, q *admin.ConfigurationRestoreRequest) (meant string) {
+func requestedBackup(ids []string, q *admin.ConfigurationRestoreRequest) (expectedTableID string) {
 	for _, id := range ids {
 		switch {
 		case api.MillisOf(id) != q.TimeStamp:
 		case api.MadeBy(id, cmp.Or(q.PolicyName, onceName(q.AppID))):
 			return id
 		case q.PolicyName == "":
-			meant = id
+			expectedTableID = id
 		}
 	}
-	return meant
+	return expectedTableID
 }
 
 // startRestore creates a table from a backup without waiting for its data. If no Arion backup has
 // the requested start time, it looks for a Pegasus backup under CLUSTER/POLICY/TIMESTAMP.
 func (s *front) startRestore(ctx context.Context, state *catalog.State, q *admin.ConfigurationRestoreRequest, r *admin.ConfigurationCreateAppResponse) error {
-	url, err := placeOf(q.BackupProviderName, q.GetRestorePath())
+	url, err := storeURLOf(q.BackupProviderName, q.GetRestorePath())
 	if err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (s *front) startRestore(ctx context.Context, state *catalog.State, q *admin
 	if err != nil {
 		return err
 	}
-	from := setting.Source{URL: url, Table: q.AppName, Backup: backupMeant(ids, q)}
+	from := setting.Source{URL: url, Table: q.AppName, Backup: requestedBackup(ids, q)}
 	if from.Backup == "" {
 		parts := []string{q.ClusterName, q.PolicyName, strconv.FormatInt(q.TimeStamp, 10)}
 		from.Backup = strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "/")

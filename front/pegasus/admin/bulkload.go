@@ -14,9 +14,9 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// toldDataVersion is the data version that /replica/data_version reports, and therefore the version of the
+// advertisedDataVersion is the data version that /replica/data_version reports, and therefore the version of the
 // files that pegasus-spark generates.
-const toldDataVersion = 1
+const advertisedDataVersion = 1
 
 // startBulkLoad starts a bulk load from ROOT/CLUSTER/TABLE. As in Pegasus, the files must have been generated
 // for this table's ID and partition count. It returns as soon as the load is recorded in the catalog.
@@ -29,8 +29,8 @@ func (s *front) startBulkLoad(ctx context.Context, state *catalog.State, q *admi
 		return fault.Errorf(fault.Inconsistent, "ingest_behind is not supported: load the files into another table, "+
 			"then run copy_data --no_overwrite from that table")
 	}
-	l := setting.BulkLoad{Dir: path.Join(q.ClusterName, q.AppName), DataVersion: toldDataVersion}
-	if l.URL, err = placeOf(q.FileProviderType, q.RemoteRootPath); err != nil {
+	l := setting.BulkLoad{Dir: path.Join(q.ClusterName, q.AppName), DataVersion: advertisedDataVersion}
+	if l.URL, err = storeURLOf(q.FileProviderType, q.RemoteRootPath); err != nil {
 		return err
 	}
 	folder, err := s.OpenLoad(ctx, t, l)

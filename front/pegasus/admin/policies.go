@@ -58,7 +58,7 @@ func namesOf(state *catalog.State, ids []int32) (names []string, err error) {
 // addPolicy creates a repeating plan whose first backup runs at the given time of day. The request
 // names tables by id, but the plan stores their names.
 func (s *front) addPolicy(ctx context.Context, state *catalog.State, q *admin.ConfigurationAddBackupPolicyRequest, _ *admin.ConfigurationAddBackupPolicyResponse) error {
-	url, placeErr := placeOf(q.BackupProviderType, "")
+	url, placeErr := storeURLOf(q.BackupProviderType, "")
 	tables, tablesErr := namesOf(state, q.AppIds)
 	first, startErr := startOf(q.StartTime, s.Now())
 	switch err := cmp.Or(placeErr, tablesErr, startErr); {

@@ -42,13 +42,13 @@ func withPolicy(t *testing.T) *leader {
 
 func TestProviderAndPathComeBackAsGiven(t *testing.T) {
 	for _, given := range [][2]string{{localProvider, ""}, {localProvider, "a/b"}, {localProvider, "/mnt/a"}, {s3Provider, "bucket/a"}} {
-		url, err := placeOf(given[0], given[1])
+		url, err := storeURLOf(given[0], given[1])
 		require.NoError(t, err)
 		provider, path := providerOf(url)
 		require.Equal(t, given, [2]string{provider, path})
 	}
 	for _, given := range [][2]string{{"hdfs", ""}, {s3Provider, ""}, {"s3://bucket", "more"}} {
-		_, err := placeOf(given[0], given[1])
+		_, err := storeURLOf(given[0], given[1])
 		require.Equal(t, fault.Invalid, fault.Of(err), given)
 	}
 }
@@ -299,9 +299,9 @@ func TestWhichBackupARestoreMeans(t *testing.T) {
 		"or else any":                       {"", []string{id("daily")}, id("daily")},
 	} {
 		q := &admin.ConfigurationRestoreRequest{AppID: 1, PolicyName: tc.policy, TimeStamp: began.UnixMilli()}
-		require.Equal(t, tc.want, backupMeant(tc.ids, q), name)
+		require.Equal(t, tc.want, requestedBackup(tc.ids, q), name)
 		slices.Reverse(tc.ids)
-		require.Equal(t, tc.want, backupMeant(tc.ids, q), name)
+		require.Equal(t, tc.want, requestedBackup(tc.ids, q), name)
 	}
 }
 

@@ -37,7 +37,7 @@ func (s *front) createTable(ctx context.Context, state *catalog.State, q *admin.
 // means the default.
 func (s *front) dropTable(ctx context.Context, _ *catalog.State, q *admin.ConfigurationDropAppRequest, _ *admin.ConfigurationDropAppResponse) error {
 	o := cmp.Or(q.Options, &admin.DropAppOptions{})
-	return s.DropTable(ctx, q.AppName, meant(q.TableID), o.GetReserveSeconds(), o.SuccessIfNotExist)
+	return s.DropTable(ctx, q.AppName, expectedTableID(q.TableID), o.GetReserveSeconds(), o.SuccessIfNotExist)
 }
 
 func (s *front) recallTable(ctx context.Context, _ *catalog.State, q *admin.ConfigurationRecallAppRequest, r *admin.ConfigurationRecallAppResponse) error {
@@ -114,7 +114,7 @@ func appInfo(t *catalog.Table) *admin.AppInfo {
 // whereas a missing prefix is an error.
 func (s *front) updateEnvs(ctx context.Context, state *catalog.State, q *admin.ConfigurationUpdateAppEnvRequest, r *admin.ConfigurationUpdateAppEnvResponse) error {
 	t, c := state.TableNamed(q.AppName), catalog.UpdateEnvs{Keys: q.Keys}
-	switch replaced := api.CheckID(t, meant(q.TableID)); {
+	switch replaced := api.CheckID(t, expectedTableID(q.TableID)); {
 	case t == nil:
 		return errNoApp
 	case replaced != nil:
@@ -175,5 +175,5 @@ func (s *front) queryCompaction(_ context.Context, state *catalog.State, q *admi
 	return err
 }
 
-// meant returns the table ID that a request expects its table to have, or 0 if it does not specify one.
-func meant(id *int32) int32 { return *cmp.Or(id, new(int32)) }
+// expectedTableID returns the table ID that a request expects its table to have, or 0 if it does not specify one.
+func expectedTableID(id *int32) int32 { return *cmp.Or(id, new(int32)) }
