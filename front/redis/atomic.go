@@ -167,7 +167,7 @@ func (b *batch) runAtomically(writes bool) {
 		b.run()
 		return
 	}
-	if !writes && b.readUndisturbed() {
+	if !writes && b.tryConsistentRead() {
 		return
 	}
 	switch err := b.transact(unconditional); {
@@ -179,10 +179,10 @@ func (b *batch) runAtomically(writes bool) {
 	}
 }
 
-// readUndisturbed tries to read the units consistently with plain reads, which need no log entry. It returns
+// tryConsistentRead tries to read the units consistently with plain reads, which need no log entry. It returns
 // false if the reads may have seen only part of a transaction. That is possible only if a transaction has
 // changed one of the keys since the first read started.
-func (b *batch) readUndisturbed() bool {
+func (b *batch) tryConsistentRead() bool {
 	const tries = 2 // the first try often overlaps the connection's own previous transaction
 	planned := b.replyBytes.Load()
 	for range tries {

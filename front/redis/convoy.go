@@ -18,18 +18,18 @@ import (
 //
 // Transactions are merged only if they belong to the same user and have no guards. Read-only transactions are
 // not merged with transactions that write.
-type convoys struct{ queues[*passenger] }
+type convoys struct{ queues[*convoyMember] }
 
 // A convoy is a batch of transactions that are merged and committed as one.
 type convoy struct {
 	parts   []kv.Part
 	places  map[string]int // index in parts of each hash key
 	bytes   int
-	members []*passenger
+	members []*convoyMember
 }
 
-// A passenger is one connection's transaction, waiting to run as part of a convoy.
-type passenger struct {
+// A convoyMember is one connection's transaction, waiting to run as part of a convoy.
+type convoyMember struct {
 	parts    []kv.Part
 	deadline time.Time // latest time at which it may start
 
@@ -44,9 +44,9 @@ func (cs *convoys) transact(s *session, t *kv.Transaction) ([]kv.PartResult, err
 	if !s.hasRightsFor(t.Parts) {
 		return s.transact(t) // a leader rejects it and writes the audit log entry
 	}
-	p := &passenger{parts: t.Parts, deadline: s.front.jobDeadline()}
+	p := &convoyMember{parts: t.Parts, deadline: s.front.jobDeadline()}
 	class := fmt.Sprintf("%s %d %q %t", s.database, s.pinned, s.guard.Name(s.who), t.Writes())
-	cs.travel(class, p, func(c *convoy) ([]kv.PartResult, error) {
+	cs.runInConvoy(class, p, func(c *convoy) ([]kv.PartResult, error) {
 		return s.transact(&kv.Transaction{Parts: c.parts, Pipeline: t.Pipeline || len(c.members) > 1})
 	})
 	if p.alone {
@@ -57,8 +57,8 @@ func (cs *convoys) transact(s *session, t *kv.Transaction) ([]kv.PartResult, err
 
 // travel queues p and blocks until p has an outcome. If p reaches the front of the queue, travel builds a
 // convoy from the waiting transactions and executes it with run.
-func (cs *convoys) travel(class string, p *passenger, run func(*convoy) ([]kv.PartResult, error)) {
-	err := cs.serve(p, queueNames(class, p.parts), func(q *queue[*passenger]) int {
+func (cs *convoys) runInConvoy(class string, p *convoyMember, run func(*convoy) ([]kv.PartResult, error)) {
+	err := cs.serve(p, queueNames(class, p.parts), func(q *queue[*convoyMember]) int {
 		if time.Now().After(p.deadline) {
 			p.err = errContended
 			return 1
@@ -99,7 +99,7 @@ func (s *session) hasRightsFor(parts []kv.Part) bool {
 
 // take appends the operations of p to the convoy. It returns false if that would make the convoy too large.
 // The first member is always accepted, whatever its size.
-func (c *convoy) take(p *passenger) bool {
+func (c *convoy) take(p *convoyMember) bool {
 	keys, bytes := len(c.parts), c.bytes
 	for _, part := range p.parts {
 		if _, known := c.places[string(part.HashKey)]; !known {

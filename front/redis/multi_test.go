@@ -197,12 +197,12 @@ func TestTransactionsThatHaveWaitedGoOnTogether(t *testing.T) {
 		get := object.AppendOp(nil, object.GetString, 0, 0)
 		begun, end := make(chan *convoy, 8), make(chan struct{})
 		defer close(end)
-		join := func(class, keys string, timeout time.Duration) *passenger {
-			p := &passenger{deadline: time.Now().Add(timeout)}
+		join := func(class, keys string, timeout time.Duration) *convoyMember {
+			p := &convoyMember{deadline: time.Now().Add(timeout)}
 			for _, key := range strings.Fields(keys) {
 				p.parts = append(p.parts, kv.Part{HashKey: []byte(key), Ops: get})
 			}
-			go all.travel(class, p, func(c *convoy) ([]kv.PartResult, error) {
+			go all.runInConvoy(class, p, func(c *convoy) ([]kv.PartResult, error) {
 				begun <- c
 				<-end
 				return nil, errTooMuch
@@ -224,10 +224,10 @@ func TestTransactionsThatHaveWaitedGoOnTogether(t *testing.T) {
 		}
 		next := <-begun
 		require.Equal(t, errContended, late.err)
-		require.Equal(t, []*passenger{second, third}, next.members)
+		require.Equal(t, []*convoyMember{second, third}, next.members)
 		require.Len(t, next.parts, 3)
 		end <- struct{}{}
-		require.Equal(t, []*passenger{tooMany}, (<-begun).members)
+		require.Equal(t, []*convoyMember{tooMany}, (<-begun).members)
 		require.True(t, second.alone && third.alone)
 	})
 }

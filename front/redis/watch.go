@@ -69,7 +69,7 @@ func serveWatch(s *session, args [][]byte) {
 	case tooMany != nil:
 		w.obstacle = tooMany.Error()
 	case len(fresh) > 0:
-		if err := s.look(fresh); err != "" {
+		if err := s.addWatches(fresh); err != "" {
 			w.obstacle = "WATCH has failed: " + err
 			s.out.Error(err)
 			return
@@ -85,7 +85,7 @@ func sortedKeys(keys [][]byte) [][]byte {
 
 // look reads the fingerprints of keys and adds them to the session's watches. It returns "" or an error
 // reply.
-func (s *session) look(keys [][]byte) (err string) {
+func (s *session) addWatches(keys [][]byte) (err string) {
 	w, b := &s.txn.watches, &s.batch
 	defer b.clear()
 	q := b.plan(&fingerprintCommand, append([][]byte{nil}, keys...))
