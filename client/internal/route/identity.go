@@ -95,7 +95,7 @@ func (m *Metas) Admit(addr string, server *arion.MetasResponse) bool {
 		return true
 	}
 	m.claims[addr] = said
-	m.confirmed = m.confirmed || m.hasAnsweredMostLocked(m.cluster)
+	m.confirmed = m.confirmed || m.hasMajorityLocked(m.cluster)
 	decides := said.cluster != m.cluster && m.decidesLocked(addr, said)
 	if decides && (said.hasNodes || m.cluster == 0) {
 		m.joinAndUnlock(said.cluster)
@@ -119,14 +119,14 @@ func (m *Metas) decidesLocked(addr string, said claim) bool {
 	case m.cluster == 0:
 		return 2*m.countLocked(said, given) > len(given)
 	case (!m.confirmed || said.cluster == m.left || said.advertisesName(addr)) &&
-		m.hasAnsweredMostLocked(said.cluster):
+		m.hasMajorityLocked(said.cluster):
 		return true
 	}
 	return m.countLocked(said, m.addrs) == len(m.addrs)
 }
 
-// hasAnsweredMostLocked reports whether a cluster has responded on a majority of the given addresses.
-func (m *Metas) hasAnsweredMostLocked(cluster int64) bool {
+// hasMajorityLocked reports whether a cluster has responded on a majority of the given addresses.
+func (m *Metas) hasMajorityLocked(cluster int64) bool {
 	return 2*m.countLocked(claim{cluster: cluster}, m.addrs[:m.given]) > m.given
 }
 
@@ -201,7 +201,7 @@ func (m *Metas) joinAndUnlock(cluster int64) {
 		m.troubled()
 	}
 	m.chosenAt = time.Now()
-	m.cluster, m.confirmed = cluster, m.hasAnsweredMostLocked(cluster)
+	m.cluster, m.confirmed = cluster, m.hasMajorityLocked(cluster)
 	m.mu.Unlock()
 	m.pool.KeepCluster(cluster)
 }

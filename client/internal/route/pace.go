@@ -16,8 +16,8 @@ const (
 	// maxGap is the maximum interval between refreshes. With jitter, it results in about two refreshes per
 	// second.
 	maxGap = 600 * time.Millisecond
-	// calmTime is the time without a refresh after which an outage is considered over.
-	calmTime = 2 * time.Second
+	// outageResetTime is the time without a refresh after which an outage is considered over.
+	outageResetTime = 2 * time.Second
 )
 
 // pacer limits how often a table's routing is refreshed. During an outage, every failed call of every client
@@ -56,7 +56,7 @@ func (p *pacer) refreshed(now time.Time, same bool) {
 // suspect records that a leader has failed. If that leader had not already failed during this outage, the
 // backoff restarts, so that a long outage of one server does not delay the failover from another.
 func (p *pacer) suspect(now time.Time, leader *mux.Node) (restarted bool) {
-	if now.Sub(p.last) > calmTime {
+	if now.Sub(p.last) > outageResetTime {
 		p.endOutage()
 	}
 	if slices.Contains(p.suspects, leader) {
