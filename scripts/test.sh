@@ -100,7 +100,7 @@ run_tier() {
   filter=$(plan "$1-filter")
   echo "Testing $(grep -c . <<<"$packages") packages. Each prints a line when it is done."
   # shellcheck disable=SC2086 # one word for each package
-  run "$1" "$filter" "${@:2}" $packages
+  ARION_TIER=$1 run "$1" "$filter" "${@:2}" $packages
 }
 
 # run_tier_with_detector LIST FLAG...

@@ -23,6 +23,7 @@ import (
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/launch"
 	"github.com/arionkv/arion/test/ports"
+	"github.com/arionkv/arion/test/tier"
 )
 
 const minioUser, minioPassword = "arion-test", "arion-test-secret"
@@ -71,6 +72,7 @@ func startMinIO(t *testing.T) string {
 }
 
 func TestRealS3Server(t *testing.T) {
+	tier.NoRace(t, "drives other processes")
 	var requests atomic.Int64
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: startMinIO(t)})
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

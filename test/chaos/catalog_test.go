@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // drawers keeps directories of servers that do not run.
@@ -46,6 +47,8 @@ func (d drawers) put(drawer string, names ...string) {
 // theirs, or have an older copy. They keep everything and say so, no table takes the
 // name of another, and with the right meta servers back all goes on.
 func TestForeignCatalogs(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "drives other processes")
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Metas: 3})
 	d := drawers{t, p, t.TempDir()}
 	everybody := append(p.MetaNames(), p.Replicas()...)

@@ -25,6 +25,7 @@ import (
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/launch"
 	"github.com/arionkv/arion/test/ports"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // copyTree copies the directory of a server as an operator would, while the server runs or not. A raft log that
@@ -78,6 +79,8 @@ var olderCopies = []olderCopy{
 // has what was written since, and that one is away. The server must not speak for what
 // it has forgotten: nothing acknowledged is lost, and the replicas are equal in the end.
 func TestOlderCopies(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "drives other processes")
 	for _, o := range olderCopies {
 		t.Run(o.name, func(t *testing.T) { o.run(t) })
 	}
@@ -132,6 +135,8 @@ func (o olderCopy) run(t *testing.T) {
 // All replica servers are put back from copies of one evening, the metas are not. Nothing
 // serves until an operator says so; then everything is as it was that evening.
 func TestAllServersPutBack(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "drives other processes")
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Env: []string{giveUp}})
 	c := cluster.Connect(t, p.Metas())
 	v := View{System: p, Admin: admin.New(c)}
@@ -175,6 +180,8 @@ func TestAllServersPutBack(t *testing.T) {
 // A copy of a server's directory is started beside the server, and gets nothing. The
 // server goes on.
 func TestCopyBesideTheServer(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "drives other processes")
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Env: []string{giveUp}})
 	c := cluster.Connect(t, p.Metas())
 	v := View{System: p, Admin: admin.New(c)}
@@ -213,6 +220,8 @@ func TestCopyBesideTheServer(t *testing.T) {
 // A server that is killed again and again while the metas are away is still itself when
 // they return.
 func TestKilledWhileTheMetasAreAway(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "drives other processes")
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Env: []string{giveUp}})
 	c := cluster.Connect(t, p.Metas())
 	v := View{System: p, Admin: admin.New(c)}
@@ -264,6 +273,8 @@ func spoil(t *testing.T, dir string) {
 
 // A replica that holds something else than the others is found and replaced.
 func TestReplicaThatDiffers(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "drives other processes")
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Env: []string{giveUp}})
 	c := cluster.Connect(t, p.Metas())
 	v := View{System: p, Admin: admin.New(c)}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // A mutant is this store with a mistake in it. The sources are replaced while the
@@ -161,6 +162,8 @@ func TestMutantsFit(t *testing.T) {
 // TestMutantsAreCaught shows that the checks can fail: each broken build must be
 // found out by the test named.
 func TestMutantsAreCaught(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "drives other processes")
 	if !*mutants {
 		t.Skip("builds the store many times; run it with make mutants")
 	}

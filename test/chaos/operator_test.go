@@ -13,6 +13,7 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // runArion runs the program, and gives what it says.
@@ -25,6 +26,8 @@ func runArion(t *testing.T, args ...string) (string, error) {
 // docs/operating/recovery.md says brings the third back to work with all tables and data,
 // and then others beside it.
 func TestMetasRecovered(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "drives other processes")
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Metas: 3})
 	c := cluster.Connect(t, p.Metas())
 	ledger := NewLedger(makeTable(t, c, "kept", partitions), 8)
@@ -110,6 +113,8 @@ func (v View) command(name, want string, args ...string) error {
 // TestTwoOfThreeLost: the partitions refuse writes with a code that says so, the
 // shell names the remedy, and the remedy of docs/operating/recovery.md works.
 func TestTwoOfThreeLost(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "drives other processes")
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{})
 	c := cluster.Connect(t, p.Metas())
 	table := makeTable(t, c, "third", partitions)

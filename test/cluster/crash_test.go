@@ -16,6 +16,7 @@ import (
 
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // seeds runs a simulation once, or with as many seeds as ARION_SEEDS says.
@@ -93,6 +94,7 @@ func TestPowerFailuresLoseNothingAcknowledged(t *testing.T) {
 }
 
 func TestPowerFailsDuringTheFirstStart(t *testing.T) {
+	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
 	Simulate(t, 1, func(t *testing.T, w *World) {
 		c := w.Start(Options{Replicas: 1, Log: quiet()})
 		for step := 1; ; step++ {

@@ -9,9 +9,12 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/tier"
 )
 
 func TestEndedServerHoldsNeitherPortNorDirectory(t *testing.T) {
+	tier.NoRace(t, "drives other processes")
 	const name = "replica1"
 	p := StartProcesses(t, ProcessOptions{Replicas: 1})
 	requireReleased := func() {
@@ -42,6 +45,7 @@ func TestEndedServerHoldsNeitherPortNorDirectory(t *testing.T) {
 }
 
 func TestMetaServersStopLast(t *testing.T) {
+	tier.NoRace(t, "drives other processes")
 	p := StartProcesses(t, ProcessOptions{Replicas: 1})
 	p.must("stop")
 	lastLogged := func(name string) time.Time {

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/tier"
 )
 
 // series is an input of promtool, with its values in a healthy and in a broken cluster. A value a+b starts at a and
@@ -126,6 +128,7 @@ func runPromtool(t *testing.T, tests []map[string]any, ruleFiles ...string) {
 }
 
 func TestEveryAlertFiresOnlyForTheBrokenCluster(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	var names []string
 	for _, match := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(read(t, alerts), -1) {
 		names = append(names, match[1])
@@ -170,6 +173,7 @@ func TestEveryAlertFiresOnlyForTheBrokenCluster(t *testing.T) {
 }
 
 func TestDashboardSeparatesClusters(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	broken := slices.Concat(faults["ArionShardWithoutLeader"], faults["ArionReplicasMissing"], faults["ArionNodeDead"],
 		faults["ArionDiskFull"])
 	input := slices.Concat(scrape(`arion_cluster="broken"`, false, broken...),

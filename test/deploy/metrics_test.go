@@ -21,6 +21,7 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/ops/metrics"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/tier"
 )
 
 const (
@@ -141,6 +142,7 @@ func queries(t *testing.T) string {
 
 // Each alert leads to its section of the runbook.
 func TestAlertsHaveRunbook(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	sections := map[string]bool{}
 	for line := range strings.Lines(read(t, runbook)) {
 		if title, is := strings.CutPrefix(line, "## "); is {
@@ -156,6 +158,7 @@ func TestAlertsHaveRunbook(t *testing.T) {
 }
 
 func TestAlertsAreValid(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	promtool, err := exec.LookPath("promtool")
 	if err != nil {
 		t.Skip("promtool is not installed; it comes with the package prometheus")

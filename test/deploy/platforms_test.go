@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/tier"
 )
 
 // runOn runs a command line with the Makefile and the scripts, as a user who is not root. The made-up Linux system has
@@ -39,6 +41,7 @@ func runOn(t *testing.T, programs map[string]string, line string) (string, error
 }
 
 func TestMacIsSentToAContainerBeforeTheBuild(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	mac := map[string]string{"uname": "echo Darwin"}
 	for _, line := range []string{"make test", "make -j4 -k test", "make check", "scripts/cluster.sh start --dir d"} {
 		said, err := runOn(t, mac, line)
@@ -57,6 +60,7 @@ func TestMacIsSentToAContainerBeforeTheBuild(t *testing.T) {
 }
 
 func TestToolsOfTheTestsAreCheckedBeforeTheBuild(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	fedora := map[string]string{"dnf": fakeManager, "curl": ""}
 	said, err := runOn(t, fedora, "make test")
 	require.Error(t, err)
@@ -69,6 +73,7 @@ func TestToolsOfTheTestsAreCheckedBeforeTheBuild(t *testing.T) {
 }
 
 func TestSetUpWithoutRoot(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	for _, debian := range []map[string]string{{"apt-get": fakeManager}, {"apt-get": fakeManager, "sudo": "exit 1"}} {
 		said, err := runOn(t, debian, "scripts/bootstrap.sh curl")
 		require.Error(t, err)
@@ -83,6 +88,7 @@ func TestSetUpWithoutRoot(t *testing.T) {
 }
 
 func TestOptionalPackageIsTriedAndMayFail(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	debian := map[string]string{"apt-get": `echo "$@"; [ "$1" = update ]`, "sudo": `[ "$1" = -n ] || "$@"`}
 	said, err := runOn(t, debian, "scripts/bootstrap.sh --optional ccache")
 	require.NoError(t, err, said)
@@ -90,6 +96,7 @@ func TestOptionalPackageIsTriedAndMayFail(t *testing.T) {
 }
 
 func TestSetUpOffersANewerRocksDB(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	said, _, ok := system(t, "Linux", "6 . 11", "apt-get")
 	require.False(t, ok)
 	require.Regexp(t, `(?s)fetch-rocksdb.sh.*platforms.md, Building without root`, said)
@@ -97,6 +104,7 @@ func TestSetUpOffersANewerRocksDB(t *testing.T) {
 }
 
 func TestClusterScriptRefusesABadNumber(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	for _, flag := range []string{"--metas", "--replicas", "--meta-port", "--replica-port"} {
 		// sed ends a script that repeats its message.
 		said, err := runOn(t, nil, "set -o pipefail; scripts/cluster.sh start --dir d "+flag+" x 2>&1 | sed 2q")

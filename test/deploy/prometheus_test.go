@@ -16,10 +16,12 @@ import (
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/launch"
 	"github.com/arionkv/arion/test/ports"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // Every panel of the dashboard gets data from a real Prometheus that scrapes a real cluster.
 func TestDashboardAgainstPrometheus(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	if _, err := exec.LookPath("prometheus"); err != nil {
 		t.Skip("prometheus is not installed; make test-console installs it")
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/test/tier"
 )
 
 var versionFiles = []string{
@@ -89,6 +90,7 @@ func (c checkout) fails(script, message string) {
 func (c checkout) made() []string { return strings.Fields(c.passes("cat .build/made; : >.build/made")) }
 
 func TestReleaseContinuesAtTheFailedStage(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	c := newCheckout(t)
 	c.fails("on_test_upgrade=false scripts/release.sh", "the stage upgrade has failed")
 	before := c.made()
@@ -116,6 +118,7 @@ func TestReleaseContinuesAtTheFailedStage(t *testing.T) {
 }
 
 func TestAShortenedStageIsStillToDo(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	c := newCheckout(t)
 	require.NotContains(t, c.passes("CHAOS_RUN=None EARLIER_RELEASES= scripts/release.sh"), "To release")
 	for variable, stage := range map[string]string{
@@ -130,6 +133,7 @@ func TestAShortenedStageIsStillToDo(t *testing.T) {
 }
 
 func TestReleaseStampsHoldForOneProgramAndCommit(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	c := newCheckout(t)
 	for _, change := range []string{":", "echo >bin/static/arion", "rm -r bin/packages", "git commit --amend -m new"} {
 		require.NotContains(t, c.passes(change+"; scripts/release.sh helm"), "To release")
@@ -141,6 +145,7 @@ func TestReleaseStampsHoldForOneProgramAndCommit(t *testing.T) {
 }
 
 func TestReleaseGivesItsProgramToStagesAndRunsCIOnce(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	c := newCheckout(t)
 	c.passes(`on_test_helm='test $$SKIPS = release && cmp $$ARION_BIN bin/static/arion' scripts/release.sh helm`)
 	c.fails("on_test=false scripts/release.sh ci", "the stage ci has failed")
@@ -149,6 +154,7 @@ func TestReleaseGivesItsProgramToStagesAndRunsCIOnce(t *testing.T) {
 }
 
 func TestReleaseFromTwoTerminals(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	c := newCheckout(t)
 	// Each of these two stages can end only while the other runs.
 	c.passes(`mkfifo .build/meeting
@@ -160,6 +166,7 @@ func TestReleaseFromTwoTerminals(t *testing.T) {
 }
 
 func TestChecksBesideTheTestsCount(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	c := checkout{t, "../.."}
 	require.Regexp(t, `(?s)\ntested\n.*\n42\n$`, c.passes("scripts/beside.sh 'expr 40 + 2' echo tested"))
 	c.fails("scripts/beside.sh 'ls absent' true", "No such file")
@@ -167,6 +174,7 @@ func TestChecksBesideTheTestsCount(t *testing.T) {
 }
 
 func TestReleaseRefusesATreeThatIsNotReady(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	c := newCheckout(t)
 	c.passes("scripts/release.sh --check")
 	c.fails("scripts/release.sh chaos", "one of the stages: build")

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/tier"
 )
 
 // pinned returns a variable of scripts/versions.sh.
@@ -18,12 +20,14 @@ func pinned(t *testing.T, name string) string {
 }
 
 func TestDockerfileBuildsWhatThePackagesHave(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	dockerfile := read(t, "../../deploy/docker/Dockerfile")
 	require.Contains(t, dockerfile, "\nFROM golang:"+pinned(t, "go_release")+"-")
 	require.Contains(t, dockerfile, "\nARG ROCKSDB\nRUN scripts/build-static.sh && scripts/notices.sh ")
 }
 
 func TestStaticBuildNeverFallsBackToAnotherEngine(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
 	// The machine has no micromamba. Its Go prints what it was told to build with.
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(filepath.Join(dir, "scripts"), os.DirFS("../../scripts")))

@@ -21,6 +21,7 @@ import (
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/launch"
 	"github.com/arionkv/arion/test/ports"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // outputOf runs a program that has to succeed.
@@ -59,6 +60,7 @@ func TestPythonPackage(t *testing.T) {
 // This runs the same tests on the newest Python under uvloop, and adds those that need pydantic, FastAPI,
 // data frames, the type checkers and schemathesis.
 func TestPythonWithCurrentTools(t *testing.T) {
+	tier.Deep(t)
 	if testing.Short() {
 		t.Skip("it installs Python and packages from PyPI")
 	}
@@ -70,6 +72,7 @@ func TestPythonWithCurrentTools(t *testing.T) {
 }
 
 func TestPythonThroughKills(t *testing.T) {
+	tier.Deep(t)
 	if testing.Short() {
 		t.Skip("it waits for elections and leases")
 	}
@@ -117,6 +120,7 @@ func losingProxy(t *testing.T, server string) string {
 }
 
 func TestTypeScriptExample(t *testing.T) {
+	tier.Deep(t)
 	if testing.Short() {
 		t.Skip("it installs packages with npm")
 	}

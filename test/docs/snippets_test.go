@@ -37,6 +37,7 @@ import (
 	"github.com/arionkv/arion/client/embedded"
 	"github.com/arionkv/arion/client/typed"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/test/tier"
 )
 
 var (
@@ -96,6 +97,7 @@ func strict(t *testing.T, snippet string) string {
 }
 
 func TestGoExamplesRun(t *testing.T) {
+	tier.Deep(t)
 	c := cluster.Start(t, cluster.Options{Replicas: 1})
 	a := admin.New(cluster.Connect(t, c.Metas()))
 	for table, envs := range map[string]map[string]string{

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/repl"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/tier"
 )
 
 var varying = regexp.MustCompile(`,"(elapsed_ms|node)":[^,}]+`)
@@ -40,6 +41,8 @@ func TestShell(t *testing.T) {
 }
 
 func TestExample(t *testing.T) {
+	tier.Deep(t)
+	tier.NoRace(t, "drives other processes")
 	t.Parallel()
 	cluster.DependOnCheckout()
 	out, err := exec.CommandContext(t.Context(), "go", "run", "-trimpath", "../../client/examples/ordered", "-meta", start(t, 1, 4).Metas()[0]).CombinedOutput()

@@ -22,7 +22,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	tiers := map[string]func() tier{
+	tiers := map[string]func() run{
 		"first": tree.firstTier, "race": tree.raceTier, "drivers": tree.driverTier, "spared": tree.sparedTier,
 	}
 	request := strings.Join(os.Args[1:], " ")

@@ -4,85 +4,80 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/arionkv/arion/test/tier"
 )
-
-// selection is some of the tests of a package.
-type selection struct {
-	names    []string
-	inverted bool
-}
-
-func only(names ...string) selection { return selection{names: names} }
-
-func allBut(names ...string) selection { return selection{names: names, inverted: true} }
-
-func (s selection) has(test string) bool { return slices.Contains(s.names, test) != s.inverted }
 
 func isWithin(dir string, roots []string) bool {
 	return slices.ContainsFunc(roots, func(root string) bool { return strings.HasPrefix(dir+"/", root+"/") })
 }
 
-// tier is one call of go test.
-type tier struct {
+// run is one call of go test.
+type run struct {
 	dirs []string
-	// runs and skips are the tests of those directories, by whether they belong to the tier.
-	runs, skips []string
+	// tests names the tests of those directories that belong to the tier.
+	tests []string
+	// byName is set if the tier excludes tests without a mark, which cannot skip themselves.
+	byName bool
 }
 
-// filter returns the flag of go test that selects the tests. It takes the shorter list, since the length of an
-// argument is limited. The flag holds for all packages, so it treats tests of one name alike.
-func (t tier) filter() string {
-	flag, tests := "-skip", t.skips
-	if len(t.runs) < len(t.skips) {
-		flag, tests = "-run", t.runs
+// filter returns the flag of go test that selects the tests.
+func (r run) filter() string {
+	if !r.byName {
+		return "-run=."
 	}
-	return flag + "=^(" + strings.Join(tests, "|") + ")$"
+	return "-run=^(" + strings.Join(r.tests, "|") + ")$"
+}
+
+func (t tree) isDeep(dir, test string) bool {
+	return isWithin(dir, deepPackages) || !t[dir].marks[test].RunsIn(tier.First)
+}
+
+// isSpared reports whether `make test-race` leaves out a test even if its package is concurrent.
+func (t tree) isSpared(dir, test string) bool {
+	return isDriver(dir) || !t[dir].marks[test].RunsIn(tier.Race)
 }
 
 // firstTier is what `make test` runs.
-func (t tree) firstTier() tier {
-	return t.tier(slices.Sorted(maps.Keys(t)), func(dir, test string) bool { return !isDeep(dir, test) })
+func (t tree) firstTier() run {
+	return t.collect(slices.Sorted(maps.Keys(t)), func(dir, test string) bool { return !t.isDeep(dir, test) })
 }
 
 // raceTier is what `make test-race` runs.
-func (t tree) raceTier() tier {
-	return t.tier(t.withDetector(), func(dir, test string) bool { return !isSpared(dir, test) })
+func (t tree) raceTier() run {
+	return t.collect(t.withDetector(), func(dir, test string) bool { return !t.isSpared(dir, test) })
 }
 
-// driverTier is what `make test-drivers` runs: the deep tests that do not run whole under the detector. In a package
+// driverTier is what `make test-drivers` runs: the deep tests that do not run in full under the detector. In a package
 // that has files with the tag race, any test may be smaller under the detector, or absent.
-func (t tree) driverTier() tier {
+func (t tree) driverTier() run {
 	concurrent := t.withDetector()
-	return t.tier(slices.Sorted(maps.Keys(t)), func(dir, test string) bool {
-		watchedWhole := slices.Contains(concurrent, dir) && !isSpared(dir, test) && !t[dir].raceTagged
-		return isDeep(dir, test) && !watchedWhole
+	r := t.collect(slices.Sorted(maps.Keys(t)), func(dir, test string) bool {
+		inRaceTier := slices.Contains(concurrent, dir) && !t.isSpared(dir, test) && !t[dir].raceTagged
+		return t.isDeep(dir, test) && !inRaceTier
 	})
+	r.byName = true
+	return r
 }
 
 // sparedTier is what `make test-spared` runs.
-func (t tree) sparedTier() tier {
-	return t.tier(t.withDetector(), func(dir, test string) bool {
-		return isSpared(dir, test) && !alwaysSpared[dir].has(test)
+func (t tree) sparedTier() run {
+	r := t.collect(t.withDetector(), func(dir, test string) bool {
+		return t.isSpared(dir, test) && t[dir].marks[test].RunsIn(tier.Spared)
 	})
+	r.byName = true
+	return r
 }
 
-// tier selects tests of the candidates, and leaves out the directories that have nothing to run.
-func (t tree) tier(candidates []string, belongs func(dir, test string) bool) (selected tier) {
+// collect selects tests from the candidate directories, and omits the directories that have nothing to run.
+func (t tree) collect(candidates []string, belongs func(dir, test string) bool) (selected run) {
 	for _, dir := range candidates {
-		var runs, skips []string
-		for _, test := range t[dir].testNames {
-			if belongs(dir, test) {
-				runs = append(runs, test)
-			} else {
-				skips = append(skips, test)
-			}
-		}
-		// A package that has only benchmarks is compiled in the tier that an unlisted test would belong to.
+		tests := slices.DeleteFunc(slices.Clone(t[dir].testNames), func(test string) bool { return !belongs(dir, test) })
+		// A package that has only benchmarks is compiled in the tier of an unmarked test.
 		onlyCompiles := t[dir].hasTests && len(t[dir].testNames) == 0 && belongs(dir, "")
-		if len(runs) > 0 || onlyCompiles {
+		if len(tests) > 0 || onlyCompiles {
 			selected.dirs = append(selected.dirs, dir)
-			selected.runs = append(selected.runs, runs...)
-			selected.skips = append(selected.skips, skips...)
+			selected.tests = append(selected.tests, tests...)
 		}
 	}
 	return selected

@@ -10,39 +10,42 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/tier"
 )
 
 var checkout = sync.OnceValues(func() (tree, error) { return readTree("../..") })
 
-// selects returns whether go test runs a test, given a tier's packages and its filter.
-func selects(t tier) func(dir, test string) bool {
-	flag, pattern, _ := strings.Cut(t.filter(), "=")
-	named := regexp.MustCompile(pattern)
+// selects returns whether a test runs to its end in a tier, given the tier's packages, its filter and the test's marks.
+func selects(all tree, name string, r run) func(dir, test string) bool {
+	named := regexp.MustCompile(strings.TrimPrefix(r.filter(), "-run="))
 	return func(dir, test string) bool {
-		return slices.Contains(t.dirs, dir) && named.MatchString(test) == (flag == "-run")
+		return slices.Contains(r.dirs, dir) && named.MatchString(test) && all[dir].marks[test].RunsIn(name)
 	}
 }
 
 func TestEveryTestRunsInItsTier(t *testing.T) {
 	all, err := checkout()
 	require.NoError(t, err)
-	inFirst := selects(all.firstTier())
-	inRace := selects(all.raceTier())
-	inDrivers := selects(all.driverTier())
-	inSpared := selects(all.sparedTier())
+	inFirst := selects(all, tier.First, all.firstTier())
+	inRace := selects(all, tier.Race, all.raceTier())
+	inDrivers := selects(all, "drivers", all.driverTier())
+	inSpared := selects(all, tier.Spared, all.sparedTier())
 	concurrent := all.withDetector()
-	const sameName = "%s of %s has the name of a test that %s treats differently in another package"
 	for dir, p := range all {
 		for _, test := range p.testNames {
-			deep := isDeep(dir, test)
-			watched := slices.Contains(concurrent, dir) && !isSpared(dir, test)
-			watchedRarely := spared[dir].has(test) && !alwaysSpared[dir].has(test)
-			assert.Equal(t, !deep, inFirst(dir, test), sameName, test, dir, "make test")
-			assert.Equal(t, watched, inRace(dir, test), sameName, test, dir, "make test-race")
+			name := dir + " " + test
+			deep := all.isDeep(dir, test)
+			watched := slices.Contains(concurrent, dir) && !all.isSpared(dir, test)
+			assert.True(t, inFirst(dir, test) || inRace(dir, test) || inDrivers(dir, test), "%s never runs", name)
+			assert.Equal(t, !deep, inFirst(dir, test), "%s in make test", name)
+			assert.Equal(t, watched, inRace(dir, test), "%s in make test-race", name)
 			if deep && (!watched || p.raceTagged) { // other tests of the same name may run there once more
-				assert.True(t, inDrivers(dir, test), sameName, test, dir, "make test-drivers")
+				assert.True(t, inDrivers(dir, test), "%s in make test-drivers", name)
 			}
-			assert.Equal(t, watchedRarely, inSpared(dir, test), sameName, test, dir, "make test-spared")
+			if p.marks[test].NoRace || p.marks[test].NeverRace {
+				assert.Equal(t, !p.marks[test].NeverRace, inSpared(dir, test), "%s in make test-spared", name)
+			}
 			if !watched {
 				assert.NotContains(t, p.raceTaggedTests, test, "the build of its tier may lack it")
 			}
@@ -80,7 +83,7 @@ func TestFirstTierHasTheEssentials(t *testing.T) {
 		"front/redis":     {"front/redis", "TestRepliesAreThoseOfRedis"},
 		"front/thrift":    {"test/thrifttest", "TestGeneratedClients"},
 	}
-	inFirst := selects(all.firstTier())
+	inFirst := selects(all, tier.First, all.firstTier())
 	for subject, e := range essentials {
 		require.Contains(t, all[e.dir].testNames, e.test)
 		assert.True(t, inFirst(e.dir, e.test), "make test must test %s", subject)
@@ -93,18 +96,7 @@ func TestFirstTierHasTheEssentials(t *testing.T) {
 }
 
 func TestListsNameWhatExists(t *testing.T) {
-	all, err := checkout()
-	require.NoError(t, err)
 	for _, dir := range slices.Concat(deepPackages, drivers, sequential) {
 		assert.DirExists(t, "../../"+dir)
-	}
-	for dir := range alwaysSpared {
-		assert.Contains(t, spared, dir)
-	}
-	for _, list := range []map[string]selection{deepTests, spared, alwaysSpared} {
-		for dir, listed := range list {
-			require.Contains(t, all, dir)
-			assert.Subset(t, all[dir].testNames, listed.names, "a list names a test that %s lacks", dir)
-		}
 	}
 }

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"maps"
 	"path/filepath"
@@ -11,6 +13,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/arionkv/arion/test/tier"
 )
 
 const module = "github.com/arionkv/arion/"
@@ -43,6 +47,7 @@ type pkg struct {
 
 	testNames       []string // with fuzz targets and examples
 	raceTaggedTests []string
+	marks           map[string]tier.Marks // by test name
 }
 
 // tree has the packages of the workspace by directory.
@@ -66,23 +71,27 @@ func readTree(root string) (tree, error) {
 			return nil
 		}
 		parsed, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ParseComments|parser.SkipObjectResolution)
-		if err == nil {
-			t.add(name, parsed)
+		if err != nil {
+			return err
 		}
-		return err
+		t.add(name, parsed)
+		return checkMarks(name, parsed)
 	})
 }
 
 func (t tree) add(name string, file *ast.File) {
 	dir := filepath.ToSlash(filepath.Dir(name))
 	if t[dir] == nil {
-		t[dir] = new(pkg)
+		t[dir] = &pkg{marks: map[string]tier.Marks{}}
 	}
 	p, part := t[dir], &t[dir].source
 	var tests []string
 	if strings.HasSuffix(name, "_test.go") {
 		p.hasTests, part = true, &p.tests
-		tests = testsOf(file)
+		for _, test := range testsOf(file) {
+			tests = append(tests, test.Name.Name)
+			p.marks[test.Name.Name] = marksOf(test)
+		}
 	}
 	p.testNames = append(p.testNames, tests...)
 	if isRaceTagged(file) {
@@ -100,14 +109,56 @@ func (t tree) add(name string, file *ast.File) {
 	part.starts = part.starts || startsGoroutine(file)
 }
 
-func testsOf(file *ast.File) (names []string) {
+func testsOf(file *ast.File) (tests []*ast.FuncDecl) {
 	for _, declaration := range file.Decls {
 		f, ok := declaration.(*ast.FuncDecl)
 		if ok && f.Recv == nil && f.Name.Name != "TestMain" && testName.MatchString(f.Name.Name) {
-			names = append(names, f.Name.Name)
+			tests = append(tests, f)
 		}
 	}
-	return names
+	return tests
+}
+
+// marksOf returns the marks among the top-level statements of a test.
+func marksOf(test *ast.FuncDecl) (marks tier.Marks) {
+	for _, statement := range test.Body.List {
+		if s, ok := statement.(*ast.ExprStmt); ok {
+			name := tierFunction(s.X)
+			marks.Deep = marks.Deep || name == "Deep"
+			marks.NoRace = marks.NoRace || name == "NoRace"
+			marks.NeverRace = marks.NeverRace || name == "NeverRace"
+		}
+	}
+	return marks
+}
+
+// tierFunction returns the name of the function of package tier that node calls, or "".
+func tierFunction(node ast.Node) string {
+	if call, ok := node.(*ast.CallExpr); ok {
+		if name, ok := strings.CutPrefix(types.ExprString(call.Fun), "tier."); ok {
+			return name
+		}
+	}
+	return ""
+}
+
+// checkMarks rejects a mark in a helper or a subtest. The plan would not see it, so it might exclude its test from
+// every tier.
+func checkMarks(name string, file *ast.File) error {
+	visible := map[ast.Node]bool{}
+	for _, test := range testsOf(file) {
+		for _, statement := range test.Body.List {
+			if s, ok := statement.(*ast.ExprStmt); ok {
+				visible[s.X] = true
+			}
+		}
+	}
+	for node := range ast.Preorder(file) {
+		if mark := tierFunction(node); slices.Contains([]string{"Deep", "NoRace", "NeverRace"}, mark) && !visible[node] {
+			return fmt.Errorf("%s: call tier.%s at the top level of a test function", name, mark)
+		}
+	}
+	return nil
 }
 
 func isRaceTagged(file *ast.File) bool {

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/tier"
 )
 
 func TestPlan(t *testing.T) {
@@ -48,4 +50,23 @@ func TestPackagesThatStartTheProgram(t *testing.T) {
 		"other":   {hasTests: true, tests: importing("chaos")},
 	}
 	require.Equal(t, []string{"chaos"}, all.withProgram())
+}
+
+func TestMarksAreReadOnlyAtTheTopOfATest(t *testing.T) {
+	read := func(source string) (tree, error) {
+		root := t.TempDir()
+		require.NoError(t, os.WriteFile(filepath.Join(root, "a_test.go"), []byte("package p; "+source), 0o600))
+		return readTree(root)
+	}
+	all, err := read(`func TestA(t *testing.T) { tier.Deep(t); tier.NoRace(t, "slow") }; func TestB(t *testing.T) {}`)
+	require.NoError(t, err)
+	require.Equal(t, map[string]tier.Marks{"TestA": {Deep: true, NoRace: true}, "TestB": {}}, all["."].marks)
+
+	for _, hidden := range []string{
+		`func helper(t *testing.T) { tier.Deep(t) }`,
+		`func TestA(t *testing.T) { t.Run("", func(t *testing.T) { tier.Deep(t) }) }`,
+	} {
+		_, err = read(hidden)
+		require.ErrorContains(t, err, "call tier.Deep at the top level")
+	}
 }

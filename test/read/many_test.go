@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // getMany gives the answers in the order of the keys, copied.
@@ -38,6 +39,8 @@ func describe(s kv.Status, r *kv.Record) string {
 
 // TestGetManyIsManyGets: whatever the keys, the answers are those of single gets.
 func TestGetManyIsManyGets(t *testing.T) {
+	tier.Deep(t)
+	tier.NoRace(t, "a long test with one caller")
 	rng := rand.New(rand.NewPCG(1, 2))
 	n := newNode(t, mem.Opener{}, 1000)
 	p := n.part(1, 0)

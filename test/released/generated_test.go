@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // The scripts of the manuals do not notice a guess that changes. So generated files, statements, Python calls and Go
@@ -172,7 +173,10 @@ func acceptedDifferences(t *testing.T) (words []string) {
 }
 
 // With -released.scripts, the results come from the released program itself; see make test-compare.
-func TestGeneratedCasesEndAsInTheLastRelease(t *testing.T) { compareGenerated(t, allCases) }
+func TestGeneratedCasesEndAsInTheLastRelease(t *testing.T) {
+	tier.Deep(t)
+	compareGenerated(t, allCases)
+}
 
 func TestGeneratedSampleEndsAsInTheLastRelease(t *testing.T) { compareGenerated(t, sampleOfCases) }
 

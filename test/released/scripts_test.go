@@ -21,6 +21,7 @@ import (
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/launch"
 	"github.com/arionkv/arion/test/ports"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // The lists of names do not notice a command that still exists but ends differently. So testdata/scripts/COMMIT.txt has
@@ -118,6 +119,7 @@ func membersOfResults(output string) []string {
 }
 
 func TestScriptsOfReleasesEndAlike(t *testing.T) {
+	tier.Deep(t)
 	program := cluster.Binary(t)
 	paths, err := filepath.Glob(scriptsDir + "/*.txt")
 	require.NoError(t, err)

@@ -24,6 +24,7 @@ import (
 	"github.com/arionkv/arion/client/embedded"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/tier"
 )
 
 var errDifferent = errors.New("the records differ")
@@ -35,6 +36,7 @@ func TestStoredDataOpens(t *testing.T) { checkFixtures(t, oldestFixture, newestF
 
 // TestEveryFixtureRestores gives this build everything that released builds have stored.
 func TestEveryFixtureRestores(t *testing.T) {
+	tier.Deep(t)
 	archives, err := filepath.Glob("testdata/*/*.tar.gz")
 	require.NoError(t, err)
 	require.Subset(t, archives, []string{

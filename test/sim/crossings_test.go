@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/tier"
 )
 
 // The table of crossings has a row for each kind of state that a shard stores beside its records, and a column for each
@@ -100,6 +102,7 @@ var withoutCrossings = map[string]string{
 }
 
 func TestCrossings(t *testing.T) {
+	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
 	for column, way := range ways {
 		t.Run(way.name, func(t *testing.T) {
 			var journal strings.Builder
@@ -135,6 +138,7 @@ var storedNames = []*regexp.Regexp{
 }
 
 func TestEveryStoredStateHasItsCrossings(t *testing.T) {
+	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
 	var declared []string
 	files, err := filepath.Glob("../../replica/*/*.go")
 	require.NoError(t, err)

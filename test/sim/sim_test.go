@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/tier"
 )
 
 var (
@@ -26,6 +28,7 @@ var twinsFlag = flag.Uint64("sim.twins", 3, "how many seeds TestTwins runs")
 
 // TestTwins compares lazy and eager runs for the seeds after TestShort's.
 func TestTwins(t *testing.T) {
+	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
 	for i := range *twinsFlag {
 		seed := shortSeed + 1 + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -37,6 +40,7 @@ func TestTwins(t *testing.T) {
 
 // TestRegressions replays the schedules that have failed before.
 func TestRegressions(t *testing.T) {
+	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
 	files, err := filepath.Glob(filepath.Join(regressions, "*.txt"))
 	require.NoError(t, err)
 	for _, file := range files {

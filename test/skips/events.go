@@ -5,7 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/arionkv/arion/test/tier"
 )
 
 const module = "github.com/arionkv/arion/"
@@ -27,6 +30,9 @@ func (s skip) String() string {
 
 var logLine = regexp.MustCompile(`^\s+\S+\.go:\d+: (.*)`)
 
+// isOtherTier reports whether a message comes from a mark. Command test/plan ensures that such a test runs elsewhere.
+func isOtherTier(message string) bool { return strings.HasPrefix(message, tier.SkipReason) }
+
 // parseEvents finds the skips in the output of go test -json, and counts the tests that have run to their end.
 func parseEvents(events []byte) (skips []skip, ran int, _ error) {
 	messages := map[string][]string{}
@@ -40,7 +46,7 @@ func parseEvents(events []byte) (skips []skip, ran int, _ error) {
 			messages[name] = append(messages[name], logged[1])
 		}
 		// Without a test, the event is about a package that has no tests.
-		if event.Action == "skip" && event.Test != "" {
+		if event.Action == "skip" && event.Test != "" && !slices.ContainsFunc(messages[name], isOtherTier) {
 			skips = append(skips, skip{strings.TrimPrefix(event.Package, module), event.Test, messages[name]})
 		}
 		if (event.Action == "pass" || event.Action == "fail") && event.Test != "" {

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/tier"
 )
 
 func TestSkipsAreFoundAmongParallelTests(t *testing.T) {
@@ -18,6 +20,8 @@ func TestSkipsAreFoundAmongParallelTests(t *testing.T) {
 {"Action":"skip","Package":"` + module + `a","Test":"TestA/x"}
 {"Action":"pass","Package":"b","Test":"TestA/x"}
 {"Action":"skip","Package":"b","Test":"TestB"}
+{"Action":"output","Package":"b","Test":"TestC","Output":"    b_test.go:5: ` + tier.SkipReason + ` slow\n"}
+{"Action":"skip","Package":"b","Test":"TestC"}
 {"Action":"pass","Package":"b"}
 `))
 	require.NoError(t, err)

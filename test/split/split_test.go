@@ -26,6 +26,7 @@ import (
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/test/chaos"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // patience bounds waits for conditions; no test decides by time.
@@ -232,6 +233,7 @@ func TestSplit(t *testing.T) {
 // the meta leader with it; in the third one is paused until its partitions have
 // other leaders, and wakes up with what it believed.
 func TestLinearizableDuringSplit(t *testing.T) {
+	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Metas: 3})
 	f := setUp(t, p, 2)
 	other := cluster.Connect(t, p.Metas(), client.WithKeepalive(time.Minute, time.Minute))
@@ -436,6 +438,7 @@ func (f *fixture) reads(all []string) {
 // TestSpaceComesBack: after the split each half gives the other's space back
 // without being asked.
 func TestSpaceComesBack(t *testing.T) {
+	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
 	c := cluster.Start(t, cluster.Options{Replicas: 1})
 	f := setUpCopies(t, c, 2, 1)
 	value := make([]byte, 10_000)

@@ -21,6 +21,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // addressCases run in this order, on four nodes and a table t of one shard. In a line, LEADER, FOLLOWER and SPARE stand
@@ -109,6 +110,7 @@ func TestEveryCommandWithAnAddressHasACase(t *testing.T) {
 }
 
 func TestAddressesInOtherSetups(t *testing.T) {
+	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
 	for _, setup := range []cluster.Setup{cluster.Named, cluster.IPv6, cluster.Container} {
 		cluster.RunIn(t, setup, "TestCommandsTakeEachFormOfAnAddress")
 	}

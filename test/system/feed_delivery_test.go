@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // consumeUntil runs a worker until a record gets a value, and returns its changes. It does not commit the last.
@@ -162,6 +163,7 @@ func TestWipeIsNotRepeatedOnceALaterChangeHasCome(t *testing.T) {
 }
 
 func TestWriteThatExceedsAFrameIsConsumed(t *testing.T) {
+	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
 	if testing.Short() {
 		t.Skip("it moves hundreds of megabytes")
 	}
@@ -183,6 +185,7 @@ func TestWriteThatExceedsAFrameIsConsumed(t *testing.T) {
 }
 
 func TestWriteThatExceedsAFrameIsDuplicatedAndArchived(t *testing.T) {
+	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
 	if testing.Short() {
 		t.Skip("it moves hundreds of megabytes")
 	}

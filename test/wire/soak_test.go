@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // soakTime is how long damaged frames are sent: seconds in every test run, as
@@ -34,6 +35,7 @@ func soakTime(t *testing.T) time.Duration {
 // and then checks that the servers still answer, and hold on to nothing: the
 // cluster runs in this process, so its goroutines and memory are visible.
 func TestDamagedFrames(t *testing.T) {
+	tier.Deep(t)
 	exchanges, err := LoadExchanges("testdata/exchanges.jsonl")
 	require.NoError(t, err)
 	c := cluster.Start(t, cluster.Options{})
