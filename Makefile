@@ -1,6 +1,7 @@
 # Build, test and run Arion. Bare `make` lists the everyday targets, and `make help` the others too.
 
-SHELL       := /bin/bash
+# .ci/run sets TIMER to a shell that records the duration of each target.
+SHELL        = $(if $(TIMER),$(TIMER) target=$@,/bin/bash)
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help-everyday
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/arionkv/arion/shell/lineedit"
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // echoEnv makes the test binary run echoLines.
@@ -112,6 +113,8 @@ func randomKeys(random *rand.Rand) (keys []string) {
 func TestEditingAsInBash(t *testing.T) { compareWithBash(t, seed.Rand(t), 2) }
 
 func TestEditingAsInBashAtLength(t *testing.T) {
+	tier.Deep(t)
+	tier.NoRace(t, "a long test with one caller")
 	random := seed.Rand(t)
 	for n := range 10 {
 		t.Run(strconv.Itoa(n), func(t *testing.T) { compareWithBash(t, random, 5) })

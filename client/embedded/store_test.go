@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/tier"
 )
 
 func openTest(t testing.TB, dir string) (*writer, *Reader) {
@@ -65,6 +66,8 @@ func TestReadsAndScans(t *testing.T) {
 
 // TestRandom compares a copy with a map, over growth, restarts, and a torn end of the log.
 func TestRandom(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "a long test with one caller")
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -120,6 +123,7 @@ func TestRandom(t *testing.T) {
 
 // TestReadersDuringGrowth: whoever reads finds a record that is there all the time.
 func TestReadersDuringGrowth(t *testing.T) {
+	tier.Deep(t)
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/tier"
 )
 
 func (s *server) incidents(i incident) float64 {
@@ -57,6 +58,7 @@ func uniform(t *testing.T, n int, r reply) string {
 }
 
 func TestTheLargestBatch(t *testing.T) {
+	tier.Deep(t)
 	t.Parallel()
 	n := kv.MaxBatchKeys
 	if raceDetector { // which could make the batch outlast its locks; the run without it has the full size
@@ -96,6 +98,7 @@ func TestOneChangedKeyUndoesAWholeBatch(t *testing.T) {
 }
 
 func TestOneKeyTakesWhatSeveralTake(t *testing.T) {
+	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	fields := numbered(1500, " f%d "+strings.Repeat("v", 1000))
 	for _, mode := range []string{"strict", "key_by_key"} {

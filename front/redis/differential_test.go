@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 	"github.com/arionkv/arion/test/launch"
+	"github.com/arionkv/arion/test/tier"
 )
 
 var (
@@ -320,6 +321,7 @@ func compare(t *testing.T, g *generator, redis, arion *conn) {
 }
 
 func TestRepliesAreThoseOfRedis(t *testing.T) {
+	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	socket, version := startRedis(t)
 	t.Logf("comparing with version %d.%d", version/100, version%100)

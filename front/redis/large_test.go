@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // largeHash has more fields than a command changes one by one.
@@ -44,6 +45,8 @@ func (g *generator) largeCommand() (args []string) {
 
 // With a feed, the fields are changed by later entries, for which the next write waits.
 func TestRepliesOnLargeHashesAreThoseOfRedis(t *testing.T) {
+	tier.Deep(t)
+	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	socket, version := startRedis(t)
 	for _, keep := range []string{"0", "60"} {
@@ -77,6 +80,8 @@ func TestRepliesOnLargeHashesAreThoseOfRedis(t *testing.T) {
 }
 
 func TestExpiryOfALargeHash(t *testing.T) {
+	tier.Deep(t)
+	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	s := start(t, gatetest.Options{Envs: map[string]string{setting.MaxValueSize: "2MB"}})
 	c := s.dial()
@@ -94,6 +99,8 @@ func TestExpiryOfALargeHash(t *testing.T) {
 }
 
 func TestALargeHashAmongOtherKeys(t *testing.T) {
+	tier.Deep(t)
+	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	s := start(t, gatetest.Options{Shards: 2, Envs: map[string]string{setting.MaxValueSize: "2MB"}})
 	c := s.dial()
@@ -111,6 +118,7 @@ func TestALargeHashAmongOtherKeys(t *testing.T) {
 }
 
 func TestBeforeLazyStepsATransactionRefusesTheExpiryOfALargeHash(t *testing.T) {
+	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	c := start(t, gatetest.Options{Shards: 2, ReleaseLevel: release.LazySteps.Level() - 1}).dial()
 	for i := range 40 {

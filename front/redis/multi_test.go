@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // transaction sends commands, which commas separate, between MULTI and EXEC. want is as in a script.
@@ -58,6 +59,8 @@ func TestTransactionsOverSeveralKeys(t *testing.T) {
 }
 
 func TestBeyondTheLimitsOfATransaction(t *testing.T) {
+	tier.Deep(t)
+	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	s := start(t, gatetest.Options{Shards: 2})
 	c, tooMany := s.dial(), numbered(kv.MaxBatchKeys+1, " k%d")
@@ -114,6 +117,7 @@ func TestEachKeyOfATransactionNeedsItsRights(t *testing.T) {
 
 // All keys always have the same value or none, whichever way they are written and read.
 func TestNobodySeesAPartOfAWrite(t *testing.T) {
+	tier.Deep(t)
 	t.Parallel()
 	for _, s := range []*server{start(t, gatetest.Options{}), startRemote(t, gatetest.Options{Shards: 4})} {
 		var writing, reading sync.WaitGroup
@@ -328,6 +332,7 @@ func TestABadSubcommandSpoilsATransaction(t *testing.T) {
 }
 
 func TestATransactionThatReadsFieldsDoesNotCopyTheHash(t *testing.T) {
+	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	c, value := start(t, gatetest.Options{}).dial(), strings.Repeat("v", 1<<20)
 	for i := range 33 { // more than a copy may have

@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/front/redis/script"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // scriptCases are compared with Redis, one on each line. They get the key k and the arguments 10 and 3.5.
@@ -108,6 +109,7 @@ func TestScriptsAnswerAsInRedis(t *testing.T) {
 
 // Each script runs random commands on the keys that the earlier ones have left.
 func TestCommandsInScriptsAnswerAsInRedis(t *testing.T) {
+	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	const source = `local replies, at = {}, 1
 		while ARGV[at] do
@@ -134,6 +136,7 @@ func TestCommandsInScriptsAnswerAsInRedis(t *testing.T) {
 }
 
 func TestAScriptThatIsStoppedWritesNothing(t *testing.T) {
+	tier.Deep(t)
 	t.Parallel()
 	s := start(t, gatetest.Options{})
 	c := s.dial()
@@ -328,6 +331,8 @@ func TestScriptsAreBoundedAndThoseInUseStay(t *testing.T) {
 }
 
 func TestAScriptUsesAHashThatIsTooLargeForACopy(t *testing.T) {
+	tier.Deep(t)
+	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	c := start(t, gatetest.Options{}).dial()
 	for i := range 18 {

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/tier"
 )
 
 func TestWhatClientsSendOnConnecting(t *testing.T) {
@@ -160,6 +161,8 @@ func TestAClientMayWriteAllBeforeItReads(t *testing.T) {
 }
 
 func TestTheLargestValue(t *testing.T) {
+	tier.Deep(t)
+	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	c := startRemote(t, gatetest.Options{Envs: map[string]string{setting.MaxValueSize: "16MB"}}).dial()
 	value := strings.Repeat("x", setting.LargestValue)

@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // hugeHash has so many fields that its walks are rehearsed.
@@ -62,6 +63,8 @@ func (it countedIter) Next(rows, bytes int, p *engine.Page) error {
 }
 
 func TestWalksOfAHugeHashStayOutOfApply(t *testing.T) {
+	tier.Deep(t)
+	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	for shards, begin := range []func(testing.TB, gatetest.Options) *server{startRemote, start} {
 		engines := &applyRows{Opener: mem.Opener{}}
@@ -114,6 +117,8 @@ func TestWalksStayOutOfApplyWithAnExpiryAndKeyByKey(t *testing.T) {
 }
 
 func TestKeyByKeyStopsLockingHugeHashesWhenMemoryIsUsedUp(t *testing.T) {
+	tier.Deep(t)
+	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	s := start(t, gatetest.Options{Envs: map[string]string{setting.RedisTransactions: "key_by_key"}})
 	s.front.budget = admission.NewBudget(4 << 20)
@@ -153,6 +158,8 @@ func TestEachCountOfAHugeHashSeesOneMoreField(t *testing.T) {
 }
 
 func TestTransactionsOnAHugeHashAgreeWithRedis(t *testing.T) {
+	tier.Deep(t)
+	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	socket, _ := startRedis(t)
 	redis, arion := dial(t, "unix", socket), start(t, gatetest.Options{Shards: 2}).dial()

@@ -27,6 +27,7 @@ import (
 	"github.com/arionkv/arion/internal/raft/snapfile"
 	"github.com/arionkv/arion/internal/raft/wal"
 	"github.com/arionkv/arion/test/ports"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // The raft directories of the cluster "arion" that testdata/format1/README.md describes.
@@ -213,6 +214,7 @@ func TestConversionKeepsEverything(t *testing.T) {
 
 // After a crash a directory is either as the earlier release left it, or opens without further consent.
 func TestConversionSurvivesACrashAtEveryStep(t *testing.T) {
+	tier.Deep(t)
 	for _, name := range []string{formerMetaReceived, formerReplica} {
 		t.Run(name, func(t *testing.T) {
 			original := unpackFormer(t, name, t.TempDir())

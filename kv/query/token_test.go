@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/replica/read"
+	"github.com/arionkv/arion/test/tier"
 )
 
 func TestProgressOpensOnlyWithItsKey(t *testing.T) {
@@ -33,6 +34,8 @@ func TestProgressOpensOnlyWithItsKey(t *testing.T) {
 }
 
 func TestPagesEndAlthoughTheirKeysDiffer(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "a long test with one caller")
 	tb := newTable(t, 2, "email")
 	tb.fill(3000, ticket)
 	tb.adjust = func(v *read.View) { v.MaxRead = 500 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/placement"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // spread places shards as a creation would.
@@ -272,6 +273,8 @@ func TestLively(t *testing.T) {
 // TestAnyTrouble: whatever happens to nodes, replicas, requests and answers, memberships change by the rules (checked at
 // every step), and the cluster is whole once the trouble ends.
 func TestAnyTrouble(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "a long test with one caller")
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // The replay corpus has logs that released builds have applied, with what each entry gave. Replicas of two releases
@@ -106,6 +107,7 @@ func corpusFiles(t *testing.T, pattern string) []string {
 }
 
 func TestCorpusReplays(t *testing.T) {
+	tier.NeverRace(t, "apply is sequential")
 	for _, path := range corpusFiles(t, "*.gz") {
 		t.Run(strings.TrimPrefix(path, corpusDir+"/"), func(t *testing.T) {
 			for n, rec := range readRecordings(t, path) {
@@ -121,6 +123,8 @@ func TestCorpusReplays(t *testing.T) {
 }
 
 func TestCorpusReplaysInLongerRuns(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "apply is sequential")
 	for _, path := range corpusFiles(t, "random-*.gz") {
 		for n, rec := range readRecordings(t, path) {
 			r := rec.replica(t)
@@ -140,6 +144,7 @@ func TestCorpusReplaysInLongerRuns(t *testing.T) {
 
 // A new kind of entry or write fails this test until a recording has it.
 func TestCorpusHasEveryKind(t *testing.T) {
+	tier.NeverRace(t, "apply is sequential")
 	entries, writes := map[command.Kind]bool{}, map[kv.Kind]bool{}
 	for _, path := range corpusFiles(t, "random-*.gz") {
 		for _, rec := range readRecordings(t, path) {

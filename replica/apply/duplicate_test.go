@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // sender is how far one table has sent its changes to another, as package duplicate does it.
@@ -229,6 +230,8 @@ func TestExpiredPutCountsAsDelete(t *testing.T) {
 // TestDuplicatesEndEqual: whatever is written where, sent late, again, or not for longer than deletes
 // are kept, all tables have the same records once everything is sent.
 func TestDuplicatesEndEqual(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "apply is sequential")
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -429,6 +432,7 @@ func TestDeleteInTheFirstSecond(t *testing.T) {
 
 // The sender must learn that a wipe was not taken over, or the two sides stay different.
 func TestForeignWipeBeyondTheLimit(t *testing.T) {
+	tier.NeverRace(t, "apply is sequential")
 	c := newClusters(t, 1, 1)
 	wipe := func(from, to int) kv.Status {
 		d := &kv.Duplicate{Table: 9, Slots: key.AllSlots}

@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/test/tier"
 )
 
 func fieldIndex(t *testing.T, prefix string, texts ...string) *fieldindex.Index {
@@ -85,6 +86,8 @@ func indexedTwins(t *testing.T, seed uint64) *lazyTwins {
 }
 
 func TestFieldIndexesMirrorTheStoredRows(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "apply is sequential")
 	for seed := range uint64(18) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { indexedTwins(t, seed).finish() })
 	}

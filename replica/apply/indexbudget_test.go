@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // arrayIndexes returns the steps that make so many indexes on the array of withIDs.
@@ -255,6 +256,7 @@ var indexBudgetCases = []struct {
 }
 
 func TestIndexEntriesCountInEveryBudget(t *testing.T) {
+	tier.NeverRace(t, "apply is sequential")
 	for _, c := range indexBudgetCases {
 		t.Run(c.name, func(t *testing.T) { c.run(t) })
 	}
@@ -268,6 +270,8 @@ func indexBudgetLogs(t *testing.T) (logs [][][]byte) {
 }
 
 func TestLargestWriteCanBeRepeatedAndDeletedAtOnce(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "apply is sequential")
 	r, largeRuns := indexedReplica(t, 16), 0
 	r.OnLargeRun(func() { largeRuns++ })
 	largest := mutate(longKey, documents(longKeysPerWrite, 1)...)

@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/gaps"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // tinyLimits make a hash key of a few records large.
@@ -370,6 +371,8 @@ func levelOfSeed(seed uint64) int32 {
 }
 
 func TestLazyWritesDoWhatEagerOnesDo(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "apply is sequential")
 	for seed := range uint64(twinSeeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := newLazyTwins(t, rand.New(rand.NewPCG(seed, 0)), levelOfSeed(seed))
@@ -400,6 +403,7 @@ func (c writeCounter) Apply(b *engine.Batch) error {
 }
 
 func TestLazyWritesDoNotGrowWithTheHashKey(t *testing.T) {
+	tier.NeverRace(t, "apply is sequential")
 	const fields = 20_000
 	hset := func(ops []byte) []byte { return object.AppendOp(ops, object.SetFields, 0, 0, []byte("new"), nil) }
 	expire := object.AppendOp(nil, object.Expire, object.Timed, 5000)

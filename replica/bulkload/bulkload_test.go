@@ -30,6 +30,7 @@ import (
 	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/record"
 	"github.com/arionkv/arion/replica/shard"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // row is a record of a file. Files are JSON here; test/duplicate has those of RocksDB.
@@ -300,6 +301,8 @@ func TestOnlyTheLogRemovesStagedFiles(t *testing.T) {
 }
 
 func TestDamagedFiles(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "a long test with one caller")
 	good := rowsOf(1)
 	for want, damage := range map[string]func(*fixture){
 		"other content":                func(f *fixture) { f.write("1/1.sst", "[]") },

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/test/tier"
 )
 
 func withRecords(t *testing.T) *Node {
@@ -25,6 +26,8 @@ func withRecords(t *testing.T) *Node {
 
 // A walk over the records does not read filters, for one.
 func TestVerifyReadsEveryBlockOfATable(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "a long test with one caller")
 	const footerBytes = 53 // partly padding
 	n := withRecords(t)
 	path := durable.Glob(n.Dir, "shards/*/db-*/*.sst")[0]

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/raft/proto"
+	"github.com/arionkv/arion/test/tier"
 )
 
 var (
@@ -263,6 +264,7 @@ func (s *simulation) requireLevel(leader *node) {
 
 // TestSeeds runs a minute of random faults and requests for each seed. See world for what is checked.
 func TestSeeds(t *testing.T) {
+	tier.Deep(t)
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}

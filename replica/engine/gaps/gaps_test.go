@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/engine/rocks"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/test/tier"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -217,6 +218,8 @@ func TestIngestedRecordsAreNotSkipped(t *testing.T) {
 }
 
 func TestRandomWritesChangeNoResult(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "a long test with one caller")
 	const n = 2000
 	f, rnd := newFixture(t), rand.New(rand.NewPCG(1, 2))
 	for range 1500 {

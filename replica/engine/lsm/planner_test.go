@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/tier"
 )
 
 const gigabyte = 1 << 10 // entries
@@ -30,6 +31,7 @@ func (m *model) compact() uint64 {
 func ratio(a, b uint64) float64 { return float64(a) / float64(b) }
 
 func TestLoadIsMergedFewTimesInLittleRoom(t *testing.T) {
+	tier.Deep(t)
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -109,6 +111,7 @@ func TestFewChangesRewriteLittleHoweverMuchIsRead(t *testing.T) {
 }
 
 func TestOverwritesTakeBoundedRoom(t *testing.T) {
+	tier.Deep(t)
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}

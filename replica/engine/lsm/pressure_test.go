@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // running is a job of the model that takes time.
@@ -81,6 +82,7 @@ func (m *model) overwrite(records, seconds int, offered float64) (rates []float6
 
 // Without regard to the backlog, the rate swings between 2 and 60, and the database takes three times its size.
 func TestOverloadIsSlowedEvenly(t *testing.T) {
+	tier.Deep(t)
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/tier"
 )
 
 // writeBesideJobs is write with jobs that take time: each reads three bytes while one is written. Writes pause while
@@ -38,6 +40,7 @@ func (m *model) writeBesideJobs(n int, pick func(int) entry) (sizes []uint64) {
 }
 
 func TestJobsStaySmallWhenALoadIsOverwrittenWithoutRest(t *testing.T) {
+	tier.Deep(t)
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // TestDamageNeverCrashes opens and reads databases with random damage in random
@@ -40,6 +41,8 @@ func TestDamageNeverCrashes(t *testing.T) {
 
 // What everything else in a table hangs on is at its end: each byte of it is damaged.
 func TestDamagedTails(t *testing.T) {
+	tier.Deep(t)
+	tier.NoRace(t, "a long test with one caller")
 	o := newOpener(t, tiny())
 	base := t.TempDir()
 	whole := filepath.Join(base, "whole")

@@ -22,6 +22,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/sst"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // openDirect creates a database that merges only by order, and makes its first view only when the test does.
@@ -317,6 +318,7 @@ func numberIn(rows []string, k []byte) (n uint64) {
 
 // Each batch gives a pair of keys its number, while flushes and merges follow each other. Walks read beside the gets.
 func TestGetsFromMemoryNeverGoBackInTime(t *testing.T) {
+	tier.Deep(t)
 	const pairs, batches = 40, 1500
 	c := tiny()
 	c.DirectAfter, c.DirectCheckEvery = 1, 2

@@ -14,6 +14,7 @@ import (
 
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/test/tier"
 )
 
 var exchangeDir = goflag.String("rocks.exchange", "", "directory in which builds with different versions of RocksDB take turns")
@@ -23,6 +24,7 @@ var exchangeDir = goflag.String("rocks.exchange", "", "directory in which builds
 // checkpoint, which is what snapshots and backups consist of. scripts/test-rocksdb.sh has old and new
 // builds alternate; without the flag this build takes three turns.
 func TestExchange(t *testing.T) {
+	tier.NoRace(t, "a long test with one caller")
 	if *exchangeDir != "" {
 		takeTurn(t, *exchangeDir)
 		return

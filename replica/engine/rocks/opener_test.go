@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/test/tier"
 )
 
 func TestConfigValidate(t *testing.T) {
@@ -41,6 +42,7 @@ func TestOpenerCloseNamesDatabases(t *testing.T) {
 }
 
 func TestMemtablesStayInBudget(t *testing.T) {
+	tier.Deep(t)
 	cfg := DefaultConfig()
 	cfg.MemtablesBytes = 4 << 20
 	o := newOpener(t, cfg)
@@ -134,6 +136,8 @@ func residentBytes(t *testing.T) int {
 
 // TestNoLeak repeats everything that allocates in C and watches the process.
 func TestNoLeak(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "the resident size would include the detector's memory")
 	o := newOpener(t, tiny())
 	dir := t.TempDir()
 	round := func() {

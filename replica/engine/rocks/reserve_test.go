@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // crowded is a database of about 12 MB on a file system of its own, in tables of 1 MB: some in the last
@@ -69,6 +70,7 @@ func (c *crowded) requireWhole(t *testing.T) {
 }
 
 func TestGradualCompactionNeedsRoomForOneTable(t *testing.T) {
+	tier.Deep(t)
 	c := newCrowded(t, func(row int) bool { return row%3 == 0 })
 	c.leave(t, 1800<<10)
 	require.ErrorIs(t, c.Compact(t.Context(), engine.CompactOptions{}), engine.ErrNoSpace)

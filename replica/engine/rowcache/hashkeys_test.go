@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/record"
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/tier"
 )
 
 const startMS = (record.EpochUnix + 1000) * 1000
@@ -203,6 +204,8 @@ func (h *history) read() {
 }
 
 func TestCachedRangesEqualUncached(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, "a long test with one caller")
 	o := newOpener(t, mem.Opener{}, SmallestBytes)
 	o.cache.sectionRows = 4
 	h := &history{Rand: seed.Rand(t), t: t, e: open(t, o), nowMS: startMS}

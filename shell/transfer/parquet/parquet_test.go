@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/test/tier"
 )
 
 func init() { transfer.Register(transfer.Libraries{Parquet: Open}) }
@@ -210,7 +211,10 @@ func TestRepeatedPrefixesAreCounted(t *testing.T) {
 	require.ErrorContains(t, err, "more values than its header states")
 }
 
-func TestEveryChangedByteGivesRowsOrAnError(t *testing.T) { bothWays(func() { changeEveryByte(t) }) }
+func TestEveryChangedByteGivesRowsOrAnError(t *testing.T) {
+	tier.Deep(t)
+	bothWays(func() { changeEveryByte(t) })
+}
 
 func changeEveryByte(t *testing.T) {
 	rows, _ := nestedRows(3)
