@@ -12,8 +12,9 @@ import (
 
 // Subcodes of the errors that the front itself detects.
 const (
-	subcodeTTL    = 1 // for result code Parameter
-	subcodeLocked = 1 // for result code txn.Blocked
+	subcodeTTL      = 1 // for result code Parameter
+	subcodeLocked   = 1 // for result code txn.Blocked outside a transaction
+	subcodeOtherTxn = 2 // for result code txn.Blocked in another transaction
 )
 
 var invalidTTL = aerospike.Details{Subcode: subcodeTTL, Message: "the time to live must be at most ten years"}
@@ -99,7 +100,7 @@ func addDetails(answer *aerospike.Message, level aerospike.DetailLevel, d aerosp
 		return
 	}
 	if answer.Result == txn.Blocked {
-		d.Subcode = subcodeLocked
+		d.Subcode = cmp.Or(d.Subcode, subcodeLocked)
 	}
 	d.Message = cmp.Or(d.Message, resultMessages[answer.Result], fmt.Sprint("result ", answer.Result))
 	if encoded := d.Encode(level); encoded != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/kv/bins/txn"
 )
 
 func (m request) withDetails(level aerospike.DetailLevel) request {
@@ -41,6 +42,16 @@ func TestFailuresHaveDetailsOnlyOnRequest(t *testing.T) {
 			answer := c.call(tc.request.withDetails(level))
 			require.Equal(t, tc.want.Encode(level), detailsOf(answer), "%s at level %d", tc.name, level)
 		}
+	}
+}
+
+func TestBlockedWriteReportsWhetherItIsInATransaction(t *testing.T) {
+	_, c := alone(t)
+	c.lock(1)
+	other := c.lock(2)
+	for subcode, write := range map[uint8]request{1: add("s", 1, 1), 2: add("s", 1, 1).in(other)} {
+		want := aerospike.Details{Subcode: subcode, Message: resultMessages[txn.Blocked]}
+		require.Equal(t, want.Encode(aerospike.DetailMessage), detailsOf(c.call(write.withDetails(aerospike.DetailMessage))))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/route"
 )
@@ -81,6 +82,9 @@ func (c *command) reply(o *kv.Operated) {
 	cause := c.cause
 	if o.Subcode != 0 {
 		cause = aerospike.Details{Subcode: o.Subcode, Message: subcodeMessages[[2]uint8{o.Code, o.Subcode}]}
+	}
+	if o.Code == txn.Blocked && c.txn != nil {
+		cause.Subcode = subcodeOtherTxn
 	}
 	addDetails(&m, c.request.DetailLevel(), cause)
 	c.answer = append(m.AppendHeader(c.answer[:0]), m.Fields...)
