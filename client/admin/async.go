@@ -3,10 +3,8 @@ package admin
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
@@ -19,11 +17,6 @@ func (q commandRequest) OnlyReads() bool { return metacmd.OnlyReads(q.Cmd) }
 // Timeout reports whether the call timed out, which makes os.IsTimeout work. The change may have been applied
 // despite the timeout.
 func (e *Error) Timeout() bool {
-	// The error of a non-retryable call keeps only the text of its cause, so that it does not match
-	// client.ErrTimeout.
-	if e.Code == code.NetworkFailure && strings.Contains(e.Hint, context.DeadlineExceeded.Error()) {
-		return true
-	}
 	var timed interface{ Timeout() bool }
 	expired := errors.Is(e, client.ErrTimeout) || errors.Is(e, context.DeadlineExceeded)
 	return expired || (errors.As(e.Cause, &timed) && timed.Timeout())

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/arionkv/arion/client/internal/timeouts"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/mux"
 	"github.com/arionkv/arion/internal/retry"
@@ -134,6 +135,9 @@ func (q *inquiry) send(ctx context.Context, addr string) answer {
 		a.err = err
 	} else if a.reply, err = c.Call(ctx, q.request); err != nil {
 		a.err = &code.Error{Code: code.NetworkFailure, Hint: err.Error()}
+		if errors.Is(err, context.DeadlineExceeded) {
+			a.err = timeouts.Mark(a.err)
+		}
 	}
 	return a
 }

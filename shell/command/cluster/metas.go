@@ -104,7 +104,8 @@ func runRecover(ctx context.Context, c *cli.Run) error {
 		}
 		p := cli.Plan{Act: "recover " + c.Text(0), Object: c.Text(0), Lost: true}
 		if err == nil {
-			p.Radius, p.Notes = describeRecovery(withShardNames(ctx, c, a, text), c.Session.Printer.People())
+			shards := len(leadingShard.FindAllString(text, -1))
+			p.Radius, p.Notes = describeRecovery(withShardNames(ctx, c, a, text), shards, c.Session.Printer.People())
 		}
 		return p, err
 	}
@@ -136,12 +137,12 @@ var leadingShard = regexp.MustCompile(`(?m)^\d+\.\d+\b`)
 // describeRecovery converts the meta servers' preview, which has one line per shard and a closing line, into
 // the radius and notes of a plan. For human-readable output, each of several shards gets its own note,
 // because the operator must read them all before confirming.
-func describeRecovery(preview string, people bool) (radius string, notes []string) {
+func describeRecovery(preview string, shards int, people bool) (radius string, notes []string) {
 	for line := range strings.Lines(strings.TrimSpace(preview)) {
 		notes = append(notes, strings.Join(strings.Fields(line), " "))
 	}
 	switch {
-	case people && len(notes) == 2 && strings.HasPrefix(notes[1], "nothing was changed"):
+	case people && len(notes) == 2 && shards == 1:
 		return notes[0], notes[1:]
 	case !people || len(notes) <= 2:
 		return strings.Join(notes, " "), nil

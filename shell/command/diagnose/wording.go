@@ -26,7 +26,7 @@ func commentOutProse(next string, verbOf func(words []string) string) string {
 // explainEvidence adds a note that a replica with a DAMAGED file stays closed, so that the operator does not
 // wait for it to reopen. It also removes the trailing newline of that file's text.
 func explainEvidence(evidence string) string {
-	if !strings.Contains(evidence, "DAMAGED says") {
+	if !strings.Contains(evidence, "/DAMAGED") {
 		return evidence
 	}
 	const staysClosed = "a replica with a DAMAGED file is not reopened automatically"
