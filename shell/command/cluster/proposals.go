@@ -125,7 +125,7 @@ func placeOfPartition(ctx context.Context, a *admin.Admin, name string) (locatio
 const accepted = "the meta servers have accepted the change; shard list shows the progress"
 
 // proposeSteps plans and submits a change to a replica set. find locates the partition or shard, and steps
-// builds the proposal from its current placement. what is a format string for the plan, with one %s for the
+// builds the proposal from its current placement. what describes the change. Its first %s stands for the
 // name of the partition or shard. proposeSteps does not wait for the steps to complete.
 func proposeSteps(ctx context.Context, c *cli.Run, find func(context.Context, *admin.Admin) (location, error), what string, steps func(location) ([]admin.Step, error)) error {
 	var p location
@@ -138,7 +138,8 @@ func proposeSteps(ctx context.Context, c *cli.Run, find func(context.Context, *a
 		if todo, err = steps(p); err != nil {
 			return cli.Plan{}, err
 		}
-		return cli.Plan{Act: fmt.Sprintf(what, p.subject), Radius: fmt.Sprintf("table %s, led by %s, %s", cli.Quoted(p.Table), p.Leader, plural.Count(len(p.Followers)+1, "replica"))}, nil
+		return cli.Plan{Act: strings.Replace(what, "%s", p.subject, 1), Radius: fmt.Sprintf("table %s, led by %s, %s",
+			cli.Quoted(p.Table), p.Leader, plural.Count(len(p.Followers)+1, "replica"))}, nil
 	}
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.Propose(ctx, p.Partition, false, todo...); err != nil {

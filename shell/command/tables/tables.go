@@ -348,7 +348,7 @@ func runDrop(ctx context.Context, c *cli.Run) error {
 		if cli.IsNumber(t.Name) { // recall would treat a numeric name as the id of another table
 			recallBy = fmt.Sprint(t.ID)
 		}
-		left := "it can be recalled for 7 days"
+		left := "it can be recalled for 7 days, unless meta.drop_reserve sets another period"
 		if reserve > 0 {
 			left = "it can be recalled for " + options.Reserve.String()
 		}
