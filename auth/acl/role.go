@@ -91,7 +91,8 @@ func ParseNetwork(text string) (netip.Prefix, error) {
 		return p,
 			fmt.Errorf("invalid network %q; use CIDR notation such as 10.1.0.0/16, or a single address such as 10.1.2.3", text)
 	}
-	if p = p.Masked(); p.Addr().Is4In6() { // callers' addresses are unmapped, so an IPv4-mapped prefix would never match
+	p = p.Masked()
+	if p.Addr().Is4In6() { // callers' addresses are unmapped, so an IPv4-mapped prefix would never match
 		p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
 	}
 	return p, nil

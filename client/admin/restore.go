@@ -278,7 +278,8 @@ func (r *restore) reachLatest(ctx context.Context, p *pick) error {
 		}
 	}
 	// which transactions are omitted depends on the restore time
-	if p.untilMS = p.preview.UntilMS; p.preview.Transactions {
+	p.untilMS = p.preview.UntilMS
+	if p.preview.Transactions {
 		return r.ask(ctx, p)
 	}
 	return nil

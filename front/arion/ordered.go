@@ -60,7 +60,8 @@ func (f *Front) update(req *rpc.Request, arg *arion.UpdateRequest) {
 		u.Once = kv.Once{}
 	}
 	// use the server's clock, since the client's may be wrong
-	if u.Partition = slotOf(req); u.Once != (kv.Once{}) && u.Once.UntilMS == 0 {
+	u.Partition = slotOf(req)
+	if u.Once != (kv.Once{}) && u.Once.UntilMS == 0 {
 		u.Once.UntilMS = f.inventory.ClockMS(req.AppID, req.PartitionIndex) + route.OnceMS
 	}
 	f.enterOrdered(&orderedRequest{Request: req, update: u}, gate.Request{Op: gate.OpOfUpdate(u.Steps), Terms: terms})

@@ -50,10 +50,12 @@ var (
 	errChangesLost = failure{Status: http.StatusGone, Code: "changes_lost"}
 	errUntimely    = failure{Status: http.StatusConflict, Code: "untimely"}
 	errMethod      = failure{Status: http.StatusMethodNotAllowed, Code: "wrong_method"}
-	errNotANumber  = failure{Status: http.StatusConflict, Code: "not_a_number", Message: "the value is not an integer, or the sum does not fit in 64 bits"}
-	errCancelled   = failure{Status: http.StatusConflict, Code: "cancelled",
+	errNotANumber  = failure{Status: http.StatusConflict, Code: "not_a_number",
+		Message: "the value is not an integer, or the sum does not fit in 64 bits"}
+	errCancelled = failure{Status: http.StatusConflict, Code: "cancelled",
 		Message: "this transaction id was cancelled by a request for its outcome; use a different id"}
-	errPrecondition   = failure{Status: http.StatusPreconditionFailed, Code: "precondition_failed", Message: "a condition on a record's version does not hold"}
+	errPrecondition = failure{Status: http.StatusPreconditionFailed, Code: "precondition_failed",
+		Message: "a condition on a record's version does not hold"}
 	errTooLarge       = failure{Status: http.StatusRequestEntityTooLarge, Code: "too_large"}
 	errEncoding       = failure{Status: http.StatusUnsupportedMediaType, Code: "unsupported_encoding"}
 	errThrottled      = failure{Status: http.StatusTooManyRequests, Code: "throttled"}

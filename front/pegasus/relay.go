@@ -84,7 +84,8 @@ func (c *recordRequest) relay(t *route.Addressed) error {
 	scans := c.records.inventory.Scans()
 	if scans.Forget(t.Table.ID, id); rows.Status == kv.Incomplete {
 		// the cursor is too large to store
-		if rows.Status, rows.Open = kv.OK, scans.Keep(t.Table.ID, 0, q); rows.Open == 0 {
+		rows.Status, rows.Open = kv.OK, scans.Keep(t.Table.ID, 0, q)
+		if rows.Open == 0 {
 			rows = kv.Rows{Status: kv.Invalid}
 		}
 	}

@@ -59,7 +59,8 @@ func (k *remoteKey) Get(name []byte) (object.Record, bool, error) {
 			return object.Record{}, false, err
 		}
 		// two arrays with one element each
-		_, value, _, expiry := results.Next(), results.Next(), results.Next(), results.Next()
+		_, value := results.Next(), results.Next()
+		_, expiry := results.Next(), results.Next()
 		if value.Kind == object.Text {
 			r = new(fieldOf(value.Text, expiry, k.keyMS))
 		}

@@ -145,7 +145,8 @@ func (p place) succeed(now wheel.Time) {
 		f.unloaded += (latency - f.unloaded) / 8
 	}
 	if f.pending, f.succeeded = f.pending-1, f.succeeded+1; p.number > f.newest {
-		f.newest, f.latency, f.succeededDuring = p.number, latency, f.succeeded-p.before
+		f.newest, f.latency = p.number, latency
+		f.succeededDuring = f.succeeded - p.before
 	}
 	if now > f.moved && f.took >= rateInterval { // do not end the interval within a batch of replies
 		f.rate = max(f.rate*rateDecay, float64(f.served)/float64(f.took))

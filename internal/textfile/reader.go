@@ -106,7 +106,7 @@ func (r *Reader) Piece() (Piece, error) {
 	}
 	scanned := r.scanner.Scan()
 	text, end := cutLine(r.scanner.Bytes())
-	if !scanned || end == "" && r.scanner.Err() != nil { // discard a partial line that precedes a read error
+	if !scanned || (end == "" && r.scanner.Err() != nil) { // discard a partial line that precedes a read error
 		r.err = cmp.Or(r.scanner.Err(), io.EOF)
 		return Piece{}, r.err
 	}

@@ -129,7 +129,7 @@ func (r *Run) encodeProgress(paused bool) (progress []byte) {
 		return nil
 	}
 	for _, s := range r.streams {
-		if s.unmatchedRows == 0 || s.unmatchedRows < minRowsToSave && !paused {
+		if s.unmatchedRows == 0 || (s.unmatchedRows < minRowsToSave && !paused) {
 			continue
 		}
 		var left expr.Span

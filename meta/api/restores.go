@@ -105,7 +105,8 @@ func (s *Service) PreviewRestore(ctx context.Context, state *catalog.State, r *R
 	if len(t.Shards) > 0 && from.UntilMS == 0 {
 		var gap error
 		// the backup itself is still usable
-		if p.Reach, gap = s.Backups.Reach(ctx, r.at, from.URL, from.Backup, t, 0); gap != nil {
+		p.Reach, gap = s.Backups.Reach(ctx, r.at, from.URL, from.Backup, t, 0)
+		if gap != nil {
 			p.Unread = !backup.IsDamage(gap)
 			p.Gap, p.Unarchived = gap.Error(), errors.Is(gap, backup.ErrNotArchived) && t.Envs[setting.ArchiveChanges] == ""
 		}

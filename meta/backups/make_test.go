@@ -159,9 +159,11 @@ func TestBackupThatFailsLeavesNoManifest(t *testing.T) {
 		}
 	}
 	for why, spoil := range map[string]func(*nodes){
-		"bad block":              func(n *nodes) { n.failOn("n1", "n2", "n3") },
-		"n2 do not share":        func(n *nodes) { n.apart = "n2" },
-		"it has no leader":       func(n *nodes) { n.scheduler.o.Tracker.Synced(&arion.SyncRequest{Node: &arion.NodeEndpoint{NodeID: 1}}) },
+		"bad block":       func(n *nodes) { n.failOn("n1", "n2", "n3") },
+		"n2 do not share": func(n *nodes) { n.apart = "n2" },
+		"it has no leader": func(n *nodes) {
+			n.scheduler.o.Tracker.Synced(&arion.SyncRequest{Node: &arion.NodeEndpoint{NodeID: 1}})
+		},
 		"cannot unmarshal":       answer("nonsense"),
 		"no shard covers slot 0": answer(backup.Shard{Slots: key.Slots{From: 7, To: key.SlotCount}}),
 		"no shard covers slot 7": answer(backup.Shard{Slots: key.Slots{To: 7}}),

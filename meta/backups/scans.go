@@ -121,7 +121,7 @@ func (k *Scheduler) startScan(at store.Store, key saved, t *backup.Table, untilM
 	if before != nil && (!before.ended || !before.told && before.untilMS == untilMS) {
 		return before
 	}
-	if s.stopped || s.running == maxRunningScans || before == nil && len(s.all) == maxCached {
+	if s.stopped || s.running == maxRunningScans || (before == nil && len(s.all) == maxCached) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), scanTimeout)

@@ -61,7 +61,8 @@ func putModule(ctx context.Context, r request) (string, error) {
 // mergeCatalog serves catalog.merge. After a committed merge it resets the tracker, whose reports were
 // evaluated against the old catalog and would mislead an operator who checks the result.
 func mergeCatalog(_ context.Context, r request) (string, error) {
-	addrs, really, last := r.args, false, "nothing was changed; add yes to apply these changes"
+	addrs, really := r.args, false
+	last := "nothing was changed; add yes to apply these changes"
 	if n := len(addrs); n > 0 && addrs[n-1] == "yes" {
 		addrs, really, last = addrs[:n-1], true, "done"
 	}

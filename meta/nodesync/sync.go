@@ -115,7 +115,8 @@ func (s *Server) syncFailure(err error) *arion.SyncResponse {
 		r.Err = base.ErrorCodeOf(code.ForwardToOthers)
 		r.LeaderAddress, _ = s.LeaderAddress()
 	} else if known := dispatch.WireError(err); known != nil {
-		r.Err, r.Hint, r.Expelled = base.ErrorCodeOf(known.Code), known.Hint, errors.As(err, new(duplicateNodeError))
+		r.Err, r.Hint = base.ErrorCodeOf(known.Code), known.Hint
+		r.Expelled = errors.As(err, new(duplicateNodeError))
 	}
 	return r
 }

@@ -324,8 +324,10 @@ func TestTroublesSayWhatIsWaitedFor(t *testing.T) {
 		"its node is down, and no other node can":                       dead(10, 2),
 		"no other node can take its place":                              dead(100, 2),
 		"1 of 3 voting .* once 2 are running, or after `shard recover`": dead(10, 1, 2),
-		"3 replicas, 4 wanted: no node can take":                        func(f *fleet) { f.w.must(&catalog.SetReplicaCount{Name: "t", Count: 4}) },
-		"replica 3 .* is being removed":                                 func(f *fleet) { f.w.must(&catalog.RetireReplica{TableID: 1, ReplicaID: 3}) },
+		"3 replicas, 4 wanted: no node can " +
+			"take": func(f *fleet) { f.w.must(&catalog.SetReplicaCount{Name: "t", Count: 4}) },
+		"replica 3 .* is being " +
+			"removed": func(f *fleet) { f.w.must(&catalog.RetireReplica{TableID: 1, ReplicaID: 3}) },
 		`being added .* \(repair\): serving, index 0 of 100`: func(f *fleet) {
 			f.join()
 			dead(68,

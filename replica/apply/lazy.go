@@ -163,7 +163,7 @@ func (o *op) expireAll(s kv.Span, keyMS uint64) error {
 // get a higher version, so the rule does not affect them. If r.SinceMS is zero, it is set to the current
 // time.
 func (o *op) addRule(r deferred.Rule) error {
-	r.SinceMS, r.Owed = cmp.Or(r.SinceMS, o.stampMS), o.reportsChanges() || r.Removes && o.visitsDeletes()
+	r.SinceMS, r.Owed = cmp.Or(r.SinceMS, o.stampMS), o.reportsChanges() || (r.Removes && o.visitsDeletes())
 	if o.has(release.StampedRules) {
 		r.StampMS = o.stampMS
 	}

@@ -311,7 +311,10 @@ func TestDamagedFiles(t *testing.T) {
 		`"\xff" is malformed`:          func(f *fixture) { f.partition(0, row{[]byte{0xff}, good[0].Value}) },
 		"out of order":                 func(f *fixture) { f.partition(1, good[1], good[0]) },
 		"value of 1 bytes":             func(f *fixture) { f.partition(1, row{good[0].Key, []byte{0}}) },
-		setting.MaxValueSize:           func(f *fixture) { f.partition(1, row{good[0].Key, []byte(strings.Repeat("x", batchBytes+13))}) },
+		setting.MaxValueSize: func(f *fixture) {
+			f.partition(1,
+				row{good[0].Key, []byte(strings.Repeat("x", batchBytes+13))})
+		},
 	} {
 		withFixture(t, func(t *testing.T, f *fixture) {
 			damage(f)

@@ -86,7 +86,8 @@ func (p *Pass) resolve(locks []Lock) {
 	}
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
-	askAt, uncommitted, resolved := time.Now().Add(lockWaitBeforeResolve), map[uint64]bool{}, p.replica
+	askAt := time.Now().Add(lockWaitBeforeResolve)
+	uncommitted, resolved := map[uint64]bool{}, p.replica
 	for len(locks) > 0 && resolved != nil {
 		l := &locks[0]
 		if uncommitted[l.ID] {

@@ -129,6 +129,7 @@ func (p *Pass) poll(applied <-chan struct{}) {
 	case <-p.gate.closing:
 	}
 	// do not count the wait as latency
-	p.Wait, p.begin, p.admitted, p.barrier = false, time.Now(), time.Time{}, time.Time{}
+	p.Wait, p.begin = false, time.Now()
+	p.admitted, p.barrier = time.Time{}, time.Time{}
 	p.submit(false)
 }

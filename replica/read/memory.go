@@ -102,7 +102,8 @@ func (d *Disk) prefetch(keys [][]byte) {
 	if m, ok := d.Engine.(engine.MemoryReader); ok && len(keys) > 1 {
 		var value []byte
 		for _, k := range keys {
-			if value, _, _ = m.GetFromMemory(k, value[:0]); len(value) >= largeRecord { // MultiGet will report any error
+			value, _, _ = m.GetFromMemory(k, value[:0])
+			if len(value) >= largeRecord { // MultiGet will report any error
 				break // copying large values twice would cost more than it saves
 			}
 		}

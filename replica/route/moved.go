@@ -35,7 +35,7 @@ func (rt *Router) Moved(r gate.Request, refusal error) (m Move, ok bool) {
 			continue
 		}
 		// any leader would reject the request too
-		meant := led.Table.Settings.Deny.Reconfigure || led.Leading && errors.Is(refusal, kv.ErrForeign)
+		meant := led.Table.Settings.Deny.Reconfigure || (led.Leading && errors.Is(refusal, kv.ErrForeign))
 		r.Table, r.Slots = led.Table.ID, slots
 		return Move{r, led.Table, led.Until}, !meant && rt.gate.Knows(r.Who, led.Table.Name) == nil
 	}

@@ -145,7 +145,7 @@ func (c *Call) awaitRetry(failure error) bool {
 	if busy && s.request.Stage >= gate.Further && !c.Op.Write() && s.deadline.IsZero() && !s.retry.extended {
 		s.retry.Until, s.retry.extended = time.Now().Add(scanPatience), true
 	}
-	if s.table == nil || s.leader == "" && !busy { // the attempt put no load on another server, so it needs no budget
+	if s.table == nil || (s.leader == "" && !busy) { // the attempt put no load on another server, so it needs no budget
 		return s.retry.wait(s.ctx)
 	}
 	if s.router.retryBudget(s.table).Take() {

@@ -276,7 +276,7 @@ func (co *coordination) run(ctx context.Context) (v kv.Verdict, err error) {
 		hasty := co.client.Hasty
 		co.patient = !hasty
 		pauses := !first || hasty // an immediate hasty retry would conflict with its own locks
-		if hasty && co.contended >= maxConflictsWithoutWait || pauses && !pace.wait(ctx) ||
+		if (hasty && co.contended >= maxConflictsWithoutWait) || (pauses && !pace.wait(ctx)) ||
 			ctx.Err() != nil || time.Now().After(pace.Until) {
 			err = gaveUp(retry.cause)
 			break
@@ -309,7 +309,8 @@ func gaveUp(cause error) error {
 	if errors.Is(cause, kv.ErrBusy) {
 		return cause
 	}
-	return fmt.Errorf("%w: the transaction timed out (last attempt: %v)", kv.ErrBusy, cause) //nolint:errorlint // an error has one class
+	//nolint:errorlint // an error has one class
+	return fmt.Errorf("%w: the transaction timed out (last attempt: %v)", kv.ErrBusy, cause)
 }
 
 // planned replaces the attempt's empty parts with the parts that plan returns, and returns their number.

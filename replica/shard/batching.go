@@ -33,7 +33,8 @@ func (b *batching) proposed(writes, bytes int, queued func() int, admitted uint6
 		return
 	}
 	b.bytesPerSec, b.last = b.bytesPerSec*math.Exp(-now.Sub(b.last).Seconds())+float64(bytes), now
-	if b.until = now; queued() >= writes { // the next entry is already at least as large
+	b.until = now
+	if queued() >= writes { // the next entry is already at least as large
 		return
 	}
 	full := min(float64(min(batchingWrites*bytes/writes, batchingBytes))/float64(admitted), longestBatching.Seconds())

@@ -154,8 +154,8 @@ func failureOfCall(e *client.Error) render.Failure {
 		}
 	}
 	if errors.Is(e, client.ErrCannotTell) {
-		f.Code, f.Exit, f.Try = "CANNOT_TELL", ExitInDoubt,
-			"ask the cluster to which the transaction was sent, or read the records that it writes"
+		f.Code, f.Exit = "CANNOT_TELL", ExitInDoubt
+		f.Try = "ask the cluster to which the transaction was sent, or read the records that it writes"
 		return f
 	}
 	if e.Unknown {

@@ -63,7 +63,8 @@ func (v *Verb) ParseArgs(flags *pflag.FlagSet, args []string) error {
 // Parse is like ParseArgs, but also returns warnings about flag values that have no effect.
 func (v *Verb) Parse(flags *pflag.FlagSet, args []string) (warnings []string, err error) {
 	// a lone -h asks for help even if the verb uses -h for a filter, which would need a value
-	if v.AddFlags(flags); len(args) == 1 && args[0] == "-h" {
+	v.AddFlags(flags)
+	if len(args) == 1 && args[0] == "-h" {
 		args = []string{"--help"}
 	}
 	if warnings, err = parseFlags(flags, args, v.Deletes); err != nil {

@@ -177,7 +177,8 @@ func TestMistakesInTheFlagsOfImport(t *testing.T) {
 		s.rejects(map[string]string{
 			"import x.csv --ttl soon": "--ttl", "import x.csv --ttl=-5": "--ttl",
 			"import x.csv --ttl 1d --no_ttl": "cannot be combined with",
-			"import x.csv --delimiter ab":    "--delimiter", "import x.csv --encoding morse": "morse", "import x.csv --time_zone Mars": "Mars",
+			"import x.csv --delimiter ab":    "--delimiter", "import x.csv --encoding morse": "morse",
+			"import x.csv --time_zone Mars": "Mars",
 			"import x.csv --date_order ymd": "--date_order", "import x.bin --spread": "binary", "bins import x.csv --key_type float": "--key_type",
 		})
 		require.Zero(t, s.kv.Len("temp"))

@@ -68,7 +68,9 @@ func (s *splitter) split(text []byte) error {
 }
 
 func (s *splitter) reset() {
-	s.spans, s.at, s.open, s.closed, s.continues, s.inQuotes = s.spans[:0], 0, 0, 0, false, false
+	s.spans, s.at = s.spans[:0], 0
+	s.open, s.closed = 0, 0
+	s.continues, s.inQuotes = false, false
 }
 
 func (s *splitter) scan(text []byte) error {

@@ -68,7 +68,8 @@ func newMapper(o Options, f Format) *mapper {
 		m.value = m.want(o.Value, "value", "--value_column")
 		m.needed = append(m.needed, m.value)
 	}
-	set, expires, ttl := m.exportColumnName("set"), m.exportColumnName("expires"), m.exportColumnName("ttl_seconds")
+	set := m.exportColumnName("set")
+	expires, ttl := m.exportColumnName("expires"), m.exportColumnName("ttl_seconds")
 	if o.Model == setting.ModelBins && !f.isJSON() { // export never writes bins as CSV, so its column names do not apply
 		if expires, ttl = "", ""; o.Set != "" {
 			set = ""

@@ -27,7 +27,10 @@ type RedisKey struct {
 func (k *RedisKey) IsCopied() bool { return (k.Type == "string" || k.Type == "hash") && k.Fault == nil }
 
 // leave marks the key as not copied because of fault, and discards its records.
-func (k *RedisKey) markUncopyable(fault error) { k.Fault, k.Records, k.rest = fault, nil, "" }
+func (k *RedisKey) markUncopyable(fault error) {
+	k.Fault = fault
+	k.Records, k.rest = nil, ""
+}
 
 // IsWhole reports whether all of the key's fields have been read. If not, RedisServer.NextFields returns
 // more.

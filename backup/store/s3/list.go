@@ -24,7 +24,8 @@ func (b *bucket) list(ctx context.Context, prefix, after string, deep bool) iter
 			begun := false
 			for o := range c.ListObjectsIter(ctx, b.name, options) {
 				if o.Err != nil && begun {
-					return cmp.Or(ctx.Err(), fmt.Errorf("the listing was interrupted: %v", o.Err)) //nolint:errorlint // b.do might retry if wrapped
+					//nolint:errorlint // b.do might retry if wrapped
+					return cmp.Or(ctx.Err(), fmt.Errorf("the listing was interrupted: %v", o.Err))
 				}
 				begun = true
 				if o.Err != nil || !yield(b.objectOf(&o)) {

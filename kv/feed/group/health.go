@@ -37,7 +37,7 @@ func catchesUp(share, progress Ranges, nowMS uint64) bool {
 
 // notePace updates the group's pace after a request from a worker, and returns the worker's new pace.
 func (s *state) notePace(worker string, caughtUp, fenced bool, nowMS uint64) pace {
-	if s.AdvancedMS == 0 || s.silentFor(stallMS, nowMS) && !fenced { // the group was stopped, not stalled
+	if s.AdvancedMS == 0 || (s.silentFor(stallMS, nowMS) && !fenced) { // the group was stopped, not stalled
 		s.AdvancedMS = nowMS
 	}
 	s.SeenMS = nowMS

@@ -131,8 +131,8 @@ func writeOrdered(ctx context.Context, c *cli.Run, o *client.Ordered, partitions
 			continue
 		}
 		group.Go(func() error {
-			if errs[i] = c.Brief(ctx,
-				func(ctx context.Context) error { return putOrdered(ctx, o, r) }); isPermanentRejection(errs[i]) {
+			errs[i] = c.Brief(ctx, func(ctx context.Context) error { return putOrdered(ctx, o, r) })
+			if isPermanentRejection(errs[i]) {
 				return nil
 			}
 			return errs[i]

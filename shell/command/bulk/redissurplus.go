@@ -135,7 +135,7 @@ func (r *redisCopy) eachSurplus(ctx context.Context, visit func(names [][]byte, 
 // belongsInSource reports whether the row's key is expected to exist in the source.
 func (r *redisCopy) belongsInSource(row *client.Row) bool {
 	// a copy never writes a sort key under an empty hash key
-	if r.expiresSoon(row.Expires) || len(row.HashKey) == 0 && len(row.SortKey) > 0 {
+	if r.expiresSoon(row.Expires) || (len(row.HashKey) == 0 && len(row.SortKey) > 0) {
 		return false
 	}
 	return r.source.Match == "" || glob.Match([]byte(r.source.Match), row.HashKey)

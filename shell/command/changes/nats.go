@@ -95,7 +95,8 @@ func (s *natsSink) put(ctx context.Context, c *client.Change, line []byte) error
 	if err := s.send(ctx, m); err != nil {
 		return err
 	}
-	if s.waits, s.busy[string(c.HashKey)] = append(s.waits, m), true; m.isWipeOrDrop() {
+	s.waits, s.busy[string(c.HashKey)] = append(s.waits, m), true
+	if m.isWipeOrDrop() {
 		return s.settleOldest(ctx)
 	}
 	return nil
@@ -232,7 +233,7 @@ func (s *natsSink) needsNewID(m *natsMessage, ack *jetstream.PubAck) bool {
 	hash := crc32.ChecksumIEEE(m.change.HashKey) % freshHashes
 	_, fresh := s.fresh[hash]
 	if ack.Duplicate {
-		return !m.repeat && (fresh || s.freshRule || m.isWipeOrDrop() && len(s.fresh) > 0)
+		return !m.repeat && (fresh || s.freshRule || (m.isWipeOrDrop() && len(s.fresh) > 0))
 	}
 	s.fresh[hash], s.freshRule = struct{}{}, s.freshRule || m.isWipeOrDrop()
 	return false

@@ -120,7 +120,7 @@ func runAddDup(ctx context.Context, c *cli.Run) error {
 	to.Name = c.FlagText("name")
 	to.Filter, err = base64.StdEncoding.DecodeString(c.FlagText("xdr_filter"))
 	// an empty filter, as from an unset variable, would send every record
-	if err != nil || len(to.Filter) == 0 && c.Flags.Changed("xdr_filter") {
+	if err != nil || (len(to.Filter) == 0 && c.Flags.Changed("xdr_filter")) {
 		return cli.Usagef("--xdr_filter is not a base64-encoded expression")
 	}
 	var d admin.Duplication

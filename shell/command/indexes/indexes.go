@@ -158,7 +158,8 @@ func runList(ctx context.Context, c *cli.Run) error {
 		for _, x := range all {
 			state, percent := "ready", any(100)
 			if j, err := a.Job(ctx, admin.JobIndex, admin.IndexJob(table, x.Name).Object); err != nil {
-				state, percent, warnings = "unknown", nil, []string{"cannot get the build progress from a shard: " + err.Error()}
+				state, percent = "unknown", nil
+				warnings = []string{"cannot get the build progress from a shard: " + err.Error()}
 			} else if j != nil {
 				state, percent = j.State, cli.PercentCell(j.Percent)
 			}

@@ -68,7 +68,7 @@ func afterTable(run func(context.Context, *cli.Run) error) func(context.Context,
 		}
 		// A word without a dot before a known setting is treated as a table name even if no such table exists, so
 		// that a misspelt name cannot change the current table instead.
-		if setting.Find(c.Text(1)) != nil && !strings.Contains(c.Text(0), ".") || findLiveTable(ctx, c, c.Text(0)) != nil {
+		if (setting.Find(c.Text(1)) != nil && !strings.Contains(c.Text(0), ".")) || findLiveTable(ctx, c, c.Text(0)) != nil {
 			c.NamesTable(c.Text(0))
 			defer c.Session.UseTable(c.Text(0))()
 			c.Args = c.Args[1:]

@@ -223,7 +223,7 @@ func fractionOf(u format.TimeUnit) string {
 func timeWriter(unit time.Duration, layout string) valueWriter {
 	return func(dst []byte, v *parquetgo.Value) ([]byte, error) {
 		switch n, perSecond := integerOf(v), int64(time.Second/unit); {
-		case n == math.MaxInt64 || perSecond == 0 && n == math.MaxInt32: // DuckDB's representation of infinity
+		case n == math.MaxInt64 || (perSecond == 0 && n == math.MaxInt32): // DuckDB's representation of infinity
 			return append(dst, `"infinity"`...), nil
 		case n == -math.MaxInt64 || perSecond == 0 && n == -math.MaxInt32:
 			return append(dst, `"-infinity"`...), nil

@@ -120,7 +120,7 @@ func (s *section) appliesTo(n float64) bool {
 // pad adds the leading zeros that the section would display before the given integer.
 func (s *section) pad(digits string) string {
 	// a format with several points uses them as group separators
-	if s.places == "" || s.signs != "" && !strings.HasPrefix(s.signs, "..") {
+	if s.places == "" || (s.signs != "" && !strings.HasPrefix(s.signs, "..")) {
 		return digits
 	}
 	unfilled := s.places[:max(0, len(s.places)-len(digits))]
