@@ -9,8 +9,10 @@ import (
 
 // ErrCannotTell is returned for a transaction ID that may already have been executed in the table from which
 // this table was restored or is duplicated. This table has not run the transaction, and will not run it.
-var ErrCannotTell = fmt.Errorf("%w: it cannot be told whether the transaction with this id was done, because the table lacks "+
-	"recent outcomes of the table from which it is duplicated or was restored; ask again, or look at the records", ErrTimeout)
+var ErrCannotTell = fmt.Errorf(
+	"%w: cannot determine whether the transaction with this id was committed, because the table lacks "+
+		"recent outcomes of the table from which it is duplicated or was restored; ask again later, or read the records",
+	ErrTimeout)
 
 const fingerprintLen = 8
 

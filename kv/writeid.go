@@ -161,7 +161,8 @@ var ErrIDTaken = fmt.Errorf("%w: the id has been used for another request", ErrI
 
 // ErrResultsLost is returned when a write with a NamedID is repeated, and the results of the first attempt
 // were larger than MaxReceiptResults and were therefore not stored.
-var ErrResultsLost = fmt.Errorf("%w: the request with this id was done, but what it has read was too large to be kept", ErrTooLarge)
+var ErrResultsLost = fmt.Errorf(
+	"%w: the request with this id was applied, but its read results were too large to be stored", ErrTooLarge)
 
 // EndSlotOf returns a pointer to the end of the slot range of a write that covers a whole shard. It returns
 // nil for any other write.

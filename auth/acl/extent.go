@@ -18,7 +18,7 @@ type Extent string
 
 // ErrNarrowed is returned when the user loses access to a part of the table between the pages of a read.
 var ErrNarrowed = errors.New("the user has lost the right to read a part of the table since this read began, " +
-	"so its result would be incomplete; begin it anew")
+	"so its result would be incomplete; restart the read")
 
 // Extent returns the serialised form of p.
 func (p Parts) Extent() Extent {

@@ -17,7 +17,7 @@ import (
 const Mark = "cluster"
 
 // ErrNotMounted means that a directory does not contain the Mark object.
-var ErrNotMounted = errors.New("no backup was made there yet, or backup.dir is not mounted")
+var ErrNotMounted = errors.New("no backup has been made in this location yet, or backup.dir is not mounted")
 
 // Directory returns the absolute path of a directory store, or "" for any other kind of store.
 func Directory(s Store) string {

@@ -16,7 +16,7 @@ import (
 
 // ErrInternal is the error that a client receives after a panic. It omits the panic value, which may contain
 // other users' data.
-var ErrInternal = errors.New("the request has met a bug in the server, whose log has the details")
+var ErrInternal = errors.New("the request triggered a bug in the server; see the server's log for details")
 
 // Panic is a recovered panic.
 type Panic struct {

@@ -63,11 +63,11 @@ func (x *Index) Check() error {
 	case x.Set != "" && *x == Index{Set: x.Set, Of: Members}:
 		return nil
 	case x.Of > MapValues:
-		return errors.New("the index of a set names a set and nothing else")
+		return errors.New("a set index must specify a set and nothing else")
 	case !slices.Contains([]byte{ParticleInteger, ParticleString, ParticleBytes, ParticleGeo}, x.Type):
-		return errors.New("the type is numeric, string, blob or geo2dsphere")
+		return errors.New("the type must be numeric, string, blob or geo2dsphere")
 	case (x.Bin == "") == (x.Expression == "") || x.Bin == "" && x.Context != "":
-		return errors.New("it has either a bin, with a context if wanted, or an expression")
+		return errors.New("an index needs either a bin with an optional context, or an expression, but not both")
 	case x.Revised && x.Expression == "":
 		return errors.New("only an index on an expression can be revised")
 	case x.Expression != "":
@@ -88,7 +88,7 @@ func (x *Index) checkExpression() error {
 	case c.metadata:
 		return errors.New("the expression may depend on bins only, not on time, key or other metadata")
 	case c.is != [...]dataType{Whole: typeOf[x.Type], Elements: typeList, MapKeys: typeMap, MapValues: typeMap}[x.Of]:
-		return errors.New("the expression does not have the type that is indexed")
+		return errors.New("the expression does not return the indexed type")
 	}
 	return nil
 }

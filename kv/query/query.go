@@ -61,7 +61,7 @@ var (
 	ErrHidden        = errors.New("too many hidden records")
 	ErrNeedsUpgrade  = errors.New("the query needs a later release level")
 	ErrTooLarge      = errors.New("result too large")
-	ErrTableChanged  = errors.New("the cursor is of another table")
+	ErrTableChanged  = errors.New("the cursor belongs to another table")
 )
 
 // Refusal is the error for a rejected query. Its message comes from Cause, and errors.Is also matches it

@@ -112,7 +112,8 @@ var (
 	// ErrOutcomeUnknown means that a change may or may not have been committed.
 	ErrOutcomeUnknown = errors.New(ops.OutcomeUnknown)
 	// ErrYoung is returned by calls that need node reports which a newly elected leader has not received yet.
-	ErrYoung = fault.Errorf(fault.Unavailable, "this meta server has just begun to lead and does not know all nodes yet: try again in some seconds")
+	ErrYoung = fault.Errorf(fault.Unavailable,
+		"this meta server has just become the leader, and not all nodes have reported yet: retry in a few seconds")
 )
 
 // State returns a catalog that includes everything committed before the call, or ErrNotLeader.

@@ -139,7 +139,7 @@ func decodeLoads(value []byte) (*Loads, error) {
 	l, each := new(Loads), binary.Size(loadTime{})
 	n, err := binary.Decode(value, binary.BigEndian, &l.LastLoad)
 	if err != nil || (len(value)-n)%each != 0 {
-		return nil, fmt.Errorf("%d bytes are no list of bulk loads", len(value))
+		return nil, fmt.Errorf("%d bytes are not a valid list of bulk loads", len(value))
 	}
 	l.times = make([]loadTime, (len(value)-n)/each)
 	_, err = binary.Decode(value[n:], binary.BigEndian, l.times)

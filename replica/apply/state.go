@@ -96,7 +96,9 @@ func Load(r Reader, made key.Slots) (State, error) {
 	}
 	h, value, err := record.Decode(stored)
 	if len(value) > 0 && value[0] != Format {
-		return State{}, fmt.Errorf("load shard state: %w %d, this build knows %d: start the node with the newer release", ErrFormat, value[0], Format)
+		return State{}, fmt.Errorf(
+			"load shard state: %w %d, but this build supports %d: start the node with the newer release", ErrFormat, value[0],
+			Format)
 	}
 	if err != nil || len(value) != stateLen {
 		return State{}, fmt.Errorf("load shard state %x: %w", stored, engine.ErrCorruption)

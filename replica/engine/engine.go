@@ -87,7 +87,7 @@ var (
 	ErrNoSpace = errors.New("engine out of disk space")
 	// ErrTooMuch answers a MultiGet whose values may take more than MaxLookup: ask for
 	// fewer keys at once. It never answers one key.
-	ErrTooMuch = errors.New("engine lookup of too much at once")
+	ErrTooMuch = errors.New("engine lookup exceeds the size limit")
 	// ErrNotExist answers Open with MustExist on a directory without a database.
 	ErrNotExist = errors.New("engine does not exist")
 )

@@ -15,7 +15,8 @@ var errModel = fmt.Errorf(
 
 // ErrStandby denies a request because the table is a standby for another cluster. Fronts answer it
 // with an error even if they leave other denied requests unanswered.
-var ErrStandby = fmt.Errorf("%w: it stands by for another cluster, see its "+setting.DenyClients, kv.ErrDenied)
+var ErrStandby = fmt.Errorf("%w: the table is a standby for another cluster, see its "+setting.DenyClients,
+	kv.ErrDenied)
 
 var errNoWipe = fmt.Errorf(
 	"%w: the table is duplicated to Apache Pegasus, which does not support wipes; delete the records individually",

@@ -59,7 +59,7 @@ var (
 	ErrNoMemory  = Unavailable.Because("the server's memory for requests is in use; try again")
 	ErrOutOfTime = Unavailable.Because("the request ran out of time before this step, which was not carried out")
 	ErrReplaced  = TableReplaced.Because(
-		"the table has been swapped, renamed or dropped, and another table has taken its place; begin anew")
+		"the table has been swapped, renamed or dropped, and another table has taken its place; restart the operation")
 )
 
 var codeOfClass = map[error]Code{

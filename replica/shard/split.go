@@ -43,7 +43,7 @@ const (
 
 // ErrBaseLost: a replica was to begin with a base that is not there. It must not
 // begin with nothing; it has to be replaced.
-var ErrBaseLost = fmt.Errorf("%w: there is no base to begin with", ErrDataLost)
+var ErrBaseLost = fmt.Errorf("%w: the base data from the split is missing", ErrDataLost)
 
 // owned is an immutable record of the slots that the shard holds and of its last split, as far as
 // this replica has applied the log.

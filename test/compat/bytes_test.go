@@ -48,5 +48,5 @@ func TestNewerEngine(t *testing.T) {
 	require.NoError(t, db.Apply(&b))
 	_, err = apply.Load(db, key.AllSlots)
 	require.ErrorIs(t, err, apply.ErrFormat)
-	require.ErrorContains(t, err, "99, this build knows 1: start the node with the newer release")
+	require.ErrorContains(t, err, "99, but this build supports 1: start the node with the newer release")
 }

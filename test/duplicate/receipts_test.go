@@ -31,7 +31,7 @@ func TestSenderIsLostBeforeItsFirstReport(t *testing.T) {
 		})
 		for i := range payments {
 			_, err := b.table.TransactionOutcome(t.Context(), fmt.Sprint(i))
-			require.ErrorContains(t, err, "cannot be told")
+			require.ErrorContains(t, err, "cannot determine")
 		}
 	})
 }

@@ -102,7 +102,8 @@ func (x *crossing) cannotTell(at place, id string) {
 	_, repeated := x.pay(at, id).Commit(x.ctx)
 	for _, err := range []error{asked, repeated} {
 		x.note("  %v", err)
-		x.equal("it cannot be told of "+id, true, client.IsUnknownOutcome(err) && strings.Contains(err.Error(), "cannot be told"))
+		x.equal("it cannot be told of "+id, true, client.IsUnknownOutcome(err) &&
+			strings.Contains(err.Error(), "cannot determine"))
 	}
 }
 

@@ -15,7 +15,8 @@ import (
 
 // ErrPartitions means that a directory was written by commit 849759f or earlier, when every partition was its
 // own raft group.
-var ErrPartitions = errors.New("its format is that of an earlier release of Arion (commit 849759f or before), which this one does not open")
+var ErrPartitions = errors.New(
+	"it has the format of an earlier release of Arion (commit 849759f or before), which this release cannot open")
 
 // Check returns an error that wraps ErrPartitions if dir is a node or onebox directory in the old format with
 // one raft group per partition. It does not modify anything. A missing or damaged directory passes the check,

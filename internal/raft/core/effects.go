@@ -12,7 +12,7 @@ var (
 	ErrNotLeader = errors.New("this replica does not lead")
 	ErrBusy      = errors.New("too many requests are waiting for raft")
 	ErrTooLarge  = errors.New("the command is too large for a log entry")
-	ErrRejected  = errors.New("the request does not fit the present members")
+	ErrRejected  = errors.New("the request conflicts with the current membership")
 	ErrStopped   = errors.New("the replica has stopped")
 	ErrUnknown   = errors.New("the outcome of the proposal is unknown")
 	ErrDisputed  = errors.New("the log contradicts the leader's")

@@ -19,11 +19,13 @@ const skewSec = 10
 
 // Errors that explain why Arrivals cannot determine which transactions are torn.
 var (
-	ErrNoNotes = errors.New("no duplication has left notes of transactions in the table: nothing was sent to it for a week, " +
-		"it was restored to a moment, or this cluster was at release level 0")
+	ErrNoNotes = errors.New(
+		"the table has no transaction metadata from a duplication: nothing was sent to it for a week, " +
+			"it was restored to a point in time, or this cluster was at release level 0")
 	ErrNotReported = errors.New("not all of its shards have reported their transactions here within the last 23 hours: " +
-		"it was still being copied, is at release level 0, sends by way of a third table, or the marks are no longer kept")
-	ErrUnmarked = errors.New("changes arrived without the marks of their transactions, as in a full copy, and not all of its shards have got past them")
+		"it was still being copied, is at release level 0, sends through a third table, or the marks are no longer kept")
+	ErrUnmarked = errors.New("changes arrived without the marks of their transactions, as in a full copy, and some " +
+		"source shards have not yet advanced beyond these changes")
 )
 
 // Arrivals finds torn transactions: those that a duplication may have delivered only in part. To use it, pass
