@@ -87,8 +87,8 @@ func TestYoungLeaderGivesNoVerdict(t *testing.T) {
 	l.Silence(1, 2)
 	require.Contains(t, l.Says("repair.status"), "1.0 no leader: 1 of 3")
 	l.Tracker.Lead()
-	l.Refuses("repair.status", "just begun to lead")
-	l.Refuses("shard.recover all yes", "just begun to lead")
+	l.Refuses("repair.status", "just become the leader")
+	l.Refuses("shard.recover all yes", "just become the leader")
 }
 
 func TestBalancePlanMovesNothing(t *testing.T) {

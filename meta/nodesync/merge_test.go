@@ -135,7 +135,7 @@ func TestYoungLeaderDoesNotMerge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := withLostTable(t)
 		l.Tracker.Lead()
-		l.Refuses("catalog.merge yes", "just begun to lead")
+		l.Refuses("catalog.merge yes", "just become the leader")
 	})
 }
 

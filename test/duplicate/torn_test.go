@@ -74,7 +74,7 @@ func TestTornBank(t *testing.T) {
 
 	out, err := torn()
 	require.Error(t, err)
-	require.Contains(t, out, "no duplication has left notes")
+	require.Contains(t, out, "has no transaction metadata")
 
 	here, there := a.bins(), b.bins()
 	transfer(t, here, 0)
