@@ -103,7 +103,7 @@ func TestCertificates(t *testing.T) {
 	expect(t, "cert init", 0, "ca.key")
 	expect(t, "cert node n1 10.0.0.1", 0, "certs/nodes/n1")
 	expect(t, "cert init", statusFailed, "error:") // a new authority would lock all nodes out
-	expect(t, "cert client ../nodes/n1", statusFailed, "is no name")
+	expect(t, "cert client ../nodes/n1", statusFailed, "invalid name")
 	expect(t, "cert client ada --days 0", statusFailed, "would be in the past")
 	expect(t, "cert show certs/nodes/n1", 0, "node n1, until")
 	expect(t, "cert client ada --days 3", 0, "client ada")
