@@ -72,7 +72,7 @@ func TestARefusedRestoreKeepsTheOldKey(t *testing.T) {
 	for payload, want := range map[string]string{
 		"":                               "-ERR DUMP payload version or checksum are wrong",
 		"\x01" + dumpOf("v")[1:]:         "-ERR DUMP payload version or checksum are wrong",
-		sealDump([]byte("\x00\x05ab")):   "-ERR Bad data format: at byte 2: the data end too early",
+		sealDump([]byte("\x00\x05ab")):   "-ERR Bad data format: at byte 2: unexpected end of data",
 		sealDump([]byte("\x02\x01\x00")): "-ERR a key of type set is not supported",
 		dumpOf():                         "-ERR Bad data format",
 		dumpOf(long):                     "-ERR string exceeds maximum allowed size",
