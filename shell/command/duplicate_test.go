@@ -166,7 +166,7 @@ func TestDupAdd(t *testing.T) {
 			"dup add temp":                       "--to",
 			"dup add temp --to nowhere":          "nor a profile",
 			"dup add temp --to " + meta0:         "duplicated to itself",
-			"dup add temp --pegasus_id 128" + to: "1 to 127",
+			"dup add temp --pegasus_id 128" + to: "between 1 and 127",
 			"dup add temp --no_copy" + to:        "--pegasus_id",
 			"dup add temp --certs /etc" + to:     "not a path",
 			"dup add temp --certs ../keys" + to:  "not a path",

@@ -265,7 +265,7 @@ func TestWaitDoesNotReportTheSuccessOfAnotherJob(t *testing.T) {
 	for name, next := range map[string]string{"second restore": second, "new empty table": "[]"} {
 		scenario(t, name, func(t *testing.T, s *testShell) {
 			s.says("backup.restores", first, next, "[]")
-			require.Contains(t, s.ends(ExitFailed, "job wait restore:temp"), "another table has taken")
+			require.Contains(t, s.ends(ExitFailed, "job wait restore:temp"), "its name now belongs to another table")
 		})
 	}
 }

@@ -72,6 +72,6 @@ func TestCommandWithoutMetaServersBlamesNoSingleOne(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok("ls")
 		s.kv.Meta(0).Stop()
-		require.Contains(t, s.ends(ExitUnreachable, "cluster status"), "no meta server answered")
+		require.Contains(t, s.ends(ExitUnreachable, "cluster status"), "no meta server responded")
 	})
 }

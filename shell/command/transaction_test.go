@@ -25,7 +25,7 @@ func TestTransactionIsAllOrNothing(t *testing.T) {
 		require.Contains(t, s.ok("ttl a s"), "3600")
 		require.Contains(t, s.ok("ttl bob n"), "60")
 		text = s.ends(ExitFailed, "transaction del bob n incr a s 1")
-		require.Contains(t, text, `the value of "a" "s" is no 64-bit integer`)
+		require.Contains(t, text, `the value of "a" "s" is not a 64-bit integer`)
 		require.NotContains(t, text, "shows the arguments")
 		require.Equal(t, 3, s.kv.Len("temp"))
 	})
