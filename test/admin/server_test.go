@@ -137,7 +137,7 @@ func TestRestoreOnARealServer(t *testing.T) {
 	id := m.Save(backup.Manifest{Plan: "p", Tables: metatest.SavedTable("users", 1)})
 	o := admin.RestoreOptions{From: "file:./", Table: "users"}
 	_, err := a.PlanRestore(ctx, o)
-	require.ErrorContains(t, err, `there is a table "users" already`)
+	require.ErrorContains(t, err, `table "users" already exists`)
 	_, err = a.PlanRestore(ctx, admin.RestoreOptions{From: o.From})
 	require.ErrorIs(t, err, client.ErrInvalidArgument, "no table does not mean all")
 
