@@ -143,6 +143,6 @@ func TestRestoreKeepsATransactionThatDeletesALargeRange(t *testing.T) {
 	require.NoError(t, err)
 	f.awaitArchived("inbox", later.Written)
 	moment := later.Written.UTC().Format(time.RFC3339Nano)
-	require.NotContains(t, f.shell(0, "backup restore file:x inbox --wait -r 1 --as restored --until "+moment), "left out")
+	require.NotContains(t, f.shell(0, "backup restore file:x inbox --wait -r 1 --as restored --until "+moment), "omitted")
 	require.Equal(t, map[string]string{"large/later": "v"}, f.records(f.admin.Client().Table("restored")))
 }
