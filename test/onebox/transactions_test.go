@@ -90,7 +90,7 @@ func transactionFaults(h hashKey) {
 	require.ErrorContains(h, h.fails(client.ErrInvalidArgument, write().If(g.key, client.IsAtLeast(b("text"), 1))), `"text" must be at least 1, but`)
 	for _, k := range []string{"text", "large"} {
 		txn := write().If(g.key, client.IsPresent(b(k))).Then(g.key, client.DeleteMutation(b("other")), client.IncrMutation(b(k), 1))
-		require.ErrorContains(h, h.fails(client.ErrInvalidArgument, txn), `"`+k+`" is no 64-bit integer`)
+		require.ErrorContains(h, h.fails(client.ErrInvalidArgument, txn), `"`+k+`" is not a 64-bit integer`)
 	}
 	require.ErrorContains(h, h.fails(client.ErrTooLarge, write().Then(g.key, client.PutMutation(b("a"), make([]byte, 1<<20+1), 0))), "replica.max_value_size")
 	many := func(keys int) *client.Transaction {
