@@ -83,7 +83,7 @@ func TestConnectedClientsFollowTheName(t *testing.T) {
 					expect(t, counters, 1, 2)
 					s.shell("table swap users other --dry-run")
 					expect(t, counters, 3)
-					require.NotContains(t, s.shell("table swap users other"), "not known")
+					require.NotContains(t, s.shell("table swap users other"), "cannot determine")
 					expect(t, counters, 1)
 					s.shell("table swap other users")
 					expect(t, counters, 4)
