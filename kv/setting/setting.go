@@ -207,7 +207,7 @@ var All = []Setting{
 		"the backup from which the table was restored; set by `backup restore`",
 		into(source, func(v *Values) *Source { return &v.Source })},
 	{Shards, "a power of two, no more than partitions", "", "the initial number of shards; can only be set at " +
-		"creation; the default is one for every two processors in the cluster, up to 64",
+		"creation; the default is one for every two processors in the cluster, rounded down to a power of two, up to 64",
 		into(powerOfTwo, func(v *Values) *int { return &v.Shards })},
 	{rulesName, "JSON of ops with rules", "", "rules that delete matching records or change their TTL",
 		into(compactionRules, func(v *Values) **Rules { return &v.Rules })},

@@ -75,7 +75,8 @@ func (s *Set) findOn(d *Disk) error {
 	})
 }
 
-// hasLeft reports whether a replica is known to be missing from the disk that the layout records for it.
+// hasLeft reports whether a replica is known to be missing from the disk that the layout records for it, or
+// whether that disk is not among the node's disks.
 func (s *Set) hasLeft(a *arion.ReplicaAssignment) bool {
 	d := s.DiskOf(a)
 	return d == nil || d.Failure() == nil && !shard.HasData(s.DirOf(a))
