@@ -23,7 +23,7 @@ func TestTableThatIsSlowToComeUp(t *testing.T) {
 	scenario(t, "is waited for beyond the timeout of a command", func(t *testing.T, s *testShell) {
 		creating(s)
 		time.AfterFunc(4*s.Timeout, func() { s.kv.SetLeader("temp", 0, 0) })
-		require.NotContains(t, s.ok("create temp -p 4"), "not at work")
+		require.Contains(t, s.ok("create temp -p 4"), `table "temp" is ready`)
 	})
 	scenario(t, "is in doubt when the wait is over", func(t *testing.T, s *testShell) {
 		creating(s)
