@@ -33,7 +33,7 @@ func (r *Refusal) Error() string {
 	}
 	text := fmt.Sprintf("the user %s lacks the right %s on %s; `grant` gives it", r.User, what, on)
 	if r.User == Anonymous {
-		text += ", and --cert authenticates you"
+		text += ", and --cert shows who you are"
 	}
 	return text
 }
