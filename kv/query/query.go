@@ -99,8 +99,8 @@ func refusalOf(q *kv.Select, a *kv.Selected) error {
 	case kv.IndexNotReady:
 		return refuse(ErrIndexNotReady, "index %s is being built; `job list` shows the progress", a.Index)
 	case kv.TooMuchHidden:
-		return refuse(ErrHidden, "timed out while skipping records outside the parts of the table that the caller may "+
-			"read; specify a hash key or narrow the filter")
+		return refuse(ErrHidden, "the time ran out among records outside the caller's parts of the table; "+
+			"name a hash key or narrow the filter")
 	}
 	return fmt.Errorf("%w: obstacle %d", kv.ErrWire, a.Obstacle)
 }
