@@ -45,7 +45,7 @@ func TestWrittenSettingsAreChecked(t *testing.T) {
 		{IndexesName, many(2, index), "two indexes"},
 		{IndexesName, many(maxIndexes+1, index), "more than 256"},
 		{IndexesName, many(1, index+`,"of":"keys"`), "mapkeys"},
-		{IndexesName, many(1, index+`,"type":"float"`), "the type is"},
+		{IndexesName, many(1, index+`,"type":"float"`), "the type must be"},
 		{IndexesName, many(1, index+`,"bin":"sixteen letters."`), "too long"},
 		{IndexesName, many(1, index+`,"bin":"","exp":"kQ=="`), "not valid"},
 		{DuplicateTo, many(2, dup), "two duplications"},
