@@ -128,7 +128,7 @@ func (d Drain) left() string {
 	add(d.Copies, "copies")
 	add(d.Stuck, "stuck")
 	if d.Needed > 0 {
-		parts = append(parts, plural.Count(d.Needed, "shard")+" still needing this node for a quorum")
+		parts = append(parts, plural.Count(d.Needed, "shard")+" that cannot spare it yet")
 	}
 	return strings.Join(parts, ", ")
 }
