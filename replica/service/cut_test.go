@@ -57,5 +57,5 @@ func TestNoTransactionCommitsDuringACut(t *testing.T) {
 // A new checkpoint would be of another moment than those of the other shards.
 func TestCopyOfACutNeedsItsPin(t *testing.T) {
 	s := serve(t, gatetest.Options{})
-	require.Contains(t, s.save(arion.BackupRequest{Backup: "b", Cut: new(int64(7))}).Hint, "is gone")
+	require.Contains(t, s.save(arion.BackupRequest{Backup: "b", Cut: new(int64(7))}).Hint, "no longer exists")
 }
