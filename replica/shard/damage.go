@@ -118,5 +118,5 @@ func (p *dataDir) damaged() error {
 	case err != nil:
 		return err
 	}
-	return fmt.Errorf("%w, as recorded in %s: %s", engine.ErrCorruption, p.path(damagedFile), text)
+	return fmt.Errorf("%w, as %s says: %s", engine.ErrCorruption, p.path(damagedFile), text)
 }

@@ -43,7 +43,7 @@ const (
 
 // ErrBaseLost: a replica was to begin with a base that is not there. It must not
 // begin with nothing; it has to be replaced.
-var ErrBaseLost = fmt.Errorf("%w: the base data from the split is missing", ErrDataLost)
+var ErrBaseLost = fmt.Errorf("%w: there is no base checkpoint to start from", ErrDataLost)
 
 // owned is an immutable record of the slots that the shard holds and of its last split, as far as
 // this replica has applied the log.
@@ -193,7 +193,7 @@ func (m *machine) beforeSplit(h *Handle, entry command.Entry) error {
 	log := m.log.WithField("at_slot", s.At).WithField("attempt", s.Attempt)
 	if err := m.makeBase(h, s); err != nil {
 		// The other replicas go on; this one gets the new shard from them.
-		log.WithError(err).Error("cannot create the base checkpoint for the new shard of a split")
+		log.WithError(err).Error("no base checkpoint could be created for the new shard of a split")
 		return nil
 	}
 	log.WithField("duration", time.Since(start).String()).Info("shard is splitting; base checkpoint created")
