@@ -484,7 +484,7 @@ func (d *doctor) unserved() {
 	for _, s := range d.now.Shards {
 		if why := s.Unserved(); why != "" {
 			d.find(Critical, "shard "+d.nameOf(&s), "its split is stuck, so some of its records cannot be read or written", why,
-				"look for \"base checkpoint\" or \"no base\" in the logs of its nodes, and repair their disks; the split then "+
+				"look for \"no base\" in the logs of its nodes, and repair their disks; the split then "+
 					"resumes automatically")
 		}
 	}
