@@ -128,7 +128,10 @@ func (s *session) tell(v *view, text string) string {
 }
 
 // infoError is an error in the form of the info protocol.
-func infoError(code uint8, problem any) string { return fmt.Sprintf("ERROR:%d:%v", code, problem) }
+func infoError(code uint8, problem any) string {
+	// In the info protocol, a semicolon separates the items of a reply.
+	return fmt.Sprintf("ERROR:%d:%s", code, strings.ReplaceAll(fmt.Sprint(problem), ";", ","))
+}
 
 // answer makes the text that answers a question.
 type answer func(s *session, v *view, q *question) string

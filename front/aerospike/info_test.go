@@ -130,3 +130,7 @@ func TestNewerBuildWaitsForTheMetaServers(t *testing.T) {
 	confirmed = release.Latest
 	require.Equal(t, build, withBuild("")(s, nil, nil))
 }
+
+func TestInfoErrorIsOneItem(t *testing.T) {
+	require.Equal(t, "ERROR:4:busy, try again", infoError(4, "busy; try again"))
+}
