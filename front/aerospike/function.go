@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"sync"
 	"time"
 
 	"github.com/arionkv/arion/auth/acl"
@@ -114,22 +115,33 @@ func (s *session) enterCalls(commands []*command, now time.Time, timeout time.Du
 		queues <- queue
 	}
 	close(queues)
-	for range min(len(byRecord), callsAtOnce) {
-		s.running.Go(func() {
+	s.running.Go(func() {
+		pool := s.interpreters
+		if pool == nil && len(commands) > 1 {
+			pool = new(udf.Pool)
+			defer pool.Close()
+		}
+		work := func() {
 			for queue := range queues {
-				s.inOrder(queue, now, timeout)
+				s.inOrder(queue, pool, now, timeout)
 			}
-		})
-	}
+		}
+		var workers sync.WaitGroup
+		for range min(len(byRecord), callsAtOnce) - 1 {
+			workers.Go(work)
+		}
+		work()
+		workers.Wait()
+	})
 	return others
 }
 
 // inOrder executes the commands on one record sequentially. It uses a worker session because it
 // runs as a member of s.running and so cannot wait on that group.
-func (s *session) inOrder(queue []*command, began time.Time, timeout time.Duration) {
+func (s *session) inOrder(queue []*command, pool *udf.Pool, began time.Time, timeout time.Duration) {
 	defer panics.Contain("aerospike", nil)
 	w := s.worker()
-	w.ofJob = s.ofJob
+	w.ofJob, w.interpreters = s.ofJob, pool
 	defer func() { s.owed.Add(w.owed.Load()) }()
 	for _, c := range queue {
 		c.refusal = nil
@@ -250,6 +262,7 @@ func (s *session) interpret(c *command, rec *kv.Record, until time.Time) (udf.Ou
 	}
 	defer s.front.functions.interpreters.release()
 	call := s.front.callOf(c.request.Fields)
+	call.Pool = s.interpreters
 	stored, _ := row.Decode(rec.Value) // the read has checked all but the bins
 	r := udf.Record{
 		Generation: stored.Generation, TTL: secondsLeft(expiryOf(stored.Expiry(rec.Expire)), call.Now),

@@ -162,7 +162,7 @@ func TestCallGivesUpAtEachLimit(t *testing.T) {
 		require.Zero(t, len(limits[0])+len(limits[1])+len(limits[2]))
 	}
 	late := one.parsed(about("s", 1).calling("count"), add("s", 1, 1))
-	one.inOrder(late, time.Now().Add(-callsTimeout-time.Second), 0)
+	one.inOrder(late, nil, time.Now().Add(-callsTimeout-time.Second), 0)
 	require.Equal(t, []uint8{aerospike.Overload, aerospike.Overload}, []uint8{late[0].result(), late[1].result()})
 	c.expect(aerospike.NotFound, get("s", 1))
 }

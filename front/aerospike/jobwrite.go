@@ -9,6 +9,7 @@ import (
 	"time"
 	"unique"
 
+	"github.com/arionkv/arion/front/aerospike/udf"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -51,6 +52,8 @@ func appendTargets(dst []target, records []aerospike.Message) []target {
 // writeAll writes to the records of the share, in key order. If reading them breaks off, as it may
 // when a leader changes, it goes on behind the last page.
 func (j *job) writeAll() error {
+	j.worker.interpreters = new(udf.Pool)
+	defer j.worker.interpreters.Close()
 	for j.progress = time.Now(); ; time.Sleep(lookAgain) {
 		err := j.hindrance()
 		if err == nil {

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// maxModuleBytes bounds a module, which each call compiles.
+	// maxModuleBytes bounds a module, which each request compiles.
 	maxModuleBytes = 256 << 10
 	// moduleHash is the command by which servers ask each other which version of a module they have.
 	moduleHash = "arion-udf-hash"

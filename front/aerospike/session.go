@@ -16,6 +16,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/front/aerospike/udf"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/internal/listen"
@@ -59,6 +60,9 @@ type session struct {
 
 	detailLevel aerospike.DetailLevel // what the request wants to know about failures
 	cause       aerospike.Details     // why the request fails; see fail
+
+	// interpreters serve the function calls of a worker that acts for a batch or a job. Otherwise it is nil.
+	interpreters *udf.Pool
 
 	// sink takes the answers of a session without a connection, see walk.
 	sink func(frames []byte) error

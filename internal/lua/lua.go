@@ -54,7 +54,8 @@ type Limits struct {
 	// StringBytes bounds one string, and with that the time of one step.
 	StringBytes int
 
-	exempt C.int // from LimitMemory
+	exempt   C.int // from LimitMemory
+	reusable C.int // see OpenReusable
 }
 
 // LimitMemory bounds the memory of all states of the process together. A part of it is kept for small states.
@@ -114,17 +115,33 @@ func MustCompile(sources ...string) (chunks []Chunk) {
 
 // State is an interpreter, for one goroutine at a time. Its memory is outside of the Go heap and is
 // freed only by Close. Globals persist from one Call to the next, so scripts that must not
-// influence each other need separate states.
+// influence each other need separate states, or a Reset in between.
 type State struct{ c *C.arion_lua }
 
 // Open makes a sandbox and runs the chunks in it. The caller closes it.
 func Open(l Limits, chunks []Chunk) (*State, error) { return open(l, slices.Concat(sandbox(), chunks)) }
 
+// OpenReusable is Open for a state that can be Reset. Such a state keeps an image of its heap, and the code that
+// host.load has compiled. All states together keep at most a quarter of LimitMemory in this way, which is not taken
+// from the scripts' memory. Beyond that, OpenReusable returns an ordinary state.
+func OpenReusable(l Limits, chunks []Chunk) (*State, error) {
+	l.reusable = 1
+	s, err := Open(l, chunks)
+	if err == nil {
+		C.arion_lua_save(s.c)
+	}
+	return s, err
+}
+
+// Reset restores the state, byte for byte, to what OpenReusable has returned. It returns false and changes nothing if
+// the state is not reusable.
+func (s *State) Reset() bool { return C.arion_lua_reset(s.c) != 0 }
+
 func open(l Limits, chunks []Chunk) (*State, error) {
 	s := &State{C.arion_lua_open(C.arion_lua_limits{
 		steps: C.int64_t(l.Steps), cpu_ns: C.int64_t(l.CPU), bytes: C.size_t(l.Bytes), string_bytes: C.size_t(l.StringBytes),
 		exempt: l.exempt,
-	})}
+	}, l.reusable)}
 	if s.c == nil {
 		return nil, ErrMemory
 	}

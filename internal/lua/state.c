@@ -1,6 +1,7 @@
 #define _GNU_SOURCE
 #include "state.h"
 #include "host.h"
+#include "reuse.h"
 
 #include <lauxlib.h>
 #include <lua.h>
@@ -31,6 +32,8 @@
 #define GRANT (64 << 10)
 // An eighth of the shared memory is kept for states up to this size, so that runaway scripts do not fail ordinary ones.
 #define MODEST (512 << 10)
+// Bounds what reusable states keep if there is no shared limit. Otherwise they get a quarter of it in addition.
+#define KEPT_WITHOUT_LIMIT (32 << 20)
 
 static atomic_size_t shared_limit, shared_bytes;
 
@@ -40,6 +43,9 @@ struct arion_lua {
   size_t bytes, granted;
   int crowded_out; // the last allocation that failed did so for lack of shared memory
   int64_t end_ns;  // by the monotonic clock, or 0
+
+  arion_reuse *reuse; // NULL unless the state is reusable
+  size_t saved_bytes; // 0 unless it has been saved
 
   // Of the current call.
   int64_t steps_left, cpu_left_ns, cpu_deadline_ns, last_tick_ns;
@@ -103,7 +109,8 @@ static void *allocate(void *state, void *block, size_t old, size_t size) {
   arion_lua *s = state;
   size_t others = s->bytes - (block ? old + BLOCK_OVERHEAD : 0);
   if (size == 0) {
-    free(block);
+    if (s->reuse) arion_reuse_resize(s->reuse, block, old, 0);
+    else free(block);
     s->bytes = others;
     reserve(s, others);
     return NULL;
@@ -114,7 +121,7 @@ static void *allocate(void *state, void *block, size_t old, size_t size) {
     s->crowded_out = allowed;
     return NULL;
   }
-  block = realloc(block, size);
+  block = s->reuse ? arion_reuse_resize(s->reuse, block, old, size) : realloc(block, size);
   if (block) s->bytes = others + size + BLOCK_OVERHEAD;
   return block;
 }
@@ -141,6 +148,21 @@ static int search(lua_State *L) {
   return 1;
 }
 
+// load_reusing is Lua's load as sandbox.lua calls it. It is in C, so that it takes the same number of steps.
+static int load_reusing(lua_State *L) {
+  size_t len;
+  const char *source = luaL_checklstring(L, 1, &len), *name = luaL_checkstring(L, 2);
+  lua_settop(L, 4);
+  if (arion_reuse_load(owner(L)->reuse, L, source, len, name) != LUA_OK) {
+    lua_pushnil(L);
+    lua_insert(L, -2);
+    return 2;
+  }
+  lua_pushvalue(L, 4);
+  lua_setupvalue(L, -2, 1); // _ENV
+  return 1;
+}
+
 // The libraries io, os and package are not even linked. sandbox.lua takes away more.
 static int open_libraries(lua_State *L) {
   static const luaL_Reg libraries[] = {
@@ -150,6 +172,7 @@ static int open_libraries(lua_State *L) {
   static const luaL_Reg host[] = {{"wrap", wrap}, {"search", search}, {"encode_json", arion_lua_encode_json},
                                   {"decode_json", arion_lua_decode_json}, {NULL, NULL}};
   for (const luaL_Reg *l = libraries; l->name; l++) luaL_requiref(L, l->name, l->func, 1);
+  if (owner(L)->reuse) lua_register(L, "load", load_reusing);
   luaL_newlib(L, host);
   lua_setfield(L, LUA_REGISTRYINDEX, HOST);
   return 0;
@@ -200,10 +223,11 @@ static arion_lua_result protect(arion_lua *s, lua_CFunction f, int fresh) {
   return r;
 }
 
-arion_lua *arion_lua_open(arion_lua_limits limits) {
+arion_lua *arion_lua_open(arion_lua_limits limits, int reusable) {
   arion_lua *s = calloc(1, sizeof *s);
   if (!s) return NULL;
   s->limits = limits;
+  if (reusable) s->reuse = arion_reuse_new(shared_limit ? shared_limit / 4 : KEPT_WITHOUT_LIMIT);
   s->L = lua_newstate(allocate, s);
   if (s->L && protect(s, open_libraries, 1).status == ARION_LUA_OK) return s;
   arion_lua_close(s);
@@ -213,7 +237,21 @@ arion_lua *arion_lua_open(arion_lua_limits limits) {
 void arion_lua_close(arion_lua *s) {
   if (s->L) lua_close(s->L);
   atomic_fetch_sub(&shared_bytes, s->granted);
+  if (s->reuse) arion_reuse_free(s->reuse);
   free(s);
+}
+
+void arion_lua_save(arion_lua *s) {
+  if (s->reuse && arion_reuse_save(s->reuse)) s->saved_bytes = s->bytes;
+}
+
+// An idle state holds none of the shared memory. Its next allocation reserves all of its bytes again.
+int arion_lua_reset(arion_lua *s) {
+  if (!s->saved_bytes) return 0;
+  arion_reuse_restore(s->reuse, s->L);
+  atomic_fetch_sub(&shared_bytes, s->granted);
+  *s = (arion_lua){.L = s->L, .limits = s->limits, .bytes = s->saved_bytes, .reuse = s->reuse, .saved_bytes = s->saved_bytes};
+  return 1;
 }
 
 void arion_lua_end_after(arion_lua *s, int64_t ns) { s->end_ns = now_ns(CLOCK_MONOTONIC_COARSE) + ns; }

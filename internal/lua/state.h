@@ -31,8 +31,13 @@ typedef struct {
 } arion_lua_result;
 
 // NULL if there is no memory.
-arion_lua *arion_lua_open(arion_lua_limits limits);
+arion_lua *arion_lua_open(arion_lua_limits limits, int reusable);
 void arion_lua_close(arion_lua *s);
+
+// Saves a state that was opened as reusable. It may be called once.
+void arion_lua_save(arion_lua *s);
+// Returns the state to the moment when it was saved, or returns 0 if it could not be saved.
+int arion_lua_reset(arion_lua *s);
 
 // Makes all calls fail once so much time has passed.
 void arion_lua_end_after(arion_lua *s, int64_t ns);

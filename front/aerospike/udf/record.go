@@ -39,11 +39,11 @@ type Outcome struct {
 // Lua returns blocks: flags u8 with the time to live i64; the result; name and value of each change.
 func (c *Call) Apply(r *Record) (out Outcome, err error) {
 	const written, hasTTL, dropKey = 1, 2, 4
-	s, err := c.open()
+	s, err := c.open(c.Pool)
 	if err != nil {
 		return out, err
 	}
-	defer s.Close()
+	defer c.Pool.put(s)
 	blocks, err := callForBlocks(s, "apply", r.encode())
 	if err != nil {
 		return out, err

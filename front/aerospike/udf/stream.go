@@ -11,7 +11,7 @@ type Stream struct {
 
 // Stream calls the function with a stream, which the caller closes.
 func (c *Call) Stream() (*Stream, error) {
-	s, err := c.open()
+	s, err := c.open(nil)
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,7 @@
 // see records, lists, maps, bytes and streams (the .lua files here).
 //
 // It stores nothing: a function gets a copy of a record, and what it wants changed is returned.
-// Every call has an interpreter of its own, so that nothing of one call is seen by another.
+// Every call begins with an interpreter in its initial state, so that nothing of one call is seen by another.
 //
 // Between Go and Lua numbers are big-endian, and a block is its length, u32, and its bytes.
 package udf
@@ -53,6 +53,7 @@ type Call struct {
 	Module, Function string
 	Arguments        []byte // a MessagePack list; empty: none
 	Now              time.Time
+	Pool             *Pool // supplies the interpreter of Apply; may be nil
 }
 
 // Value is a value as bins have it.
@@ -82,9 +83,9 @@ func addModule(s *lua.State, file, source string) error {
 // Registered reports whether there is such a module.
 func (c *Call) Registered() bool { return c.Modules[c.Module+Suffix] != "" }
 
-// open makes an interpreter that has run the module and found the function.
-func (c *Call) open() (*lua.State, error) {
-	s, err := lua.Open(limits, library())
+// open returns an interpreter that has run the module and found the function.
+func (c *Call) open(pool *Pool) (*lua.State, error) {
+	s, err := pool.get()
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +93,7 @@ func (c *Call) open() (*lua.State, error) {
 		err = c.prepare(s)
 	}
 	if err != nil {
-		s.Close()
+		pool.put(s)
 		return nil, err
 	}
 	return s, nil
