@@ -1,22 +1,24 @@
 package aerospike
 
 import (
+	"encoding/binary"
 	"iter"
 
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/key"
 )
 
-// cursors tracks the partitions that an index query still has to serve, identified by their first
-// slots, and where to resume in each. Most queries want all 4096 from the start, so only resume
-// positions are kept in a map; a map of all partitions took a third of a short query's time.
+// cursors tracks the partitions that a scan or an index query has to serve, identified by their first
+// slots, and where to resume in each. Most queries want all 4096 from the start, so the table of
+// positions is allocated only when there is one.
 type cursors struct {
 	wanted [aerospike.Partitions]bool
 	count  int
-	after  map[uint16][]byte
+	after  *[aerospike.Partitions][]byte
 }
 
-// set marks a partition as wanted, to be resumed after an index entry, or from the start if that is nil.
+// set marks a partition as wanted, to be resumed after a stored key or an index entry, or from the
+// start if that is nil.
 func (p *cursors) set(slot uint16, after []byte) {
 	if wanted := &p.wanted[slot/slotsPerPartition]; !*wanted {
 		*wanted = true
@@ -26,13 +28,23 @@ func (p *cursors) set(slot uint16, after []byte) {
 		return
 	}
 	if p.after == nil {
-		p.after = map[uint16][]byte{}
+		p.after = new([aerospike.Partitions][]byte)
 	}
-	p.after[slot] = after
+	p.after[slot/slotsPerPartition] = after
+}
+
+// setAll marks the partitions in a request's list as wanted.
+func (p *cursors) setAll(list []byte) {
+	for ; len(list) > 0; list = list[2:] {
+		p.set(binary.LittleEndian.Uint16(list)%aerospike.Partitions*slotsPerPartition, nil)
+	}
 }
 
 func (p *cursors) get(slot uint16) (after []byte, wanted bool) {
-	return p.after[slot], p.wanted[slot/slotsPerPartition]
+	if p.after != nil {
+		after = p.after[slot/slotsPerPartition]
+	}
+	return after, p.wanted[slot/slotsPerPartition]
 }
 
 // in yields the first slot of each wanted partition in s, in order.
@@ -44,6 +56,30 @@ func (p *cursors) in(s key.Slots) iter.Seq[uint16] {
 			}
 		}
 	}
+}
+
+// runs returns the runs of consecutive wanted partitions in s.
+func (p *cursors) runs(s key.Slots) (all []key.Slots) {
+	for slot := range p.in(s) {
+		if len(all) == 0 || all[len(all)-1].To != uint32(slot) {
+			all = append(all, key.Slots{From: uint32(slot)})
+		}
+		all[len(all)-1].To = uint32(slot) + slotsPerPartition
+	}
+	return all
+}
+
+// firstResumed returns the slot of the lowest partition in s that has a position, or s.To if none has.
+func (p *cursors) firstResumed(s key.Slots) uint32 {
+	if p.after == nil {
+		return s.To
+	}
+	for slot := range p.in(s) {
+		if p.after[slot/slotsPerPartition] != nil {
+			return uint32(slot)
+		}
+	}
+	return s.To
 }
 
 // first returns the slot of the lowest wanted partition. There must be one.

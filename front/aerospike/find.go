@@ -23,7 +23,6 @@ type find struct {
 	query
 	index   uint64
 	search  bins.Search
-	cursors cursors
 	from    kv.Find
 	value   []byte // of the record at hand
 	several bool   // it has further entries in the range
@@ -83,9 +82,7 @@ func chooseIndex(all []setting.Index, name string, wanted bins.Index) *setting.I
 // readCursors parses the requested partitions. Those listed by number start at the beginning. Those
 // listed by digest resume after that record, and each needs a matching index value.
 func (f *find) readCursors(fields aerospike.Fields) uint8 {
-	for p := fields.Get(aerospike.FieldPartitions); len(p) > 0; p = p[2:] {
-		f.cursors.set(uint16(slotsOf(int(binary.LittleEndian.Uint16(p))%aerospike.Partitions).From), nil)
-	}
+	f.cursors.setAll(fields.Get(aerospike.FieldPartitions))
 	digests, values := fields.Get(aerospike.FieldDigests), fields.Get(aerospike.FieldResumeValues)
 	if len(digests)/aerospike.DigestLen != len(values)/8 {
 		return aerospike.Parameter

@@ -245,7 +245,7 @@ func TestPatienceOfAScanIsRenewedByProgressOnly(t *testing.T) {
 	}
 	follower.SetLeader("")
 	q, before := exhausted(follower)
-	require.NoError(t, q.send(piece{slots: slotsOf(7)}))
+	require.NoError(t, q.send(slotsOf(7)))
 	require.Equal(t, before, q.until, "the next piece does not wait anew")
 }
 

@@ -86,6 +86,9 @@ type query struct {
 	left      uint64 // records that are still wanted
 	perSec    uint32 // 0 = as many as there are
 
+	cursors cursors
+	skipped skipped
+
 	piece   key.Slots // what is left of it
 	part    key.Slots // of the piece, in one shard
 	last    []byte    // stored key of the last record looked at; empty = none
@@ -100,12 +103,6 @@ type query struct {
 	stage gate.Stage // of the next page
 	until time.Time  // see retryUntil
 	code  uint8      // with which the query ends
-}
-
-// piece is a run of consecutive partitions, or a single partition that the client resumes.
-type piece struct {
-	slots key.Slots
-	after []byte // stored key of the last record that the client has; nil = none
 }
 
 // everyRecord is what a query without a limit has left.
@@ -124,7 +121,7 @@ func (q *query) bind(s *session, m *aerospike.Message, caller gate.Caller) {
 // run answers a scan.
 func (q *query) run() error {
 	if q.code = q.read(q.request); q.code == aerospike.OK {
-		for _, p := range pieces(q.request.Fields) {
+		for _, p := range q.pieces(q.request.Fields) {
 			if err := q.send(p); err != nil {
 				return err
 			}
@@ -176,28 +173,11 @@ func (q *query) read(m *aerospike.Message) uint8 {
 	return code
 }
 
-// pieces are the ranges that a client wants, in the order in which they are sent.
-func pieces(f aerospike.Fields) (out []piece) {
-	for d := f.Get(aerospike.FieldDigests); len(d) > 0; d = d[aerospike.DigestLen:] {
-		digest := d[:aerospike.DigestLen]
-		out = append(out, piece{slots: slotsOf(aerospike.PartitionOf(digest)), after: appendStored(nil, digest)})
-	}
-	for p := f.Get(aerospike.FieldPartitions); len(p) > 0; p = p[2:] {
-		slots := slotsOf(int(binary.LittleEndian.Uint16(p)) % aerospike.Partitions)
-		if n := len(out); n > 0 && out[n-1].after == nil && out[n-1].slots.To == slots.From {
-			out[n-1].slots.To = slots.To
-		} else {
-			out = append(out, piece{slots: slots})
-		}
-	}
-	return out
-}
-
 // send streams the records of a piece shard by shard, locally or through each shard's leader. If a
 // shard stays unreachable, all remaining partitions of the piece are reported as unavailable, for
 // the client to retry. Other failures of the read are left in q.code.
-func (q *query) send(p piece) error {
-	q.piece, q.last = p.slots, append(q.last[:0], p.after...)
+func (q *query) send(piece key.Slots) error {
+	q.piece, q.last = piece, q.last[:0]
 	for q.left > 0 && q.piece.Valid() && q.code == aerospike.OK {
 		switch sent, err := q.repeat(q.sendNextPart); {
 		case err != nil:
@@ -205,7 +185,7 @@ func (q *query) send(p piece) error {
 		case sent:
 			q.piece.From, q.last, q.until = endOfPartition(q.part.To), q.last[:0], time.Time{}
 		case q.code == aerospike.OK:
-			q.tellDone(p.slots.From, q.piece.From)
+			q.tellDone(piece.From, q.piece.From)
 			for p := q.piece.From / slotsPerPartition; p*slotsPerPartition < q.piece.To; p++ {
 				q.session.unavailable(p)
 			}
@@ -213,7 +193,7 @@ func (q *query) send(p piece) error {
 		}
 	}
 	if q.left > 0 && q.code == aerospike.OK {
-		q.tellDone(p.slots.From, p.slots.To)
+		q.tellDone(piece.From, piece.To)
 	}
 	return nil
 }
@@ -262,6 +242,9 @@ func (q *query) sendNextPart() (all bool, err error) {
 // Otherwise the caller may retry from q.last, unless q.code is set.
 func (q *query) sendPart() (all bool, err error) {
 	for q.next = nil; q.left > 0; {
+		if q.skipped.costly() {
+			q.part.To = q.nextCursor()
+		}
 		if !q.page() {
 			return false, nil
 		}
@@ -343,12 +326,11 @@ func (s *session) unavailable(partition uint32) {
 
 // Query implements gate.Caller.
 func (q *query) Query(slots key.Slots) (kv.Query, error) {
-	r := &kv.Range{KeyFrom: key.SlotLen, Where: q.wants, Want: kv.Want{As: q, MaxBytes: pageBytes}}
-	r.Lower, r.Upper = slots.Bounds()
-	if q.next != nil {
-		r.Lower = q.next
-	} else if len(q.last) > 0 {
-		r.Lower = append(bytes.Clone(q.last), 0)
+	r := &kv.Range{KeyFrom: key.SlotLen, Where: q.unseen, Want: kv.Want{As: q, MaxBytes: pageBytes}}
+	_, r.Upper = slots.Bounds()
+	r.Lower = q.position()
+	if q.nextCursor() < q.part.To {
+		r.MaxExamined = q.skipped.nextLimit()
 	}
 	r.MaxRows = q.maxRows()
 	q.nowMS = uint64(q.began.UnixMilli())
@@ -360,7 +342,7 @@ func (q *query) maxRows() int {
 	return int(min(q.left, cmp.Or(uint64(q.perSec), everyRecord), math.MaxInt32))
 }
 
-// wants is the kv.Range.Where of a scan. It advances q.last even for rejected records, so that a
+// wants tests the set and the filter. It advances q.last even for rejected records, so that a
 // page without matches still makes progress. It leaves q.row and q.results for AppendRecord, which
 // must be called before the next record is examined. An undecodable record fails the query.
 func (q *query) wants(stored []byte, rec *kv.Record) bool {
