@@ -133,6 +133,9 @@ type Replica struct {
 	CompactionRate Size `mapstructure:"compaction_rate"` // bytes per second that all compactions may write; 0 = follows the load
 	DirectGets     bool `mapstructure:"direct_gets"`     // gets may read the table files without RocksDB
 
+	// RowCachePercent is the row cache's part of what WriteBuffer leaves of BlockCache; 0 = automatic.
+	RowCachePercent int `mapstructure:"row_cache_percent"`
+
 	// Deprecated: it has no effect. The limit is fixed.
 	MaxScanners int `mapstructure:"max_scanners" retired:"the limit of open scans is fixed"`
 	// Deprecated: it has no effect. The lifetime is fixed.

@@ -40,8 +40,8 @@ func TestRoleSamplesLoad(t *testing.T) {
 	require.Error(t, replica.ValidateMeta())
 }
 
-func TestAtMostFortySevenSettings(t *testing.T) {
-	require.LessOrEqual(t, len(Default().Settings()), 47)
+func TestAtMostFortyEightSettings(t *testing.T) {
+	require.LessOrEqual(t, len(Default().Settings()), 48)
 }
 
 // Each bad file has one mistake, and expect.txt says how it is reported.

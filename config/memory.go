@@ -29,6 +29,9 @@ const (
 	largestInFlightBytes = 4 * GB
 	largestRaftLog       = 256 * MB
 
+	// maxRowCachePercent leaves RocksDB some room for indexes and filters while the memtables are full.
+	maxRowCachePercent = 90
+
 	// metaHeapShare is that of a meta server, which has no cache.
 	metaHeapShare = 90
 )

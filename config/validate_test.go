@@ -43,6 +43,8 @@ func TestBounds(t *testing.T) {
 		{"meta.replace_after", "5s", "4s"},
 		{"meta.drop_reserve", "1s", "999ms"},
 		{"replica.block_cache", "65MB", "64MB"},
+		{"replica.row_cache_percent", 90, 91},
+		{"replica.row_cache_percent", 0, -1},
 		{"replica.write_buffer", "4MB", "3MB"},
 		{"replica.background_jobs", 64, 65},
 		{"backup.dir", "/backups", "backups"},

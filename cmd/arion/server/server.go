@@ -153,12 +153,17 @@ func openReplicaOn(ctx context.Context, cfg *config.Config, deps replica.Deps, s
 	return replica.Open(ctx, cfg, deps)
 }
 
-// rowCacheShare is the part of replica.block_cache that holds single records. A
+// rowCacheShare is the default part of replica.block_cache that holds single records. A
 // record in it takes less room than its block, and a quarter of the time.
 const rowCacheShare = 4
 
 func rowCacheBytes(c config.Replica) config.Size {
-	return max(min(c.BlockCache/rowCacheShare, (c.BlockCache-c.WriteBuffer)/2), rowcache.SmallestBytes)
+	spare := c.BlockCache - c.WriteBuffer
+	rows := min(c.BlockCache/rowCacheShare, spare/2)
+	if c.RowCachePercent > 0 {
+		rows = spare / 100 * config.Size(c.RowCachePercent)
+	}
+	return max(rows, rowcache.SmallestBytes)
 }
 
 // CheckMemory fails if the system would refuse OpenStorage the address space for the row cache. It

@@ -34,10 +34,23 @@ func TestStorageOpensWithEveryValidBudget(t *testing.T) {
 		for _, cache := range []config.Size{buffer + 1, buffer + config.MB, 4 * buffer} {
 			c := config.Default().Replica
 			c.BlockCache, c.WriteBuffer = cache, buffer
-			opener, err := OpenStorage(c)
-			require.NoError(t, err, "cache %v, buffer %v", cache, buffer)
-			require.NoError(t, opener.Close())
+			for _, c.RowCachePercent = range []int{0, 1, 90} {
+				opener, err := OpenStorage(c)
+				require.NoError(t, err, "cache %v, buffer %v, %d %%", cache, buffer, c.RowCachePercent)
+				require.NoError(t, opener.Close())
+			}
 		}
+	}
+}
+
+func TestRowCacheTakesNothingFromTheMemtables(t *testing.T) {
+	for _, tc := range []struct {
+		buffer  config.Size
+		percent int
+		want    config.Size
+	}{{100, 0, 100}, {300, 0, 50}, {100, 10, 30}, {100, 90, 270}, {300, 90, 90}} {
+		c := config.Replica{BlockCache: 400 * config.MB, WriteBuffer: tc.buffer * config.MB, RowCachePercent: tc.percent}
+		require.Equal(t, tc.want*config.MB, rowCacheBytes(c), "%+v", tc)
 	}
 }
 
