@@ -14,6 +14,7 @@ func init() {
 		benchmark{"builds", records.Builds, "those loads on several builds of Arion, with a control"},
 		benchmark{"ranges", records.Ranges, "gets, ranges, counts, scans and writes, against Kvrocks and PostgreSQL"},
 		benchmark{"queries", records.Queries, "filters, updates of fields and indexes, against PostgreSQL's jsonb"},
+		benchmark{"aerospike", records.Aerospike, "gets, puts, paged scans and Lua functions through Aerospike's protocol"},
 		benchmark{"replicated", records.Replicated, "three replicas, against three members of MongoDB"},
 		benchmark{"disk", disk.Case, "a table larger than memory, beside fio and db_bench"},
 		benchmark{"zones", zones.Case, "round trips and faults of a cluster in three zones"},

@@ -98,13 +98,14 @@ func (c *contest) measure(ctx context.Context, h heat) error {
 				return fmt.Errorf("%s, %s: %w", h.title, e.column, err)
 			}
 			runs[i] = append(runs[i], r)
-			rates[e.server] = append(rates[e.server], sample{callRate: r.PerSecond})
+			rates[e.server] = append(rates[e.server], sample{callRate: r.PerSecond, serversTime: r.PerCall()})
 		}
 	}
 	for _, e := range h.entries {
 		if base := e.server.base; base != nil {
 			ratio := rates[e.server].over(rates[base], callRate).median(callRate)
-			c.ratios.Set(h.title, e.column+" ÷ "+base.name, fmt.Sprintf("×%.2f", ratio))
+			cost := rates[e.server].over(rates[base], serversTime).median(serversTime)
+			c.ratios.Set(h.title, e.column+" ÷ "+base.name, fmt.Sprintf("×%.2f (CPU ×%.3f)", ratio, cost))
 		}
 	}
 	return c.record(h, runs)

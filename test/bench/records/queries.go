@@ -59,6 +59,7 @@ type ordersStore struct {
 	connect     func(context.Context, *server) (ordersClient, error)
 	shards      int
 	plain       bool // it has neither filters nor indexes
+	scattered   bool // it is loaded in an order that is unrelated to the index
 	clients     []ordersClient
 }
 
@@ -75,7 +76,7 @@ func Queries(l *rig.Lab) func(context.Context) error {
 	o := ordersContest{contest: newContest(l)}
 	var rows []ordersRow
 	var chosen []string
-	names := []string{"eight", "one", "before", "postgres"}
+	names := []string{"eight", "one", "before", "postgres", "scattered"}
 	l.IntVar((*int)(&o.orders), "documents", 5_000_000, "JSON documents of 300 bytes")
 	l.IntVar(&o.jobs, "jobs", 200_000, "documents that pass the queue before the row used-queue; at most half of all")
 	rig.List(l, &rows, "rows", "*", fmt.Sprint("patterns among ", ordersRows, "; empty only loads"), rig.Among(ordersRows...))
@@ -104,6 +105,11 @@ func Queries(l *rig.Lab) func(context.Context) error {
 				connect: connect, plain: true,
 			},
 			{name: "postgres", title: "PostgreSQL", server: o.newPostgres(*postgres, data, ordersSchema), connect: connectPostgresOrders},
+			{
+				name: "scattered", title: "PostgreSQL, scattered",
+				server:  o.newPostgres(*postgres, data+"-scattered", ordersSchema),
+				connect: connectPostgresOrders, scattered: true,
+			},
 		}, func(s *ordersStore) bool { return !o.takesPart(s.name, chosen) })
 		if others := builds()[1:]; len(others) > 1 { // a control alone has no use
 			stores = o.withBuilds(stores, others, data)
@@ -156,8 +162,14 @@ func (o ordersContest) prepare(ctx context.Context, s *ordersStore) error {
 	if err != nil {
 		return err
 	}
+	row := o.orders.row
+	if s.scattered {
+		row = func(i int) client.Row { return o.orders.row(scatter(i, int(o.orders))) }
+	}
 	return s.server.fill(ctx, func() error {
-		return o.loadRows(ctx, int(o.orders), o.orders.row, func(caller int, batch []client.Row) error { return s.clients[caller].load(ctx, batch) })
+		return o.loadRows(ctx, int(o.orders), row, func(caller int, batch []client.Row) error {
+			return s.clients[caller].load(ctx, batch)
+		})
 	})
 }
 
