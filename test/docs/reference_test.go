@@ -131,6 +131,10 @@ func settings(t *testing.T, p *page) {
 			continue
 		}
 		key, value, isSetting := strings.Cut(line, " = ")
+		// A setting that the last release does not know is commented out, so that the file works after a downgrade.
+		if fixed, ok := strings.CutSuffix(value, " # default"); ok {
+			key, value = strings.TrimPrefix(key, "#"), fixed
+		}
 		if derived, ok := strings.CutPrefix(key, "#"); ok && isSetting {
 			p.row(section+"."+derived, "[by the machine](resources.md#memory-and-threads)", comment)
 		} else if isSetting {
