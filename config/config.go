@@ -137,7 +137,7 @@ type Replica struct {
 	RowCachePercent int `mapstructure:"row_cache_percent"`
 
 	// Deprecated: it has no effect. The limit is fixed.
-	MaxScanners int `mapstructure:"max_scanners" retired:"the limit of open scans is fixed"`
+	MaxScanners int `mapstructure:"max_scanners" retired:"the limit on open scans is fixed"`
 	// Deprecated: it has no effect. The lifetime is fixed.
 	ScannerTTL time.Duration `mapstructure:"scanner_ttl" retired:"the lifetime of an idle scan is fixed"`
 	// Deprecated: it has no effect. The length is fixed.

@@ -63,8 +63,8 @@ func (c *Config) Validate() error {
 func (c *Config) ValidateMeta() error {
 	var p Problems
 	p.check(slices.Contains(c.Meta.Servers, c.RPCAddress()), "meta.servers",
-		"%v does not hold this server's own address %s", c.Meta.Servers, c.RPCAddress())
-	const derived = "must stay empty on a meta server: the others derive it from meta.servers"
+		"%v does not contain this server's own address %s", c.Meta.Servers, c.RPCAddress())
+	const derived = "must be empty on a meta server, because other servers derive it from meta.servers"
 	p.check(c.Raft.Listen == "", "raft.listen", derived)
 	p.check(c.Raft.Advertise == "", "raft.advertise", derived)
 	return p.orNil()
@@ -74,7 +74,7 @@ func (c *Config) validateNode(p *Problems) {
 	p.check(c.Node.Dir != "", "node.dir", "is empty")
 	p.check(c.Node.Cluster != "", "node.cluster", "is empty")
 	p.check(c.Node.Memory == 0 || c.Node.Memory >= smallestMemory, "node.memory",
-		"%s is less than a server can work in, %s", c.Node.Memory, smallestMemory)
+		"%s is below the minimum of %s that a server needs", c.Node.Memory, smallestMemory)
 }
 
 func (c *Config) validateRPC(p *Problems) {
@@ -102,7 +102,7 @@ func (c *Config) validateRaft(p *Problems) {
 		"%d must be at least 4 and more than twice raft.heartbeat_ticks", c.Raft.ElectionTicks)
 	p.atLeast("raft.snapshot_entries", c.Raft.SnapshotEntries, 100)
 	p.check(c.Raft.SyncInterval == 0 || c.Raft.SyncInterval >= time.Millisecond && c.Raft.SyncInterval <= maxSyncInterval, "raft.sync_interval",
-		"%v is neither 0 nor between 1ms and %v", c.Raft.SyncInterval, maxSyncInterval)
+		"%v must be 0 or between 1ms and %v", c.Raft.SyncInterval, maxSyncInterval)
 	p.sizeAtLeast("raft.max_in_mem_log", c.Raft.MaxInMemLog, MB)
 	p.sizeAtLeast("raft.snapshot_rate", c.Raft.SnapshotRate, 0)
 }
@@ -117,7 +117,8 @@ func (c *Config) validateTLS(p *Problems) {
 	p.oneOf("tls.min_version", cmp.Or(c.TLS.MinVersion, TLSVersion12), TLSVersion12, TLSVersion13)
 	if offset := c.TLS.AnonymousPortOffset; offset != 0 {
 		_, port := c.AnonymousListen()
-		p.check(port >= 1 && port <= 65535, "tls.anonymous_port_offset", "%d leads from rpc.listen to no port between 1 and 65535", offset)
+		p.check(port >= 1 && port <= 65535, "tls.anonymous_port_offset",
+			"%d added to the port of rpc.listen is not between 1 and 65535", offset)
 	}
 }
 
@@ -125,10 +126,10 @@ func (c *Config) validateMeta(p *Problems) {
 	// One that joins knows the running ones and itself, which is an even number for
 	// a while.
 	p.check(slices.Contains([]int{1, 3, 5}, len(c.Meta.Servers)) || c.Meta.Join && len(c.Meta.Servers) > 1 && len(c.Meta.Servers) <= 6, "meta.servers",
-		"names %d servers; a group is 1, 3 or 5", len(c.Meta.Servers))
+		"lists %d servers, but there must be 1, 3 or 5", len(c.Meta.Servers))
 	for i, addr := range c.Meta.Servers {
 		p.address("meta.servers", addr)
-		p.check(!slices.Contains(c.Meta.Servers[:i], addr), "meta.servers", "names %s twice", addr)
+		p.check(!slices.Contains(c.Meta.Servers[:i], addr), "meta.servers", "lists %s twice", addr)
 	}
 	p.check(c.Meta.SuspectAfter >= time.Second, "meta.suspect_after", "%s is below 1s", c.Meta.SuspectAfter)
 	p.check(c.Meta.ReplaceAfter >= c.Meta.SuspectAfter, "meta.replace_after",
@@ -142,23 +143,24 @@ func (c *Config) validateReplica(p *Problems) {
 	p.check(c.Replica.RowCachePercent >= 0 && c.Replica.RowCachePercent <= maxRowCachePercent, "replica.row_cache_percent",
 		"must be between 0 and %d (got %d)", maxRowCachePercent, c.Replica.RowCachePercent)
 	p.check(c.Replica.BlockCache > c.Replica.WriteBuffer, "replica.block_cache",
-		"%s must exceed replica.write_buffer %s, which is counted in it", c.Replica.BlockCache, c.Replica.WriteBuffer)
+		"%s must be larger than replica.write_buffer (%s), which is part of the cache", c.Replica.BlockCache,
+		c.Replica.WriteBuffer)
 	p.check(c.Replica.BackgroundJobs >= 1 && c.Replica.BackgroundJobs <= 64, "replica.background_jobs",
 		"%d is not between 1 and 64", c.Replica.BackgroundJobs)
 	p.oneOf("replica.read_consistency", c.Replica.ReadConsistency, ReadLease, ReadIndex)
 	p.sizeAtLeast("replica.disk_low_water", c.Replica.DiskLowWater, 0)
 	p.check(c.Replica.CompactionRate == 0 || c.Replica.CompactionRate >= MB, "replica.compaction_rate",
-		"%s is neither 0 nor at least 1MB", c.Replica.CompactionRate)
+		"%s must be 0 or at least 1MB", c.Replica.CompactionRate)
 	seen := map[string]bool{}
 	for _, dir := range c.Replica.DataDirs.List() {
 		p.check(dir != "", "replica.data_dirs", "has an empty entry")
-		p.check(dir == "" || !seen[filepath.Clean(dir)], "replica.data_dirs", "names %s twice", dir)
+		p.check(dir == "" || !seen[filepath.Clean(dir)], "replica.data_dirs", "lists %s twice", dir)
 		seen[filepath.Clean(dir)] = true
 	}
 }
 
 func (c *Config) validateBackup(p *Problems) {
-	p.check(c.Backup.Dir == "" || filepath.IsAbs(c.Backup.Dir), "backup.dir", "%q is no absolute path", c.Backup.Dir)
+	p.check(c.Backup.Dir == "" || filepath.IsAbs(c.Backup.Dir), "backup.dir", "%q is not an absolute path", c.Backup.Dir)
 }
 
 func (c *Config) validateLog(p *Problems) {
@@ -181,8 +183,8 @@ func (p *Problems) optionalAddress(key, addr string) {
 func (p *Problems) advertised(section, listen, advertise string) {
 	key := section + ".advertise"
 	p.optionalAddress(key, advertise)
-	p.check(advertise != "" || !unspecified(listen), key, "is needed because %s.listen is %s", section, listen)
-	p.check(!unspecified(advertise), key, "%s is not an address others can dial", advertise)
+	p.check(advertise != "" || !unspecified(listen), key, "is required because %s.listen is %s", section, listen)
+	p.check(!unspecified(advertise), key, "%s is not an address that others can connect to", advertise)
 }
 
 func (p *Problems) atLeast(key string, got, least int) {
@@ -194,7 +196,7 @@ func (p *Problems) sizeAtLeast(key string, got, least Size) {
 }
 
 func (p *Problems) oneOf(key, got string, allowed ...string) {
-	p.check(slices.Contains(allowed, got), key, "%q is none of %s", got, strings.Join(allowed, ", "))
+	p.check(slices.Contains(allowed, got), key, "%q is not one of %s", got, strings.Join(allowed, ", "))
 }
 
 // unspecified tells whether addr listens everywhere, so that it cannot be
