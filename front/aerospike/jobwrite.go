@@ -91,7 +91,8 @@ func (j *job) readAndWrite() error {
 	var found []target
 	err := j.worker.walk(&selection, partitions, func(records []aerospike.Message) error {
 		if found = appendTargets(found, records); len(found) > maxFound {
-			return fmt.Errorf("the index leads to more than %d records on one node, use a scan with a filter", maxFound)
+			return fmt.Errorf("the index query matches more than %d records on one node; use a scan with a filter instead",
+				maxFound)
 		}
 		return nil
 	})
@@ -175,7 +176,7 @@ func (j *job) writeStep(step []target, search *bins.Search) (err error) {
 	case j.ended != 0:
 		return errEndedElsewhere
 	case missed > 0:
-		return fmt.Errorf("%d writes were not carried out, or their outcome is unknown", missed)
+		return fmt.Errorf("%d writes were not applied or have an unknown outcome", missed)
 	}
 	if j.rate > 0 {
 		time.Sleep(time.Duration(len(step)-(j.passed-passed))*time.Second/time.Duration(j.rate) - time.Since(began))
@@ -205,7 +206,7 @@ func (j *job) stillFound(step []target, search *bins.Search) (found []target, er
 			case j.repeats(code, true, until):
 				again = append(again, step[i])
 			default:
-				err = fmt.Errorf("reading a record ended with result %d", code)
+				err = fmt.Errorf("failed to read a record: result code %d", code)
 			}
 			j.worker.front.release(c)
 		}

@@ -71,7 +71,7 @@ func (s *session) putModule(_ *view, q *question) string {
 		return infoError(aerospike.Parameter, err)
 	}
 	if !s.front.functions.interpreters.acquire(time.Now().Add(route.Patience)) {
-		return infoError(aerospike.Overload, "all interpreters are busy, try again")
+		return infoError(aerospike.Overload, "all Lua interpreters are busy; try again")
 	}
 	err = udf.Check(file, source)
 	s.front.functions.interpreters.release()
@@ -89,13 +89,13 @@ func moduleOf(q *question) (file, source string, err error) {
 	b, err := base64.StdEncoding.DecodeString(q.keys["content"])
 	switch kind := q.keys["udf-type"]; {
 	case !moduleName.MatchString(q.keys["filename"]):
-		err = errors.New("the file name of a module has letters, digits and _-$./ and ends in .lua")
+		err = errors.New("a module's file name must contain only letters, digits and _-$./ and must end in .lua")
 	case kind != "" && kind != "0" && !strings.EqualFold(kind, "LUA"):
-		err = errors.New("modules are written in Lua")
+		err = errors.New("only Lua modules are supported")
 	case q.keys["content-len"] != "" && q.keys["content-len"] != strconv.Itoa(len(q.keys["content"])):
-		err = errors.New("content-len is not the length of content")
+		err = errors.New("content-len does not match the length of content")
 	case err != nil || len(b) == 0 || len(b) > maxModuleBytes || !utf8.Valid(b):
-		err = fmt.Errorf("the content of a module is 1 to %d bytes of UTF-8, in base64", maxModuleBytes)
+		err = fmt.Errorf("a module's content must be 1 to %d bytes of UTF-8, base64-encoded", maxModuleBytes)
 	}
 	return q.keys["filename"], string(b), err
 }

@@ -381,7 +381,8 @@ func (q *query) checkBins(stored, all []byte) {
 // damaged fails the query, whose answer would otherwise pass for complete.
 func (q *query) damaged(digest []byte) {
 	q.code = aerospike.ServerError
-	q.session.front.throttledError(fmt.Errorf("namespace %s, digest %x: %w", q.namespace, digest, row.ErrMalformed), "record cannot be read")
+	q.session.front.throttledError(fmt.Errorf("namespace %s, digest %x: %w", q.namespace, digest, row.ErrMalformed),
+		"failed to read a record")
 }
 
 // AppendRecord implements kv.Encoder: a message for each record.
