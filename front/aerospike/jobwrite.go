@@ -20,19 +20,22 @@ import (
 )
 
 const (
-	// jobStep is how many records a job writes to at once, so that clients do not wait behind it.
+	// jobStep is the maximum number of records that a job writes concurrently. The limit keeps a job from
+	// delaying clients' requests.
 	jobStep = kv.JobLanes
-	// jobPage is how many records are divided into lanes at a time. It keeps the lanes about even.
+	// jobPage is the number of records that are distributed among the lanes (see kv.JobLanes) at a time. It is
+	// large enough to keep the lanes roughly balanced.
 	jobPage = 32 * jobStep
-	// busyPatience is how long a job repeats what was refused for the moment.
+	// busyPatience is how long a job keeps retrying a request that fails with a temporary error.
 	busyPatience = time.Minute
-	// maxFound bounds the records of an index query, which a job has to sort, to some 200 MB.
+	// maxFound is the maximum number of records that a job's index query may match. The job sorts them in
+	// memory, and this limit corresponds to about 200 MB.
 	maxFound = 5_000_000
-	// resultAt is where a message has its result.
+	// resultAt is the offset of the result code in a message.
 	resultAt = 5
 )
 
-// target is a record that a job is to write.
+// target identifies a record that a job will write.
 type target struct {
 	stored [key.SlotLen + aerospike.DigestLen]byte
 	set    unique.Handle[string]
@@ -49,8 +52,8 @@ func appendTargets(dst []target, records []aerospike.Message) []target {
 	return dst
 }
 
-// writeAll writes to the records of the share, in key order. If reading them breaks off, as it may
-// when a leader changes, it goes on behind the last page.
+// writeAll applies the job to the records of the share, in key order. If the scan is interrupted, for example
+// by a leader change, it resumes after the last completed page.
 func (j *job) writeAll() error {
 	j.worker.interpreters = new(udf.Pool)
 	defer j.worker.interpreters.Close()
@@ -66,8 +69,9 @@ func (j *job) writeAll() error {
 	}
 }
 
-// readsAgain reports whether a query that has ended with that result is repeated. An index that this node
-// has may be unknown to a leader that has just started, or not yet built in a shard.
+// readsAgain reports whether the job's query should be retried after failing with code. Index errors are
+// retried as long as this node has the index, because a leader that has just started may not have loaded it
+// yet, or a shard may still be building it.
 func (j *job) readsAgain(code uint8) bool {
 	until := j.progress.Add(busyPatience)
 	if code == aerospike.NoIndex || code == aerospike.IndexNotReady {
@@ -77,17 +81,19 @@ func (j *job) readsAgain(code uint8) bool {
 	return j.repeats(code, true, until)
 }
 
-// readAndWrite makes one attempt at the records behind j.last.
+// readAndWrite makes one attempt to read and update the records after j.last.
 func (j *job) readAndWrite() error {
 	selection := aerospike.Message{Info1: aerospike.Info1Read | aerospike.Info1NoBins}
-	selection.Fields, _ = j.request.Fields.Without(aerospike.FieldRecordsPerSec) // the writes are paced instead
+	// the rate limit applies to the writes instead
+	selection.Fields, _ = j.request.Fields.Without(aerospike.FieldRecordsPerSec)
 	partitions := j.partitionsLeft()
 	if j.request.Fields.Get(aerospike.FieldIndexRange) == nil {
 		return j.worker.walk(&selection, partitions, func(records []aerospike.Message) error {
 			return j.take(appendTargets(nil, records), nil)
 		})
 	}
-	// An index has another order, and can lead to a record again after the job has changed it.
+	// Collect and sort all matches before writing. An index does not return records in key order, and may
+	// return a record again after the job has changed it.
 	var found []target
 	err := j.worker.walk(&selection, partitions, func(records []aerospike.Message) error {
 		if found = appendTargets(found, records); len(found) > maxFound {
@@ -107,7 +113,7 @@ func (j *job) readAndWrite() error {
 	return j.take(slices.CompactFunc(found, func(a, b target) bool { return a.stored == b.stored }), search)
 }
 
-// partitionsLeft lists the partitions of the share from that of j.last on.
+// partitionsLeft returns the share's remaining partitions, starting with the partition that contains j.last.
 func (j *job) partitionsLeft() []byte {
 	left := slices.Clone(j.plan.slotsOf(j.owner()))
 	for i := range left {
@@ -118,11 +124,11 @@ func (j *job) partitionsLeft() []byte {
 	return partitionsIn(left)
 }
 
-// take writes to records that are in key order. Each write evaluates the filter again, since the
-// record may have changed after it was read. search, unless nil, is checked again as well.
+// take applies the job to targets, which must be in key order. A record may have changed since it was read,
+// so each write evaluates the filter again. If search is not nil, the index condition is also checked again.
 func (j *job) take(targets []target, search *bins.Search) error {
 	targets = slices.DeleteFunc(targets, func(t target) bool { return bytes.Compare(t.stored[:], j.last) <= 0 })
-	size := min(jobStep, 1+maxCallBytes/len(j.request.Fields)) // each command has a copy of the arguments
+	size := min(jobStep, 1+maxCallBytes/len(j.request.Fields)) // each command holds a copy of the arguments
 	size = min(size, int(cmp.Or(j.rate, jobStep)))
 	for page := range slices.Chunk(targets, jobPage) {
 		for _, round := range rounds(page) {
@@ -137,7 +143,8 @@ func (j *job) take(targets []target, search *bins.Search) error {
 	return nil
 }
 
-// rounds groups records so that no group has two of one lane, and each lane keeps its order.
+// rounds splits targets into groups that contain at most one record per lane. It preserves the order of the
+// records within each lane.
 func rounds(targets []target) (all [][]target) {
 	var taken [kv.JobLanes]int
 	for _, t := range targets {
@@ -151,8 +158,9 @@ func rounds(targets []target) (all [][]target) {
 	return all
 }
 
-// writeStep writes to records of different lanes, and keeps to the rate that the client has asked
-// for. A missed write ends the job: after a later one in its lane, nobody could tell that it is missing.
+// writeStep writes a group of records that are all in different lanes, and sleeps as needed to respect the
+// client's rate limit. If a write is missed, the job fails, because the gap could not be detected after a
+// later write in the same lane.
 func (j *job) writeStep(step []target, search *bins.Search) (err error) {
 	began, passed := time.Now(), j.passed
 	if search != nil {
@@ -184,8 +192,8 @@ func (j *job) writeStep(step []target, search *bins.Search) (err error) {
 	return nil
 }
 
-// stillFound reads records again, and returns those that the index query would still find. Much time
-// can pass between that query and the write.
+// stillFound reads the records in step again, and returns those that still match the index query. This is
+// necessary because a long time can pass between the query and the write.
 func (j *job) stillFound(step []target, search *bins.Search) (found []target, err error) {
 	for until := time.Now().Add(busyPatience); ; time.Sleep(lookAgain) {
 		if err := j.hindrance(); err != nil {
@@ -217,19 +225,20 @@ func (j *job) stillFound(step []target, search *bins.Search) (found []target, er
 	}
 }
 
-// storedBins converts the answer to a get back to the stored form of the bins.
+// storedBins converts the reply to a get into the stored encoding of the record's bins.
 func storedBins(answer []byte) []byte {
-	m, _, _ := aerospike.ParseMessage(answer) // it is this server's own
+	m, _, _ := aerospike.ParseMessage(answer) // cannot fail: this server encoded the reply
 	var writes []bins.Op
 	for op, rest, ok := kv.CutOp(m.Ops); ok; op, rest, ok = kv.CutOp(rest) {
 		op.Code = bins.OpWrite
 		writes = append(writes, op)
 	}
-	stored, _, _ := bins.Apply(nil, writes, bins.Env{MaxBytes: bins.LargestBytes}) // they have been stored before
+	// cannot fail: these bins were already stored once
+	stored, _, _ := bins.Apply(nil, writes, bins.Env{MaxBytes: bins.LargestBytes})
 	return stored
 }
 
-// write carries commands out, counts them, and returns those that are to be tried again.
+// write executes commands and counts their results. It returns the commands that must be retried.
 func (j *job) write(commands []*command, until time.Time) (again []*command) {
 	defer j.worker.settle()
 	j.worker.run(commands, time.Now(), route.Patience)
@@ -244,15 +253,15 @@ func (j *job) write(commands []*command, until time.Time) (again []*command) {
 	return again
 }
 
-// repeats reports whether a command with that result is tried again. After a timeout only one that is
-// idempotent can be. A job that can be resumed waits for a leader for as long as it takes.
+// repeats reports whether a command that returned code should be retried. After a timeout, only idempotent
+// commands are retried. A resumable job waits indefinitely for a leader.
 func (j *job) repeats(code uint8, idempotent bool, until time.Time) bool {
 	switch code {
 	case aerospike.Timeout:
 		return idempotent && (j.step != nil || time.Now().Before(until))
 	case aerospike.Unavailable:
 		return j.step != nil || time.Now().Before(until)
-	case aerospike.Overload, aerospike.QuotaExceeded: // a limit only slows a job
+	case aerospike.Overload, aerospike.QuotaExceeded: // a limit slows a job down but never fails it
 		return true
 	case aerospike.KeyBusy, txn.Blocked:
 		return time.Now().Before(until)
@@ -260,17 +269,17 @@ func (j *job) repeats(code uint8, idempotent bool, until time.Time) bool {
 	return false
 }
 
-// count takes note of the final result of a write.
+// count updates the job's counters with the final result of a write.
 func (j *job) count(code uint8) {
 	switch code {
 	case aerospike.OK:
 		j.succeeded.Add(1)
-	case kv.JobPassed: // by an attempt whose answer was lost, or before the job was resumed
+	case kv.JobPassed: // already written, by an attempt whose reply was lost or before the job was resumed
 		j.succeeded.Add(1)
 		j.passed++
 	case kv.JobDone, kv.JobAborted, kv.JobFailed:
 		j.ended = code
-	case aerospike.NotFound, row.FilteredOut: // since the query saw it
+	case aerospike.NotFound, row.FilteredOut: // deleted or changed since the query read it
 	case aerospike.Overload, aerospike.QuotaExceeded, aerospike.KeyBusy, aerospike.Unavailable, txn.Blocked,
 		aerospike.Timeout, aerospike.ServerError, aerospike.OutOfSpace, aerospike.Forbidden, aerospike.RoleViolation:
 		j.missed.Add(1)
