@@ -44,7 +44,7 @@ var (
 	// ErrNotFound says that module or function do not exist. Clients know the text.
 	ErrNotFound  = errors.New("function not found")
 	errArguments = errors.New("the arguments are not a valid list")
-	errValue     = errors.New("the function has made a value that cannot be stored, such as a map with a float as key")
+	errValue     = errors.New("the function produced a value that cannot be stored, such as a map with a float key")
 )
 
 // Call is a function with its arguments.
