@@ -29,9 +29,9 @@ const (
 	deputies = 2
 	// maxStandByPause is the maximum interval at which a deputy polls the state of a share.
 	maxStandByPause = 500 * time.Millisecond
-	// abortPatience is how long an abort waits for an overloaded shard to record it. The wait can be short
+	// abortTimeout is how long an abort waits for an overloaded shard to record it. The wait can be short
 	// because the deputies also get the aborted state from the owner.
-	abortPatience = time.Second
+	abortTimeout = time.Second
 	// savedFormat is the format version of savedJob.
 	savedFormat = 1
 )
@@ -228,7 +228,7 @@ func (j *job) endShards(end uint8) (uint8, error) {
 		case j.suspended.Load():
 			return end, errSuspended
 		case !j.repeats(answer.Result, true, began.Add(busyPatience)),
-			end == kv.JobAborted && answer.Result == aerospike.Overload && time.Since(began) > abortPatience:
+			end == kv.JobAborted && answer.Result == aerospike.Overload && time.Since(began) > abortTimeout:
 			return end, fmt.Errorf("failed to record the end of the job: result code %d", answer.Result)
 		default:
 			time.Sleep(lookAgain)

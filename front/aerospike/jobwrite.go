@@ -63,16 +63,16 @@ func (j *job) writeAll() error {
 			err = j.readAndWrite()
 		}
 		var code queryError
-		if !errors.As(err, &code) || !j.readsAgain(uint8(code)) {
+		if !errors.As(err, &code) || !j.shouldRetryQuery(uint8(code)) {
 			return err
 		}
 	}
 }
 
-// readsAgain reports whether the job's query should be retried after failing with code. Index errors are
+// shouldRetryQuery reports whether the job's query should be retried after failing with code. Index errors are
 // retried as long as this node has the index, because a leader that has just started may not have loaded it
 // yet, or a shard may still be building it.
-func (j *job) readsAgain(code uint8) bool {
+func (j *job) shouldRetryQuery(code uint8) bool {
 	until := j.progress.Add(busyPatience)
 	if code == aerospike.NoIndex || code == aerospike.IndexNotReady {
 		_, here := j.search()

@@ -25,8 +25,8 @@ const (
 	catchUpTime = 400 * time.Millisecond
 )
 
-// holdings is the reply to askReplicas: a server's cluster key and its replicas.
-type holdings struct {
+// replicaReport is the reply to askReplicas: a server's cluster key and its replicas.
+type replicaReport struct {
 	Key      string // see clusterKey
 	Replicas []inventory.Held
 }
@@ -42,7 +42,7 @@ func (f *Front) clusterKey(v *view) string {
 }
 
 func (s *session) tellReplicas(v *view, _ *question) string {
-	return asJSON(holdings{s.front.clusterKey(v), s.front.o.Inventory.Held(setting.ModelBins)})
+	return asJSON(replicaReport{s.front.clusterKey(v), s.front.o.Inventory.Held(setting.ModelBins)})
 }
 
 // clusterStable handles cluster-stable. It returns the cluster key if the cluster has the requested size and
@@ -101,7 +101,7 @@ func (s *session) allReplicas(v *view, namespace string) (all []inventory.Held, 
 		return nil, errors.New("a server is not responding")
 	}
 	for _, answer := range append(answers, s.tellReplicas(v, nil)) {
-		var h holdings
+		var h replicaReport
 		switch {
 		case json.Unmarshal([]byte(answer), &h) != nil:
 			return nil, errors.New("a server failed to list its replicas; run arion doctor")
