@@ -3,6 +3,7 @@
 # their predecessors, have a Lua with known faults. The system stays as it is.
 #
 #   fetch-lua.sh [--daily]    with --daily, a failed download is not tried again for a day
+#   fetch-lua.sh --arm64      cross-compiles it into .build/lua-arm64
 #   DEBIAN_MIRROR=URL         where Debian's packages are; the default is where this system gets them
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -10,8 +11,10 @@ cd "$(dirname "$0")/.."
 source scripts/versions.sh
 version=$lua_release
 failed=.build/lua-download-failed
+out=.build/lua tools=
+[[ ${1:-} != --arm64 ]] || out=.build/lua-arm64 tools=aarch64-linux-gnu-
 
-[[ ! -f .build/lua/version || $(<.build/lua/version) != "$version" ]] || exit 0
+[[ ! -f $out/version || $(<$out/version) != "$version" ]] || exit 0
 if [[ ${1:-} == --daily && -f $failed && -n $(find "$failed" -mtime -1) ]]; then
   echo "Lua $version could not be downloaded earlier today. Run scripts/fetch-lua.sh to try again." >&2
   exit 1
@@ -51,11 +54,12 @@ if ! from_debian && ! download "https://www.lua.org/ftp/lua-$version.tar.gz"; th
   exit 1
 fi
 tar -xzf "$work/lua.tar.gz" --strip-components=1 --no-same-owner -C "$work"
-MAKEFLAGS='' make --silent --jobs "$(getconf _NPROCESSORS_ONLN)" -C "$work/src" liblua.a AR='ar rc' \
+MAKEFLAGS='' make --silent --jobs "$(getconf _NPROCESSORS_ONLN)" -C "$work/src" liblua.a \
+  CC="${tools}gcc -std=gnu99" AR="${tools}ar rc" RANLIB="${tools}ranlib" \
   SYSCFLAGS=-DLUA_USE_POSIX MYCFLAGS='-fPIE -fstack-protector-strong'
 
-rm -rf .build/lua "$failed"
-mkdir .build/lua
-cp "$work/src/liblua.a" .build/lua/liblua5.4.a
-sed -n '/^\* Copyright/,/^\*\*\*/s/^\*\+[ /]\?//p' "$work/src/lua.h" >.build/lua/copyright
-echo "$version" >.build/lua/version
+rm -rf $out "$failed"
+mkdir $out
+cp "$work/src/liblua.a" $out/liblua5.4.a
+sed -n '/^\* Copyright/,/^\*\*\*/s/^\*\+[ /]\?//p' "$work/src/lua.h" >$out/copyright
+echo "$version" >$out/version

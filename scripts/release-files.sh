@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Adds the programs for macOS and Windows and the Python packages to what package.sh has left in bin/packages,
-# and writes the checksums of everything.
+# Adds the packages for arm64, the programs for macOS and Windows, and the Python packages to what package.sh has left
+# in bin/packages, and writes the checksums of everything.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source scripts/versions.sh
@@ -9,6 +9,10 @@ version=$(scripts/version.sh)
 out=$PWD/bin/packages
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+
+cp bin/packages-arm64/*.{deb,rpm,tar,tar.gz} "$out"
+cp bin/packages-arm64/arion.cdx.json "$out/arion_arm64.cdx.json"
+scripts/combine-images.sh "$out"
 
 scripts/wheel.sh --built "$out"
 git archive HEAD clients/python | tar -x -C "$work"

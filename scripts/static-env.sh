@@ -1,13 +1,26 @@
 # shellcheck shell=bash disable=SC2034
 # Installs and selects the Go, RocksDB and Lua of the packages. Scripts read this file with `source`, from the top of
-# the repository, and then pass static_tags and static_ldflags to Go.
+# the repository, and then pass static_tags and static_ldflags to Go. They may set static_arch=arm64 first, to
+# cross-compile on amd64.
 source scripts/versions.sh
 
 # RocksDB's archive needs those of the compression libraries.
 scripts/bootstrap.sh ca-certificates libbz2-dev liblz4-dev libsnappy-dev libzstd-dev zlib1g-dev
 # What is handed to others never has a Lua with known faults.
 scripts/fetch-lua.sh
-if [[ ${ROCKSDB:-} != system ]]; then
+if is_cross "${static_arch:-}"; then
+  if [[ $static_arch != arm64 || ${ROCKSDB:-system} != system ]]; then
+    echo "error: only arm64 can be cross-compiled, and only with Debian's RocksDB: use ARCH=arm64, and unset ROCKSDB" >&2
+    exit 2
+  fi
+  scripts/bootstrap.sh g++-aarch64-linux-gnu qemu-user
+  scripts/fetch-lua.sh --arm64
+  sysroot=$(scripts/fetch-sysroot.sh)
+  export GOARCH=arm64 CC=aarch64-linux-gnu-gcc CXX=aarch64-linux-gnu-g++ CGO_CPPFLAGS=--sysroot=$sysroot
+  # -B selects the sysroot's C and C++ libraries, since the cross compiler's own copies get no security updates.
+  CGO_LDFLAGS="--sysroot=$sysroot -L$(realpath .build/lua-arm64) -B$sysroot/usr/lib/aarch64-linux-gnu"
+  export CGO_LDFLAGS+=" -B$sysroot/usr/lib/gcc/aarch64-linux-gnu/$($CXX -dumpversion)"
+elif [[ ${ROCKSDB:-} != system ]]; then
   rocksdb_prefix=$(scripts/fetch-rocksdb.sh "${ROCKSDB:-$rocksdb_release}")
   # Only these two archives are taken from there. Without --no-relax, GNU ld 2.40 misdirects calls within them.
   mkdir -p "$rocksdb_prefix/archives"

@@ -20,3 +20,9 @@ lua_release_sha256=2335b6c582a52654f94612bf10d2f4672805d05329aa6568b1d8cd9e5c6fb
 
 # go_series prints the first two numbers of the version of the Go on the PATH, such as 1.26.
 go_series() { go env GOVERSION | sed -E 's/^[^0-9]*([0-9]+\.[0-9]+).*/\1/'; }
+
+# is_cross ARCH succeeds if ARCH is neither empty nor this machine's architecture.
+is_cross() { [[ -n $1 && $1 != "$(go env GOHOSTARCH)" ]]; }
+
+# arch_suffix ARCH prints what is appended to bin/static and bin/packages for that architecture.
+arch_suffix() { if is_cross "$1"; then echo "-$1"; fi; }

@@ -1,5 +1,6 @@
 // Command image writes a container image with the files that it is given, as an OCI layout in a
-// tar archive. It needs no daemon, no base image and no network.
+// tar archive. It needs no daemon, no base image and no network. With --combine, it merges such archives into one
+// multi-architecture image.
 package main
 
 import (
@@ -30,8 +31,10 @@ func main() {
 	log.SetPrefix("image: ")
 	out := flag.String("out", "", "archive to write")
 	name := flag.String("name", "arion", "name and tag of the image")
+	arch := flag.String("arch", runtime.GOARCH, "architecture of the image's program")
+	combining := flag.Bool("combine", false, "combine image archives, one for each architecture")
 	flag.Usage = func() {
-		fmt.Fprintln(flag.CommandLine.Output(), "usage: image --out FILE /PATH/IN/IMAGE=FILE ...")
+		fmt.Fprintln(flag.CommandLine.Output(), "usage: image --out FILE /PATH/IN/IMAGE=FILE ...\n       image --out FILE --combine ARCHIVE ...")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
@@ -39,12 +42,18 @@ func main() {
 		flag.Usage()
 		os.Exit(2)
 	}
-	if err := write(*out, *name, flag.Args()); err != nil {
+	var err error
+	if *combining {
+		err = combine(*out, *name, flag.Args())
+	} else {
+		err = write(*out, *name, *arch, flag.Args())
+	}
+	if err != nil {
 		log.Fatal(err)
 	}
 }
 
-func write(out, name string, files []string) error {
+func write(out, name, arch string, files []string) error {
 	content, err := archive(files)
 	if err != nil {
 		return err
@@ -54,16 +63,25 @@ func write(out, name string, files []string) error {
 	if err != nil {
 		return err
 	}
-	// With Docker's media types, which are the default, skopeo does not find the image in an OCI layout by its name.
-	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
-	image, err := mutate.AppendLayers(base, layer)
+	image, err := mutate.AppendLayers(emptyImage(), layer)
 	if err != nil {
 		return err
 	}
-	image, err = mutate.ConfigFile(image, configOf(image))
+	image, err = mutate.ConfigFile(image, configOf(image, arch))
 	if err != nil {
 		return err
 	}
+	return writeLayout(out, func(index layout.Path) error { return addNamed(index, image, name) })
+}
+
+// emptyImage has OCI's media types. With Docker's, which are the default, skopeo does not find an image in an OCI
+// layout by its name.
+func emptyImage() v1.Image {
+	return mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
+}
+
+// writeLayout writes an archive of the OCI layout that fill produces.
+func writeLayout(out string, fill func(layout.Path) error) error {
 	dir, err := os.MkdirTemp("", "")
 	if err != nil {
 		return err
@@ -73,7 +91,7 @@ func write(out, name string, files []string) error {
 	if err != nil {
 		return err
 	}
-	if err := addNamed(index, image, name); err != nil {
+	if err := fill(index); err != nil {
 		return err
 	}
 	f, err := os.Create(out)
@@ -91,13 +109,13 @@ func write(out, name string, files []string) error {
 	return f.Close()
 }
 
-func configOf(image v1.Image) *v1.ConfigFile {
+func configOf(image v1.Image, arch string) *v1.ConfigFile {
 	c, err := image.ConfigFile()
 	if err != nil {
 		log.Fatal(err) // what was just made can be read
 	}
 	c = c.DeepCopy()
-	c.OS, c.Architecture = "linux", runtime.GOARCH
+	c.OS, c.Architecture = "linux", arch
 	c.Config = v1.Config{
 		Entrypoint: []string{"/usr/bin/arion"}, User: fmt.Sprint(nobody), Env: []string{"PATH=/usr/bin"},
 		Volumes: map[string]struct{}{"/data": {}}, ExposedPorts: map[string]struct{}{"34601/tcp": {}, "34801/tcp": {}},

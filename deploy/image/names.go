@@ -11,18 +11,28 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 )
 
-// addNamed adds an image to a layout, so that both of Docker's image stores find it by its name. The containerd store
-// looks up the full name in the index, and the classic store reads only manifest.json.
-func addNamed(index layout.Path, image v1.Image, shortName string) error {
+const fullNameKey = "io.containerd.image.name"
+
+// annotations returns the names under which an index lists an image.
+func annotations(shortName string) (map[string]string, error) {
 	tag, err := name.NewTag(shortName)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	fullName := tag.Name()
 	if tag.RegistryStr() == name.DefaultRegistry {
 		fullName = strings.TrimPrefix(fullName, "index.") // as containerd spells it
 	}
-	names := map[string]string{"org.opencontainers.image.ref.name": shortName, "io.containerd.image.name": fullName}
+	return map[string]string{"org.opencontainers.image.ref.name": shortName, fullNameKey: fullName}, nil
+}
+
+// addNamed adds an image to a layout, so that both of Docker's image stores find it by its name. The containerd store
+// looks up the full name in the index, and the classic store reads only manifest.json.
+func addNamed(index layout.Path, image v1.Image, shortName string) error {
+	names, err := annotations(shortName)
+	if err != nil {
+		return err
+	}
 	if err := index.AppendImage(image, layout.WithAnnotations(names)); err != nil {
 		return err
 	}
@@ -30,7 +40,7 @@ func addNamed(index layout.Path, image v1.Image, shortName string) error {
 	if err != nil {
 		return err
 	}
-	classic := tarball.Descriptor{Config: blobPath(manifest.Config), RepoTags: []string{fullName}}
+	classic := tarball.Descriptor{Config: blobPath(manifest.Config), RepoTags: []string{names[fullNameKey]}}
 	for _, layer := range manifest.Layers {
 		classic.Layers = append(classic.Layers, blobPath(layer))
 	}

@@ -24,21 +24,23 @@ type component struct {
 func main() {
 	log.SetFlags(0)
 	log.SetPrefix("notices: ")
-	conda := flag.String("conda", "", "directory of conda-forge's RocksDB, if the program does not have the system's")
+	var from origin
+	flag.StringVar(&from.sysroot, "sysroot", "", "directory with the Debian packages of a cross-compiled program")
+	flag.StringVar(&from.conda, "conda", "", "directory of conda-forge's RocksDB, if the program has that one")
 	sbom := flag.String("sbom", "", "CycloneDX file to which the components other than Go modules are added")
 	flag.Parse()
 	if flag.NArg() != 3 {
-		log.Fatal("usage: notices [--conda DIRECTORY] [--sbom FILE] CHECKOUT PROGRAM OUTPUT")
+		log.Fatal("usage: notices [--conda DIRECTORY] [--sysroot DIRECTORY] [--sbom FILE] CHECKOUT PROGRAM OUTPUT")
 	}
 	if err := os.Chdir(flag.Arg(0)); err != nil {
 		log.Fatal(err)
 	}
-	if err := run(flag.Arg(1), flag.Arg(2), *conda, *sbom); err != nil {
+	if err := run(flag.Arg(1), flag.Arg(2), *sbom, from); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func run(program, output, conda, sbom string) error {
+func run(program, output, sbom string, from origin) error {
 	build, err := buildinfo.ReadFile(program)
 	if err != nil {
 		return err
@@ -55,7 +57,7 @@ func run(program, output, conda, sbom string) error {
 	if err != nil {
 		return err
 	}
-	others, err := otherComponents(packages, conda)
+	others, err := otherComponents(packages, from)
 	if err != nil {
 		return err
 	}

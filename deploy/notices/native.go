@@ -26,6 +26,12 @@ type library struct {
 	conda, condaSource string
 }
 
+// origin says where the native libraries of a program came from. The zero value means this system's packages.
+type origin struct {
+	conda   string // the directory of conda-forge's RocksDB
+	sysroot string // the directory that scripts/fetch-sysroot.sh has filled
+}
+
 var libraries = []library{
 	{
 		name: "rocksdb", licence: "Apache-2.0", common: "Apache-2.0", note: rocksDBNote,
@@ -56,7 +62,7 @@ that version and run scripts/build-static.sh in Arion's source code, https://git
 at the commit that "arion version" prints.`
 
 // otherComponents returns what is not written in Go. A program without servers has no native libraries.
-func otherComponents(packages []goPackage, conda string) ([]component, error) {
+func otherComponents(packages []goPackage, from origin) ([]component, error) {
 	var all []component
 	var flags []string
 	for _, p := range packages {
@@ -72,7 +78,7 @@ func otherComponents(packages []goPackage, conda string) ([]component, error) {
 		return nil, err
 	}
 	for _, l := range libraries {
-		c, err := l.component(conda)
+		c, err := l.component(from)
 		if err != nil {
 			return nil, fmt.Errorf("lib%s: %w", l.name, err)
 		}
@@ -82,7 +88,7 @@ func otherComponents(packages []goPackage, conda string) ([]component, error) {
 	if err != nil {
 		return nil, err
 	}
-	authorities, err := debianComponent("/usr/share/ca-certificates/mozilla", "MPL-2.0")
+	authorities, err := debianComponent("", "/usr/share/ca-certificates/mozilla", "MPL-2.0")
 	authorities.note = "These are Mozilla's certificate authorities. Only the container images have them."
 	return append(all, lua, authorities), err
 }
@@ -101,12 +107,12 @@ func checkLinked(flags []string) error {
 }
 
 // component describes the installed library. The texts are always Debian's, since conda-forge installs only some.
-func (l library) component(conda string) (component, error) {
-	archive, err := outputOf(exec.Command("g++", "-print-file-name=lib"+l.name+".a"))
+func (l library) component(from origin) (component, error) {
+	archive, err := l.archive(from)
 	if err != nil {
 		return component{}, err
 	}
-	c, err := debianComponent(filepath.Clean(archive), l.licence)
+	c, err := debianComponent(from.sysroot, archive, l.licence)
 	if err != nil {
 		return c, err
 	}
@@ -114,13 +120,23 @@ func (l library) component(conda string) (component, error) {
 	if l.common != "" {
 		c.files = append(c.files, commonLicences+l.common)
 	}
-	if conda == "" || l.conda == "" {
+	if from.conda == "" || l.conda == "" {
 		return c, nil
 	}
 	c.kind, c.name = "conda", l.conda
-	c.version, err = condaVersion(conda, l.conda)
+	c.version, err = condaVersion(from.conda, l.conda)
 	c.source = fmt.Sprintf(l.condaSource, c.version)
 	return c, err
+}
+
+// archive returns the path of Debian's static library, or a pattern for it.
+func (l library) archive(from origin) (string, error) {
+	name := "lib" + l.name + ".a"
+	if from.sysroot != "" {
+		return "*/" + name, nil
+	}
+	path, err := outputOf(exec.Command("g++", "-print-file-name="+name))
+	return filepath.Clean(path), err
 }
 
 // condaVersion returns the version of an installed package, whose record is called NAME-VERSION-BUILD.json.
@@ -137,15 +153,16 @@ func condaVersion(conda, name string) (string, error) {
 	return "", fmt.Errorf("%s is not installed in %s", name, conda)
 }
 
-// debianComponent describes the package that has installed a file.
-func debianComponent(file, licence string) (component, error) {
-	found, err := outputOf(exec.Command("dpkg-query", "--search", file))
+// debianComponent describes the package that has installed a file below root, which is empty for this system.
+func debianComponent(root, file, licence string) (component, error) {
+	database := "--admindir=" + root + "/var/lib/dpkg"
+	found, err := outputOf(exec.Command("dpkg-query", database, "--search", file))
 	if err != nil {
 		return component{}, err
 	}
 	owner, _, _ := strings.Cut(found, ": ")
 	format := "--showformat=${Package} ${Version} ${source:Package}/${source:Version}"
-	fields, err := outputOf(exec.Command("dpkg-query", "--show", format, owner))
+	fields, err := outputOf(exec.Command("dpkg-query", database, "--show", format, owner))
 	if err != nil {
 		return component{}, err
 	}
@@ -153,7 +170,7 @@ func debianComponent(file, licence string) (component, error) {
 	var source string
 	_, err = fmt.Sscan(fields, &c.name, &c.version, &source)
 	c.source = "https://snapshot.debian.org/package/" + source + "/"
-	c.files = []string{"/usr/share/doc/" + c.name + "/copyright"}
+	c.files = []string{root + "/usr/share/doc/" + c.name + "/copyright"}
 	return c, err
 }
 

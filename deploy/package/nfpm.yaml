@@ -15,7 +15,8 @@ description: |
 homepage: https://github.com/arionkv/arion
 license: Apache-2.0
 contents:
-  - src: bin/static/arion
+  - src: ${PROGRAM}
+    expand: true
     dst: /usr/bin/arion
     file_info: {mode: 0755}
   - src: deploy/systemd/arion-meta.service
@@ -47,7 +48,8 @@ contents:
     dst: /usr/share/man/man1/
   - src: LICENSE
     dst: /usr/share/doc/arion/copyright
-  - src: bin/packages/THIRD-PARTY-NOTICES.txt
+  - src: ${OUT}/THIRD-PARTY-NOTICES.txt
+    expand: true
     dst: /usr/share/doc/arion/THIRD-PARTY-NOTICES.txt
   - src: deploy/prometheus/alerts.yml
     dst: /usr/share/arion/prometheus/alerts.yml

@@ -7,11 +7,12 @@ cd "$(dirname "$0")/../.."
 
 test/deploy/package-image.sh
 
+arch=$(dpkg --print-architecture)
 tree=$work/tree
 unpack_debian "$tree"
 cp test/deploy/package-inside.sh "$tree/root"
-cp bin/packages/arion_*.deb "$tree/root/old.deb"
-cp bin/packages/arion_*.tar.gz "$tree/root/arion.tar.gz"
+cp bin/packages/arion_*_"$arch".deb "$tree/root/old.deb"
+cp bin/packages/arion_*_"$arch".tar.gz "$tree/root/arion.tar.gz"
 commands_of docs/start/install.md >"$tree/root/drop-in.sh"
 
 # The upgrade is to the same program under a higher version. `make test-upgrade` starts from the last release.
