@@ -1,13 +1,15 @@
 #!/usr/bin/env bash
 # Runs a development tool in its pinned version, installing it into .build/tools first if need be.
 #
-#   tool.sh actionlint|etcd|golangci-lint|gotestsum|govulncheck|helm|kube-apiserver|minio|ruff|mypy [ARGUMENT...]
+#   tool.sh TOOL [ARGUMENT...]   the tools are listed in `versions` below
 #   tool.sh --path TOOL   installs it, and prints its path instead of running it
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 
+kubernetes=1.34.3
 declare -A versions=([golangci-lint]=2.12.2 [gotestsum]=1.13.0 [helm]=4.2.0 [minio]=2025.01.20.14.49.07 [ruff]=0.16.9 [mypy]=2.3.0
-  [etcd]=3.4.16 [kube-apiserver]=1.34.3 [actionlint]=1.7.12 [govulncheck]=1.11.0)
+  [etcd]=3.4.16 [kube-apiserver]=$kubernetes [kubectl]=$kubernetes [coredns]=1.8.4
+  [docker-compose]=5.5.1 [actionlint]=1.7.12 [govulncheck]=1.11.0)
 declare -A go_packages=(
   [actionlint]=github.com/rhysd/actionlint/cmd/actionlint
   [golangci-lint]=github.com/golangci/golangci-lint/v2/cmd/golangci-lint
@@ -15,7 +17,8 @@ declare -A go_packages=(
   [govulncheck]=golang.org/x/vuln/cmd/govulncheck
   [helm]=helm.sh/helm/v4/cmd/helm
 )
-declare -A conda_packages=([helm]=kubernetes-helm [minio]=minio-server [etcd]=etcd [kube-apiserver]=kubernetes-server)
+declare -A conda_packages=([helm]=kubernetes-helm [minio]=minio-server [etcd]=etcd [kube-apiserver]=kubernetes-server
+  [kubectl]=kubernetes-client [coredns]=coredns [docker-compose]=docker-compose)
 
 action="exec"
 if [[ ${1:-} == --path ]]; then

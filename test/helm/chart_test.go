@@ -119,6 +119,11 @@ func TestUpgradeWaitsUntilServersCanBeSpared(t *testing.T) {
 	}
 }
 
+func TestUpgradeCheckOverridesPodAnnotations(t *testing.T) {
+	job := render(t, image, "--set=podAnnotations.team=db,podAnnotations.sidecar=yes,upgradeCheck.podAnnotations.sidecar=no")["Job/arion-upgrade-check"]
+	require.Equal(t, map[string]string{"team": "db", "sidecar": "no"}, job.Spec.Template.Metadata.Annotations)
+}
+
 func TestOneNodeLeavesNoPodPending(t *testing.T) {
 	objects := render(t, oneNode...)
 	for _, name := range []string{"arion-meta", "arion-replica"} {

@@ -1,4 +1,5 @@
-// Package helm tests the chart in deploy/helm with the real helm. Under make test-helm a real control plane takes part too.
+// Package helm tests the chart in deploy/helm with the real helm. make test-kubernetes also
+// runs it under a real kubelet, which test/sandbox/run.sh starts.
 package helm
 
 import (
@@ -32,11 +33,14 @@ type object struct {
 	Spec struct {
 		Replicas    int
 		ServiceName string `yaml:"serviceName"`
-		Template    struct{ Spec podSpec }
-		Claims      []struct{ Metadata struct{ Name string } } `yaml:"volumeClaimTemplates"`
-		Groups      []struct{ Rules []struct{ Alert string } }
-		Ingress     []struct{ Ports []struct{ Port int } }
-		Endpoints   []struct {
+		Template    struct {
+			Metadata struct{ Annotations map[string]string }
+			Spec     podSpec
+		}
+		Claims    []struct{ Metadata struct{ Name string } } `yaml:"volumeClaimTemplates"`
+		Groups    []struct{ Rules []struct{ Alert string } }
+		Ingress   []struct{ Ports []struct{ Port int } }
+		Endpoints []struct {
 			Relabelings []struct {
 				Label       string `yaml:"targetLabel"`
 				Replacement string
@@ -52,20 +56,11 @@ type object struct {
 type podSpec struct {
 	Init       []container `yaml:"initContainers"`
 	Containers []container
-	Volumes    []volume
+	Volumes    []struct{ Name string }
 	Grace      int `yaml:"terminationGracePeriodSeconds"`
 	Affinity   struct {
 		Anti map[string]any `yaml:"podAntiAffinity"`
 	}
-	Security struct {
-		User int `yaml:"runAsUser"`
-	} `yaml:"securityContext"`
-}
-
-type volume struct {
-	Name      string
-	Secret    struct{ Items []struct{ Key, Path string } }
-	Projected any
 }
 
 type container struct {
@@ -79,29 +74,16 @@ type container struct {
 			} `yaml:"fieldRef"`
 		} `yaml:"valueFrom"`
 	}
-	Mounts []struct {
-		Name string
-		Path string `yaml:"mountPath"`
-	} `yaml:"volumeMounts"`
-	Ports []struct {
-		Number int `yaml:"containerPort"`
-	}
+	Mounts    []struct{ Name string } `yaml:"volumeMounts"`
 	Lifecycle struct {
 		PreStop struct{ Exec struct{ Command []string } } `yaml:"preStop"`
 	}
-	Startup   probe `yaml:"startupProbe"`
-	Liveness  probe `yaml:"livenessProbe"`
-	Readiness probe `yaml:"readinessProbe"`
-}
-
-type probe struct {
-	Get struct{ Path, Scheme string } `yaml:"httpGet"`
 }
 
 // helm runs the pinned helm. Its error includes what helm has said.
 func helm(t *testing.T, args ...string) ([]byte, error) {
 	if found, _ := filepath.Glob(root + ".build/tools/helm-*/installed"); len(found) == 0 {
-		t.Skip("helm is not installed; make test-deep and make test-helm install it")
+		t.Skip("helm is not installed; make test-deep and make test-kubernetes install it")
 	}
 	cluster.DependOnCheckout()
 	out, err := exec.Command(root+"scripts/tool.sh", append([]string{"helm"}, args...)...).Output()

@@ -1,5 +1,3 @@
-// Package image tests the onebox of the container image, without a container engine. It runs the image's files and
-// default command in one network namespace, and the clients in another. That takes Linux and root.
-//
-// The image is built around the program under test, unless ARION_IMAGE has the absolute path of one.
+// Package image runs the container image of bin/packages, and the commands of the manual, in a real Docker engine.
+// make test-docker starts a private one with test/sandbox/run.sh. Anywhere else the tests are skipped.
 package image

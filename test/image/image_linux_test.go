@@ -1,104 +1,95 @@
 package image
 
 import (
-	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/launch"
 )
 
-// workVariable names the directory with the image and the clients, for the run inside the namespaces.
-const workVariable = "IMAGE_TEST_DIR"
-
-const remoteAdmin = "ARION_ONEBOX_REMOTE_ADMIN=true"
-
-func TestOneboxOfTheImage(t *testing.T) {
-	work := os.Getenv(workVariable)
-	if work == "" {
-		rerunIsolated(t)
-		return
+func TestImageInDocker(t *testing.T) {
+	if os.Getenv("ARION_SANDBOX") != "docker" {
+		t.Skip("make test-docker starts an engine")
 	}
-	run(t, "ip", "link", "set", "lo", "up")
-	mount(t, "/run", "-t", "tmpfs", "tmpfs") // where ip keeps the names of namespaces
-	i := loadImage(t, work)
-	command, err := json.Marshal(i.Config.Cmd)
-	require.NoError(t, err)
-	require.Contains(t, strings.ReplaceAll(read(t, checkout+"deploy/docker/Dockerfile"), " ", ""), "CMD"+string(command))
+	loadImage(t)
+	prepareClients(t)
+	run(t, "docker", "network", "create", "--subnet=192.0.2.0/24", network)
 
-	t.Run("without options", i.testWithoutOptions)
-	t.Run("through forwarded ports", i.testForwardedPorts)
-	t.Run("by name", i.testByName)
-	t.Run("beside another onebox", i.testBesideAnotherOnebox)
-	t.Run("volume", i.testMovingVolume)
+	t.Run("default command", testDefaultCommand)
+	t.Run("without options", testWithoutOptions)
+	t.Run("quick start", testQuickStart)
+	t.Run("other ports", testOtherPorts)
+	t.Run("by name", testByName)
+	t.Run("second network", testSecondNetwork)
+	t.Run("beside another onebox", testBesideAnotherOnebox)
+	t.Run("volume", testMovingVolume)
+	t.Run("volume of 1.0.0", testVolumeOfFirstRelease)
+	t.Run("owner of the data", testOwnerOfData)
+	t.Run("Compose service", testComposeService)
+	t.Run("Compose cluster", testComposeCluster)
 }
 
-// rerunIsolated builds what the test needs, and runs it in namespaces from which nothing else can be reached, and
-// with which all its processes end.
-func rerunIsolated(t *testing.T) {
-	isolated := []string{"--net", "--pid", "--mount-proc", "--kill-child"}
-	if exec.Command("unshare", append(isolated, "true")...).Run() != nil {
-		t.Skip("containers take the right to make namespaces")
-	}
-	work, program := t.TempDir(), cluster.Binary(t)
-	archive := os.Getenv("ARION_IMAGE")
-	if archive == "" {
-		archive = buildImage(t, program)
-	}
-	run(t, "tar", "-xf", archive, "-C", work)
-	require.NoError(t, os.Symlink(program, work+"/arion"))
-	prepareGuides(t, work)
+// prepareClients puts the image's program and the guides' clients on the host's paths.
+func prepareClients(t *testing.T) {
+	dir := t.TempDir()
+	run(t, "docker", "create", "--name=source", "arion")
+	run(t, "docker", "cp", "source:/usr/bin/arion", dir)
+	run(t, "docker", "rm", "--volumes", "source")
+	prepareGuides(t, dir)
 	python, err := filepath.Abs(checkout + "clients/python")
 	require.NoError(t, err)
-
-	inner := exec.Command("unshare", append(isolated, os.Args[0], "-test.v", "-test.timeout=15m")...)
-	inner.Env = []string{
-		workVariable + "=" + work, "HOME=" + work, "TMPDIR=" + os.TempDir(), "PATH=" + work + ":" + os.Getenv("PATH"),
-		"PYTHONPATH=" + work + ":" + python, "PYTHONDONTWRITEBYTECODE=1",
-	}
-	t.Log(output(t, inner))
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	t.Setenv("PYTHONPATH", dir+":"+python)
+	t.Setenv("PYTHONDONTWRITEBYTECODE", "1")
 }
 
-func (i *image) testWithoutOptions(t *testing.T) {
-	i.mountNewVolume(t)
-	c := i.start(t, container{name: "arion", ip: firstIP})
-	c.publish(t)
+func testDefaultCommand(t *testing.T) {
+	command := strings.TrimSpace(run(t, "docker", "inspect", "--format={{json .Config.Cmd}}", "arion"))
+	require.Contains(t, strings.ReplaceAll(read(t, checkout+"deploy/docker/Dockerfile"), " ", ""), "CMD"+command)
+}
+
+func testWithoutOptions(t *testing.T) {
+	cleanEngine(t)
+	c := start(t, container{name: "arion", ip: firstIP, options: published})
 	require.Equal(t, "OK\n", run(t, "redis-cli", "-p", "34801", "SET", "k", "v"), "healthy means that tables serve")
-	c.Await("^This cluster is open.*needs --remote-admin")
-	require.ElementsMatch(t, clientPorts, openPorts(t))
+	awaitLog(t, c.name, "^This cluster is open.*needs --remote-admin")
+	require.ElementsMatch(t, clientPorts, c.openPorts(t))
 
 	runGuides(t, "127.0.0.1", recordGuides)
 	requireCallsRefused(t)
 	requireAdministration(t, "127.0.0.1", false)
 	requireWebPagesRefused(t, "127.0.0.1")
-	output(t, c.command(t, "table", "create", "from_inside"))
+	output(t, c.command("table", "create", "from_inside"))
 }
 
-func (i *image) testForwardedPorts(t *testing.T) {
-	i.mountNewVolume(t)
-	c := i.start(t, container{name: "arion", ip: firstIP, env: []string{remoteAdmin}})
-	c.publish(t)
-	c.Await("^This cluster is open.*and administer")
-	requireEverythingWorks(t, "127.0.0.1")
-}
-
-func (i *image) testByName(t *testing.T) {
-	i.mountNewVolume(t)
-	c := i.start(t, container{name: "arion", ip: firstIP, env: []string{remoteAdmin, "ARION_ONEBOX_ADVERTISE=arion"}})
-	c.Await("^READY arion:34601")
+func testByName(t *testing.T) {
+	cleanEngine(t)
+	options := []string{"--env=ARION_ONEBOX_REMOTE_ADMIN=true", "--env=ARION_ONEBOX_ADVERTISE=arion"}
+	c := start(t, container{name: "arion", ip: firstIP, options: options})
+	awaitLog(t, c.name, "^READY arion:34601")
 	requireEverythingWorks(t, "arion")
 }
 
+// The onebox resolves its name to its address on the first network, which the client cannot reach.
+func testSecondNetwork(t *testing.T) {
+	cleanEngine(t)
+	start(t, container{name: "arion", ip: firstIP, options: []string{"--env=ARION_ONEBOX_ADVERTISE=arion"}})
+	run(t, "docker", "network", "create", "second")
+	run(t, "docker", "network", "connect", "second", "arion")
+	require.Contains(t, run(t, "docker", "run", "--rm", "--network=second", "--env=ARION_META=arion:34601",
+		"arion", "shell", "-e", "use temp; set a b c; get a b"), `"c"`)
+}
+
 // The container advertises 127.0.0.1, where the client finds another cluster with a table of the same name.
-func (i *image) testBesideAnotherOnebox(t *testing.T) {
-	i.mountNewVolume(t)
-	i.start(t, container{name: "arion", ip: firstIP, args: []string{"onebox", "--container", "--replicas", "1"}})
+func testBesideAnotherOnebox(t *testing.T) {
+	cleanEngine(t)
+	start(t, container{name: "arion", ip: firstIP, args: []string{"onebox", "--container", "--replicas", "1"}})
 	launch.Start(t, exec.Command("arion", "onebox", "--dir", t.TempDir(), "--replicas", "1")).Await("^READY")
 	run(t, "arion", "--table", "temp", "set", "whose", "record", "the host's")
 	for _, change := range []string{"set whose record stray", "clear_data --yes"} {
@@ -123,33 +114,49 @@ func requireEverythingWorks(t *testing.T, host string) {
 }
 
 // testMovingVolume adds a record in each container, and expects all earlier ones.
-func (i *image) testMovingVolume(t *testing.T) {
-	i.mountNewVolume(t)
+func testMovingVolume(t *testing.T) {
+	cleanEngine(t)
 	plain := []string{"onebox", "--dir", "/data"}
 	var written []string
 	for step, spec := range []container{
 		{name: "plain", ip: firstIP, args: plain},
-		{name: "first", ip: firstIP, env: []string{"ARION_ONEBOX_ADVERTISE=first"}},
-		{name: "second", ip: secondIP, env: []string{"ARION_ONEBOX_ADVERTISE=second"}},
-		{name: "bound", ip: firstIP, env: []string{"ARION_ONEBOX_LISTEN=" + firstIP}},
+		{name: "first", ip: firstIP, options: []string{"--env=ARION_ONEBOX_ADVERTISE=first"}},
+		{name: "second", ip: secondIP, options: []string{"--env=ARION_ONEBOX_ADVERTISE=second"}},
+		{name: "bound", ip: firstIP, options: []string{"--env=ARION_ONEBOX_LISTEN=" + firstIP}},
 		{name: "last", ip: secondIP, args: plain},
 	} {
-		t.Run(spec.name, func(t *testing.T) {
-			c := i.start(t, spec)
-			script := "use temp; set visits " + c.name + " yes; scan visits"
-			shell := exec.Command("arion", "--meta", c.name+":34601", "shell", "-e", script)
-			if spec.args != nil {
-				require.Empty(t, openPorts(t), "a onebox with a command of its own stays on loopback")
-				shell = c.command(t, "shell", "-e", script)
-			}
-			written = append(written, c.name)
-			found := output(t, shell)
-			for _, name := range written {
-				require.Contains(t, found, name)
-			}
-			if step%2 == 0 { // the others are killed
-				c.stop()
-			}
-		})
+		c := start(t, spec)
+		script := "use temp; set visits " + c.name + " yes; scan visits"
+		shell := exec.Command("arion", "--meta", c.name+":34601", "shell", "-e", script)
+		if spec.args != nil {
+			require.Empty(t, c.openPorts(t), "a onebox with a command of its own stays on loopback")
+			shell = c.command("shell", "-e", script)
+		}
+		written = append(written, c.name)
+		require.Subset(t, strings.Split(output(t, shell), `"`), written)
+		if step%2 == 0 {
+			run(t, "docker", "stop", "--time=120", c.name)
+			require.Equal(t, "0\n", run(t, "docker", "wait", c.name), "exit status")
+		} else {
+			run(t, "docker", "kill", c.name)
+		}
+	}
+}
+
+func testOwnerOfData(t *testing.T) {
+	cleanEngine(t)
+	out, err := exec.Command("docker", "run", "--rm", "--user=1234", "arion").CombinedOutput()
+	require.Error(t, err)
+	require.Regexp(t, `1234.*65532|65532.*1234`, string(out), "the error names the user and the owner")
+
+	dir := t.TempDir()
+	require.NoError(t, os.Chown(dir, 1234, 1234))
+	hardened := []string{"docker", "run", "--detach", "--read-only", "--cap-drop=ALL", "--memory=256m"}
+	for name, options := range map[string][]string{
+		"tmpfs": {"--tmpfs=/data:uid=65532"}, "directory": {"--user=1234", "--volume=" + dir + ":/data"},
+	} {
+		run(t, slices.Concat(hardened, options, []string{"--name=" + name, "arion"})...)
+		awaitHealth(t, name)
+		run(t, "docker", "exec", name, "arion", "--table", "temp", "set", "a", "b", "c")
 	}
 }
