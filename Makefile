@@ -252,12 +252,16 @@ release: setup ## build all packages once, and test that program (as root); STAG
 	@scripts/release.sh $(STAGES)
 
 .PHONY: release-files
-release-files: package ## add the programs for other systems, the Python packages and checksums to bin/packages
+release-files: package ## add the packages for arm64, the programs for other systems, the Python packages and checksums to bin/packages
+	@scripts/package.sh arm64
 	@scripts/release-files.sh
 
+# The architecture of `make package`; empty = this machine's. Only the command line sets it, not the environment.
+ARCH :=
+
 .PHONY: package
-package: setup ## make a static program, a tar file, a .deb, an .rpm and a container image in bin/packages
-	@scripts/package.sh
+package: setup ## make a static program, a tar file, a .deb, an .rpm and a container image in bin/packages; ARCH=arm64 cross-compiles
+	@scripts/package.sh $(ARCH)
 
 .PHONY: wheel
 wheel: setup ## make the Python package for IKV's programs in bin/packages
@@ -320,28 +324,37 @@ test-package: package ## try the tar file, the .deb and docs/start/three-machine
 setup-containers: ## install what the tests in containers need
 	@scripts/bootstrap.sh curl iproute2 mmdebstrap procps skopeo systemd-container
 
-# These three take the packages that are in bin/packages.
+# These five take the packages that are in bin/packages.
 .PHONY: test-deb
 test-deb: setup-containers ## try the tar file and the .deb of bin/packages (as root)
 	test/deploy/package.sh
-
-.PHONY: test-image
-test-image: setup-test setup-console ## try the image of bin/packages
-	ARION_IMAGE=$$(ls "$(CURDIR)"/bin/packages/*.image.tar) && export ARION_IMAGE && \
-	  scripts/test.sh program image ./test/image -timeout $(TEST_TIMEOUT)
 
 .PHONY: test-machines
 test-machines: setup-containers ## follow docs/start/three-machines.md with the .deb of bin/packages (as root)
 	@scripts/unpack-servers.sh prometheus
 	test/deploy/machines.sh
 
-.PHONY: test-helm
-test-helm: setup ## install, upgrade and roll back the Helm chart on a real API server, and start its pods as processes in network namespaces (as root)
-	@scripts/bootstrap.sh iproute2
-	@scripts/tool.sh helm version --short
-	@scripts/tool.sh --path etcd >/dev/null
-	@scripts/tool.sh kube-apiserver --version
-	scripts/test.sh program helm ./test/helm -timeout $(TEST_TIMEOUT) -exec 'unshare --net' -helm.pods
+# $(call in_sandbox,MODE) has go test run a package beside a private Docker engine or Kubernetes node.
+in_sandbox = -timeout $(TEST_TIMEOUT) -exec '$(CURDIR)/test/sandbox/run.sh $(1)'
+
+.PHONY: test-docker
+test-docker: setup-test setup-console ## run the image of bin/packages and the manual's commands in a private Docker engine (as root)
+	scripts/test.sh uncached docker ./test/image $(call in_sandbox,docker)
+
+.PHONY: test-kubernetes
+test-kubernetes: setup ## install, upgrade from LAST_RELEASE, roll back and scale the Helm chart under a private kubelet (as root)
+	last=$$(scripts/build-commit.sh $(LAST_RELEASE)); \
+	  scripts/test.sh uncached kubernetes ./test/helm $(call in_sandbox,kubernetes) -run TestCluster \
+	  -helm.last-commit=$(LAST_RELEASE) -helm.last-program="$$last"
+	scripts/test.sh uncached kubernetes-ipv6 ./test/helm $(call in_sandbox,kubernetes-ipv6) -run TestIPv6
+
+.PHONY: test-arm64
+test-arm64: setup ## run the packages of make package ARCH=arm64 under QEMU, also in one cluster with those for amd64 (as root)
+	@scripts/bootstrap.sh iproute2 python3 python3-httptools qemu-user skopeo
+	@scripts/unpack-servers.sh redis-tools
+	test/deploy/arm64.sh
+	test/deploy/arm64-corpus.sh
+	ARION_BIN=test/deploy/arion-arm64.sh scripts/test.sh program arm64-stored ./test/released -timeout $(TEST_TIMEOUT) -run TestStoredDataOpens
 
 .PHONY: test-install
 test-install: setup ## try make run and go install of the last commit in a fresh Debian 13 tree (as root); INSTALL_TESTS=1 adds make test

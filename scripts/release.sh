@@ -8,7 +8,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-stages=(build failover upgrade compare stored migration engine clients published package image machines helm faults splits spared asan source ci)
+stages=(build failover upgrade compare stored migration engine clients published package docker machines kubernetes arm64 faults splits spared asan source ci)
 # The arguments of make for each stage that tests the program.
 declare -A targets=(
   [failover]='test-failover LINK=static'
@@ -20,9 +20,10 @@ declare -A targets=(
   [clients]=test-clients
   [published]='test-published NEWEST=1 WHEELS=bin/packages'
   [package]=test-deb
-  [image]=test-image
+  [docker]=test-docker
   [machines]=test-machines
-  [helm]=test-helm
+  [kubernetes]=test-kubernetes
+  [arm64]=test-arm64
   [faults]='chaos-faults LINK=static'
   [splits]='chaos-splits LINK=static'
   [spared]=test-spared
@@ -33,6 +34,7 @@ declare -A targets=(
 declare -A variables=(
   [upgrade]='LAST_RELEASE EARLIER_RELEASES'
   [compare]=LAST_RELEASE
+  [kubernetes]=LAST_RELEASE
   [faults]='ARION_SEED CHAOS_INCREMENTS CHAOS_RUN CHAOS_SHARD_MB CHAOS_TIME'
   [splits]='ARION_SEED CHAOS_RUN CHAOS_SPLITS'
   [source]=INSTALL_TESTS

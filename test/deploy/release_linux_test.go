@@ -136,8 +136,8 @@ func TestReleaseStampsHoldForOneProgramAndCommit(t *testing.T) {
 	tier.NeverRace(t, "drives other processes")
 	c := newCheckout(t)
 	for _, change := range []string{":", "echo >bin/static/arion", "rm -r bin/packages", "git commit --amend -m new"} {
-		require.NotContains(t, c.passes(change+"; scripts/release.sh helm"), "To release")
-		require.Equal(t, []string{"released", "release-files", "test-helm"}, c.made(), change)
+		require.NotContains(t, c.passes(change+"; scripts/release.sh kubernetes"), "To release")
+		require.Equal(t, []string{"released", "release-files", "test-kubernetes"}, c.made(), change)
 	}
 	for _, change := range []string{"echo >bin/static/arion", "git commit --amend -m newer", "touch stray"} {
 		c.fails("on_test_asan='"+change+"' scripts/release.sh asan", "its result does not count")
@@ -147,7 +147,7 @@ func TestReleaseStampsHoldForOneProgramAndCommit(t *testing.T) {
 func TestReleaseGivesItsProgramToStagesAndRunsCIOnce(t *testing.T) {
 	tier.NeverRace(t, "drives other processes")
 	c := newCheckout(t)
-	c.passes(`on_test_helm='test $$SKIPS = release && cmp $$ARION_BIN bin/static/arion' scripts/release.sh helm`)
+	c.passes(`on_test_kubernetes='test $$SKIPS = release && cmp $$ARION_BIN bin/static/arion' scripts/release.sh kubernetes`)
 	c.fails("on_test=false scripts/release.sh ci", "the stage ci has failed")
 	c.passes(".ci/run; echo a full disk >.build/release/ci.cause")
 	c.passes("on_test=false scripts/release.sh ci")
@@ -158,10 +158,10 @@ func TestReleaseFromTwoTerminals(t *testing.T) {
 	c := newCheckout(t)
 	// Each of these two stages can end only while the other runs.
 	c.passes(`mkfifo .build/meeting
-		on_test_helm='timeout 120 cat .build/meeting' scripts/release.sh helm &
+		on_test_kubernetes='timeout 120 cat .build/meeting' scripts/release.sh kubernetes &
 		on_test_asan='timeout 120 tee .build/meeting' scripts/release.sh asan
 		wait $!`)
-	require.ElementsMatch(t, []string{"released", "release-files", "test-helm", "test-asan"}, c.made())
+	require.ElementsMatch(t, []string{"released", "release-files", "test-kubernetes", "test-asan"}, c.made())
 	c.passes("on_test_failover='! flock --shared --nonblock .build/release/lock true' scripts/release.sh failover")
 }
 
