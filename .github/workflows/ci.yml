@@ -30,3 +30,10 @@ jobs:
     with:
       arguments: ${{ matrix.targets }} SKIPS=ci
       go: ${{ matrix.go }}
+
+  # Real arm64 processors order memory accesses more weakly than the emulator of make test-arm64.
+  arm64:
+    uses: ./.github/workflows/make.yml
+    with:
+      arguments: test SKIPS=ci
+      runner: ubuntu-24.04-arm

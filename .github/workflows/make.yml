@@ -12,13 +12,17 @@ on:
         description: Which Go of scripts/versions.sh to use, oldest or newest
         type: string
         default: oldest
+      runner:
+        description: The runner, which determines the architecture
+        type: string
+        default: ubuntu-24.04
 
 permissions:
   contents: read
 
 jobs:
   make:
-    runs-on: ubuntu-24.04
+    runs-on: ${{ inputs.runner }}
     timeout-minutes: 240
     container:
       # If this Go is not of the wanted series, it fetches that one.
