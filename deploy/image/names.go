@@ -21,13 +21,13 @@ func annotations(shortName string) (map[string]string, error) {
 	}
 	fullName := tag.Name()
 	if tag.RegistryStr() == name.DefaultRegistry {
-		fullName = strings.TrimPrefix(fullName, "index.") // as containerd spells it
+		fullName = strings.TrimPrefix(fullName, "index.") // containerd uses docker.io, not index.docker.io
 	}
 	return map[string]string{"org.opencontainers.image.ref.name": shortName, fullNameKey: fullName}, nil
 }
 
-// addNamed adds an image to a layout, so that both of Docker's image stores find it by its name. The containerd store
-// looks up the full name in the index, and the classic store reads only manifest.json.
+// addNamed adds an image to an OCI layout so that both of Docker's image stores can find it by name. The
+// containerd store looks up the full name in the index, while the classic store reads only manifest.json.
 func addNamed(index layout.Path, image v1.Image, shortName string) error {
 	names, err := annotations(shortName)
 	if err != nil {
