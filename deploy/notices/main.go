@@ -27,7 +27,7 @@ func main() {
 	var from origin
 	flag.StringVar(&from.sysroot, "sysroot", "", "directory with the Debian packages of a cross-compiled program")
 	flag.StringVar(&from.conda, "conda", "", "directory of conda-forge's RocksDB, if the program has that one")
-	sbom := flag.String("sbom", "", "CycloneDX file to which the components other than Go modules are added")
+	sbom := flag.String("sbom", "", "CycloneDX file to add the non-Go components to")
 	flag.Parse()
 	if flag.NArg() != 3 {
 		log.Fatal("usage: notices [--conda DIRECTORY] [--sysroot DIRECTORY] [--sbom FILE] CHECKOUT PROGRAM OUTPUT")

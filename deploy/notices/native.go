@@ -89,7 +89,7 @@ func otherComponents(packages []goPackage, from origin) ([]component, error) {
 		return nil, err
 	}
 	authorities, err := debianComponent("", "/usr/share/ca-certificates/mozilla", "MPL-2.0")
-	authorities.note = "These are Mozilla's certificate authorities. Only the container images have them."
+	authorities.note = "These are Mozilla's CA certificates. They are included only in the container images."
 	return append(all, lua, authorities), err
 }
 
@@ -100,7 +100,7 @@ func checkLinked(flags []string) error {
 		name = strings.TrimSuffix(strings.TrimPrefix(name, ":lib"), ".a")
 		known := slices.ContainsFunc(libraries, func(l library) bool { return l.name == name })
 		if isLibrary && !known && !slices.Contains(describedElsewhere, name) {
-			return fmt.Errorf("unknown licence: add the library of %s to deploy/notices/native.go", flag)
+			return fmt.Errorf("unknown licence: add the library linked by %s to deploy/notices/native.go", flag)
 		}
 	}
 	return nil
