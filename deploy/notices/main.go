@@ -1,5 +1,5 @@
-// Command notices writes the licences and notices of all that a build of Arion contains. It fails if a library has a
-// licence that is not known to allow this use. scripts/notices.sh runs it.
+// Command notices writes the licences and notices of all third-party components in an Arion build. It fails
+// if a library's licence is not on the allowed list. It is run by scripts/notices.sh.
 package main
 
 import (
@@ -10,13 +10,13 @@ import (
 	"slices"
 )
 
-// A component is a library, or data, that others have made.
+// A component is a third-party library or data set.
 type component struct {
 	name     string
 	version  string
 	kind     string   // the type and namespace of its package URL, such as deb/debian
 	licences []string // SPDX expressions
-	source   string   // where its source code is
+	source   string   // where to get its source code
 	note     string
 	files    []string // the paths of its licences and notices
 }

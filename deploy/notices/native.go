@@ -14,15 +14,16 @@ const (
 	gccLicence     = "GPL-3.0-or-later WITH GCC-exception-3.1"
 )
 
-// A library is written in C or C++. Its licence is stated here, since Debian's copyright files also cover programs
-// and build scripts that are not linked.
+// A library describes a linked C or C++ library. Its licence is hard-coded, because Debian's copyright files
+// also cover programs and build scripts that are not linked into Arion.
 type library struct {
-	name    string // as in the linker's flag -l
+	name    string // the name used with the linker's -l flag
 	licence string
-	common  string // the file in commonLicences to which its copyright file refers
+	common  string // the file in commonLicences that its copyright file refers to
 	note    string
 
-	// The package of conda-forge that may replace Debian's, and its source code with %s for the version.
+	// conda is the conda-forge package that may be used instead of Debian's. condaSource is the URL of its
+	// source code, with %s in place of the version.
 	conda, condaSource string
 }
 
@@ -50,7 +51,8 @@ var libraries = []library{
 	},
 }
 
-// describedElsewhere are the parts of glibc, and Lua, which is built from its source code.
+// describedElsewhere lists linked libraries that need no entry in libraries: the parts of glibc, and Lua,
+// which is built from source.
 var describedElsewhere = []string{"m", "dl", "pthread", "lua5.4"}
 
 const rocksDBNote = `RocksDB offers a choice of two licences, and is used under Apache-2.0. It contains code of LevelDB,
@@ -61,7 +63,8 @@ const glibcNote = `This is the GNU C Library, which is linked statically. To lin
 that version and run scripts/build-static.sh in Arion's source code, https://github.com/arionkv/arion,
 at the commit that "arion version" prints.`
 
-// otherComponents returns what is not written in Go. A program without servers has no native libraries.
+// otherComponents returns the components that are not written in Go. A client-only build has no native
+// libraries.
 func otherComponents(packages []goPackage, from origin) ([]component, error) {
 	var all []component
 	var flags []string
@@ -93,7 +96,7 @@ func otherComponents(packages []goPackage, from origin) ([]component, error) {
 	return append(all, lua, authorities), err
 }
 
-// checkLinked fails if the linker's flags name a library that this file does not describe.
+// checkLinked returns an error if the linker flags include a library that is not listed in this file.
 func checkLinked(flags []string) error {
 	for _, flag := range flags {
 		name, isLibrary := strings.CutPrefix(flag, "-l")
@@ -106,7 +109,8 @@ func checkLinked(flags []string) error {
 	return nil
 }
 
-// component describes the installed library. The texts are always Debian's, since conda-forge installs only some.
+// component returns the component for the installed library. The licence texts always come from Debian,
+// because conda-forge installs only some of them.
 func (l library) component(from origin) (component, error) {
 	archive, err := l.archive(from)
 	if err != nil {
@@ -139,7 +143,8 @@ func (l library) archive(from origin) (string, error) {
 	return filepath.Clean(path), err
 }
 
-// condaVersion returns the version of an installed package, whose record is called NAME-VERSION-BUILD.json.
+// condaVersion returns the version of an installed conda package, taken from the name of its metadata file,
+// NAME-VERSION-BUILD.json.
 func condaVersion(conda, name string) (string, error) {
 	records, err := os.ReadDir(filepath.Join(conda, "conda-meta"))
 	if err != nil {
