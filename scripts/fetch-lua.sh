@@ -23,11 +23,12 @@ fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# download URL fetches the sources, and checks that they are the pinned ones. apt knows the system's proxy.
+# download URL fetches the sources and verifies their checksum. It prefers apt's helper, which uses the
+# system's proxy settings.
 download() {
   rm -f "$work/lua.tar.gz"
   if [[ -x /usr/lib/apt/apt-helper ]]; then
-    ((EUID != 0)) || chown _apt "$work" # as whom apt downloads
+    ((EUID != 0)) || chown _apt "$work" # apt downloads as this user
     /usr/lib/apt/apt-helper -qq -o Acquire::Retries=0 -o Acquire::http::Timeout=15 \
       download-file "$1" "$work/lua.tar.gz" || return
   else
@@ -48,7 +49,7 @@ from_debian() {
 
 echo "fetching Lua $version"
 mkdir -p .build
-# Debian drops a release once it has a newer one. Lua's own site keeps them all.
+# Debian removes a release once it has a newer one, so fall back to lua.org, which keeps all releases.
 if ! from_debian && ! download "https://www.lua.org/ftp/lua-$version.tar.gz"; then
   touch "$failed"
   exit 1

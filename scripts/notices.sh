@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Writes LICENSE and THIRD-PARTY-NOTICES.txt for a program that was built from this checkout, either by
-# build-static.sh or without cgo. It fails if a library has an unknown licence.
+# Writes LICENSE and THIRD-PARTY-NOTICES.txt for a binary built from this checkout, either by build-static.sh
+# or without cgo. Fails if a library has an unknown licence.
 #
-#   notices.sh PROGRAM DIRECTORY [SBOM]    a CycloneDX file gains the components other than Go modules
-#   ROCKSDB=VERSION|system                 as it was for build-static.sh
+#   notices.sh PROGRAM DIRECTORY [SBOM]    SBOM is a CycloneDX file to add the non-Go components to
+#   ROCKSDB=VERSION|system                 the same value that was given to build-static.sh
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 source "$root/scripts/versions.sh"

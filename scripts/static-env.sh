@@ -4,9 +4,9 @@
 # cross-compile on amd64.
 source scripts/versions.sh
 
-# RocksDB's archive needs those of the compression libraries.
+# The static RocksDB library needs the static compression libraries.
 scripts/bootstrap.sh ca-certificates libbz2-dev liblz4-dev libsnappy-dev libzstd-dev zlib1g-dev
-# What is handed to others never has a Lua with known faults.
+# Distributed builds always use the pinned Lua, because the system's may have known bugs.
 scripts/fetch-lua.sh
 if is_cross "${static_arch:-}"; then
   if [[ $static_arch != arm64 || ${ROCKSDB:-system} != system ]]; then
@@ -22,13 +22,15 @@ if is_cross "${static_arch:-}"; then
   export CGO_LDFLAGS+=" -B$sysroot/usr/lib/gcc/aarch64-linux-gnu/$($CXX -dumpversion)"
 elif [[ ${ROCKSDB:-} != system ]]; then
   rocksdb_prefix=$(scripts/fetch-rocksdb.sh "${ROCKSDB:-$rocksdb_release}")
-  # Only these two archives are taken from there. Without --no-relax, GNU ld 2.40 misdirects calls within them.
+  # Link only these two archives from the conda prefix. Without --no-relax, GNU ld 2.40 gives some calls
+  # inside them the wrong target.
   mkdir -p "$rocksdb_prefix/archives"
   ln -sf "$rocksdb_prefix/lib/librocksdb.a" "$rocksdb_prefix"/lib/gcc/*/*/libstdc++.a "$rocksdb_prefix/archives"
   export CGO_CPPFLAGS="-isystem $rocksdb_prefix/include" CGO_LDFLAGS="-L$rocksdb_prefix/archives -Wl,--no-relax"
 fi
 export GOTOOLCHAIN=go$go_release CGO_ENABLED=1
 
-# netgo and osusergo have Go look up hosts and users itself: glibc would load libraries for that.
+# netgo and osusergo make Go resolve hosts and users itself, because glibc would load shared libraries to do
+# so.
 static_tags=static,netgo,osusergo
 static_ldflags='-linkmode external -extldflags -static'

@@ -31,8 +31,8 @@ version=${versions[$name]:-}
 shift
 dir=$root/.build/tools/$name-$version
 
-# conda-forge has the tools ready. Building one takes minutes, except for gotestsum and govulncheck.
-# -trimpath: as in make build, with which the tools share the standard library.
+# Prefer conda-forge's prebuilt binaries, because building a tool takes minutes (except for gotestsum and
+# govulncheck). Build with -trimpath, as make build does, to share the compiled standard library.
 install() {
   if [[ $name != gotestsum && $name != govulncheck ]] && command -v micromamba >/dev/null; then
     micromamba create --yes --quiet --prefix "$dir" --channel conda-forge "${conda_packages[$name]:-$name}=$version"

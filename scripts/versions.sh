@@ -1,24 +1,27 @@
 # shellcheck shell=bash disable=SC2034
-# The versions that Arion is tested and released with. Other scripts read this file with `source`.
+# The dependency versions that Arion is tested and released with. Other scripts source this file.
 
 go_oldest=1.26.8
 go_newest=1.27.5
-# The module sums of the oldest Go for Linux, which a system's Go may be too old to check.
+# The module checksums of the oldest Go toolchain for Linux. The system's Go may be too old to verify the
+# download itself.
 go_oldest_sum_amd64='h1:ZOmGe1OnfREDMIdb1Qi4G9JSuDPBLGExZMQ4nis1RXM='
 go_oldest_sum_arm64='h1:sYL/O6MqS68ML0kjsQ36WoYIpJqkw60TxizWUYUKQMc='
 
-# What the packages, the images and the wheel are built with. deploy/docker/Dockerfile repeats the version of Go.
+# The Go version used for the packages, the images and the wheel. Keep deploy/docker/Dockerfile in sync with
+# it.
 go_release=$go_oldest
-# From conda-forge, since Debian builds its RocksDB with assertions. Run `make test-rocksdb ROCKSDB=VERSION` before
-# you change it.
+# RocksDB comes from conda-forge, because Debian's build has assertions enabled. Run `make test-rocksdb
+# ROCKSDB=VERSION` before changing the version.
 rocksdb_release=11.8.1
-# The number of conda-forge's build of it, and the C++ library that it is linked with.
+# conda-forge's build number for that RocksDB version, and the version of the C++ library that it is linked
+# with.
 rocksdb_release_build=1
 libstdcxx_release=16.2.0
 lua_release=5.4.9
 lua_release_sha256=2335b6c582a52654f94612bf10d2f4672805d05329aa6568b1d8cd9e5c6fb8e6
 
-# go_series prints the first two numbers of the version of the Go on the PATH, such as 1.26.
+# go_series prints the major and minor version of the Go on PATH, such as 1.26.
 go_series() { go env GOVERSION | sed -E 's/^[^0-9]*([0-9]+\.[0-9]+).*/\1/'; }
 
 # is_cross ARCH succeeds if ARCH is neither empty nor this machine's architecture.
