@@ -8,10 +8,10 @@ priority: optional
 maintainer: ${MAINTAINER}
 description: |
   Replicated key-value store
-  Arion keeps records on several servers, answers while one of them is down, and
+  Arion stores records on several servers, stays available if one fails, and
   speaks HTTP, Thrift, and the protocols of Apache Pegasus, Aerospike, Oxia, IKV
-  and Redis. The package has the program, two services, which are not started by
-  themselves, and their settings in /etc/arion.
+  and Redis. The package contains the program, two services, which are not
+  started automatically, and their settings in /etc/arion.
 homepage: https://github.com/arionkv/arion
 license: Apache-2.0
 contents:
