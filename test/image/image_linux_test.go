@@ -58,7 +58,7 @@ func testWithoutOptions(t *testing.T) {
 	cleanEngine(t)
 	c := start(t, container{name: "arion", ip: firstIP, options: published})
 	require.Equal(t, "OK\n", run(t, "redis-cli", "-p", "34801", "SET", "k", "v"), "healthy means that tables serve")
-	awaitLog(t, c.name, "^This cluster is open.*needs --remote-admin")
+	awaitLog(t, c.name, "^This cluster is open.*requires --remote-admin")
 	require.ElementsMatch(t, clientPorts, c.openPorts(t))
 
 	runGuides(t, "127.0.0.1", recordGuides)
