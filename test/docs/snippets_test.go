@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/tier"
 )
 
 var goBlock = regexp.MustCompile("(?s)```go\n(.*?)```")
@@ -37,7 +38,6 @@ import (
 	"github.com/arionkv/arion/client/embedded"
 	"github.com/arionkv/arion/client/typed"
 	"github.com/arionkv/arion/kv/bins"
-	"github.com/arionkv/arion/test/tier"
 )
 
 var (
