@@ -22,8 +22,8 @@ func Topics() []Topic {
 	return []Topic{
 		{"records", "get, set, del, incr, their batch forms, transactions", []string{"Records"}},
 		{"scans", "list, count and query records; indexes", []string{"Scans"}},
-		{"data", "import, export, copy from other stores, follow changes", []string{"Data in bulk"}},
-		{"models", "tables of the models bins and ordered", []string{"Tables of the model bins", "Ordered tables"}},
+		{"data", "import, export, copy from other stores, follow changes", []string{"Bulk data"}},
+		{"models", "tables with the bins or ordered model", []string{"Tables with the bins model", "Ordered tables"}},
 		{"tables", "create and drop tables; their settings, load and shards", []string{"Tables", "Shards"}},
 		{"backups", "back up, restore, and duplicate to other clusters", []string{"Backups", "Other clusters"}},
 		{"operations", "drain, add and remove nodes; jobs; upgrades", []string{"Cluster"}},

@@ -142,8 +142,9 @@ func describeRecovery(preview string, shards int, people bool) (radius string, n
 		notes = append(notes, strings.Join(strings.Fields(line), " "))
 	}
 	switch {
-	case people && len(notes) == 2 && shards == 1:
-		return notes[0], notes[1:]
+	case people && shards == 1 && len(notes) > 1:
+		closing := len(notes) - 1
+		return strings.Join(notes[:closing], " "), notes[closing:]
 	case !people || len(notes) <= 2:
 		return strings.Join(notes, " "), nil
 	}

@@ -162,7 +162,7 @@ func unfinished(ctx context.Context, c *cli.Run, name string, err error) error {
 		if t := findLiveTable(ctx, c, name); t != nil {
 			return &cli.Refusal{Exit: cli.ExitInDoubt, Code: "UNFINISHED", What: "create table " + cli.Quoted(name),
 				Cause: fmt.Sprintf(
-					"the table is %s, and not all of its replicas are running yet; creation continues in the background", t.Status),
+					"the table has status %s, and some replicas are not running yet; creation continues in the background", t.Status),
 				Try: "table list -s all shows when it is available, and table show " + cli.Quoted(name) + " shows its replicas"}
 		}
 	}
