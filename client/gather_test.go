@@ -104,7 +104,7 @@ func TestCancelDoesNotOutliveItsEffect(t *testing.T) {
 
 func TestEachWayForThenAsyncToFail(t *testing.T) {
 	for want, step := range map[string]func(int) *Deferred[string]{
-		"no Deferred":       func(int) *Deferred[string] { return nil },
+		"nil Deferred":      func(int) *Deferred[string] { return nil },
 		"panic in callback": func(int) *Deferred[string] { panic("oops") },
 		errTest.Error():     func(int) *Deferred[string] { return Fail[string](errTest) },
 	} {

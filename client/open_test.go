@@ -28,7 +28,7 @@ func TestOpenSaysThatNoMetaServerAnswers(t *testing.T) {
 		s.Meta(0).Stop()
 		_, err := client.Open(t.Context(), s.Metas()[:1], client.WithDialer(s.net.Dial))
 		require.ErrorIs(t, err, client.ErrUnavailable)
-		require.Regexp(t, "^open client: no meta server can be reached: meta "+s.Metas()[0]+": .*refused", err.Error())
+		require.Regexp(t, "^open client: no meta server can be reached: meta server "+s.Metas()[0]+": .*refused", err.Error())
 	})
 }
 
@@ -43,7 +43,7 @@ func TestInvalidArgumentNamesItsCause(t *testing.T) {
 			errOf(s.tab.Txn(b("h")).If(numeric).Then(client.GetMutation(nil)).Commit(ctx)),
 		} {
 			require.ErrorIs(t, err, client.ErrInvalidArgument)
-			require.Regexp(t, "invalid argument: (the value|a check).* integer", err.Error())
+			require.Regexp(t, "invalid argument: (the value|a numeric check).* integer", err.Error())
 		}
 	})
 }

@@ -193,7 +193,7 @@ func TestChangesByFilterRefuseWhatTheyWouldIgnore(t *testing.T) {
 		for cause, err := range map[string]error{
 			"needs a filter": errOf(s.tab.DeleteWhere(ctx, client.Query{Scan: true}, o)),
 			"negative":       errOf(s.tab.DeleteWhere(ctx, client.Query{Where: "n = 0", Scan: true, Limit: -1}, o)),
-			"no fields":      errOf(s.tab.DeleteWhere(ctx, client.Query{Where: "n = 0", Fields: []string{"n"}}, o)),
+			"return fields":  errOf(s.tab.DeleteWhere(ctx, client.Query{Where: "n = 0", Fields: []string{"n"}}, o)),
 			"only Set": errOf(s.tab.UpdateWhere(ctx, client.Query{Where: "n = 0"}, client.Update{If: "a = 1"},
 				o)),
 			"no checks":                errOf(s.tab.BatchDelIf(ctx, keys)),

@@ -49,7 +49,8 @@ func TestSlowNode(t *testing.T) {
 	require.Empty(t, found(100, 90, 60))
 	require.Empty(t, found(0, 0, 0), "no node stands out")
 	require.Equal(t, []Finding{{Severity: Warning, Subject: "node 2", What: "its writes are slow",
-		Evidence: "the median takes up to 128ms, on other nodes up to 2ms", Next: "slow_log"}}, found(100, 90, 10))
+		Evidence: "the median latency is up to 128ms, compared with up to 2ms on other nodes", Next: "slow_log"}},
+		found(100, 90, 10))
 }
 
 func TestLateNode(t *testing.T) {
@@ -138,7 +139,8 @@ func TestMedianBeyondTheHistogram(t *testing.T) {
 	require.Empty(t, Findings(before, now), "neither stands out")
 
 	told(t, &now.Nodes[1].Server, count, allWithin("0.001"), allWithin("+Inf"))
-	requireFindings(t, []string{"warning|node n1|reads are slow|several seconds, on other nodes up to 1ms"}, Findings(before, now))
+	requireFindings(t, []string{"warning|node n1|reads are slow|several seconds, compared with up to 1ms on other " +
+		"nodes"}, Findings(before, now))
 }
 
 // A percentile of a table is that of all its requests, not the worst of its nodes' percentiles.

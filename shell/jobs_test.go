@@ -36,7 +36,8 @@ func TestJobs(t *testing.T) {
 			"ERR_INVALID_STATE")}, 0, []string{"no compaction", "automatic compactions"}},
 		{"compact start temp", "START_MANUAL_COMPACT", &admin.StartAppManualCompactResponse{Err: refused(
 			"ERR_SERVICE_NOT_ACTIVE")}, 1, []string{"ERR_SERVICE_NOT_ACTIVE", "does not support"}},
-		{"detect_hotkey -a 1 -p 0 -c start", "RPC_DETECT_HOTKEY", &admin.DetectHotkeyResponse{Err: ok()}, 0, []string{"ask with: detect_hotkey -a 1 -p 0"}},
+		{"detect_hotkey -a 1 -p 0 -c start", "RPC_DETECT_HOTKEY", &admin.DetectHotkeyResponse{Err: ok()}, 0,
+			[]string{"result with: detect_hotkey -a 1 -p 0"}},
 		{"detect_hotkey -a 1 -p 0 -c query -o json", "RPC_DETECT_HOTKEY", &admin.DetectHotkeyResponse{Err: ok(), HotkeyResult_: &key}, 0, []string{`"hot_key":"user1"`}},
 		{"detect_hotkey -a 1 -p 0 -c query", "RPC_DETECT_HOTKEY", &admin.DetectHotkeyResponse{Err: refused("ERR_BUSY"), ErrHint: &hint}, command.ExitBusy, []string{hint}},
 		{"shard add 1.0 127.0.0.1:9999", "PROPOSE_BALANCER", &admin.ConfigurationBalancerResponse{Err: ok()}, 0, []string{"have accepted"}},

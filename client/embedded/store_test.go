@@ -346,7 +346,7 @@ func TestFirstCopyIsBeingMade(t *testing.T) {
 	dir := t.TempDir()
 	w, r := openTest(t, dir)
 	_, err := OpenReadOnly(dir)
-	require.ErrorContains(t, err, "being created")
+	require.ErrorContains(t, err, "still being made")
 	require.NoError(t, w.mark("cursor", 5))
 	complete, err := OpenReadOnly(dir)
 	require.NoError(t, err)

@@ -85,7 +85,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		{want: errInvalid, line: "DELETE records//b", says: "empty segment"},
 		{want: errInvalid, line: "DELETE records/a", says: "all=true"},
 		{want: errInvalid, line: "DELETE records", says: "requires a hash_key"},
-		{want: errMethod, line: "DELETE count", says: "takes GET"},
+		{want: errMethod, line: "DELETE count", says: "supports GET"},
 		{want: errInvalid, line: "DELETE record?hash_key=a", says: "sort_key is missing"},
 		{want: errInvalid, line: "DELETE records/a/b?sort_key=c", says: "both"},
 		{want: errInvalid, line: "DELETE records/a/b", body: "{}", says: "no body"},
@@ -105,7 +105,8 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		{want: errInvalid, line: "PUT records/a/b", headers: []string{"If-None-Match", `"1"`}, says: "If-None-Match"},
 		{want: errInvalid, line: "PUT records/a/b", headers: []string{"If-Unmodified-Since", "yesterday"}, says: "If-Match"},
 		{want: errInvalid, line: "PUT " + inQuery("", "b"), headers: []string{"If-Match", "*"}, says: "not empty"},
-		{want: errInvalid, line: "PUT records/a/b", body: "x", headers: []string{"Content-Range", "bytes 0-0/4"}, says: "whole"},
+		{want: errInvalid, line: "PUT records/a/b", body: "x", headers: []string{"Content-Range", "bytes 0-0/4"},
+			says: "in full"},
 		{want: errEncoding, line: "PUT records/a/b", body: "x", headers: []string{"Content-Encoding", "gzip"}, says: "gzip"},
 		{want: errTooLarge, line: "PUT records/a/b", body: strings.Repeat("x", 1<<20+1), says: "replica.max_value_size"},
 	} {

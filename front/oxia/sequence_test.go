@@ -30,7 +30,7 @@ func TestSequenceWithSeveralParts(t *testing.T) {
 	for i, q := range []*wire.WriteRequest{add(3), add(1, 7), add(2)} {
 		require.Equal(t, want[i], c.write(q).Puts[0].GetKey())
 	}
-	require.ErrorContains(t, c.try(add(1, math.MaxUint64)), `the sequence "x" cannot go on`)
+	require.ErrorContains(t, c.try(add(1, math.MaxUint64)), `the sequence "x" cannot continue`)
 	conditional := add(1, 1)
 	conditional.Puts[0].ExpectedVersionId = new(int64(-1))
 	require.Equal(t, wire.Status_UNEXPECTED_VERSION_ID, c.write(conditional).Puts[0].Status)

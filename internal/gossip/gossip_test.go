@@ -147,7 +147,7 @@ func TestTooLongEndpoint(t *testing.T) {
 	long := make([]byte, 255)
 	_, err := Open(Options{Endpoint: &arion.NodeEndpoint{NodeID: 1, Version: string(long), Zone: string(long), RPCAddress: "a:1"},
 		BindAddr: "127.0.0.1:0"})
-	require.ErrorContains(t, err, "at most 512")
+	require.ErrorContains(t, err, "the limit is 512")
 }
 
 func TestGhostsAndGaps(t *testing.T) {

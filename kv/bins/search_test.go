@@ -68,7 +68,7 @@ func TestIndexByContextAndExpression(t *testing.T) {
 
 	for want, x := range map[string]Index{
 		"bins only":    {Type: ParticleInteger, Expression: string(pack(list(69)))},
-		"the type":     {Type: ParticleString, Expression: twice.Expression},
+		"indexed type": {Type: ParticleString, Expression: twice.Expression},
 		"either":       {Bin: "b", Type: ParticleInteger, Expression: twice.Expression},
 		"not a path":   {Bin: "b", Type: ParticleInteger, Context: "\x91"},
 		"nothing else": {Of: Members},

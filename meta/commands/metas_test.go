@@ -47,7 +47,7 @@ func TestAdditionIsCancelledBesideADeadVoter(t *testing.T) {
 	l.Says("meta.add " + l.Address(4))
 	require.Regexp(t, "voting leader\n.* voting follower\n.* voting silent\n.* joining -\n$", l.Says("meta.list"))
 
-	l.Refuses("meta.remove 3", "cannot go from voting to leaving now")
+	l.Refuses("meta.remove 3", "cannot change from voting to leaving now")
 	l.Says("meta.remove " + l.Address(4))
 	require.Equal(t, catalog.MetaLeaving, l.Catalog.Meta(4).State)
 }

@@ -163,7 +163,7 @@ func TestEmptyServerWaitsForTheRepairDelayInForce(t *testing.T) {
 	l.Must(&catalog.RegisterNode{Node: catalog.Node{ID: 9, RPCAddress: metatest.Address(1), RegisteredUnixSec: l.Time.Unix()}})
 
 	l.Time = l.Time.Add(time.Hour - time.Second)
-	require.Contains(t, l.Says("node.refused"), "after the repair delay, 1h0m0s")
+	require.Contains(t, l.Says("node.refused"), "after the repair delay of 1h0m0s")
 	l.Time = l.Time.Add(time.Second)
 	require.Equal(t, "no replica server is refused", l.Says("node.refused"))
 }

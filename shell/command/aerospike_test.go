@@ -100,7 +100,7 @@ func TestAerospikeCopyWithRefusalsFailsAtItsEnd(t *testing.T) {
 		server.info[fmt.Sprint("sindex-create:namespace=temp;indexname=i", i)] = "FAIL:4:no bin"
 	}
 	text := s.ends(ExitFailed, "copy_aerospike --set users "+server.replaceNodes(s))
-	require.Contains(t, text, "11 refused")
+	require.Contains(t, text, "11 rejected")
 	require.Equal(t, 10, strings.Count(text, "no bin"), "only the first are named")
 
 	scans, _ := server.received()

@@ -55,7 +55,7 @@ func TestLoadsAndSwapsWaitForIndexes(t *testing.T) {
 			ready := s.buildsFor(10 * time.Second)
 			out := s.ok(line)
 			require.Equal(t, !waits, time.Now().Before(ready))
-			require.Equal(t, !waits, strings.Contains(out, "temp/by_status fail until it is ready"), out)
+			require.Equal(t, !waits, strings.Contains(out, "temp/by_status will fail until it is ready"), out)
 		})
 	}
 }

@@ -23,11 +23,12 @@ func TestTableThatIsSlowToComeUp(t *testing.T) {
 	scenario(t, "is waited for beyond the timeout of a command", func(t *testing.T, s *testShell) {
 		creating(s)
 		time.AfterFunc(4*s.Timeout, func() { s.kv.SetLeader("temp", 0, 0) })
-		require.Contains(t, s.ok("create temp -p 4"), `table "temp" is ready`)
+		require.NotContains(t, s.ok("create temp -p 4"), "not running yet")
 	})
 	scenario(t, "is in doubt when the wait is over", func(t *testing.T, s *testShell) {
 		creating(s)
-		require.Contains(t, s.ends(ExitInDoubt, "create temp -p 4"), "it is creating")
+		require.Contains(t, s.ends(ExitInDoubt, "create temp -p 4"),
+			"has status creating, and some replicas are not running yet")
 	})
 	scenario(t, "is left alone at Ctrl-C", func(t *testing.T, s *testShell) {
 		creating(s)

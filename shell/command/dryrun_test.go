@@ -35,8 +35,9 @@ func TestDryRunFindsWhatTheServersWouldRefuse(t *testing.T) {
 			"node forget nonsense": "no node has", "node replace " + node0: "is not waiting", "node forget 0a": "is alive",
 			"node move_to_disk " + node0 + " temp.0 ssd9": "no disk", "node move_to_disk " + node0 + " temp.1 ssd1": "no replica of",
 			"node remove_disk " + node0 + " ssd9": "no disk", "cluster add_meta nonsense": "not an address",
-			"cluster remove_meta b:1": "no meta server has", "cluster finalize": "b:1 does not", "table replicas temp 9": "1 to 5",
-			"create new -r 9": "1 to 5", "create temp -p 8": "exists with 4", "create temp -p 4 -f": "exists with 4",
+			"cluster remove_meta b:1": "no meta server has", "cluster finalize": "b:1 is not responding or does not",
+			"table replicas temp 9": "1 to 5",
+			"create new -r 9":       "1 to 5", "create temp -p 8": "exists with 4", "create temp -p 4 -f": "exists with 4",
 		} {
 			assert.Contains(t, s.ends(ExitFailed, line+" --dry-run"), cause, line)
 		}

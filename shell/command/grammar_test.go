@@ -125,7 +125,7 @@ func TestNothingTypedIsDropped(t *testing.T) {
 
 		cursor := " --cursor " + s.object("scan d --limit 1")["cursor"].(string)
 		s.rejects(map[string]string{
-			"scan u" + cursor:                                         "another hash key",
+			"scan u" + cursor:                                         "a different hash key",
 			"scan d --below a" + cursor:                               "a different range",
 			"scan d --prefix c" + cursor:                              "different value filter",
 			"scan d --reverse" + cursor:                               "another direction",

@@ -113,7 +113,7 @@ func TestMistakesInExpressionsAreLocatedAndSendNothing(t *testing.T) {
 			"count '' --where 'a = 1'":                           "hash key is empty",
 			"query --scan --hash_key ''":                         "empty",
 			"query --where 'a = ?' --args 1":                     "JSON array",
-			"query --where 'a = ?' --args '[1]' --arg 1":         "exclude",
+			"query --where 'a = ?' --args '[1]' --arg 1":         "cannot be combined",
 		})
 		for _, rpc := range []string{frame.RPCArionSelect, frame.RPCArionTxn, frame.RPCArionTransact, frame.RPCArionChanges, frame.RPCArionWipe} {
 			assert.Zero(t, s.kv.Count(rpc), rpc)

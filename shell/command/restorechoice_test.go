@@ -61,7 +61,7 @@ func TestRestoreOfANameThatChangedHands(t *testing.T) {
 	unset, zero := knownAs(1, "a"), knownAs(1, "a")
 	unset.Envs, zero.Envs = map[string]string{"changes.archive": "file:x"}, map[string]string{"changes.archive": "file:x", "changes.keep": "0"}
 	for shows, place := range map[string]backups.Place{
-		"given to another table": swapped, "file:y now": ownerOf(moved), `cluster "new"`: succeeded,
+		"given to another table": swapped, "is now file:y": ownerOf(moved), `cluster "new"`: succeeded,
 		"changes.keep is unset": ownerOf(unset), "unset or 0": ownerOf(zero),
 	} {
 		scenario(t, "refused unless the backup is named: "+shows, func(t *testing.T, s *testShell) {

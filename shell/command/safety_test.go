@@ -42,7 +42,7 @@ func TestTimeToAnswerIsNotThatOfTheCommand(t *testing.T) {
 
 func TestRecoveryNeedsAYes(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
-		s.says("shard.recover", "1.0 would go on\nfrom index 5")
+		s.says("shard.recover", "1.0 would go on\nfrom index 5\nnothing was changed")
 		require.Contains(t, s.ends(ExitRefused, "shard recover all"), "would go on from index 5")
 		require.Equal(t, []string{"all"}, s.asked("shard.recover"))
 

@@ -157,7 +157,7 @@ func TestReserveOfADrop(t *testing.T) {
 func TestCreatingATableThatExists(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.fill("k", 2, "v")
-		require.Contains(t, s.ok("create temp -p 4 --dry-run"), `leave table "temp" as it is`)
+		require.Contains(t, s.ok("create temp -p 4 --dry-run"), `leave table "temp" unchanged`)
 		require.EqualValues(t, 1, s.object("create temp -p 4")["table_id"])
 		require.Contains(t, s.ok("table create temp -p 4"), "already exists, and is ready")
 		require.NotContains(t, s.ok("table create new -p 4"), "existed")

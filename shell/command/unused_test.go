@@ -138,7 +138,7 @@ func TestEnvsDelNeverGuessesAnotherTable(t *testing.T) {
 			s.ok("envs del " + line)
 			require.Empty(t, s.cells("value", "envs get temp"), line)
 		}
-		require.Contains(t, s.ok("envs del other default_ttl"), "give --table other")
+		require.Contains(t, s.ok("envs del other default_ttl"), "use --table other")
 		s.Interactive = true
 		s.rejects(map[string]string{"envs del other default_ttl": "--table other"})
 		s.Interactive = false

@@ -180,7 +180,7 @@ func TestErrorsHaveTheirKindAndReason(t *testing.T) {
 	check(errOf(a.CreateTable(ctx, "five", admin.CreateOptions{Replicas: 5})), client.ErrInvalidArgument, "too few replica servers")
 	check(&admin.Refusal{Text: "the store is full"}, client.ErrServer, "full")
 	m.Silence(3)
-	check(a.RemoveReplica(ctx, "users.0", metatest.Address(2)), admin.ErrState, "majority")
+	check(a.RemoveReplica(ctx, "users.0", metatest.Address(2)), admin.ErrState, "without a quorum")
 }
 
 // replacing is a group in which the table users is dropped and made anew just after one read of the

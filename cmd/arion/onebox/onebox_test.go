@@ -119,7 +119,7 @@ func TestDataSurvivesARestart(t *testing.T) {
 	other := *o
 	other.Tables = []Table{{Name: "temp", Partitions: 8}}
 	err = Run(ctx, &other, config.Default(), quiet(), io.Discard)
-	require.ErrorContains(t, err, "table temp: exists with 4 partitions")
+	require.ErrorContains(t, err, "table temp: already exists with 4 partitions")
 }
 
 func TestStopWhileStarting(t *testing.T) {

@@ -37,15 +37,15 @@ func TestParseTable(t *testing.T) {
 func TestValidate(t *testing.T) {
 	require.NoError(t, usual("x").Validate())
 	for name, spoil := range map[string]func(*Options){
-		"--dir is required":                      func(o *Options) { o.Dir = "" },
-		"--metas must be 1, 3 or 5, not 2":       func(o *Options) { o.Metas = 2 },
-		"--replicas must be between 1 and 16":    func(o *Options) { o.Replicas = 0 },
-		"--meta-port 80":                         func(o *Options) { o.MetaPort = 80 },
-		"--replica-port 65534":                   func(o *Options) { o.ReplicaPort = 65534 },
-		"rpc of replica1 and meta1 would both":   func(o *Options) { o.ReplicaPort = 34601 },
-		"rpc of replica1 and meta1 would":        func(o *Options) { o.ReplicaPort = 24601 },
-		"--table t is given twice":               func(o *Options) { o.Tables = []Table{{Name: "t"}, {Name: "t"}} },
-		"--table t needs 4 replicas, but there ": func(o *Options) { o.Tables = []Table{{Name: "t", Replicas: 4}} },
+		"--dir is required":                        func(o *Options) { o.Dir = "" },
+		"--metas must be 1, 3 or 5, not 2":         func(o *Options) { o.Metas = 2 },
+		"--replicas must be between 1 and 16":      func(o *Options) { o.Replicas = 0 },
+		"--meta-port 80":                           func(o *Options) { o.MetaPort = 80 },
+		"--replica-port 65534":                     func(o *Options) { o.ReplicaPort = 65534 },
+		"replica1 and a port of meta1 would both":  func(o *Options) { o.ReplicaPort = 34601 },
+		"rpc port of replica1 and a port of meta1": func(o *Options) { o.ReplicaPort = 24601 },
+		"--table t is given twice":                 func(o *Options) { o.Tables = []Table{{Name: "t"}, {Name: "t"}} },
+		"--table t needs 4 replicas, but there ":   func(o *Options) { o.Tables = []Table{{Name: "t", Replicas: 4}} },
 	} {
 		o := usual("x")
 		spoil(o)

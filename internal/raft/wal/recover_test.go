@@ -151,7 +151,7 @@ func TestDamageNamesOnlySoManyReplicas(t *testing.T) {
 	for _, n := range []int{maxListed, maxListed + 3} {
 		for _, e := range []*DamageError{{Lost: make([]Loss, n)}, {Replicas: make([]proto.ID, n)}} {
 			require.Equal(t, maxListed, strings.Count(e.Error(), " of group "))
-			require.Equal(t, n > maxListed, strings.Contains(e.Error(), " 3 more. "), e.Error())
+			require.Equal(t, n > maxListed, strings.Contains(e.Error(), " 3 more"), e.Error())
 		}
 	}
 }

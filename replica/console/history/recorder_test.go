@@ -137,6 +137,6 @@ func TestBadArguments(t *testing.T) {
 		s.start("a")
 		require.Contains(t, s.call("a", ops.HistoryCommand), "error: expected a number of minutes")
 		require.Contains(t, s.call("a", ops.HistoryCommand, "1441"), "from 1 to 1440")
-		require.Contains(t, s.call("a", ops.HistoryCopyCommand, "a", "soon"), `"soon" is not a minute`)
+		require.Contains(t, s.call("a", ops.HistoryCopyCommand, "a", "soon"), `"soon" is not a time in minutes`)
 	})
 }

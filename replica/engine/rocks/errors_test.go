@@ -48,6 +48,6 @@ func TestBackgroundErrorSurfaces(t *testing.T) {
 
 func TestManifestOfANewerRocksDBIsExplained(t *testing.T) {
 	const newer, damaged = "Corruption: VersionEdit: new-file4 entry", "Corruption: block checksum mismatch"
-	require.Contains(t, explain(newer), newer+" (the files may be intact, but written by a newer RocksDB")
+	require.Contains(t, explain(newer), newer+" (the files may be intact but written by a newer RocksDB")
 	require.Equal(t, damaged, explain(damaged))
 }

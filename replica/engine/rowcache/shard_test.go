@@ -145,7 +145,7 @@ func TestCacheSizes(t *testing.T) {
 		require.Zero(t, c.stats().Records)
 	}
 	_, err := newCache(SmallestBytes - 1)
-	require.ErrorContains(t, err, "at least")
+	require.ErrorContains(t, err, "the minimum is")
 }
 
 // What one request with large values needed does not wait for the next.
