@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Builds a pinned release of Lua into .build/lua, where internal/lua looks first. Debian 13 and Ubuntu 24.04, and
-# their predecessors, have a Lua with known faults. The system stays as it is.
+# Builds a pinned release of Lua into .build/lua, which internal/lua searches first. The Lua in Debian 13,
+# Ubuntu 24.04 and their predecessors has known bugs. The system's Lua is not modified.
 #
-#   fetch-lua.sh [--daily]    with --daily, a failed download is not tried again for a day
-#   fetch-lua.sh --arm64      cross-compiles it into .build/lua-arm64
-#   DEBIAN_MIRROR=URL         where Debian's packages are; the default is where this system gets them
+#   fetch-lua.sh [--daily]    with --daily, a failed download is not retried for a day
+#   fetch-lua.sh --arm64      cross-compiles Lua into .build/lua-arm64
+#   DEBIAN_MIRROR=URL         the Debian mirror to use; defaults to this system's mirror
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

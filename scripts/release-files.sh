@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Adds the packages for arm64, the programs for macOS and Windows, and the Python packages to what package.sh has left
-# in bin/packages, and writes the checksums of everything.
+# Adds the arm64 packages, the macOS and Windows binaries, and the Python packages to the output of
+# package.sh in bin/packages, and writes the checksums of all the files.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source scripts/versions.sh

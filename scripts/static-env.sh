@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2034
-# Installs and selects the Go, RocksDB and Lua of the packages. Scripts read this file with `source`, from the top of
-# the repository, and then pass static_tags and static_ldflags to Go. They may set static_arch=arm64 first, to
-# cross-compile on amd64.
+# Installs and selects the versions of Go, RocksDB and Lua that the packages are built with. Scripts `source`
+# this file from the repository root, and then pass static_tags and static_ldflags to Go. To cross-compile on
+# amd64, set static_arch=arm64 first.
 source scripts/versions.sh
 
 # The static RocksDB library needs the static compression libraries.

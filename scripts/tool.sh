@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Runs a development tool in its pinned version, installing it into .build/tools first if need be.
+# Runs the pinned version of a development tool, first installing it into .build/tools if necessary.
 #
 #   tool.sh TOOL [ARGUMENT...]   the tools are listed in `versions` below
-#   tool.sh --path TOOL   installs it, and prints its path instead of running it
+#   tool.sh --path TOOL   installs the tool, and prints its path instead of running it
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 
