@@ -36,8 +36,8 @@ linters:
       disable: [stdmethods]
     misspell:
       locale: UK
-      # The spellings of the command, of the package, and of names such as "Apache License".
-      ignore-rules: [finalize, finalized, catalog, catalogs, license, licenses]
+      # The spellings of the command, of the package, and of names such as "Apache License" and Unicode's "Normalization Form".
+      ignore-rules: [finalize, finalized, catalog, catalogs, license, licenses, normalization]
     revive:
       rules:
         - {name: exported}
