@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/launch"
 )
 
@@ -17,6 +18,7 @@ func TestImageInDocker(t *testing.T) {
 	if os.Getenv("ARION_SANDBOX") != "docker" {
 		t.Skip("make test-docker starts an engine")
 	}
+	cluster.DependOnCheckout()
 	loadImage(t)
 	prepareClients(t)
 	run(t, "docker", "network", "create", "--subnet=192.0.2.0/24", network)
