@@ -127,8 +127,8 @@ func TestNothingTypedIsDropped(t *testing.T) {
 		s.rejects(map[string]string{
 			"scan u" + cursor:                                         "a different hash key",
 			"scan d --below a" + cursor:                               "a different range",
-			"scan d --prefix c" + cursor:                              "different value filter",
-			"scan d --reverse" + cursor:                               "another direction",
+			"scan d --prefix c" + cursor:                              "a different filter",
+			"scan d --reverse" + cursor:                               "a different direction",
 			"clear_data --prefix ab --prefix a":                       "more than once",
 			"scan --limt 3":                                           "did you mean: --limit",
 			"check_and_set d -c a -t exist -s x -v 1 -s y -v 2":       "more than once",

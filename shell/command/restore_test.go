@@ -141,7 +141,7 @@ func TestPlanOfARestoreCountsTheChosenTables(t *testing.T) {
 		s.hasBackup("{}")
 		s.says("backup.list", `[{"ID":"b1","Tables":[{"Name":"a","Bytes":100},{"Name":"b","Bytes":20}]}]`)
 		require.Contains(t, s.ok("backup restore file:x all --dry-run"), "a, b from backup b1: 120 bytes")
-		require.Contains(t, s.ok("backup restore file:x b --as c --dry-run"), `b of backup b1 as "c": 20 bytes`)
+		require.Contains(t, s.ok("backup restore file:x b --as c --dry-run"), `b from backup b1 as "c": 20 bytes`)
 	})
 }
 
