@@ -101,8 +101,9 @@ func TestWhatTheLeaderSaysReachesTheFindings(t *testing.T) {
 		"still reporting just begun": {"repair.status": "error: just begun"},
 		"node n:1 it started with an empty directory, so no replicas are assigned to it " +
 			"yet": {"node.refused": "n:1 waits: for its disk"},
-		"node n:1 it is out of service":         {"node.drain-status": "n:1 draining stuck=1 stuck"},
-		"backups night the last backup failed":  {"backup.plans": "[" + plan.Plan{Name: "night", Last: plan.Result{Error: "full"}}.Text() + "]"},
+		"node n:1 it is out of service": {"node.drain-status": "n:1 draining stuck=1 stuck"},
+		"backups night the last backup failed": {"backup.plans": "[" +
+			plan.Plan{Name: "night", Last: plan.Result{Error: "full"}}.Text() + "]"},
 		"table temp some shards have no leader": {"shard.list": "header\n1.0 0000-ffff 4 0 - - no leader"},
 	} {
 		onFake(t, finding, func(t *testing.T, fake *fakekv.Cluster, c *Admin) {

@@ -68,10 +68,10 @@ var addressCases = []struct{ line, prints string }{
 	// These are refused, for a reason which shows that the server was recognised.
 	{"shard add t.0 FOLLOWER", "error.*already has a replica of the shard"},
 	{"node replace NODE --dry-run", "error.*NAME is not waiting"},
-	{"node replace NODE", "error.*NAME does not wait"},
+	{"node replace NODE", "error.*NAME is not waiting"},
 	{"node forget NODE --dry-run", "error.*NAME is alive"},
 	{"node forget NODE", "error.*NAME is alive"},
-	{"remote_command -t meta-server node.replace NODE", "NAME does not wait.*1 failed"},
+	{"remote_command -t meta-server node.replace NODE", "NAME is not waiting.*1 failed"},
 	{"remote_command -t meta-server node.forget NODE", "NAME is alive.*1 failed"},
 	{"cluster add_meta META", "error.*already"},
 	{"cluster remove_meta META", "error.*meta server 1 cannot"},
