@@ -271,7 +271,7 @@ func TestHotKey(t *testing.T) {
 		}
 	})
 	s.open("heat/users")
-	s.shows("took 100 % of the requests")
+	s.shows("received 100 % of the requests")
 	s.shows("celebrity")
 	s.shows("127.0.0.1\t")
 }
@@ -294,11 +294,12 @@ func TestDeadNode(t *testing.T) {
 	s.accessible()
 	s.keep("dead-node")
 	for _, page := range []struct{ name, at, shows string }{
-		{"table", "table/users", " on " + s.cluster.Addr(dead) + " is away"}, {"node", "node/" + s.cluster.Addr(dead), "Node " + s.cluster.Addr(dead) + " is not alive"}, {"heat", "heat", "Incomplete"},
+		{"table", "table/users", " on " + s.cluster.Addr(dead) + " is unavailable because its node is down"}, {"node",
+			"node/" + s.cluster.Addr(dead), "Node " + s.cluster.Addr(dead) + " is not alive"}, {"heat", "heat", "Incomplete"},
 		{"nodes", "nodes", "is not alive"}, {"tables", "tables", "lacks a replica"},
 		{"events", "events", "stopped answering"}, {"data", "data/users", "ada"},
 		{"changes", "changes/users", "has no change feed"}, {"slow", "slow", "No slow requests."},
-		{"backups", "backups", "everything"}, {"create", "create", "the cluster has 2 nodes alive"},
+		{"backups", "backups", "everything"}, {"create", "create", "the cluster has only 2 live nodes"},
 	} {
 		s.open(page.at)
 		s.shows(page.shows)

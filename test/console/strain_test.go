@@ -102,7 +102,7 @@ func TestLostMinutesMakeNoHeadline(t *testing.T) {
 		truthful := s.pages
 		s.pretend(map[string]any{"cluster": view, "heat": maps, "run": map[string]any{"result": map[string]any{"rows": append([]any{}, c.events...)}}})
 		s.open("heat")
-		s.shows("hot took 90 % of the requests since")
+		s.shows("hot received 90 % of the requests since")
 		s.shows("Incomplete before")
 		s.shows("Hatched minutes are incomplete.")
 		s.keep("heat-" + name)
