@@ -101,7 +101,7 @@ func TestLanguages(t *testing.T) {
 	require.Error(t, err)
 	out, err := exec.CommandContext(t.Context(), filepath.Join(lib, "test"), empty, "Carol", "city").CombinedOutput()
 	require.Error(t, err)
-	require.Contains(t, string(out), "being made")
+	require.Contains(t, string(out), "still being created")
 
 	require.NoError(t, w.DropFieldsByNamePrefix([]string{"c"}))
 	require.NoError(t, w.UpsertFields(&carol))
