@@ -223,7 +223,8 @@ func TestManualCompaction(t *testing.T) {
 	require.Error(t, w.admin.StartCompaction(w.ctx, "nosuch", admin.CompactOptions{}))
 	require.ErrorContains(t, w.admin.StartCompaction(w.ctx, "t", admin.CompactOptions{TargetLevel: 2}), "target_level")
 	w.set("t", "manual_compact.disabled", "true")
-	require.ErrorContains(t, w.admin.StartCompaction(w.ctx, "t", admin.CompactOptions{}), "forbids")
+	require.ErrorContains(t, w.admin.StartCompaction(w.ctx, "t", admin.CompactOptions{}),
+		"disabled by the table's setting")
 	w.del("t", "manual_compact.disabled")
 	require.NoError(t, w.admin.StartCompaction(w.ctx, "t", admin.CompactOptions{Bottommost: true, MaxRunning: 1}))
 	w.c.Eventually("all replicas are compacted", func() error {

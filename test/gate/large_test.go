@@ -27,7 +27,7 @@ func TestLargestValue(t *testing.T) {
 	err := table.Set(w.ctx, []byte("h"), []byte("s"), value[:2<<20])
 	require.ErrorIs(t, err, client.ErrTooLarge)
 	require.ErrorContains(t, err, "replica.max_value_size")
-	require.Regexp(t, `has 2097\d\d\d bytes`, err.Error())
+	require.Regexp(t, `request \(2097\d\d\d bytes\)`, err.Error())
 
 	w.set("t", setting.MaxValueSize, fmt.Sprint(largest))
 	done := make(chan error, writers)
