@@ -68,5 +68,5 @@ func TestRefusalNamesTheServersClock(t *testing.T) {
 	defer server.Close()
 
 	_, err = client.Open(t.Context(), []string{server.Listener.Addr().String()}, client.WithCertificate(s.issue(t, "ada", false)))
-	require.ErrorContains(t, err, "the server's clock says "+ahead.Format(time.RFC3339))
+	require.ErrorContains(t, err, "the server's clock shows "+ahead.Format(time.RFC3339))
 }
