@@ -34,7 +34,8 @@ func main() {
 	arch := flag.String("arch", runtime.GOARCH, "architecture of the image's program")
 	combining := flag.Bool("combine", false, "combine image archives, one for each architecture")
 	flag.Usage = func() {
-		fmt.Fprintln(flag.CommandLine.Output(), "usage: image --out FILE /PATH/IN/IMAGE=FILE ...\n       image --out FILE --combine ARCHIVE ...")
+		_, _ = fmt.Fprintln(flag.CommandLine.Output(),
+			"usage: image --out FILE /PATH/IN/IMAGE=FILE ...\n       image --out FILE --combine ARCHIVE ...")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
