@@ -305,7 +305,7 @@ func TestDamagedFiles(t *testing.T) {
 	tier.NeverRace(t, "a long test with one caller")
 	good := rowsOf(1)
 	for want, damage := range map[string]func(*fixture){
-		"other content":                func(f *fixture) { f.write("1/1.sst", "[]") },
+		"size or checksum":             func(f *fixture) { f.write("1/1.sst", "[]") },
 		"no such object":               func(f *fixture) { f.write("1/bulk_load_metadata", `{"files":[{"name":"2.sst"}]}`) },
 		"not belong to this partition": func(f *fixture) { f.partition(1, rowsOf(2)...) },
 		`"\xff" is malformed`:          func(f *fixture) { f.partition(0, row{[]byte{0xff}, good[0].Value}) },
