@@ -48,7 +48,7 @@ func TestDoctorFinds(t *testing.T) {
 			[]string{"critical: node <2>: a shard's clock is ahead", "1h0m0s ahead", "remote_command -l <2> replica.clock"}, command.ExitFailed},
 		{"two clocks", clocks(math.NaN(), 0, 60, math.NaN()),
 			[]string{"warning: node <3>: its clock differs from another server's", "1m0s ahead"}, 0},
-		{"sync latency", at(1, quietMetrics[:strings.Index(quietMetrics, "arion_raft")]+slow), []string{"warning: node " +
+		{"sync latency", at(1, strings.Split(quietMetrics, "arion_raft")[0]+slow), []string{"warning: node " +
 			"<2>: its disk syncs are slow", "syncs during the check: 1000000 of 1000000 took longer than 51.2ms",
 			"arion bench --sync-dir"}, 0},
 		{"sync latency of a meta server", func(st *stage, w *world) {

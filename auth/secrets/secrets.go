@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"golang.org/x/crypto/argon2"
-	"golang.org/x/crypto/blowfish"
+	"golang.org/x/crypto/blowfish" //nolint:staticcheck // Aerospike's clients use bcrypt with a fixed salt
 )
 
 // A password is hashed twice. Credential applies bcrypt with a fixed salt, because Aerospike clients send

@@ -115,7 +115,7 @@ func recoverMeta(ctx context.Context, out io.Writer, cfg *config.Config, yes boo
 		printNextSteps(out, cfg)
 		return nil
 	}
-	fmt.Fprintf(out, "This server's own catalog goes up to index %d; any later changes come from replica "+
+	_, _ = fmt.Fprintf(out, "This server's own catalog goes up to index %d; any later changes come from replica "+
 		"servers.\n%s (replica %d) would become the only meta server, and these would be removed permanently: %v\nMake "+
 		"sure that none of them is running or can be restarted with its directory: any changes that only they have will "+
 		"be lost.\nIf several servers survived, choose the one whose own index is highest. Then repeat this command "+
@@ -145,7 +145,7 @@ func rebuildMeta(ctx context.Context, out io.Writer, cfg *config.Config, from []
 		printNextSteps(out, cfg)
 		return nil
 	}
-	fmt.Fprintf(out, "Nothing was changed. If a former meta server can be restarted with its directory, do that "+
+	_, _ = fmt.Fprintf(out, "Nothing was changed. If a former meta server can be restarted with its directory, do that "+
 		"instead: its catalog is more complete.\nOtherwise repeat this command with --yes, which makes %s the only meta "+
 		"server, with this catalog.\n", cfg.RPCAddress())
 	return nil
@@ -155,15 +155,16 @@ func rebuildMeta(ctx context.Context, out io.Writer, cfg *config.Config, from []
 // settings. The others need empty directories because their logs belong to the former group.
 func printNextSteps(out io.Writer, cfg *config.Config) {
 	self := cfg.RPCAddress()
-	fmt.Fprintf(out, "%s is the only meta server now. Next:\n1. Start it as usual, then check the cluster: arion "+
+	_, _ = fmt.Fprintf(out, "%s is the only meta server now. Next:\n1. Start it as usual, then check the cluster: arion "+
 		"--meta %s doctor\n   Running replica servers find it within about ten seconds. If one that was stopped does "+
 		"not find it,\n   add this address to its meta.servers and restart it. If the replica servers run an earlier "+
 		"release,\n   first stop them all and start them with this release and --convert: see "+
 		"docs/reference/retired-builds.md.\n", self, self)
 	others := slices.DeleteFunc(slices.Clone(cfg.Meta.Servers), func(a string) bool { return a == self })
 	if len(others) > 0 {
-		fmt.Fprintln(out, "2. Add the other meta servers one at a time. For each, run its command below, then start it "+
-			"with an empty directory and meta.join = true:")
+		_, _ = fmt.Fprintln(out,
+			"2. Add the other meta servers one at a time. For each, run its command below, then start it "+
+				"with an empty directory and meta.join = true:")
 	}
 	for _, addr := range others {
 		fmt.Fprintf(out, "   arion --meta %s cluster add_meta %s\n", self, addr)

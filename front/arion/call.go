@@ -52,6 +52,7 @@ func (c *nativeRequest) Write() (kv.Write, error) {
 		kv.UseOwnRules(txn, c.front.gate.ReleaseLevel())
 		return txn, nil
 	}
+	//nolint:errorlint // an error has one class
 	return nil, fmt.Errorf("%w: the request is not a valid txn: %v", kv.ErrInvalid, err)
 }
 

@@ -22,6 +22,7 @@ func (f *Front) duplicate(req *rpc.Request, arg *arion.DuplicateRequest) {
 	if len(arg.Changes) > 0 {
 		decoded, err := new(kv.Decoder).Decode(arg.Changes)
 		if w, _ = decoded.(*kv.Duplicate); w == nil {
+			//nolint:errorlint // an error has one class
 			req.Reply(refusedDuplicate(fmt.Errorf("%w: the request is not a valid duplication write: %v", kv.ErrInvalid, err)))
 			return
 		}

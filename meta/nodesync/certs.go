@@ -78,7 +78,7 @@ func (s *Server) certAt(ctx context.Context, addr string) string {
 	config := s.o.TLS.Clone()
 	config.ServerName = cmp.Or(config.ServerName, hostOf(addr))
 	nc := tls.Client(plain, config)
-	defer nc.Close()
+	defer func() { _ = nc.Close() }()
 	if nc.HandshakeContext(ctx) != nil {
 		return ""
 	}

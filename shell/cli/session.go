@@ -383,7 +383,7 @@ func (s *Session) Complain(what, shown string) int {
 	}
 	_ = s.Printer.Begin(render.Shape{}).Fail(f, 0)
 	if people && shown != "" {
-		fmt.Fprintln(s.Printer.Err, "  "+strings.ReplaceAll(shown, "\n", "\n  "))
+		_, _ = fmt.Fprintln(s.Printer.Err, "  "+strings.ReplaceAll(shown, "\n", "\n  "))
 	}
 	return f.Exit
 }

@@ -556,6 +556,7 @@ func (s *Store) applyItem(it item, at location) error {
 func (s *Store) checkReplicas() error {
 	losses := s.losses()
 	if len(losses) > 0 {
+		//nolint:errorlint // damage returns this type
 		e := s.damage(manifestFile, -1, "entries are missing from the listed segments").(*DamageError)
 		e.Lost = losses
 		return e

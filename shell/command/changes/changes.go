@@ -119,7 +119,7 @@ func runChanges(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	defer follower.Close()
+	defer func() { _ = follower.Close() }()
 	return followChanges(ctx, c, follower, out, kept)
 }
 
