@@ -14,7 +14,7 @@ func TestZonesShowTheirLinksAndMajorities(t *testing.T) {
 	s.pretend(object{"cluster": view})
 	for _, page := range []string{"", "nodes"} {
 		s.open(page)
-		for _, text := range []string{"west: cut", "north: 30", "7 shards"} {
+		for _, text := range []string{"west: unreachable", "north: 30", "7 shards"} {
 			s.shows(text)
 		}
 		s.accessible()
