@@ -45,7 +45,7 @@ func TestFilter(t *testing.T) {
 		})
 	}
 	const set = "xdr-set-filter:dc=eu;namespace=t;exp="
-	require.Contains(t, here.Ask(set+above(1)), "ERROR:4:no duplication")
+	require.Contains(t, here.Ask(set+above(1)), "ERROR:4:the namespace has no duplication")
 
 	write(here, 1, 3, 4)
 	a.shell("dup add t --name eu --xdr_filter " + above(2) + " --to " + b.MetaList())
