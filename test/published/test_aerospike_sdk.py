@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import setups
 from aerospike_sdk import AerospikeError, Behavior, DataSet, Exp, IndexType
-from aerospike_sdk.policy import Settings
+from aerospike_sdk.policy import Settings, SystemSettings
 from aerospike_sdk.sync import ClusterDefinition
 
 AGES = list(range(20, 40))
@@ -19,11 +19,11 @@ MATCHES = [36, 37, 38, 39]
 
 def setUpModule():
     global session
-    definition = ClusterDefinition(setups.HOST, setups.PORT)
+    timeout = timedelta(seconds=setups.TIMEOUT)
+    definition = ClusterDefinition(setups.HOST, setups.PORT).with_system_settings(SystemSettings(tend_timeout=timeout, login_timeout=timeout))
     if setups.SECURED:
         definition.with_tls_config(tls_name=setups.TLS_NAME, ca_file=setups.CA).with_native_credentials(setups.USER, setups.PASSWORD)
     cluster = unittest.enterModuleContext(definition.connect())
-    timeout = timedelta(seconds=setups.TIMEOUT)
     session = cluster.create_session(Behavior.DEFAULT.derive_with_changes("patient", all=Settings(total_timeout=timeout, socket_timeout=timeout)))
 
 
