@@ -25,6 +25,9 @@ const (
 	connectTimeout = 20 * time.Second
 )
 
+// errFullDrain means that an operator has replaced the hook's drain with a full drain, which must stay.
+var errFullDrain = errors.New("the node's replicas are being drained")
+
 // Drain moves the leaders off the running replica server with these settings, ahead of its stop,
 // and returns the last status of the drain.
 //
@@ -52,7 +55,13 @@ func Drain(ctx context.Context, cfg *config.Config) (status string, err error) {
 		until = ""
 	}
 	defer func() { // also after a failure: the mark may have been set all the same
-		if _, failed := cluster.ResumeNode(context.WithoutCancel(ctx), addr); failed != nil {
+		var failed error
+		if errors.Is(err, errFullDrain) {
+			err = nil
+		} else {
+			_, failed = cluster.ResumeNode(context.WithoutCancel(ctx), addr)
+		}
+		if failed != nil {
 			failed = fmt.Errorf("the node may get no leaders until %s`arion node resume %s`: %w", until, addr, failed)
 			err = errors.Join(err, failed)
 		} else if until != "" {
@@ -123,6 +132,9 @@ func awaitDrain(ctx context.Context, cluster *admin.Admin, addr string) (string,
 			return "", err
 		}
 		status := drains.Text()
+		if len(drains) == 1 && drains[0].State == "draining" {
+			return status, errFullDrain
+		}
 		if len(drains) == 0 || drains[0].Progress != "moving" {
 			return status, nil
 		}

@@ -24,6 +24,7 @@ import (
 type drainedNode struct {
 	mu             sync.Mutex
 	state          string
+	afterDrain     string // the state in which the hook finds the node after its own drain
 	failingResumes int
 }
 
@@ -34,7 +35,7 @@ func (n *drainedNode) answer(t *testing.T, args []byte) frame.Message {
 	assert.NoError(t, frame.Decode(args, &c))
 	switch c.Cmd {
 	case "node.drain":
-		n.state = "relieved"
+		n.state = n.afterDrain
 	case "node.resume":
 		n.failingResumes--
 		if n.failingResumes >= 0 {
@@ -56,17 +57,18 @@ func (n *drainedNode) swap(state string) string {
 
 func TestStartEndsOnlyTheDrainOfTheStopHook(t *testing.T) {
 	for name, c := range map[string]struct {
-		beforeHook, beforeStart, want string
-		failingResumes                int
+		beforeHook, duringHook, beforeStart, want string
+		failingResumes                            int
 	}{
-		"the hook could not resume":    {"active", "relieved", "active", 1},
-		"the start has to retry":       {"active", "relieved", "active", 2},
-		"an operator drained before":   {"relieved", "relieved", "relieved", 0},
-		"an operator drained after":    {"active", "relieved", "relieved", 0},
-		"a full drain after a failure": {"active", "draining", "draining", 1},
+		"the hook could not resume":    {"active", "relieved", "relieved", "active", 1},
+		"the start has to retry":       {"active", "relieved", "relieved", "active", 2},
+		"an operator drained before":   {"relieved", "relieved", "relieved", "relieved", 0},
+		"an operator drained after":    {"active", "relieved", "relieved", "relieved", 0},
+		"a full drain after a failure": {"active", "relieved", "draining", "draining", 1},
+		"a full drain during the hook": {"active", "draining", "", "draining", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			node := &drainedNode{state: c.beforeHook, failingResumes: c.failingResumes}
+			node := &drainedNode{state: c.beforeHook, afterDrain: c.duringHook, failingResumes: c.failingResumes}
 			cluster, cfg := fakekv.Start(t, fakekv.Options{}), config.Default()
 			cfg.Meta.Servers, cfg.Node.Dir = cluster.Metas(), t.TempDir()
 			cluster.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{
@@ -75,7 +77,9 @@ func TestStartEndsOnlyTheDrainOfTheStopHook(t *testing.T) {
 			_, err := Drain(t.Context(), cfg)
 			require.Equal(t, c.failingResumes > 0, err != nil, "%v", err)
 
-			node.swap(c.beforeStart)
+			if c.beforeStart != "" {
+				node.swap(c.beforeStart)
+			}
 			ResumeAfterHook(t.Context(), cfg, obs.Discard())
 			require.Equal(t, c.want, node.swap(""))
 			require.NoFileExists(t, hookPath(cfg))
