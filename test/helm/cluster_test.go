@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/internal/wait"
+	"github.com/arionkv/arion/test/sandbox"
 )
 
 const (
@@ -37,8 +38,8 @@ type release struct {
 }
 
 // newRelease loads the packaged image into the node. It does not install the chart.
-func newRelease(t *testing.T, sandbox, namespace string) *release {
-	if os.Getenv("ARION_SANDBOX") != sandbox {
+func newRelease(t *testing.T, mode, namespace string) *release {
+	if !sandbox.Active(mode) {
 		t.Skip("make test-kubernetes starts a cluster")
 	}
 	r := &release{t: t, namespace: namespace, dir: t.TempDir()}
@@ -129,7 +130,7 @@ func (r *release) requireImage(tag string) {
 }
 
 // startWriter writes new records into the table t, as a client outside the pods. The returned function stops the
-// writer, and checks that every acknowledged record can be read.
+// writer, and checks that the cluster accepts writes and has every acknowledged record.
 func (r *release) startWriter(metas int) (verify func()) {
 	var addresses []string
 	for i := range metas {
@@ -159,7 +160,10 @@ func (r *release) startWriter(metas int) (verify func()) {
 		running.Wait()
 		r.t.Logf("%d writes were acknowledged, and %d failed", len(acknowledged), len(failures))
 		r.t.Log(strings.Join(failures[:min(3, len(failures))], "\n"))
-		require.NotEmpty(r.t, acknowledged)
+		require.Greater(r.t, len(acknowledged), len(failures))
+		require.EventuallyWithT(r.t, func(t *assert.CollectT) {
+			require.NoError(t, table.Set(r.t.Context(), []byte("last"), nil, nil))
+		}, timeout, time.Second, "the cluster must accept writes at the end")
 		for _, key := range acknowledged {
 			var value []byte
 			for deadline := time.Now().Add(timeout); ; time.Sleep(time.Second) {

@@ -12,10 +12,11 @@ import (
 
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/launch"
+	"github.com/arionkv/arion/test/sandbox"
 )
 
 func TestImageInDocker(t *testing.T) {
-	if os.Getenv("ARION_SANDBOX") != "docker" {
+	if !sandbox.Active("docker") {
 		t.Skip("make test-docker starts an engine")
 	}
 	cluster.DependOnCheckout()
