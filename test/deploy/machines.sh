@@ -43,7 +43,7 @@ for i in 1 2 3; do
 done
 
 mkdir "$work/workstation"
-cp bin/packages/arion_*_"$(dpkg --print-architecture)".deb "$work/workstation"
+cp bin/packages/arion_*.deb "$work/workstation"
 for page in start/three-machines operating/{monitoring,rehearsal,restart}; do commands_of "docs/$page.md"; done >"$work/page.sh"
 PATH=$PWD/bin/static:$PATH
 cd "$work/workstation"
