@@ -135,9 +135,13 @@ test: build setup-test ## run the tests of every package once, with clusters, a 
 test-quick: setup ## run the tests that need no cluster, without the race detector and the linters
 	scripts/test.sh quick $(TEST_FLAGS)
 
+# The background targets use the processor time that the tests leave idle. compile-race comes first, because test-race
+# needs its results. The targets that can use all processors come last, because they may outlast the tests.
+BACKGROUND = compile-race site purego lint test-other-go
+
 .PHONY: test-deep
 test-deep: setup-test ## run the linters, the second compiler, the race detector, the long runs, and the tests that need large installations
-	@scripts/beside.sh '$(MAKE) --keep-going lint purego test-other-go site' $(MAKE) test-drivers test-race test-published
+	@scripts/beside.sh '$(MAKE) --keep-going $(BACKGROUND)' $(MAKE) test-drivers test-race test-published
 
 .PHONY: test-other-go
 test-other-go: setup ## with the other tested Go, compile the program, and check the frozen results and the replay corpus
@@ -152,6 +156,10 @@ test-drivers: setup-test setup-console ## run the part of test-deep that drives 
 	@scripts/tool.sh helm version --short
 	@scripts/tool.sh --path minio >/dev/null || echo "the test with a real S3 server will be skipped"
 	@scripts/test.sh drivers $(TEST_FLAGS) -p $(RACE_JOBS)
+
+.PHONY: compile-race
+compile-race: setup ## compile the packages of test-race, and run no tests
+	@scripts/test.sh compile-deep
 
 .PHONY: test-race
 test-race: setup-test ## run the part of test-deep that uses the race detector

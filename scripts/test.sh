@@ -2,6 +2,7 @@
 # Runs Go tests for the Makefile. The flags and packages are passed to go test.
 #
 #   test.sh first|deep|drivers|quick [FLAG]...    make test, test-race, test-drivers and test-quick
+#   test.sh compile-deep                          make compile-race
 #   test.sh spared [FLAG]...                      make test-spared, without cached results
 #   test.sh short [FLAG]... PACKAGE...            make check
 #   test.sh uncached NAME PACKAGE [FLAG]...       one package, with verbose output and without cached results
@@ -110,11 +111,21 @@ run_tier_with_detector() {
   run_tier "$1" -race "${uninstrumented[@]}" "${@:2}"
 }
 
+# compile_with_detector LIST fills the build cache for run_tier_with_detector, and links and runs nothing. Its
+# compiler flags must be the same as there.
+compile_with_detector() {
+  local packages
+  packages=$(plan "$1")
+  # shellcheck disable=SC2086 # one word for each package
+  go list -export -test -trimpath "$tools" -race "${uninstrumented[@]}" $packages >/dev/null
+}
+
 mode=${1:-}
 shift || true
 case $mode in
   first) run_tier first "$@" ;;
   deep) run_tier_with_detector race "$@" ;;
+  compile-deep) compile_with_detector race ;;
   spared) run_tier_with_detector spared -count=1 "$@" ;;
   drivers) run_tier drivers "$@" ;;
   quick)
@@ -131,7 +142,7 @@ case $mode in
     run_uncached "$@"
     ;;
   *)
-    echo "usage: test.sh first|deep|drivers|spared|quick|short|uncached|program [ARGUMENT]..." >&2
+    echo "usage: test.sh first|deep|compile-deep|drivers|spared|quick|short|uncached|program [ARGUMENT]..." >&2
     exit 2
     ;;
 esac
