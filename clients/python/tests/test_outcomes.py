@@ -8,6 +8,7 @@ from contextlib import suppress
 import pytest
 
 import arion
+from arion._admin import _Unrepeatable
 from arion._async_transport import _LoopPool
 from arion._cluster import Call
 from arion._transport import NotSent
@@ -61,7 +62,9 @@ def run_until(moment, by, write, servers, table):
         if next(moments) < moment:
             return
         if by == "deadline":
-            patch.setattr(Call, "is_given_up", lambda _: True)
+            # _Unrepeatable overrides the method, and would otherwise retry until the real deadline.
+            for cls in Call, _Unrepeatable:
+                patch.setattr(cls, "is_given_up", lambda _: True)
             raise failure
         if by == "close":
             return await db.__aexit__(None, None, None)
