@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -106,6 +107,9 @@ func (s *site) checkLedger(c *client.Client, want expected) {
 			return errDifferent
 		}
 		_, err := s.try("--meta", metaAddr, "dup", "torn", "ledger_mirror")
+		if err != nil {
+			time.Sleep(500 * time.Millisecond) // this takes seconds, and each attempt starts a process
+		}
 		return err
 	})
 }
