@@ -120,6 +120,7 @@ func membersOfResults(output string) []string {
 
 func TestScriptsOfReleasesEndAlike(t *testing.T) {
 	tier.Deep(t)
+	t.Parallel()
 	program := cluster.Binary(t)
 	paths, err := filepath.Glob(scriptsDir + "/*.txt")
 	require.NoError(t, err)

@@ -37,6 +37,7 @@ func TestStoredDataOpens(t *testing.T) { checkFixtures(t, oldestFixture, newestF
 // TestEveryFixtureRestores gives this build everything that released builds have stored.
 func TestEveryFixtureRestores(t *testing.T) {
 	tier.Deep(t)
+	t.Parallel()
 	archives, err := filepath.Glob("testdata/*/*.tar.gz")
 	require.NoError(t, err)
 	require.Subset(t, archives, []string{
