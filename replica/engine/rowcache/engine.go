@@ -25,6 +25,7 @@ type cached struct {
 	clock  atomic.Uint32 // the last of SetClock
 
 	hashKeys hashKeys
+	sharer   sharer
 }
 
 // The two counters in cached.state: writeBegun is one unit of the upper, and writers masks the
@@ -300,6 +301,7 @@ func (e *cached) SetClock(sec uint32) {
 // Close implements engine.Engine. What is cached becomes unreachable.
 func (e *cached) Close() error {
 	e.closed.Store(true)
+	e.sharer.close()
 	return e.Engine.Close()
 }
 
