@@ -101,6 +101,7 @@ type candidate struct {
 	skip     uint16 // number of leading bytes of position that are ignored for ordering
 	state    candidateState
 	tied     bool // it has the same rank as the previous candidate, so a page cannot end between them
+	expires  bool // its index entry has an expiry
 }
 
 // rank returns the part of the position that determines the walk's order and where it resumes.

@@ -104,7 +104,8 @@ type Reader struct {
 	// Examined counts the rows that reads have walked in this shard, and Cost adds up their kv.Work.Cost.
 	Examined, Cost atomic.Uint64
 
-	pace pace
+	pace  pace
+	trust entryTrust
 	// cold counts down the gets until Cold is false.
 	cold atomic.Int32
 }

@@ -184,7 +184,7 @@ func (s *selection) planPage() {
 		reverse: s.query.Backward, shows: s.view.Shows, passes: s.query.Cost(), want: q.Want,
 		limits: limits{maxCost: selectWork, maxRead: s.view.MaxRead, conceals: s.view.Shows != nil},
 	}
-	if q.Where != nil && !s.query.Decided { // otherwise it is enough to check that the record matches its index entry
+	if q.Where != nil && !s.query.Decided { // otherwise the index entry decides; see foundAt
 		w.matches = s.query.Passes
 	}
 	if s.query.Used != nil || q.Fields != nil {
@@ -289,10 +289,14 @@ func (s *selection) openNeighbour(slots key.Slots) (*shard, key.Slots, error) {
 	return other, v.Slots, nil
 }
 
+// entriesAreExact reports whether every live index entry belongs to a live record. That is not the case while there
+// are wipes or deferred rules.
+func (s *shard) entriesAreExact() bool { return s.now.drops == nil && s.snapshot.Verbatim() }
+
 // stateOfEntries returns the initial state for a shard's index entries. A count can skip the record lookups
-// if the entries alone determine the result, which is not the case while there are wipes or deferred rules.
+// if the entries alone determine the result.
 func (s *selection) stateOfEntries(of *shard) candidateState {
-	if s.request.Mode == kv.SelectCount && s.query.Decided && of.now.drops == nil && of.snapshot.Verbatim() {
+	if s.request.Mode == kv.SelectCount && s.query.Decided && of.entriesAreExact() {
 		return decided
 	}
 	return unfetched
@@ -309,7 +313,7 @@ func (s *selection) wantsEntry(c *candidate) bool {
 
 // accepts applies the final test to a record that has passed the filter, and projects its value.
 func (s *selection) accepts(c *candidate, rec *kv.Record) (bool, error) {
-	if s.query.ByIndex() && !s.query.FoundAt(c.position, c.stored, rec.Value) {
+	if s.query.ByIndex() && !s.foundAt(c, rec.Value) {
 		return false, nil
 	}
 	if verifies(s.request) {
@@ -321,6 +325,18 @@ func (s *selection) accepts(c *candidate, rec *kv.Record) (bool, error) {
 		rec.Value = s.query.Shown(rec.Value)
 	}
 	return true, nil
+}
+
+// foundAt reports whether a record should be returned at its entry's position. Only a query whose count would trust
+// the entries may skip the check. That excludes indexes on arrays, and the verification of an index, which has no
+// filter. An entry with an expiry is always checked: a put leaves expired entries behind, and a read whose clock is
+// slightly behind that put's still sees them.
+func (s *selection) foundAt(c *candidate, value []byte) bool {
+	check := func() bool { return s.query.FoundAt(c.position, c.stored, value) }
+	if !s.query.Decided || c.expires || !c.shard.entriesAreExact() {
+		return check()
+	}
+	return c.shard.reader.trust.confirms(check)
 }
 
 // lacksEntry reports whether any of a record's entries is missing from the index.
