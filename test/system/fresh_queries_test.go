@@ -40,7 +40,8 @@ func TestIndexQueriesSeeEveryAcknowledgedWrite(t *testing.T) {
 	require.NoError(t, err)
 	// expect checks that exactly the given keys have the value n. It repeats only queries that a rebuild refuses.
 	expect := func(n int, keys ...[]byte) {
-		q, want, got := client.Query{Index: "by_n", Where: "n = ?", Args: []any{n}}, []string{}, []string{}
+		var want, got []string
+		q := client.Query{Index: "by_n", Where: "n = ?", Args: []any{n}}
 		page, err := users.Query(ctx, q)
 		for errors.Is(err, client.ErrIndexNotReady) && !t.Failed() {
 			page, err = users.Query(ctx, q)
