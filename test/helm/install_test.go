@@ -26,7 +26,11 @@ func (r *release) installOnOneNode(flags string) string {
 func (r *release) killPods() {
 	const list = "kubectl get pods -o jsonpath='{.items[*].status.podIP}'"
 	before := strings.Fields(r.sh(list))
-	r.sh("ctr -n k8s.io tasks list -q | xargs -n 1 ctr -n k8s.io tasks kill -s KILL || true; kubectl delete pods --all --force")
+	// The kubelet would restart a container that is killed before its pod is deleted. That container would then keep
+	// its directory locked while its stop hook waits. So freeze the containers first, and kill them last.
+	r.sh(`tasks=$(ctr -n k8s.io tasks list -q)
+		signal() { xargs -n 1 ctr -n k8s.io tasks kill -s "$1" <<<"$tasks" || true; }
+		signal SIGSTOP; kubectl delete pods --all --force; signal SIGKILL`)
 	r.await("kubectl get pods --no-headers | grep -c 1/1", "^"+strconv.Itoa(len(before))+"\n")
 	r.awaitSettled()
 	for _, address := range strings.Fields(r.sh(list)) {
