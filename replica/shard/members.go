@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sort"
 	"sync/atomic"
 	"time"
@@ -164,7 +165,7 @@ func (p *Shard) Progress() raft.Progress { return p.group.Progress() }
 // been made already succeeds.
 //
 // After kv.ErrTimeout the change may or may not take effect, and the call can safely be repeated. A
-// leader refuses to remove itself.
+// leader refuses to remove itself, and to promote a member that has received nothing.
 func (p *Shard) ChangeMember(ctx context.Context, op arion.MemberOp, replicaID, nodeID, configIndex int64) error {
 	if !p.leadership.get().mine {
 		return kv.ErrNotLeader
@@ -185,6 +186,9 @@ func (p *Shard) ChangeMember(ctx context.Context, op arion.MemberOp, replicaID, 
 	configIndex = cmp.Or(configIndex, int64(now.configIndex))
 	if op == arion.MemberOp_PROMOTE { // raft insists on the node that the member was added with
 		nodeID = cmp.Or(nodeID, now.find(replicaID).NodeID)
+		if !p.hasReplicatedTo(replicaID) {
+			return fmt.Errorf("%w: replica %d of %v has not received any data yet", kv.ErrBusy, replicaID, p.id)
+		}
 	}
 	p.log.WithField("operation", op.String()).WithField("member", replicaID).Info("membership change proposed")
 	change := raft.Change{Kind: changeKinds[op], ReplicaID: uint64(replicaID), After: uint64(configIndex)}
@@ -192,6 +196,15 @@ func (p *Shard) ChangeMember(ctx context.Context, op arion.MemberOp, replicaID, 
 		change.Target = raft.NodeTarget(nodeID)
 	}
 	return p.changeError(p.group.ChangeMembers(ctx, change))
+}
+
+// hasReplicatedTo reports whether a member has acknowledged a log entry or a snapshot from this leader. The meta
+// servers cannot always tell: they compare applied indexes, and in a new raft group, a leader with all the shard's
+// data starts at index 0, just like an empty member.
+func (p *Shard) hasReplicatedTo(replicaID int64) bool {
+	return slices.ContainsFunc(p.Progress().Followers, func(f raft.Follower) bool {
+		return int64(f.ReplicaID) == replicaID && f.Match > 0
+	})
 }
 
 var changeKinds = map[arion.MemberOp]proto.ChangeKind{

@@ -199,6 +199,10 @@ func TestMembership(t *testing.T) {
 			})
 		}
 		change(arion.MemberOp_ADD_NONVOTING, 4, n.id())
+		_, first := c.leader(0)
+		err := first.ChangeMember(ctx, arion.MemberOp_PROMOTE, 4, n.id(), 0)
+		require.ErrorIs(t, err, kv.ErrBusy)
+		require.ErrorContains(t, err, "has not received any data yet")
 		p, err := n.tryOpen(0, true)
 		require.NoError(t, err)
 		eventually(t, "new replica to catch up", func() bool { v, _ := peek(p, "k59"); return v == "v" })
