@@ -106,7 +106,7 @@ site: ## build the manual as a static site in bin/site
 	@scripts/site.sh
 
 .PHONY: released
-released: setup ## record new functions, commands, flags, settings, metrics and routes as promised (test/released/lists)
+released: setup-test ## record new functions, commands, flags, settings, metrics and routes as promised (test/released/lists)
 	go test -trimpath $(INVARIANTS) -count=1 ./test/released ./cmd/arion ./idl/thrift/store ./shell/command -run TestReleased -released.record
 
 .PHONY: gen
