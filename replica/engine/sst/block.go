@@ -35,8 +35,8 @@ func (h handle) end() uint64 { return h.offset + h.size + trailerLen }
 
 func readHandle(c *cursor.Cursor) handle { return handle{c.Uint(), c.Uint()} }
 
-// readEntry decodes a key and its value from c. Keys are prefix-compressed against the previous key, before.
-// The full key is appended to dst, which may be before[:0].
+// readEntry decodes a key and its value from c. Keys are prefix-compressed, so the parameter before must hold the
+// previous key. The full key is appended to dst, which may be before[:0].
 func readEntry(c *cursor.Cursor, dst, before []byte) (keys, value []byte) {
 	shared, own, valueLen := readLengths(c)
 	if shared > uint64(len(before)) {

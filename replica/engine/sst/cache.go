@@ -124,8 +124,8 @@ func (c *Cache) admitsBlock() bool {
 	return !c.crowded.Load() || c.offered.Add(1)%oneIn == 0
 }
 
-// addBlock caches b as data block i of the index partition of. The block is evicted no later than that
-// partition.
+// addBlock caches b as the i-th data block of the given index partition. Evicting that partition also evicts the
+// block.
 func (c *Cache) addBlock(of *partition, i int, b block) {
 	p := &partition{index: index{block: b}, isBlock: true, home: &of.blocks[i]}
 	c.mu.Lock()

@@ -58,8 +58,8 @@ func (w *Walk) noteConsumed(rows, size int, lastKey []byte, p *engine.Page) {
 }
 
 // takeStreak is a fast path that delivers rows without going through takeKey. It handles consecutive
-// single-version puts in the current group that sort before all other sources, and so need no merging. It
-// leaves the last such row undelivered, so that the heads stay in order. It reports whether p is full.
+// single-version puts in the current group that sort before the entries of all other sources, and so need no
+// merging. It leaves the last such row undelivered, so that w.heads stays sorted. It reports whether p is full.
 func (w *Walk) takeStreak(maxRows, maxBytes int, p *engine.Page) (full bool) {
 	h := &w.heads[0]
 	r, isRun := h.source.(*runCursor)

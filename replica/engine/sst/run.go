@@ -23,7 +23,7 @@ const maxAheadBytes = 64 << 10
 type runCursor struct {
 	w      *Walk
 	tables []Member // the run's tables that overlap the range
-	// At each depth, the cursor is at node number at, out of count nodes.
+	// For each depth, at holds the index of the current node, and count holds the number of nodes to choose from.
 	at, count [depths]int
 
 	table *Table
@@ -122,8 +122,8 @@ func (r *runCursor) open(depth int) error {
 	return nil
 }
 
-// search positions the cursor, at the given depth, on the node that contains the boundary between the entries
-// less than key and the rest.
+// search positions the cursor, at the given depth, on the node where the entries change from less than key to
+// greater than or equal to key.
 func (r *runCursor) search(depth int, key []byte) (err error) {
 	switch depth {
 	case amongPartitions:

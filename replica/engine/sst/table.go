@@ -43,9 +43,8 @@ func (t *Table) bytes() int {
 
 // get looks up key in the table. The returned value aliases s.
 //
-// If expected is set, the key is probably in this table, so a filter partition is loaded only after a lookup
-// that the filter would have avoided. If all gets find their records, the largest filters therefore use no
-// memory.
+// If expected is set, the key is probably in this table, so get does not load the key's filter partition unless
+// the search finds nothing. As long as all gets find their records, the largest filters therefore use no memory.
 func (t *Table) get(s *scratch, key []byte, hash uint64, expected bool) ([]byte, outcome, error) {
 	if t.deletedRanges.mayHide(key, 0) {
 		return nil, absent, ErrUndecided
@@ -81,7 +80,8 @@ func (t *Table) search(s *scratch, key []byte) ([]byte, outcome, error) {
 	return s.find(&s.block, key)
 }
 
-// partition returns the partition for entry at of d, from the Cache or else from the page cache.
+// partition returns the filter or index partition that d.handle(at) points to. If the partition is not in the
+// Cache, it is read from the OS page cache and added to the Cache.
 func (t *Table) partition(s *scratch, d *directory, at int) (*partition, error) {
 	if p := d.loaded[at].Load(); p != nil {
 		s.hits++
