@@ -185,8 +185,8 @@ func (q *entryQueue) Less(i, j int) bool {
 	return bytes.Compare(q.streams[i].rank, q.streams[j].rank) < 0
 }
 
-// lookUp fetches the record for the first entry in ahead. In the same call, it fetches the other records in
-// that shard that the page is likely to need.
+// lookUp fetches the record that the index entry ahead[0] points to. The same engine call fetches the records of
+// later entries from the same shard, if the page is likely to need them.
 func (w *walk) lookUp(ahead []candidate) error {
 	s := ahead[0].shard
 	if s.records == nil {

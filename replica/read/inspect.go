@@ -172,7 +172,7 @@ func (in *inspected) Count(visit func([]byte, object.Record) bool) (int, error) 
 	return in.walk(nil, o, visit)
 }
 
-// walk visits the live fields from the sort key from onwards. It returns the number of additional live fields
+// walk visits the live fields, starting at the given sort key. It returns the number of additional live fields
 // that the engine counted without returning them.
 func (in *inspected) walk(from []byte, o engine.IterOptions, visit func([]byte, object.Record) bool) (int, error) {
 	rows := stream{shard: &in.shard, options: o, span: kv.ObjectSpan(in.hashKey, from)}

@@ -10,10 +10,10 @@ import (
 // repeats the query with a Disk.
 type Memory struct {
 	Engine engine.Engine
-	// Repeatable is set if the query's encoder and filter have no side effects. If it is not set and they have
-	// already seen a record, a read that needs the disk does not fail, but ends with kv.Incomplete. Such a
-	// result contains at least one record, unless it is a range with a Where. For a reverse range, it has no
-	// Rows.Next.
+	// Repeatable is set if the query's encoder and filter have no side effects. Otherwise the read cannot be
+	// repeated once the encoder or filter has seen a record, so a read that then needs the disk ends with
+	// kv.Incomplete instead of failing. The incomplete result contains at least one record, unless the query is a
+	// range with a Where. The incomplete result of a reverse range has no Rows.Next.
 	Repeatable bool
 	// RowCacheOnly restricts Get to the engine's row cache. For keys that are not cached, Get returns
 	// engine.ErrNotCached.
@@ -53,7 +53,7 @@ func SourceLike(src Source, e engine.Engine) Source {
 	return &Disk{e}
 }
 
-// unrepeatable reports whether src is restricted to memory and its read must not pass any record to the
+// unrepeatable reports whether src is restricted to memory and a read from src must not pass any record to the
 // caller twice.
 func unrepeatable(src Source) bool {
 	if f, ok := src.(*frozen); ok {

@@ -15,12 +15,13 @@ const shareBytes = 128 << 10
 // filtering counts the goroutines in the process that are running matchAhead or helping it.
 var filtering atomic.Int32
 
-// matchAhead runs the plan's filter over a large batch of records in parallel, on as many CPUs as other
-// filters leave free. The calling goroutine also claims shares of the batch, so it never waits for a helper
-// that cannot get a CPU.
+// matchAhead runs the plan's filter over a large batch of records in parallel, using the CPUs that are not already
+// running a filter. The batch is divided into shares. The calling goroutine claims shares too, so it never waits
+// for a helper goroutine that cannot get a CPU.
 //
-// Such a batch is charged as a whole, including the records that were examined in place. filtered is the
-// value of kv.Work.Filtered before those records were examined.
+// For a large batch, matchAhead adds the cost of filtering the whole batch to kv.Work.Filtered. That cost includes
+// the records that Consume has already examined directly in the engine's blocks. To avoid counting them twice, the
+// caller passes in filtered, the value that kv.Work.Filtered had before the batch was fetched.
 func (w *walk) matchAhead(filtered int) {
 	if w.matches == nil || w.shows != nil || w.source != &w.single {
 		return

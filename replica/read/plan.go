@@ -11,13 +11,14 @@ type plan struct {
 	// A live record is returned if it passes the following tests, in order. Each test may be nil.
 	keeps func(stored []byte) bool
 	shows func(stored []byte, r *kv.Record) bool // see View
-	// matches must have no side effects, because it may run ahead of the loop and on several goroutines.
+	// The matches function must have no side effects, because it may run ahead of the loop and on several
+	// goroutines.
 	matches func(stored, value []byte) bool
 	// accepts may modify the record to produce the value that is returned.
 	accepts func(c *candidate, r *kv.Record) (bool, error)
 	// passes is the number of times that the tests and the reducer scan each value.
 	passes int
-	// compiler, if set, can speed up matches and the reducer without changing their results.
+	// compiler, if set, can speed up the matches function and the reducer without changing their results.
 	compiler interface{ Compile() }
 
 	// want specifies the format of the returned records, and the limits on how much is returned.
@@ -86,8 +87,9 @@ func (p *plan) needs() needs {
 // A source supplies the rows of a walk in order. The rows are records, the first records of hash keys, or
 // index entries.
 type source interface {
-	// fetch appends up to about rows rows and size bytes to batch, which must be empty. It appends nothing only
-	// at the end, or if a consumer has processed all the rows. The candidates are valid until the next call.
+	// fetch appends candidates to batch, which must be empty. rows and size are approximate limits on their number
+	// and total bytes. fetch appends nothing only at the end of the source, or if a consumer has processed all the
+	// rows. The candidates are valid until the next call.
 	fetch(batch []candidate, rows, size int) ([]candidate, error)
 	close()
 }

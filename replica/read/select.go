@@ -24,7 +24,8 @@ const (
 	// records. It is higher because a filtered update or delete must fall back to a scan unless it gets each
 	// shard's keys in one page.
 	keysWork = 8 * selectWork
-	// maxStreams limits the open iterators of one page. No more shards are added once it would be exceeded.
+	// maxStreams limits the open iterators of one page. A shard is not added to the page if it would exceed the
+	// limit.
 	maxStreams = 256
 	// maxSharedPositions is the maximum size of Select.Positions for which a page reads several shards, because
 	// each iterator copies the positions.
@@ -327,10 +328,11 @@ func (s *selection) accepts(c *candidate, rec *kv.Record) (bool, error) {
 	return true, nil
 }
 
-// foundAt reports whether a record should be returned at its entry's position. Only a query whose count would trust
-// the entries may skip the check. That excludes indexes on arrays, and the verification of an index, which has no
-// filter. An entry with an expiry is always checked: a put leaves expired entries behind, and a read whose clock is
-// slightly behind that put's still sees them.
+// foundAt reports whether a record should be returned at its index entry's position. It normally checks the entry
+// against the record's value. The check may be skipped only if the entries alone determine the query's result,
+// which is the same condition as in stateOfEntries. That excludes indexes on arrays, and the verification of an
+// index, which has no filter. An entry with an expiry is always checked: a put does not delete expired entries,
+// and a read whose clock is slightly behind the put's clock still sees them as live.
 func (s *selection) foundAt(c *candidate, value []byte) bool {
 	check := func() bool { return s.query.FoundAt(c.position, c.stored, value) }
 	if !s.query.Decided || c.expires || !c.shard.entriesAreExact() {

@@ -46,8 +46,8 @@ func (s *selection) confineToShortlist() (bool, error) {
 	return true, nil
 }
 
-// positionOf returns the index position at which the walk would find a record, or nil if it would not find
-// it.
+// positionOf returns the index position at which the walk would find the record with the given stored key, or nil
+// if the walk would not find the record.
 func (s *selection) positionOf(stored []byte) ([]byte, error) {
 	home := &s.walk.home
 	if !home.slots.Owns(stored) {

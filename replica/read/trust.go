@@ -13,9 +13,9 @@ const (
 	sampleOneIn = 16
 )
 
-// entryTrust decides whether a query parses a record to confirm the index entry that led to it. Apply writes a record
-// and its entries in one batch, so only a bug or damaged data can make them differ. After one such difference, every
-// entry of the shard is checked until the replica is reopened.
+// entryTrust decides whether a query must parse a record to verify the index entry that points to the record.
+// Apply writes a record and its entries in one batch, so only a bug or damaged data can cause a mismatch. After
+// the first mismatch, every entry of the shard is checked until the replica is reopened.
 type entryTrust struct {
 	matches atomic.Int64 // counts up to trustAfter; far below zero after a difference
 }
