@@ -25,8 +25,8 @@ type change struct {
 	// origin, if non-zero, is recorded in the change feed as the source of the write, along with the header's
 	// write time.
 	origin record.Origin
-	// before is the previous value, and is valid only if read is set. It saves a lookup when the indexes are
-	// updated.
+	// The before field holds the record's previous value, and is valid only if the read field is true. It saves a
+	// lookup when the indexes are updated.
 	before []byte
 	read   bool
 	// counted is set if the change is already included in Applier.counts.
@@ -99,9 +99,8 @@ func (o *op) remember(c *change) bool {
 	return c.existed
 }
 
-// tell adds a change to the change feed. It must be called before the change is added to the overlay, or the
-// new record would be mistaken for the previous one. The removal of a record that does not exist is not
-// reported.
+// addToFeed adds a change to the change feed. It must be called before the change is added to the overlay, or the
+// new record would be mistaken for the previous one. The removal of a record that does not exist is not reported.
 func (o *op) addToFeed(c *change) {
 	if c.cause == unseen && !c.removes {
 		return
@@ -149,8 +148,8 @@ func (o *op) put(key, value []byte, expire uint32) {
 // erase removes a record as a local change.
 func (o *op) erase(key []byte) { o.change(&change{key: key, removes: true}) }
 
-// purge deletes the row of a record that is already invisible to readers. It does not update the indexes of
-// tables of model bins.
+// purge deletes the row of a record that is already invisible to readers. It does not update the indexes of tables
+// that use the bins model.
 func (o *op) purge(key []byte) { o.change(&change{key: key, removes: true, cause: unseen, read: true}) }
 
 // header returns the header for a record written by the current operation.
@@ -178,7 +177,8 @@ func (o *op) deleteRow(key []byte) {
 	o.run.add(pending{key: key, gone: true})
 }
 
-// assert fails the log entry if holds is false. Call it only if invariant.On is set.
+// assert fails the log entry with the given message if the condition is false. Call it only if invariant.On is
+// set.
 func (o *op) assert(holds bool, otherwise string) {
 	if !holds {
 		o.changes.err = errors.Join(o.changes.err, fmt.Errorf("invariant violated: %s", otherwise))

@@ -80,8 +80,8 @@ func (c *cursor) next() bool {
 	return true
 }
 
-// takeNearer makes the next stored row or the next pending write the current row, whichever comes first in
-// iteration order. If both have the same key, the pending write replaces the stored row.
+// takeNearer advances to the next stored row or the next pending write, whichever comes first in iteration order.
+// If both have the same key, the pending write replaces the stored row.
 func (c *cursor) takeNearer() bool {
 	below, written := &c.below, c.written
 	if below.row < below.end {

@@ -12,10 +12,10 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// This file maintains the indexes of tables of model records. The indexes mirror the stored rows, including
-// rows that are invisible to readers. An index entry has the same stored expiry as its row, so compactions
-// either drop both or keep both. Wipes and deferred rules therefore need no special handling here: queries
-// check the record itself, and the background passes that follow update each row.
+// This file maintains the indexes of tables that use the records model. The indexes mirror the stored rows,
+// including rows that are invisible to readers. An index entry has the same stored expiry as its row, so
+// compactions either drop both or keep both. Wipes and deferred rules therefore need no special handling here:
+// queries check the record itself, and the background passes that follow update each row.
 
 // AppendFieldEntry appends the key of an index entry to dst. Index entries have no value. The key format is:
 //
@@ -27,8 +27,8 @@ func AppendFieldEntry(dst []byte, id uint64, position []byte) []byte {
 // An entrySet holds the keys of one row's entries in one index, in ascending order.
 type entrySet [][]byte
 
-// fieldEntries appends a row's entries in the index x to set, which must be empty. The keys are stored in
-// buf.
+// fieldEntries appends the keys of a row's entries in index x to the given entrySet, which must be empty. The keys
+// are stored in buf.
 func fieldEntries(set entrySet, buf *[]byte, x *fieldindex.Index, stored, value []byte) entrySet {
 	*buf = (*buf)[:0]
 	if expr.Multivalued(x.Paths) == 0 { // common case: a single-valued index needs no allocation
@@ -42,8 +42,8 @@ func fieldEntries(set entrySet, buf *[]byte, x *fieldindex.Index, stored, value 
 	return append(set, elementEntries(buf, x, stored, value)...)
 }
 
-// elementEntries returns a row's entries in a multivalued index. It is separate from fieldEntries because its
-// loop would make every caller's set escape to the heap.
+// elementEntries returns a row's entries in a multivalued index. It is separate from fieldEntries because its loop
+// would make every caller's entrySet escape to the heap.
 func elementEntries(buf *[]byte, x *fieldindex.Index, stored, value []byte) (set entrySet) {
 	for position := range fieldindex.Positions(x, stored, value) {
 		start := len(*buf)
@@ -94,8 +94,8 @@ func (o *op) indexedValue(stored []byte) (_ rowValue, expire uint32) {
 	return rowValue{rec.value, true}, rec.Expire
 }
 
-// unionBytes returns the total size of the index entries that are in either set. This is the indexCost.bytes
-// of replacing before with after.
+// unionBytes returns the total size of the index entries that are in either set. This is the indexCost.bytes of a
+// change that replaces the first set with the second.
 func unionBytes(before, after entrySet) (size int) {
 	for _, entry := range before {
 		size += overhead + len(entry)
@@ -158,8 +158,8 @@ func (o *op) putFieldEntry(entry []byte, expire uint32) {
 	o.batch.PutHeader(entry, record.Header{Expire: expire}, nil)
 }
 
-// StillReady reports whether the index id, which is ready in known, is also ready in r. r may contain newer
-// state than known.
+// StillReady reports whether the index with the given ID is still ready in the state stored in r. known is the
+// caller's possibly older copy of that state, in which the index is ready.
 func StillReady(r Reader, known *kv.Indexes, id uint64) (bool, error) {
 	now, err := loadRow(r, indexesKey, func(b []byte) (*kv.Indexes, error) {
 		if bytes.Equal(b, known.AppendTo(make([]byte, 0, len(b)))) { // comparing is much cheaper than decoding

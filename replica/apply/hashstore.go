@@ -19,8 +19,8 @@ type hashStore struct {
 	lazy    bool
 	listed  *listedRanges // set for a Txn that is not lazy
 
-	// unchanging is set if changes go to a buffer instead of this store. In that case, costly caches the
-	// results of hasCostlyFields.
+	// unchanging is set if changes go to a buffer instead of this store. In that case, the results of
+	// hasCostlyFields are cached in the costly map.
 	unchanging bool
 	costly     map[int]bool
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// Every read and write in a table of model records must check whether its hash key is locked. A shard has few
-// locks and transaction monitors, so they are kept in memory as well as in their rows. A shard that has never
-// had any skips loading them.
+// Every read and write in a table that uses the records model must check whether its hash key is locked. A shard
+// has few locks and transaction monitors, so they are kept in memory as well as in their rows. A shard that has
+// never had a lock or monitor does not search for such rows when it loads.
 
 // An Attempt identifies one attempt to run a transaction, and holds the parameters that its steps need; see
 // kv.KeyStep.
@@ -33,7 +33,7 @@ type Held struct {
 }
 
 // Decided describes a transaction monitor, the row that records whether an attempt committed or aborted, in a
-// table of model records. The zero value means no monitor.
+// table that uses the records model. The zero value means no monitor.
 type Decided struct {
 	Attempt
 	State    txn.State

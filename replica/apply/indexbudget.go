@@ -127,9 +127,9 @@ func (o *op) addRemoval(c *indexCost, budget int, stored, value []byte) (beyond 
 	return c.work() > budget
 }
 
-// hasCostlyFields reports whether changing the hash key's fields individually would need too much index work.
-// limit is the field count above which the key is handled lazily anyway. A limit of 0 means that a deferred
-// rule should be avoided, and selects a larger budget. Read errors are saved and returned later by
+// hasCostlyFields reports whether changing the hash key's fields individually would need too much index work. The
+// limit parameter is the field count above which the key is handled lazily anyway. A limit of 0 means that a
+// deferred rule should be avoided, and selects a larger budget. Read errors are saved and returned later by
 // endChanges.
 func (s *hashStore) hasCostlyFields(limit int) bool {
 	o := s.o

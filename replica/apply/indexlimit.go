@@ -133,8 +133,9 @@ func (c *entryCount) fits() bool {
 	return c.left >= 0
 }
 
-// mutationsFit reports whether the mutations, which must be unable to fail, change at most limit bytes of
-// index entries. If listed is not nil, it contains the records that their range removals delete.
+// mutationsFit reports whether the mutations change at most limit bytes of index entries. Use it only for
+// mutations that cannot fail. The listed parameter, if not nil, holds the records that the range removals among
+// the mutations delete.
 func (o *op) mutationsFit(hashKey []byte, list []kv.Mutation, listed *listedRanges, limit int) bool {
 	if !o.countsFieldEntries() || boundOf(o.state.Indexes).ofMutations(hashKey, list) <= limit {
 		return true
@@ -196,12 +197,11 @@ func (s *hashStore) editFits(ops []byte, env object.Env) (bool, error) {
 	return s.o.effectsFit([]kv.Part{{HashKey: s.hashKey}}, []eval.Evaluated{{Effects: draft.Effects()}}), nil
 }
 
-// uncountedBinBytes is the threshold up to which binsFit skips counting. It is compared with the size of a
-// record's bins times the number of indexes. This is safe because an element takes at least one byte and its
-// index entry takes fewer than 128.
+// binsFit skips counting if the size of a record's bins times the number of indexes is at most uncountedBinBytes.
+// This is safe because an element takes at least one byte and its index entry takes fewer than 128.
 const uncountedBinBytes = maxWriteIndexBytes / 128
 
-// binsFit reports whether the index entries of a record of model bins are within maxWriteIndexBytes.
+// binsFit reports whether the index entries of a record in the bins model are within maxWriteIndexBytes.
 func (o *op) binsFit(stored []byte, r *row.Row) bool {
 	if !o.countsEntries() || len(r.Bins)*len(o.state.Indexes.All) <= uncountedBinBytes {
 		return true

@@ -17,8 +17,9 @@ import (
 // deferred rule when it is applied. This effect precedes all other effects on the key, so it affects only the
 // fields that are already stored.
 //
-// The old expiry may pass between taking the lock and rolling it forward. A lock that extends the expiry
-// therefore reserves the fields, and a late roll forward makes them visible again.
+// The hash key's old expiry time may pass after a transaction takes its lock and before the lock is rolled
+// forward. A lock that extends the expiry therefore reserves the fields, which keeps them from being dropped. If
+// they have expired by the time of the roll forward, it makes them visible again.
 
 // keysExpireKey is the key of the row that stores State.KeysExpireMS.
 var keysExpireKey = internalKey("keys expire")
@@ -44,9 +45,9 @@ func decodeTime(b []byte) (uint64, error) {
 // empty sort key.
 func fieldsOf(hashKey []byte) kv.Span { return kv.ObjectSpan(hashKey, []byte{0}) }
 
-// reserveFields prevents the hash key's fields from being dropped if the lock's effects would extend their
-// expiry. At release levels where the roll forward gives the fields a new write time, any change of expiry
-// reserves them, to protect them from wipes by age.
+// reserveFields prevents the hash key's fields from being dropped if the lock's effects would extend their expiry.
+// At release levels where the roll forward gives the fields a new write time, the fields are reserved for any
+// change of expiry, so that a wipe by age does not remove them.
 func (o *op) reserveFields(hashKey []byte, effects []txn.Effect) {
 	if len(effects) > 0 && effects[0].Kind == kv.KindExpire && (effects[0].ExtendsMS() != 0 || o.has(release.StampedRules)) {
 		o.state.Deferred = o.state.Deferred.Reserve(fieldsOf(hashKey), effects[0].ExtendsMS())

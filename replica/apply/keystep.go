@@ -15,9 +15,9 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// This file applies transaction steps in tables of model records. The steps use the same rows and feed marks
-// as txnstep.go, but a transaction monitor is written only when its attempt commits or aborts. Monitors never
-// expire, so a clock error cannot undo a decision.
+// This file applies transaction steps in tables that use the records model. The steps use the same rows and feed
+// marks as txnstep.go, but a transaction monitor is written only when its attempt commits or aborts. Monitors
+// never expire, so a clock error cannot undo a decision.
 
 // keyStep applies a transaction step. Unless the step is a roll forward or roll back, the caller has checked
 // that no other transaction has locked its hash keys.
@@ -124,8 +124,8 @@ func (o *op) commit(s *kv.KeyStep, out *kv.Outcome) error {
 		}
 		o.putMonitor(s.Home, &txn.Monitor{ID: s.ID, Deadline: s.Deadline, State: txn.StateCommitted, Key: &txn.KeyMonitor{Verdict: v.AppendTo(nil), HashKeys: s.Locked}})
 	}
-	// without a consistent cut, a backup could copy one half of a later split before this commit and the other
-	// half after it
+	// The shard may later split between these hash keys. Without a consistent cut, a backup could then copy one of
+	// the new shards as of before this commit, and the other as of after it.
 	if len(s.Parts) > 1 {
 		o.noteTransacts()
 	}

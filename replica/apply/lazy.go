@@ -19,10 +19,10 @@ import (
 // process each record. In that case the delete becomes a rule of package deferred, as does every change to a
 // hash key's expiry. rewrite.go later applies the rules to the stored rows.
 
-// Limits holds the maximum number of records that a lazy write, or one step of a background pass, changes
-// individually, which takes a few milliseconds. The limits are high enough to keep the alternatives rare: a
-// range tombstone slows down every read of its memtable, and a deferred rule whose changes are still
-// unreported blocks writes to its hash key.
+// Limits holds the maximum number of records that are changed individually by a lazy write or by one step of a
+// background pass. Changing that many takes a few milliseconds. The limits are high enough to keep the
+// alternatives rare: a range tombstone slows down every read of its memtable, and a deferred rule whose changes
+// are still unreported blocks writes to its hash key.
 type Limits struct {
 	Records  int
 	Expiries int // limit for expiry changes that do not have to be reported
@@ -102,8 +102,8 @@ func (o *op) removeAll(s kv.Span) error {
 	return o.addRule(deferred.Rule{Span: s, Removes: true})
 }
 
-// indexedRows returns the keys of the rows in s, a span within one hash key, that match the sort key prefix
-// of some index. If there are too many to delete individually, it returns no keys and sets all to false.
+// indexedRows returns the keys of the rows in s, a span within one hash key, that match the sort key prefix of
+// some index. If there are too many to delete individually, it returns no keys and false.
 func (o *op) indexedRows(s kv.Span) (keys [][]byte, all bool, err error) {
 	hashKey := (&deferred.Rule{Span: s}).HashKey()
 	var cost indexCost

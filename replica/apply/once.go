@@ -45,7 +45,7 @@ func (o *op) timely(id kv.WriteID) bool {
 }
 
 // recall checks whether an attempt can be answered without executing it, for example because it already has a
-// stored outcome. If so, it returns the answer and sets answered.
+// stored outcome. If so, it returns the outcome to reply with, and answered is true.
 func (o *op) recall(id kv.WriteID, w kv.Write) (out kv.Outcome, answered bool, err error) {
 	switch marks := o.state.IDs; {
 	case id.Named():
@@ -67,8 +67,9 @@ func (o *op) recall(id kv.WriteID, w kv.Write) (out kv.Outcome, answered bool, e
 	return o.findOutcome(id)
 }
 
-// allFree reports whether the IDs of all riders are still valid and unused. An ID already has an outcome if
-// its sender has abandoned the write.
+// allFree reports whether every write ID in riders is within its valid time window and has no stored outcome.
+// riders lists the client requests on whose behalf the write is made; see kv.Riders. If a sender has abandoned its
+// request, the ID already has a stored outcome, so allFree returns false.
 func (o *op) allFree(riders kv.Riders) (free bool, _ error) {
 	if len(riders) == 0 {
 		return true, nil

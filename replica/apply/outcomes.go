@@ -18,8 +18,9 @@ import (
 //	OutcomeRow │ period u32 │ 'l' │ sender u64 │ block u32 │ version u32  ─►  place u16 │ length u8 │ outcome │ …
 //	OutcomeRow │ period u32 │ 'o' │ sender u64 │ block u32 │ place u32    ─►  outcome
 //
-// block and place are the high and low bits of the ID's sequence number. An outcome starts with its owner
-// u32. A plain success at the row's version contains nothing else, and is empty if it has no owner.
+// In these keys, "block" is the high bits of the ID's sequence number, and "place" is the low bits. An encoded
+// outcome starts with the ID's owner, a u32. For a plain success at the row's version, nothing follows the owner;
+// if the ID has no owner either, the encoded outcome is empty.
 //
 // period is the time window in which the ID expires, and the row expires at the end of that window. The keys
 // are too short to contain a slot, so after a split both shards keep all rows.
@@ -78,7 +79,7 @@ type outcomeList struct {
 	items   []byte
 }
 
-// of returns the list for block b. If there is none yet, it creates one with the given version.
+// of returns the outcome list for block b. If the block has no list yet, it creates one with the given version.
 func (l *outcomeLists) of(b idBlock, version uint64) *outcomeList {
 	n := len(l.lists)
 	if n > 0 && l.lists[n-1].idBlock == b {

@@ -73,9 +73,9 @@ func (o *op) settleID(s *kv.KeyStep, out *kv.Outcome) error {
 	return o.doubtCancellation(s, &receipt{Verdict: v, writtenMS: o.stampMS}, out)
 }
 
-// doubtCancellation handles an ID that was cancelled in this shard by a query for its outcome. If another
-// table may have used the ID earlier and its receipt may not have arrived, the status is changed to
-// Incomplete.
+// doubtCancellation handles a transaction ID that was cancelled in this shard by a query for its outcome. Another
+// table may have run the transaction before the cancellation. If that table's receipts may not all have arrived,
+// doubtCancellation changes out.Status to Incomplete.
 func (o *op) doubtCancellation(s *kv.KeyStep, r *receipt, out *kv.Outcome) error {
 	if r.Status != kv.Late || !o.has(release.SharedReceipts) {
 		return nil
@@ -132,9 +132,9 @@ func (o *op) takeReceipts(w *kv.Duplicate, transacts bool) error {
 	return err
 }
 
-// takeReceipt stores a receipt from another table, and reports whether it did. An existing receipt for the
-// same ID wins, unless it is a failure and the new one is a success: the successful transaction's changes are
-// replicated to this table too.
+// takeReceipt stores a receipt from another table, and reports whether it did. An existing receipt for the same ID
+// is kept, unless it records a failure and the new receipt records a success. The success wins because that
+// transaction's changes are replicated to this table too.
 func (o *op) takeReceipt(c *feed.Change, sender uint64) (taken bool, _ error) {
 	_, sent, err := kv.DecodeReceipt(c.Value)
 	if err != nil || c.Expire <= o.nowSec {

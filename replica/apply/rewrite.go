@@ -107,10 +107,10 @@ func (o *op) step(r *deferred.Rule, records int) (next []byte, err error) {
 	return next, err
 }
 
-// rewriteRecord stores a record with all deferred rules applied, and adds the change to the feed if a rule
-// has not reported it yet. Readers see no difference, except that such a rule gives the record a new version
-// if the rule has no timestamp. key and the value must not be modified until the current run has been
-// applied.
+// rewriteRecord stores a record with all deferred rules applied, and adds the change to the feed if a rule has not
+// reported it yet. Readers see no difference, with one exception: the record gets a new version if the unreported
+// change comes from a rule without a timestamp. key and the value must not be modified until the current run has
+// been applied.
 func (o *op) rewriteRecord(key []byte, rec found) {
 	before := rec.Header
 	e := o.state.Deferred.Resolve(key, &rec.Header, o.state.Wipes())

@@ -31,8 +31,8 @@ func (o *op) stageAll(w kv.Write, parts []kv.Part, maxValue, maxResults uint32) 
 	return done, v, err
 }
 
-// stageStep evaluates the parts of s like stageAll, and also checks the size limits. If a part fails, the
-// verdict contains the part's index in the whole transaction.
+// stageStep evaluates the parts of s like stageAll, and also checks the size limits. If a part fails, the verdict
+// contains that part's index within the whole transaction, not within s.
 func (o *op) stageStep(s *kv.KeyStep) ([]eval.Evaluated, kv.Verdict, error) {
 	done, v, err := o.stageAll(s, s.Parts, s.MaxValue, s.MaxResults)
 	if o.losesOldValues(s, done) || !o.effectsFit(s.Parts, done) {

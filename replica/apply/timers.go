@@ -128,7 +128,7 @@ func (o *op) cancelTimer(stored []byte, expire uint32) {
 	}
 }
 
-// endTimer deletes a record's timer. alive is true if the timer existed and the record was not already
+// endTimer deletes a record's timer. The alive result is true if the timer existed and the record was not already
 // deleted, wiped or given a different expiry. The value is valid until the next call of peek.
 func (o *op) endTimer(stored []byte, expire uint32) (value []byte, alive bool) {
 	if _, set := o.peek(timerName(stored, expire)); !set {
@@ -241,8 +241,8 @@ func (o *op) lockedMS(hashKey []byte) uint64 {
 
 func expiresUnderLock(expire, lockedSec uint32) bool { return lockedSec != 0 && lockedSec < expire }
 
-// search creates timers for the next live records, starting at from. It returns the key at which to resume,
-// or nil at the end of the shard.
+// search creates timers for the next live records, starting at the given key. It returns the key at which to
+// resume, or nil at the end of the shard.
 func (o *op) search(from []byte, records int) (next []byte, _ error) {
 	lower, upper := o.state.Slots.Bounds()
 	if bytes.Compare(from, lower) > 0 {

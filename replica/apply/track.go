@@ -12,8 +12,9 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// NoteRow is the kind of row that stores what duplication has reported about the sending table's
-// transactions. The note's name replaces the stored key in the row key; see txn.Arrivals.
+// NoteRow is the kind of row that stores a note: information that duplication has reported about the sending
+// table's transactions. The row key contains the note's name where other kinds of row have a record's stored key;
+// see txn.Arrivals.
 const NoteRow TxnRow = 'n'
 
 // trackUnmarked records the time up to which changes in w may have arrived without their transaction marks.
@@ -78,8 +79,8 @@ func (o *op) trackArrived(w *kv.Duplicate) error {
 	return err
 }
 
-// hasEarlierPages reports whether the sender's earlier pages went to this same table and history, so that
-// this shard contains their changes.
+// hasEarlierPages reports whether this shard contains the changes of the sender's earlier pages. It does if t
+// names this table's number and the shard's current State.History.
 func (o *op) hasEarlierPages(t *kv.Track) bool {
 	return t.Table == o.Number && t.History == o.state.History
 }
