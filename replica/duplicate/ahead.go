@@ -31,9 +31,9 @@ const (
 
 func ofRecord(c *feed.Change) bool { return c.Kind == feed.Put || c.Kind == feed.Remove }
 
-// restampAhead corrects the write time of the records in page whose changes are stamped far in the future.
-// All changes with a time after wrongAfter have been restamped. copied is set if the page is part of a full
-// copy.
+// restampAhead corrects the write time of the records in page whose changes are stamped far in the future. It
+// returns a threshold, wrongAfter: the page's record changes with a later time have been restamped. The copied
+// parameter is true if the page is part of a full copy.
 func (s *sending) restampAhead(ctx context.Context, page []byte, copied bool) (wrongAfter uint64, err error) {
 	const none = math.MaxUint64
 	if !release.Restamps.In(s.runner.level.Load()) {
@@ -61,8 +61,8 @@ func (s *sending) restampAhead(ctx context.Context, page []byte, copied bool) (w
 	if copied {
 		s.cursor.BeganMS = min(s.cursor.BeganMS, r.ToMS)
 	}
-	// Save the time, so that the next leader does not give a record an earlier one if its clock is slightly
-	// behind.
+	// Save the corrected time, so that a new leader whose clock is slightly behind does not restamp a record with
+	// an earlier time.
 	s.cursor.RestampedMS = r.ToMS
 	if err := s.note(ctx); err != nil {
 		return none, err

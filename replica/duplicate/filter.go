@@ -14,9 +14,9 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// A duplication filter withholds some records of model bins from the destination. A full copy, in either
-// direction, treats a missing record as deleted. The cursor therefore records that records were withheld,
-// until an unfiltered copy has sent them.
+// In a table that uses the bins model, a duplication filter can withhold records from the destination. A full
+// copy, in either direction, treats a missing record as deleted. The cursor therefore has a flag that shows that
+// records were withheld. The flag stays set until an unfiltered copy has sent them.
 
 // loadFilter compiles the duplication's filter. If the filter has been removed, it returns errAnew to restart
 // with a full copy.

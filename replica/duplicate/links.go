@@ -56,9 +56,10 @@ func endpointKey(d *setting.Duplication) string {
 	return name
 }
 
-// table returns the destination table and its cluster, connecting on first use. known is the cluster that the
-// sender has used so far. table returns an error if the configured addresses now point to a different cluster
-// than the one it would return.
+// table returns the destination table and the identity of its cluster, connecting on first use. The known
+// parameter is the cluster that the sender has used so far, if any. table normally stays with that cluster; see
+// survey.choose. It returns an error if the configured addresses now point to a cluster other than the one that
+// the client is connected to; see survey.check.
 func (r *Runner) table(ctx context.Context, d *setting.Duplication, known metaGroup) (remote, metaGroup, error) {
 	e, err := r.endpointOf(ctx, d)
 	if err != nil {
@@ -177,8 +178,8 @@ func addLink(e *endpoint, c *client.Client, running *sync.WaitGroup) *link {
 	return l
 }
 
-// groupOf returns the current identity and meta servers of l's cluster. l was found or opened for the cluster
-// wanted, but may since have switched to a replacement.
+// groupOf returns the current identity and meta servers of l's cluster. The wanted parameter is the cluster for
+// which l was found or opened. The link may since have switched to a cluster that replaced it.
 func (e *endpoint) groupOf(l *link, wanted metaGroup) metaGroup {
 	now := wanted
 	if id := l.cluster(); id != wanted.cluster {

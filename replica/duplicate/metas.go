@@ -16,9 +16,10 @@ type metaGroup struct {
 	left    int64    // ID of the previous destination cluster, which this one replaced, or 0
 }
 
-// trusted returns the addresses that determine which cluster is the destination. Normally these are the
-// configured addresses in given, because addresses learnt from the cluster may since have been reused by
-// another cluster. Learnt addresses are included only if an earlier release stored them without a cluster ID.
+// trusted returns the addresses that determine which cluster is the destination. Normally these are only the
+// configured addresses, which the caller passes in, because addresses learnt from the cluster may since have been
+// reused by another cluster. Learnt addresses are included only if an earlier release stored them without a
+// cluster ID.
 func (g metaGroup) trusted(given []string) []string {
 	if g.cluster != 0 {
 		return given
@@ -35,8 +36,8 @@ func (s *sending) learnt() metaGroup {
 	return metaGroup{s.cursor.Cluster, s.cursor.Metas, s.cursor.Left}
 }
 
-// keepMetas saves the cursor if the stored one lacks the current destination cluster or any of its meta
-// servers.
+// keepMetas saves the current destination cluster and its meta servers in the cursor, unless the cursor already
+// contains the cluster's ID and all of those servers.
 func (s *sending) keepMetas(ctx context.Context) error {
 	now, stored := s.receiver, s.learnt()
 	known := now.cluster == stored.cluster && len(without(now.metas, stored.metas)) == 0

@@ -33,9 +33,10 @@ type markWriter struct {
 	unfinished []unfinished
 }
 
-// marksOf returns the transaction marks for a page, and the deferred rules in the slots own that are still
-// unfinished after it. ahead is the first batch after the page, or nil. It is needed because a rule that
-// starts there may belong to the page's last mark.
+// marksOf returns the transaction marks for a page, and the deferred rules that are still unfinished at the end of
+// the page. It returns only rules in the given slots. The before parameter lists the rules that were unfinished at
+// the start of the page. The ahead parameter is the first batch after the page, or nil. That batch is needed
+// because a rule that starts in it may belong to the page's last mark.
 func marksOf(page, ahead []byte, before []unfinished, own key.Slots) (marks []byte, after []unfinished, err error) {
 	w := markWriter{unfinished: slices.Clone(before)}
 	w.Reset(0)

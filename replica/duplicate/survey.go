@@ -43,8 +43,8 @@ func (s survey) majority() int64 {
 var errSeveralClusters = errors.New("duplication is suspended because the configured addresses belong to several " +
 	"clusters; use dup move to specify the meta servers of one cluster")
 
-// choose returns the cluster to connect to. known is the cluster that the sender has used so far. The
-// returned ID is 0 if neither known nor the survey identifies a cluster.
+// choose returns the cluster to connect to. The known parameter is the cluster that the sender has used so far.
+// The returned ID is 0 if the sender has no such cluster and the survey found none.
 func (s survey) choose(known metaGroup) (metaGroup, error) {
 	switch id := s.majority(); {
 	case id != 0 && (known.cluster == 0 || id == known.left):
@@ -60,9 +60,9 @@ func (s survey) choose(known metaGroup) (metaGroup, error) {
 	return known, nil
 }
 
-// check returns an error if the addresses point to a cluster other than used, the cluster that the client is
-// connected to. Either could be the correct one: an operator may have redirected the addresses, or an
-// unrelated cluster may have taken them over.
+// check returns an error if the addresses point to a cluster other than the one that the client is connected to,
+// whose ID the caller passes in. Either cluster could be the correct one: an operator may have redirected the
+// addresses, or an unrelated cluster may have taken them over.
 //
 // A cluster without nodes is ignored, because it may just be the destination's meta servers restarted with
 // empty directories.

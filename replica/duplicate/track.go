@@ -13,9 +13,9 @@ import (
 )
 
 // The shards of a table send their changes independently, so the destination cluster may hold only part of a
-// transaction. To let the destination identify such transactions, each sender forwards transaction marks
-// along with the changes. It also periodically reports the time up to which the writes of all its locks have
-// reached the destination; see kv.Track.
+// transaction. To let the destination identify such transactions, each sender forwards transaction marks along
+// with the changes. The sender also periodically reports a time: the writes of all locks that its shard took
+// before that time have reached the destination; see kv.Track.
 
 // settleEvery is the interval between a sender's reports of the time up to which its transactions are
 // complete at the destination.
@@ -75,9 +75,9 @@ type tracking struct {
 	receipts, closed bool
 }
 
-// read returns the next page of the change feed and its transaction information. nowMS must have been taken
-// before the read barrier. The locks are read before the page, so every transaction that no longer holds a
-// lock has its end in the page.
+// read returns the next page of the change feed and its transaction information. nowMS must have been taken before
+// the read barrier. The locks are read before the page, so if a transaction no longer holds a lock, the page
+// includes the end of that transaction.
 func (s *sending) read(nowMS uint64) (out shard.Changes, t tracking, err error) {
 	if s.Model == setting.ModelRecords && !s.tracks() { // marked pages also contain millisecond expiries
 		out, err = s.Source.MarkedChangesAfter(s.cursor.At, pageBytes)
@@ -117,7 +117,7 @@ func (s *sending) findMarks(out *shard.Changes, t *tracking) (err error) {
 	return err
 }
 
-// batchAfter returns the first feed batch after the position at, or nil if there is none.
+// batchAfter returns the first feed batch after the given position, or nil if there is none.
 func (s *sending) batchAfter(at feed.Position) ([]byte, error) {
 	next, err := s.Source.MarkedChangesAfter(at, 1)
 	if err != nil || len(next.Page) == 0 {
@@ -146,7 +146,7 @@ func (s *sending) track(requests []request, own key.Slots, page []byte, t tracki
 	return nil
 }
 
-// within returns the intersection of the request's slots and own. The result is invalid if they do not
+// within returns the intersection of the request's slots and the given slots. The result is invalid if they do not
 // overlap.
 func (r *request) within(own key.Slots) key.Slots {
 	return key.Slots{From: max(own.From, r.Slots.From), To: min(own.To, r.Slots.To)}
