@@ -183,7 +183,7 @@ func (r *feedRequest) sendCall(ctx context.Context, slot uint32, c *feedCall) (a
 
 func isUnavailable(err error) bool { return err != nil && asFailure(err).Code == errUnavailable.Code }
 
-// patiently retries attempt while it fails as unavailable, for example during a leader election. It gives up
+// retryUnavailable retries attempt while it fails as unavailable, for example during a leader election. It gives up
 // after gateway.CallTimeout.
 func retryUnavailable[T any](ctx context.Context, attempt func() (T, error)) (T, error) {
 	for end := time.Now().Add(gateway.CallTimeout); ; {

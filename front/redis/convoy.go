@@ -55,7 +55,7 @@ func (cs *convoys) transact(s *session, t *kv.Transaction) ([]kv.PartResult, err
 	return p.results, p.err
 }
 
-// travel queues p and blocks until p has an outcome. If p reaches the front of the queue, travel builds a
+// runInConvoy queues p and blocks until p has an outcome. If p reaches the front of the queue, it builds a
 // convoy from the waiting transactions and executes it with run.
 func (cs *convoys) runInConvoy(class string, p *convoyMember, run func(*convoy) ([]kv.PartResult, error)) {
 	err := cs.serve(p, queueNames(class, p.parts), func(q *queue[*convoyMember]) int {

@@ -83,7 +83,7 @@ func sortedKeys(keys [][]byte) [][]byte {
 	return slices.CompactFunc(slices.SortedFunc(slices.Values(keys), bytes.Compare), bytes.Equal)
 }
 
-// look reads the fingerprints of keys and adds them to the session's watches. It returns "" or an error
+// addWatches reads the fingerprints of keys and adds them to the session's watches. It returns "" or an error
 // reply.
 func (s *session) addWatches(keys [][]byte) (err string) {
 	w, b := &s.txn.watches, &s.batch

@@ -115,7 +115,7 @@ func Open(home string, node identity.ID, listed []string) (*Layout, error) {
 	return l, l.edit(func(r *record) error { return l.addListed(r, listed) })
 }
 
-// enlist adds the listed disks to r.
+// addListed adds the listed disks to r.
 func (l *Layout) addListed(r *record, listed []string) (err error) {
 	wanted := make([]Disk, len(listed))
 	for i, text := range listed {

@@ -101,7 +101,7 @@ func (l *Layout) index(r *record, dir string) int {
 	return slices.IndexFunc(r.Disks, func(d Disk) bool { return d.Dir == dir })
 }
 
-// follow updates the path of a recorded disk that has been remounted at dir.
+// updateMountPoint updates the path of a recorded disk that has been remounted at dir.
 func (l *Layout) updateMountPoint(r *record, dir string) {
 	b, err := readLabel(dir)
 	i := slices.IndexFunc(r.Disks, func(d Disk) bool { return d.ID == b.DiskID })

@@ -202,7 +202,7 @@ func (r *run) cost(name []byte, valueLen int) int {
 	return recordCost + r.KeyLen + len(name) + valueLen
 }
 
-// afford charges the given number of bytes as work, and reports whether the total is still within MaxWork.
+// chargeWork charges the given number of bytes as work, and reports whether the total is still within MaxWork.
 func (r *run) chargeWork(bytes int) bool {
 	r.work += bytes
 	return r.work <= MaxWork

@@ -69,7 +69,7 @@ func (v *View) Switch(rules *Rules, wipes Wipes, write func() error) error {
 	return err
 }
 
-// steadily calls read with the current rules, and calls it again under the lock if they changed in the
+// withStableRules calls read with the current rules, and calls it again under the lock if they changed in the
 // meantime. The rules passed to the last call were in effect throughout that call.
 func (v *View) withStableRules(read func(*epoch)) {
 	if e := v.current.Load(); e != nil {

@@ -26,7 +26,7 @@ type RedisKey struct {
 // IsCopied reports whether the key can be copied: it is a string or a hash, and has no Fault.
 func (k *RedisKey) IsCopied() bool { return (k.Type == "string" || k.Type == "hash") && k.Fault == nil }
 
-// leave marks the key as not copied because of fault, and discards its records.
+// markUncopyable marks the key as not copied because of fault, and discards its records.
 func (k *RedisKey) markUncopyable(fault error) {
 	k.Fault = fault
 	k.Records, k.rest = nil, ""

@@ -68,7 +68,7 @@ func (s *Server) commandMeta(name string, args ...string) error {
 	return nil
 }
 
-// unanswered wraps err in kv.ErrTimeout, so that the front reports a timeout to its client. It is used when
+// asTimeout wraps err in kv.ErrTimeout, so that the front reports a timeout to its client. It is used when
 // no meta server has confirmed or rejected a call.
 func asTimeout(err error) error { return fmt.Errorf("%w: %w", kv.ErrTimeout, err) }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// gossiped implements route.Cluster using gossip. The router uses it to choose where to forward a request.
+// gossipView implements route.Cluster using gossip. The router uses it to choose where to forward a request.
 // Stale information is harmless, because a server that is no longer the leader rejects the request.
 type gossipView struct{ *Server }
 

@@ -59,7 +59,7 @@ func (c *Core) beginElections(stored Stored) {
 	}
 }
 
-// welcome handles MsgStarted by resending the messages that an initial member missed because it started late.
+// handleStarted handles MsgStarted by resending the messages that an initial member missed because it started late.
 func (c *Core) handleStarted(id uint64) {
 	if !c.leads() {
 		c.campaignEarly()

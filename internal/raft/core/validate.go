@@ -45,7 +45,7 @@ const (
 	streakGap   = 5 * time.Second
 )
 
-// suspicions tracks problems that are acted on only if they persist. A single bad message may come from
+// persistentFaults tracks problems that are acted on only if they persist. A single bad message may come from
 // outside the group, whereas a real leader keeps resending.
 type persistentFaults struct{ unreadable, disputed, short streak }
 

@@ -108,7 +108,7 @@ func (d *direct) mayBeDropped(k, value []byte) bool {
 	return engine.FilterDrop(k, value, uint32(max(state.clock, state.durable_clock))) || engine.FilterForeign(k, owned)
 }
 
-// distrust disables direct reads until the database is reopened, and reports the difference.
+// disableAfterMismatch disables direct reads until the database is reopened, and reports the difference.
 func (d *direct) disableAfterMismatch(difference error) {
 	d.suspend()
 	d.s.opener.directMismatches.Add(1)

@@ -283,7 +283,7 @@ func showUsers(c *cli.Run, rules *acl.Rules) error {
 	return c.Done(render.Summary{})
 }
 
-// question parses the arguments of the can command, which are either USER RIGHT [TABLE] or USER do RIGHT [on
+// parseCanArguments parses the arguments of the can command, which are either USER RIGHT [TABLE] or USER do RIGHT [on
 // TABLE].
 func parseCanArguments(c *cli.Run) (right, table string, ok bool) {
 	if c.Text(1) != "do" {

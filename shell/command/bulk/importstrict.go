@@ -10,7 +10,7 @@ import (
 // A strict import must not write anything if there is a warning, and any row can cause one. It therefore
 // starts with a silent dry run.
 
-// rehearse performs the dry run of a strict import on a copy of m. It must be called after settlePlan and
+// strictDryRun performs the dry run of a strict import on a copy of m. It must be called after settlePlan and
 // before beginPass.
 func (m *importer) strictDryRun(ctx context.Context, resumes bool) error {
 	// Spool pipes only now: doing so before the plan is made would change the choice of key.

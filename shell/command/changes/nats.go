@@ -38,7 +38,7 @@ type natsSink struct {
 	busy   map[string]bool // hash keys of the unacknowledged messages
 	lastID string
 	// fresh contains the hashes of the keys for which the stream has stored a message during this run.
-	// freshRule is set once the stream has stored a wipe or drop. See overtaken.
+	// freshRule is set once the stream has stored a wipe or drop. See needsNewID.
 	fresh     map[uint32]struct{}
 	freshRule bool
 }
@@ -225,7 +225,7 @@ func isTransient(err error) bool {
 		errors.Is(err, nats.ErrDisconnected) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// overtaken records an acknowledgement, and reports whether the message must be resent with a new ID. After a
+// needsNewID records an acknowledgement, and reports whether the message must be resent with a new ID. After a
 // restart, the stream may store an earlier change to a key, because that change had never arrived or its ID
 // had left the duplicate window, and then discard a later change as a duplicate. Without the resend, the
 // older value would end up last in the stream.

@@ -36,7 +36,7 @@ var (
 		"run the inner select first, and pass its values to the in operator"}
 )
 
-// lacking lists the SQL features that select does not support.
+// unsupportedInSelect lists the SQL features that select does not support.
 var unsupportedInSelect = []sqlFeature{
 	sqlComments, subqueries,
 	{`\b(union|intersect|except)\b`, "union, intersect or except", "combine the filters with the operators or, and, not"},
