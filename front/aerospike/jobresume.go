@@ -204,9 +204,9 @@ func (j *job) conclude(cause error) error {
 	return cause
 }
 
-// endShards records the outcome end in every shard of the share. It returns the effective outcome, which
-// differs from end if another node recorded one first. Each shard's reply includes the end of its partition
-// range, so shards created by a split are not missed.
+// endShards records the given outcome of the job in every shard of the share. It returns the effective outcome,
+// which is different if another node recorded an outcome first. Each shard's reply includes the end of its
+// partition range, so shards created by a split are not missed.
 func (j *job) endShards(end uint8) (uint8, error) {
 	worker := &session{front: j.worker.front, who: auth.Server, ofJob: true}
 	next, began := 0, time.Now()
@@ -237,8 +237,8 @@ func (j *job) endShards(end uint8) (uint8, error) {
 	return end, nil
 }
 
-// endShard makes one attempt to record the end of the job in the shard that contains partition. Only the
-// header of the returned message is valid.
+// endShard makes one attempt to record the end of the job in the shard that contains the given partition. Only
+// the header of the returned message is valid.
 func (j *job) endShard(worker *session, partition int, end uint8) aerospike.Message {
 	defer worker.settle()
 	digest := make([]byte, aerospike.DigestLen)

@@ -159,8 +159,8 @@ func rounds(targets []target) (all [][]target) {
 }
 
 // writeStep writes a group of records that are all in different lanes, and sleeps as needed to respect the
-// client's rate limit. If a write is missed, the job fails, because the gap could not be detected after a
-// later write in the same lane.
+// client's rate limit. If a write was not applied or has an unknown outcome, the job fails, because the missing
+// write could not be detected after a later write in the same lane.
 func (j *job) writeStep(step []target, search *bins.Search) (err error) {
 	began, passed := time.Now(), j.passed
 	if search != nil {
@@ -192,8 +192,8 @@ func (j *job) writeStep(step []target, search *bins.Search) (err error) {
 	return nil
 }
 
-// stillFound reads the records in step again, and returns those that still match the index query. This is
-// necessary because a long time can pass between the query and the write.
+// stillFound rereads the given records, and returns those that still match the index query. A record may have
+// changed, because a long time can pass between the query and the write.
 func (j *job) stillFound(step []target, search *bins.Search) (found []target, err error) {
 	for until := time.Now().Add(busyPatience); ; time.Sleep(lookAgain) {
 		if err := j.hindrance(); err != nil {

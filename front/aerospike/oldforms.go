@@ -164,10 +164,10 @@ func (c *command) setToExpect(r *kv.Record) []byte {
 	return stored.Set
 }
 
-// tellDone reports the partitions between slots from and to as complete, if the client expects such reports.
+// tellDone reports the partitions in the given range of slots as complete, if the client expects such reports.
 // Older clients would otherwise read those partitions again. Current clients set a flag to indicate that they
-// do not need the reports. Simple hand-written clients also omit the flag, but unlike older clients they do
-// not send a socket timeout.
+// do not need the reports. Simple hand-written clients omit the flag, as older clients do, but can be
+// recognised because they do not send a socket timeout.
 func (q *query) tellDone(from, to uint32) {
 	if m := q.request; m.Info3&aerospike.Info3PartitionDone != 0 || m.Fields.Get(aerospike.FieldSocketTimeout) == nil {
 		return

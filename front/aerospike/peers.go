@@ -27,7 +27,7 @@ func (f *Front) answerServer(command []byte) []byte {
 }
 
 // askPeers sends an info command to all other live servers concurrently. It returns the replies that arrived
-// before until, and whether every server replied.
+// before the given deadline, and whether every server replied.
 func (s *session) askPeers(command string, until time.Time) (out []string, all bool) {
 	peers := s.front.view().peers
 	answers, errs := make([]string, len(peers)), make([]error, len(peers))

@@ -10,33 +10,38 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// A client that pages through a scan sends a cursor for every partition from which it has had a record, also if it
-// has had them all. This file keeps those partitions from costing a read each, on each page:
+// A client that pages through a scan sends a cursor for every partition from which it has received a record,
+// even if it has already received all records of that partition. This file avoids one read per finished
+// partition on every page:
 //
-//   - A page begins at the highest cursor, where the previous page has ended. It comes to the lower partitions only
-//     if the higher ones do not fill it, which happens at the end of a scan.
-//   - One read then covers many partitions, and skips the records before their cursors. If those are so many or so
-//     large that a read for each cursor is cheaper, the scan switches to that.
+//   - A page starts at the highest cursor, where the previous page ended. The lower partitions are read only if
+//     the higher partitions do not fill the page, which happens at the end of a scan.
+//   - A single read then covers many partitions, and skips the records before each partition's cursor. If the
+//     skipped records are so numerous or so large that one read per cursor is cheaper, the scan switches to one
+//     read per cursor.
 
 const (
-	// seekCost is the cost of a further read, as the bytes that could be skipped in the same time.
+	// seekCost is the cost of one more read, expressed as the number of bytes that could be skipped in the same
+	// time.
 	seekCost = 16 << 10
-	// skipCost is the cost of skipping a record, beyond its bytes.
+	// skipCost is the fixed cost of skipping a record, which is added to the record's size in bytes.
 	skipCost = 256
-	// firstSkips bounds the first read across cursors, when nothing is known about the size of the records.
+	// firstSkips is the maximum number of records examined by the first read that spans several cursors. At
+	// that point the size of the records is still unknown.
 	firstSkips = 16
 	maxSkips   = 1 << 16
 )
 
-// skipped counts what a scan has read before the client's cursors.
+// skipped tracks the records that a scan has read and discarded because the client has already received them.
 type skipped struct {
 	cost    int
-	cursors int    // the partitions in which it has skipped
-	slot    uint16 // of the last one
+	cursors int    // number of partitions in which records were skipped
+	slot    uint16 // slot of the last skipped record
 	limit   int    // see nextLimit
 }
 
-// nextLimit returns the records that the next read across cursors may examine. It doubles with each read.
+// nextLimit returns the maximum number of records that the next read spanning several cursors may examine. The
+// limit doubles with each read, up to maxSkips.
 func (s *skipped) nextLimit() int {
 	s.limit = min(max(2*s.limit, firstSkips), maxSkips)
 	return s.limit
@@ -45,8 +50,8 @@ func (s *skipped) nextLimit() int {
 // costly reports whether a read for each cursor is cheaper than skipping.
 func (s *skipped) costly() bool { return s.cost > s.cursors*seekCost }
 
-// pieces reads the partitions and cursors of a scan. It returns the runs of consecutive partitions, in the order in
-// which they are sent.
+// pieces parses the partitions and cursors of a scan request. It returns the ranges of consecutive partitions,
+// in the order in which their records are sent to the client.
 func (q *query) pieces(f aerospike.Fields) []key.Slots {
 	q.cursors.setAll(f.Get(aerospike.FieldPartitions))
 	digests := f.Get(aerospike.FieldDigests)
@@ -61,7 +66,7 @@ func (q *query) pieces(f aerospike.Fields) []key.Slots {
 	return append(q.cursors.runs(key.Slots{From: highest, To: key.SlotCount}), q.cursors.runs(key.Slots{To: highest})...)
 }
 
-// position returns the lowest key of q.part that the scan has still to read.
+// position returns the lowest key of q.part that the scan has not read yet.
 func (q *query) position() []byte {
 	from, _ := q.part.Bounds()
 	if q.next != nil {
@@ -77,14 +82,15 @@ func (q *query) position() []byte {
 	return from
 }
 
-// nextCursor returns the slot of the first cursor in q.part that lies beyond the partition of the scan's position, or
-// the end of q.part if there is none.
+// nextCursor returns the slot of the first cursor in q.part after the partition that is being scanned, or the
+// end of q.part if there is no such cursor.
 func (q *query) nextCursor() uint32 {
 	slot, _ := kv.SlotOfKey(q.position())
 	return q.cursors.firstResumed(key.Slots{From: uint32(slot) + 1, To: q.part.To})
 }
 
-// unseen is the kv.Range.Where of a scan. It is wants for the records after the cursor of their partition.
+// unseen is the filter (kv.Range.Where) of a scan. It skips a record at or before its partition's cursor, and
+// counts the cost in q.skipped. For any other record, it returns the result of q.wants.
 func (q *query) unseen(stored []byte, rec *kv.Record) bool {
 	slot := binary.BigEndian.Uint16(stored)
 	if after, _ := q.cursors.get(slot); bytes.Compare(stored, after) > 0 {

@@ -29,7 +29,8 @@ func isIndexOfSet(set string) func(setting.Index) bool {
 	return func(x setting.Index) bool { return x.Of == bins.Members && x.Set == set }
 }
 
-// withoutUnnamed removes from all the unnamed index that set-config created for set.
+// withoutUnnamed returns the list of indexes without the unnamed index that set-config created for the given
+// set. It modifies the list in place.
 func withoutUnnamed(all []setting.Index, set string) []setting.Index {
 	return slices.DeleteFunc(all, func(x setting.Index) bool { return x.Name == unnamedPrefix+set })
 }

@@ -23,8 +23,8 @@ const noFilter = "null"
 
 var errDatacenter = errors.New("the namespace has no duplication with that name; see arion dup add --name")
 
-// findDatacenter returns the index in all of the duplication with the given name, or -1. If a table has a
-// single duplication and it is unnamed, it matches any name.
+// findDatacenter returns the position of the named duplication in the list, or -1. If a table has a single
+// duplication and that duplication is unnamed, it matches any name.
 func findDatacenter(all []setting.Duplication, name string) int {
 	return slices.IndexFunc(all, func(d setting.Duplication) bool { return d.Name == name || d.Name == "" && len(all) == 1 })
 }
