@@ -20,11 +20,11 @@ import (
 //	L A B  →  L B  →  L a B  →  L a  →  L a b
 //
 // Every write thus reaches two logs, and the data of a removed replica is kept next to its replacement; see
-// StillNeeded. B is replaced before a is added only if no node can be expected to take a, because L would
-// otherwise remain the only healthy copy.
+// StillNeeded. B is replaced before replica a is added only if no node can be expected to host replica a. In
+// that case, waiting would leave L as the only healthy copy.
 
-// repairDamaged plans the next repair step for a shard that has too few healthy replicas to simply retire
-// victim.
+// repairDamaged plans the next repair step for a shard that has too few healthy replicas to simply remove
+// victim, the replica that needs replacing.
 func (p *Plan) repairDamaged(cluster *clusterState, q *shardView, victim track.Replica, in Input) {
 	if q.allDamaged() || !slices.ContainsFunc(q.Replicas, func(r track.Replica) bool { return r.Error != "" }) {
 		return

@@ -44,7 +44,8 @@ func StillNeeded(s *catalog.State, v View, nodeID int64, r *arion.ReplicaReport)
 	return !shard.LeaderUp || (sound < wanted && hasRoom)
 }
 
-// leftByRecovery reports whether r is a kept copy from a shard's former raft group, other than the survivor.
+// leftByRecovery reports whether r is a removed replica of a shard's former raft group whose data is still
+// kept. It returns false for the survivor, the replica from which a recovery formed the current group.
 func leftByRecovery(s *catalog.State, r *arion.ReplicaReport) bool {
 	p := s.Shard(r.TableID, r.Shard)
 	if r.State != arion.ReplicaState_KEPT || p == nil || p.Group == r.Group {
@@ -53,10 +54,12 @@ func leftByRecovery(s *catalog.State, r *arion.ReplicaReport) bool {
 	return s.Table(r.TableID).Number == r.TableNumber && r.ReplicaID != p.FormedFrom
 }
 
-// AwaitsCheck reports whether a kept copy from before a recovery must stay because the shard's leader has not
-// yet verified all its data in the current term. If so, it requests that verification. The absence of errors
-// proves nothing: a restart clears a replica's damage report, and replicas copied from it inherit the damage.
-// AwaitsCheck may be called from any goroutine.
+// AwaitsCheck reports whether r is a replica from before a recovery that cannot be deleted yet, because the
+// shard's current leader has not verified all of its own data in this term. If so, AwaitsCheck requests that
+// verification.
+//
+// A leader that reports no error may still be damaged: a restart clears a replica's damage report, and copies
+// of a damaged replica inherit the damage. AwaitsCheck may be called from any goroutine.
 func (l *Loop) AwaitsCheck(s *catalog.State, r *arion.ReplicaReport) bool {
 	if !leftByRecovery(s, r) {
 		return false
@@ -76,7 +79,7 @@ func (l *Loop) AwaitsCheck(s *catalog.State, r *arion.ReplicaReport) bool {
 }
 
 // checkRecovered starts the verifications that AwaitsCheck has requested. If a server is busy with another
-// verification, the request is repeated at the next report of the kept copy.
+// verification, AwaitsCheck repeats the request the next time that a node reports the old replica.
 func (l *Loop) checkRecovered(ctx context.Context, s *catalog.State, now time.Time) {
 	l.sources.mu.Lock()
 	defer l.sources.mu.Unlock()

@@ -25,14 +25,14 @@ const (
 	// explained is the minimum fraction of a node's CPU usage that a shard's estimated load must account for.
 	// Below this, the node is assumed to be busy with background work.
 	explained = 0.1
-	// idleBelow is the utilisation, relative to the overloaded node, below which another node has capacity for
-	// half a shard.
+	// A node has capacity for half a shard if its utilisation is less than idleBelow times the utilisation of
+	// the overloaded node.
 	idleBelow = 0.4
 )
 
 // weigh sets the load of q from its measured rates. The rates are unreliable just after a split or a leader
-// change, so q then keeps its load from the previous views in before. Each half of a split shard gets half of
-// the previous load.
+// change, so q then keeps the load that it had in the previous views (the before argument). Each half of a
+// split shard gets half of the previous load.
 func (q *shardView) weigh(before []shardView, nowUnixSec int64) {
 	reads, writes := q.Work.Reads.Seconds(), q.Work.Writes.Seconds()
 	shared := q.Work.FollowerReads.Seconds() / float64(max(1, len(q.Replicas)-1))
@@ -139,7 +139,7 @@ func (s *strain) promise(cluster *clusterState, q *shardView, now time.Time) boo
 	from := cluster.nodes[q.Leader.NodeID]
 	for id, n := range cluster.nodes {
 		if !from.usage.Confined && machineOf(n.Node) == machineOf(from.Node) {
-			continue // it shares the processors that are already busy
+			continue // this node shares the processors that are already busy
 		}
 		idle := n.usage.Measured && n.usage.Utilisation < idleBelow*from.usage.Utilisation && 2*n.usage.Processors > from.usage.Processors
 		if idle && n.usable() && n.copies == 0 && n.rank(q) <= from.rank(q) && s.promised[id].IsZero() {
@@ -151,8 +151,8 @@ func (s *strain) promise(cluster *clusterState, q *shardView, now time.Time) boo
 }
 
 // partlyMeasured reports whether only some of the nodes in service measure their load, as happens during an
-// upgrade. A shard's read load would then seem to vanish when it moves to a node that does not, so loads
-// cannot be compared.
+// upgrade. Loads cannot be compared then, because a shard's read load would seem to vanish when the shard moves
+// to a node that takes no measurements.
 func (cluster *clusterState) partlyMeasured() bool {
 	measured := map[bool]bool{}
 	for _, n := range cluster.nodes {

@@ -44,8 +44,8 @@ type nodeMark struct {
 	boot  int64
 }
 
-// observe updates the pauses for the cluster state of one round. manual is the time of the last move by an
-// operator.
+// observe updates the pauses for the cluster state of one round. The manual argument is the time of the last
+// move that an operator requested.
 func (p *pace) observe(cluster *clusterState, manual, now time.Time) {
 	nodes := make(map[int64]nodeMark, len(cluster.nodes))
 	for id, n := range cluster.nodes {

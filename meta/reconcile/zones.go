@@ -67,9 +67,9 @@ func (cluster *clusterState) describeHuddle(q *shardView) string {
 // worthHandover is the shard size above which copying between zones costs more than a leader transfer.
 const worthHandover = 32 << 20
 
-// copyNearby plans a leader transfer into the zone of a new replica, because the leader sends the snapshot.
-// Adding the replica does not wait for the transfer. Leadership stays where it is if the new leader's node
-// would have a worse rank or is short of CPU.
+// copyNearby plans a leader transfer into the zone of a new replica, so that the leader does not have to send
+// the snapshot across zones. Adding the replica does not wait for the transfer. No transfer is planned if the
+// new leader's node would have a worse rank or is short of CPU.
 func (p *Plan) copyNearby(cluster *clusterState, q *shardView, added track.Replica) {
 	from, zone := cluster.nodes[q.Leader.NodeID], cluster.nodes[added.NodeID].Zone
 	if zone == "" || zone == from.Zone || q.SizeBytes < worthHandover || q.SendsSnapshot() {
@@ -115,8 +115,8 @@ func Indispensable(s *catalog.State) map[string]int {
 	return shards
 }
 
-// destinations returns the nodes of the replicas for which counts is true, excluding replicas that are
-// leaving or are being replaced by another such replica.
+// destinations returns the nodes of the replicas that the given predicate accepts. It excludes replicas that
+// are leaving, or that are being replaced by another accepted replica.
 func destinations(p *catalog.Shard, counts func(catalog.Replica) bool) []int64 {
 	nodes := make([]int64, 0, len(p.Replicas))
 	for _, r := range p.Replicas {
