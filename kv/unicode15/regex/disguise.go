@@ -13,8 +13,8 @@ import (
 // letters.
 const firstCaseless = 0x20000
 
-// newlyCased returns the code points that have another case in this Go version's tables, but not in Unicode
-// 15.0.
+// newlyCased returns the code points that have a case variant in this Go version's Unicode tables, but have
+// none in Unicode 15.0.
 var newlyCased = sync.OnceValue(func() (letters []rune) {
 	for r := range rune(firstCaseless) {
 		if unicode.SimpleFold(r) != r && !unicode15.HasOtherCase(r) {
@@ -24,10 +24,10 @@ var newlyCased = sync.OnceValue(func() (letters []rune) {
 	return letters
 })
 
-// A disguise hides the newly cased letters from the regexp parser by swapping them with a block of caseless
-// code points. The pattern does not mention any code point in the block, so each of its classes contains
-// either the whole block or none of it. Case-insensitive matching then adds nothing that Unicode 15.0 would
-// not add. Swapping again restores the original.
+// A disguise is a reversible substitution that hides the letters of newlyCased from the regexp parser, by
+// swapping them with a block of caseless code points. The block is chosen so that the pattern mentions none of
+// its code points, so each character class contains either the whole block or none of it. Case folding then
+// adds no code point that Unicode 15.0 would not add. Swapping again restores the original letters.
 type disguise struct {
 	letters []rune
 	block   rune // the first code point of the block

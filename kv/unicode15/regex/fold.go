@@ -18,8 +18,8 @@ const wideRange = 32
 
 type casePair struct{ letter, other rune }
 
-// casePairs returns a sorted list that pairs each letter with each of its other cases. Like package syntax,
-// it uses the Unicode tables of the Go version.
+// casePairs returns a sorted list that pairs each letter with each of its case variants. Like package syntax,
+// it uses the Unicode tables of the Go version that built the program.
 var casePairs = sync.OnceValue(func() (pairs []casePair) {
 	for r := range rune(firstCaseless) {
 		for other := unicode.SimpleFold(r); other != r; other = unicode.SimpleFold(other) {

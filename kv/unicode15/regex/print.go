@@ -5,13 +5,14 @@ import (
 	"strings"
 )
 
-// placeholder replaces each class while a pattern is printed. No literal prints as the same text. It does not
-// contain the other case of its letters, so the printer never puts it under the flag i.
+// placeholder temporarily replaces each character class while sourceOf prints a pattern. The printer escapes
+// brackets in literals, so a literal cannot be mistaken for the placeholder. The placeholder matches A and Z
+// but not a and z, so the printer never puts it inside a case-insensitive group, (?i:...).
 const placeholder = "[AZ]"
 
-// sourceOf is equivalent to tree.String, but its cost is proportional to the length of the result.
-// tree.String looks up the other cases of every code point in every class, and its output may make the parser
-// do so again.
+// sourceOf is equivalent to tree.String, but its cost is proportional to the length of the result. tree.String
+// is slower because it looks up the case variants of every code point in every class, and parsing its output
+// may repeat those lookups.
 func sourceOf(tree *syntax.Regexp) string {
 	var classes []string
 	var replace func(*syntax.Regexp) *syntax.Regexp

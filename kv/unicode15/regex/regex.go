@@ -80,9 +80,9 @@ func parse(source string, flags syntax.Flags, work *Work) (*syntax.Regexp, error
 	return tree, nil
 }
 
-// maxRewrittenHeight keeps the depth of a pattern safely below the 1,000 levels that package regexp allows,
-// because undoing the disguise adds levels with some Go versions. Within MaxLen, only a sequence of that many
-// repetition operators reaches this depth.
+// maxRewrittenHeight is the maximum depth of a rewritten pattern's syntax tree. It is safely below the 1,000
+// levels that package regexp allows, because disguise.remove adds levels with some Go versions. A pattern of at
+// most MaxLen bytes can reach this depth only with a sequence of that many repetition operators.
 const maxRewrittenHeight = 975
 
 func height(tree *syntax.Regexp) (levels int) {

@@ -33,9 +33,9 @@ type rewriter struct {
 	err      error
 }
 
-// rewrite returns the rewritten pattern, and exactCase: the original pattern with each flag i replaced by a
-// harmless flag. exactCase is cheap to parse, and is valid if the original is. If it is invalid, the
-// rewritten pattern is meaningless.
+// rewrite returns the rewritten pattern, and exactCase, which is the original pattern with each
+// case-insensitive flag (i) replaced by a harmless flag (U). exactCase is cheap to parse, and is valid if the
+// original pattern is valid. If exactCase is invalid, the rewritten pattern is meaningless.
 func (w *rewriter) rewrite() (rewritten, exactCase string) {
 	var out, exact strings.Builder
 	for w.rest != "" && w.err == nil {
@@ -50,8 +50,8 @@ func (w *rewriter) rewrite() (rewritten, exactCase string) {
 	return out.String(), exact.String()
 }
 
-// borrowsPerl reports whether a POSIX pattern is being rewritten to Perl syntax, which the output of folded
-// requires.
+// borrowsPerl reports whether a POSIX pattern is being rewritten to Perl syntax. That is necessary for
+// case-insensitive patterns, because the folded method generates Perl syntax.
 func (w *rewriter) borrowsPerl() bool { return w.ignoresCase() && w.flags&syntax.PerlX == 0 }
 
 func (w *rewriter) at(token *regexp.Regexp) bool { return token.MatchString(w.rest) }
@@ -200,7 +200,7 @@ func (w *rewriter) evaluate(items string) unicode15.Set {
 
 func single(r rune) unicode15.Set { return unicode15.Set{r, r + 1} }
 
-// exactly returns a class that matches exactly set, even in a case-insensitive pattern.
+// exactly returns a class that matches only the code points in set, even in a case-insensitive pattern.
 func (w *rewriter) exactly(set unicode15.Set) string {
 	if w.ignoresCase() {
 		return "(?-i)" + classOf(set) + "(?i)"

@@ -66,7 +66,7 @@ func (p *Parsed) newSearch(text []byte, limit Work) search {
 	}
 }
 
-// from returns the end of the first match that starts at or after the given position, or noMatch.
+// The from method returns the end of the first match that starts at or after the given position, or noMatch.
 func (s *search) from(at int) (end int) {
 	end = noMatch
 	s.waiting = s.waiting[:0]
@@ -127,7 +127,8 @@ func (s *search) advance(at int) (width int, matched bool) {
 	return width, false
 }
 
-// visit adds to ready every instruction that is reachable from instruction i without consuming a character.
+// visit appends to s.ready every instruction that is reachable from instruction i without consuming a
+// character.
 func (s *search) visit(i uint32, anchors syntax.EmptyOp) {
 	for s.visited[i] != s.round {
 		s.visited[i] = s.round
