@@ -29,8 +29,8 @@ func throughLastWildcard(steps []step) int {
 	return n
 }
 
-// Elements calls yield for each element selected by the first depth steps of the ith path, until yield
-// returns false.
+// Elements calls yield for each element that a prefix of the ith path of p selects, until yield returns false.
+// depth is the number of steps in the prefix.
 func (d *Document) Elements(p *Paths, i, depth int, yield func(Element) bool) {
 	doc := d.json()
 	eachStart(doc, skipSpace(doc, 0), p.list[i].steps[:depth], func(start, limit int) bool {
@@ -39,7 +39,7 @@ func (d *Document) Elements(p *Paths, i, depth int, yield func(Element) bool) {
 }
 
 // EachIn is like Each, but is limited to the element e, which the path must pass through. Unlike Each, it
-// yields a missing value wherever the path does not exist, and for an empty array.
+// yields a missing value wherever the element has no value at the path, and for an empty array.
 func (d *Document) EachIn(e Element, p *Paths, i int, yield func(Value) bool) {
 	one := &p.list[i]
 	if one.wildcards() == 0 {
@@ -52,7 +52,8 @@ func (d *Document) EachIn(e Element, p *Paths, i int, yield func(Value) bool) {
 	})
 }
 
-// eachStartOrGap is like eachStart, but yields the offset -1 wherever the steps do not exist.
+// eachStartOrGap is like eachStart, but also reports missing values. It yields the offset -1 wherever doc has
+// no value at the path that steps describes, including where a [*] step finds no elements.
 func eachStartOrGap(doc []byte, i int, steps []step, yield func(start, limit int) bool) bool {
 	for n, s := range steps {
 		if s.index != anyIndex {

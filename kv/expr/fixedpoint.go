@@ -9,8 +9,9 @@ import "math"
 const maxFixedDigits = 18
 
 // fixedPointAt parses the number at offset i of a valid document as a fixed-point value with the given number
-// of decimals, multiplied by two. If non-zero decimals were truncated, the result is odd. It therefore still
-// compares correctly with any number that was not truncated.
+// of decimals, and returns that value multiplied by two. If non-zero decimals were truncated, the magnitude is
+// increased by one, which makes the result odd. A truncated number therefore still compares correctly with any
+// number that was not truncated.
 func fixedPointAt(doc []byte, i, decimals int) (halves int64, ok bool) {
 	sign := int64(1)
 	if at(doc, i) == '-' {

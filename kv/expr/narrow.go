@@ -48,9 +48,9 @@ func (f *Filter) Narrow(p *Paths, hashKey []byte) Narrowing {
 	return n
 }
 
-// OtherSpans returns alternatives to the spans from Narrow, limited in number by most. Each alternative also
-// contains a key of every matching row. Alternatives exist if the filter has several conditions on the
-// elements of an indexed array.
+// OtherSpans returns alternatives to the spans from Narrow. The last argument is the maximum number of
+// alternatives. Like the spans from Narrow, each alternative contains a key of every matching row. Alternatives
+// exist if the filter has several conditions on the elements of an indexed array.
 func (f *Filter) OtherSpans(p *Paths, hashKey []byte, most int) (others [][]Span) {
 	if f == nil || p.multivalued == 0 {
 		return nil
@@ -108,8 +108,8 @@ func (f *Filter) indexBounds(p *path, hashKey []byte) (set []interval, narrowed 
 	return known, true
 }
 
-// DecidedBy reports whether the index alone decides the filter: every key within n belongs to a different
-// row, and all of those rows match.
+// DecidedBy reports whether the filter can be evaluated from the index alone: every key in n.Spans belongs to a
+// different row, and all of those rows match.
 func (f *Filter) DecidedBy(p *Paths, n *Narrowing) bool {
 	return f != nil && p.multivalued == 0 && f.top.decidedBy(p.list[:n.Used])
 }

@@ -100,9 +100,9 @@ func (p *path) each(doc, buf []byte, yield func(value) bool) bool {
 	})
 }
 
-// eachStart is like path.each, but yields the offsets of the values that steps select, starting from the
-// value at i. yield must not read at or beyond limit. Without that limit, in a value that is not valid JSON,
-// the search within each element could run through all later elements.
+// eachStart is like path.each, but yields offsets instead of values. It applies the given steps to the value at
+// offset i. yield must not read doc at or beyond the offset limit. Without that limit, if doc is not valid
+// JSON, the search within each element could run through all later elements.
 func eachStart(doc []byte, i int, steps []step, yield func(start, limit int) bool) bool {
 	for n, s := range steps {
 		if s.index != anyIndex {

@@ -130,8 +130,8 @@ func indexInterval(o op, v value) interval {
 	return interval{comparisonSpan(o, WithPrefix(v.appendKey(nil)), keysOf(v.kind)), !o.orders()}
 }
 
-// comparisonSpan returns the part of the span all that the comparison o selects. same is the part that is equal to
-// the operand.
+// comparisonSpan returns the keys that satisfy the comparison operator o. The same argument is the span of the
+// keys that equal the operand, and the all argument is the span of all keys under consideration.
 func comparisonSpan(o op, same, all Span) Span {
 	switch o {
 	case opLess:

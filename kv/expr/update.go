@@ -312,8 +312,8 @@ func replaceValue(doc []byte, start int, fresh []byte) []byte {
 	return slices.Replace(doc, start, skipValue(doc, start), fresh...)
 }
 
-// addEntry inserts a member or element at the end of the object or array whose closing bracket is at offset
-// closing.
+// addEntry inserts a member or element at the end of an object or array. The closing argument is the offset of
+// the closing bracket.
 func addEntry(doc []byte, closing int, entry []byte) []byte {
 	i := lastBefore(doc, closing)
 	if doc[i] != '{' && doc[i] != '[' {
