@@ -84,11 +84,11 @@ func (s *service) WriteStream(stream grpc.BidiStreamingServer[wire.WriteRequest,
 func shardOfHeader(ctx context.Context) (shardID, error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	if len(md.Get("namespace")) == 0 {
-		return 0, status.Error(codes.InvalidArgument, "a write stream requires the header namespace")
+		return 0, status.Error(codes.InvalidArgument, "a write stream requires the `namespace` header")
 	}
 	text := md.Get("shard-id")
 	if len(text) == 0 {
-		return 0, status.Error(codes.InvalidArgument, "a write stream requires the header shard-id")
+		return 0, status.Error(codes.InvalidArgument, "a write stream requires the `shard-id` header")
 	}
 	n, err := strconv.ParseInt(text[0], 10, 64)
 	if err != nil {

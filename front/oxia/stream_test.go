@@ -85,7 +85,7 @@ func TestStreamIsSentAfterItsLeader(t *testing.T) {
 
 func TestStreamNeedsItsHeaders(t *testing.T) {
 	for problem, md := range map[string]metadata.MD{
-		"header namespace": {"shard-id": {"1"}}, "header shard-id": {"namespace": {"t"}},
+		"`namespace` header": {"shard-id": {"1"}}, "`shard-id` header": {"namespace": {"t"}},
 		"not a number": {"namespace": {"t"}, "shard-id": {"x"}},
 	} {
 		require.ErrorContains(t, errorOf(shardOfHeader(metadata.NewIncomingContext(t.Context(), md))), problem)

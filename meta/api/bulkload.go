@@ -72,7 +72,7 @@ func (s *Service) OpenLoad(ctx context.Context, t *catalog.Table, l setting.Bulk
 		return nil, fault.Errorf(fault.Disabled,
 			"the table is a standby for another cluster: load the data there, and duplication will copy it here")
 	case v.Model != setting.ModelRecords:
-		return nil, invalid("Pegasus files can only be loaded into tables with the model records")
+		return nil, invalid("Pegasus files can only be loaded into tables with the records model")
 	}
 	at, err := s.openUnencrypted(l.URL)
 	if err != nil {

@@ -143,9 +143,9 @@ func checkForModel(state *catalog.State, model, k, value string) error {
 	detail := k == setting.KeepOldValues || k == setting.ReportExpiries
 	switch {
 	case (k == setting.KeyOrderName || k == setting.PythonShardsName) && model != "ordered":
-		return errors.New(k + " is only for tables of the model ordered; add --model ordered")
+		return errors.New(k + " is only for tables with the ordered model; add --model ordered")
 	case (k == setting.RedisDatabase || k == setting.RecordIndexesName || detail) && model != "" && model != "records":
-		return fmt.Errorf("%s is only for tables of the model records, but this table has the model %s", k, model)
+		return fmt.Errorf("%s is only for tables with the records model, but this table has the %s model", k, model)
 	case !featureOfSetting[k].In(state.Settings.ReleaseLevel):
 		return fmt.Errorf("%s needs release level %d: "+upgradeAdvice, k, featureOfSetting[k].Level())
 	case k == setting.RecordIndexesName && state.Settings.ReleaseLevel < levelOfIndexes(value):

@@ -82,7 +82,7 @@ func (d *describer) shards(c catalog.Command) {
 func (d *describer) reason(c *catalog.AddReplica) string {
 	switch from := d.state.Node(d.holder(c.TableID, c.Shard, c.Replaces)); {
 	case from == nil && c.Why == catalog.ForRepair:
-		return "repair: it has too few"
+		return "repair: the shard has too few replicas"
 	case from == nil:
 		return c.Why.String()
 	case c.Why != catalog.ForRepair:
@@ -92,7 +92,7 @@ func (d *describer) reason(c *catalog.AddReplica) string {
 	case from.AwaySinceUnixSec != 0:
 		return fmt.Sprintf("repair: %s has been away for %s", from.RPCAddress, d.absence(from))
 	default:
-		return fmt.Sprintf("repair: the one on %s is lost or damaged", from.RPCAddress)
+		return fmt.Sprintf("repair: the replica on %s is lost or damaged", from.RPCAddress)
 	}
 }
 

@@ -100,7 +100,7 @@ func eventsOf(t *testing.T, s *catalog.State, c catalog.Command) []catalog.Event
 func TestWhyAReplicaIsCopied(t *testing.T) {
 	s := stateAfter(t, &catalog.RegisterNode{Node: catalog.Node{ID: 9, RPCAddress: "b"}})
 	for want, c := range map[string]catalog.AddReplica{
-		"it has too few":               {Why: catalog.ForRepair},
+		"the shard has too few":        {Why: catalog.ForRepair},
 		"on a is lost or damaged":      {Why: catalog.ForRepair, Replaces: 1},
 		"b came back without its disk": {Why: catalog.ForRepair, Replaces: 2},
 		"drain: away from a":           {Why: catalog.ForDrain, Replaces: 1},

@@ -284,7 +284,7 @@ func TestRDBFiles(t *testing.T) {
 		{"an empty field", start + "\x04\x01h\x03\x01a\x011\x00\x012\x01b\x013" + text + end, Options{}, `line 1: the key "h": ` + errEmptyField.Error() + " | s/=x", ""},
 		{"commands follow", start + text + end + "*1\r\n", Options{}, "s/=x | line 2: commands follow the snapshot…", ""},
 		{"cut off", start + text + hash[:5], Options{}, "s/=x | key 2: …", ""},
-		{"columns", start + end, byID, "refused: an RDB file can only be imported into a table of the model records…", ""},
+		{"columns", start + end, byID, "refused: an RDB file can only be imported into a table with the records model…", ""},
 	})
 	r, err := NewReader("", strings.NewReader(start+in2039+hash+end), Options{})
 	require.NoError(t, err)

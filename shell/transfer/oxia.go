@@ -177,7 +177,8 @@ func (o *Oxia) assign(shards []*wire.ShardAssignment) error {
 		return errors.New("it has no shards")
 	}
 	if o.Count != 1 && o.Count != len(shards) {
-		return fmt.Errorf("it has %d shards: the table needs as many partitions, or one; it has %d", len(shards), o.Count)
+		return fmt.Errorf("the table must have one partition, or as many partitions as the namespace has shards (%d), but has %d",
+			len(shards), o.Count)
 	}
 	partition := func(hash uint32) int32 { return key.PartitionAt(uint16(hash>>16), int32(o.Count)) }
 	for _, a := range shards {

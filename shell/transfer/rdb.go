@@ -126,7 +126,7 @@ func IsRDB(r Reader) bool {
 func newRDBReader(in io.Reader, o *Options) (Reader, error) {
 	if o.Model != setting.ModelRecords || o.named() || o.ExpiresColumn+o.TTLColumn != "" || o.TTL != 0 || len(o.Ignore) > 0 || o.SkipEmpty {
 		return nil,
-			errors.New("an RDB file can only be imported into a table of the model records, without column flags or --ttl")
+			errors.New("an RDB file can only be imported into a table with the records model, without column flags or --ttl")
 	}
 	decoder, err := rdb.NewReader(in)
 	if err != nil {

@@ -168,7 +168,7 @@ func NewReader(f Format, r io.Reader, o Options) (Reader, error) {
 	if f == Binary || f == "" && isBinary(in, o.FileName) {
 		if o.Model != setting.ModelRecords || o.named() || o.ExpiresColumn+o.TTLColumn != "" || o.TTL != 0 || len(o.Ignore) > 0 {
 			return nil,
-				errors.New("a binary export can only be imported into a table of the model records, without column flags or --ttl")
+				errors.New("a binary export can only be imported into a table with the records model, without column flags or --ttl")
 		}
 		return newBinaryReader(in)
 	}

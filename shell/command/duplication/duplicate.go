@@ -316,7 +316,7 @@ func runTornDup(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 		text = fmt.Sprintf("transactions that may have arrived partially: %d; some of them may be complete", len(all))
 	}
 	if unnamed > 0 {
-		text += fmt.Sprintf("\n%d of them may also be missing writes to other records, whose keys have not arrived either",
+		text += fmt.Sprintf("\n%d of these transactions may have more missing writes, which cannot be listed because their keys are unknown",
 			unnamed)
 	}
 	return c.Done(render.Summary{Text: text, Fields: []render.Field{{Name: "transactions", Value: len(all)}, {Name: "not_all_named", Value: unnamed}}})
