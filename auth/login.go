@@ -28,9 +28,9 @@ func (g *Guard) Credential(user, credential string, from net.Addr) (*Caller, err
 }
 
 // checkInTurn verifies a user's credential. Hashing is expensive and any client can trigger it, so checks run
-// one at a time. Addresses with a recent failed login use a second queue, in which each further failure adds
-// a delay. Password guessing therefore does not lock out users at other addresses. credential is a function
-// so that its bcrypt step is serialised too.
+// one at a time. Addresses with a recent failed login use a second queue, in which each further failure adds a
+// delay. Password guessing therefore does not lock out users at other addresses. The credential is passed as a
+// function so that its bcrypt hash is also computed only after waiting in the queue.
 func (g *Guard) checkInTurn(user string, from net.Addr, credential func() string) (*Caller, error) {
 	address, turns := addressOf(from), g.turns
 	turns <- struct{}{}

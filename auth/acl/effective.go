@@ -74,9 +74,9 @@ func (s *Effective) add(g Granted, role Role) {
 	}
 }
 
-// on returns the rights that apply to the whole table, and the rights that apply to at least a part of it.
-// The table name "" stands for the cluster, where a grant that is restricted to a part gives no rights. On a
-// table, such a grant gives at most tableRights and partRights, regardless of its role.
+// The on method returns the rights that apply to the whole table, and the rights that apply to at least a part
+// of it. A grant that is restricted to a part of a table gives at most tableRights and partRights, regardless of
+// its role. The table name "" stands for the cluster, on which such a grant gives no rights.
 func (s *Effective) on(table string) (whole, some Rights) {
 	for i := range s.grants {
 		switch g := &s.grants[i]; {
@@ -100,8 +100,8 @@ const partRights = Read | Write | Drop
 const tableRights = List | Script
 
 // Parts returns the parts of the table on which the user has the wanted rights. ok is false if there is
-// certainly no such part. If ok is true, the rights may still come from grants on different parts, so use
-// Parts.Has to check a particular name.
+// certainly no such part. A true result does not guarantee that there is one, because the rights may come from
+// grants on different parts. Use Parts.Has to check a particular name.
 func (s *Effective) Parts(want Rights, table string) (_ Parts, ok bool) {
 	whole, some := s.on(table)
 	if whole&want == want {
@@ -111,8 +111,8 @@ func (s *Effective) Parts(want Rights, table string) (_ Parts, ok bool) {
 }
 
 // Gains returns the read and write rights that a user would gain on any part of a table if the table were
-// renamed. It considers both the given address and an address that all roles allow, because the user could
-// connect from either afterwards.
+// renamed. After the rename, the user could connect from a different address. Gains therefore considers both the
+// given address and an address that all roles allow.
 func (r *Rules) Gains(user string, groups []string, from netip.Addr, oldName, newName string) Rights {
 	here := r.Effective(user, groups, from)
 	anywhere := r.collect(user, groups, func(Role) bool { return true })

@@ -39,8 +39,8 @@ func (p Parts) Extent() Extent {
 	return Extent(text)
 }
 
-// Covers reports whether e includes every name that earlier includes. earlier may have been truncated
-// anywhere after its first byte, in which case only its complete patterns are compared.
+// Covers reports whether e includes every name that the earlier Extent includes. The earlier Extent may have
+// been truncated anywhere after its first byte, in which case only its complete patterns are compared.
 func (e Extent) Covers(earlier Extent) bool {
 	if e == "" || e == earlier {
 		return true

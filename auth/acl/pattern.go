@@ -76,7 +76,8 @@ func (p Parts) HasSome(prefix []byte) bool {
 	return p.where(func(part pattern) bool { return fits(part, prefix) || strings.HasPrefix(part.text, string(prefix)) })
 }
 
-// where reports whether the grants whose part pattern satisfies chosen together give all the wanted rights.
+// The where method calls chosen with the part pattern of each grant on the table. It reports whether the grants
+// for which chosen returns true, taken together, give all the wanted rights.
 func (p Parts) where(chosen func(part pattern) bool) bool {
 	if p.Whole() {
 		return true

@@ -198,8 +198,8 @@ func mustText(v any) string {
 // r is not modified. After an error, the returned rules may be partially changed and must be discarded.
 func (r *Rules) With(c Change) (*Rules, error) { return WithNumbered(r, c, 0) }
 
-// WithNumbered is like r.With, but also assigns number to any users that the change creates. If number is 0,
-// no number is assigned.
+// WithNumbered is like r.With, but also assigns the given user number (see NumberOf) to any users that the
+// change creates. The value 0 assigns no number.
 func WithNumbered(r *Rules, c Change, number uint64) (*Rules, error) {
 	next := &Rules{Users: map[string]User{}, Roles: map[string]Role{}}
 	if r != nil {
@@ -296,9 +296,9 @@ func (r *Rules) changeUser(c Change, number uint64) error {
 	return nil
 }
 
-// add imports the roles and users in others whose names are not yet in use. It applies them as ordinary
-// changes so that they are validated, and adds the roles first because grants refer to them. If a role name
-// is already in use, imported users are granted the existing role.
+// add imports roles and users from another set of rules, skipping the names that r already uses. It applies them
+// as ordinary changes so that they are validated, and adds the roles first because grants refer to them. If a
+// role name is already in use, imported users are granted the existing role.
 func (r *Rules) add(others *Rules, number uint64) error {
 	free, _ := r.Free(others)
 	for _, name := range slices.Sorted(maps.Keys(free.Roles)) {
@@ -327,9 +327,9 @@ func (r *Rules) add(others *Rules, number uint64) error {
 	return nil
 }
 
-// Free compares others with r. free contains the users and roles in others whose names r does not use. taken
-// lists the users and roles that exist in both with different definitions. Identical entries appear in
-// neither result.
+// Free compares another set of rules with r. The first result contains the other set's users and roles whose
+// names r does not use. The second result lists the users and roles that exist in both sets with different
+// definitions. Identical entries appear in neither result.
 func (r *Rules) Free(others *Rules) (free *Rules, taken []string) {
 	r, others = cmp.Or(r, &Rules{}), cmp.Or(others, &Rules{})
 	roles, takenRoles := freeOf("role", r.Roles, others.Roles)

@@ -10,7 +10,8 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 )
 
-// burst is the amount of a rate limit, measured in time, that can be used at once.
+// burst is the burst size of a rate limit, expressed as a duration: an idle user may use this much time's worth
+// of the limit at once.
 const burst = time.Second
 
 // allowance enforces one rate limit of a quota. It is unlimited if perSecond is 0. At 10 requests per second,
@@ -82,8 +83,10 @@ type Demand struct {
 	BytesPass bool
 }
 
-// Wait returns how long a request must wait if it was admitted at the given debt. It reserves half of the
-// burst for requests without Credit, which would otherwise all be rejected while a scan is running.
+// Wait returns how long an admitted request must wait, given the bucket's debt when it was admitted. Requests
+// without Credit never wait. The other requests wait until the debt has fallen to half of the burst. This
+// reserves the other half for requests without Credit, which would otherwise all be rejected while a scan is
+// running.
 func (d Demand) Wait(debt, burst time.Duration) time.Duration {
 	if d.Credit == 0 {
 		return 0
