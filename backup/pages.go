@@ -32,9 +32,9 @@ type page struct {
 	after, to uint64
 }
 
-// pages yields, in order, the pages that contain versions greater than after. Pages may overlap after a
-// leader change, but the yielded version ranges never do. If versions are missing, the sequence ends with a
-// *gap error.
+// pages yields, in order, the pages that contain versions greater than the given version. Pages may overlap
+// after a leader change, but the yielded version ranges never do. If versions are missing, the sequence ends
+// with a *gap error.
 func (s archived) pages(ctx context.Context, at store.Store, after uint64) iter.Seq2[page, error] {
 	return store.Listing(func(yield func(page) bool) error {
 		last := max(after, s.From)
@@ -51,9 +51,8 @@ func (s archived) pages(ctx context.Context, at store.Store, after uint64) iter.
 	})
 }
 
-// listFrom lists the pages whose names sort after start. It yields each page that continues from version
-// *last, and advances *last. The result passed is the number of pages seen, including those that were not
-// yielded.
+// listFrom lists the pages whose names sort after the name start. It yields each page that continues from
+// version *last, and advances *last. It returns the number of pages seen, including those that were not yielded.
 func (s archived) listFrom(ctx context.Context, at store.Store, start string, last *uint64, yield func(page) bool) (passed int, _ error) {
 	for o, err := range store.Browse(at).Objects(ctx, s.dir(), start) {
 		if err != nil {

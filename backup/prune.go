@@ -62,8 +62,8 @@ func removeChanges(ctx context.Context, at store.Store, backups []*Manifest, now
 // removalBatch is how many names removePages collects before it deletes them.
 const removalBatch = 1024
 
-// removePages deletes the pages that end at or before version and were last modified no later than writtenBy.
-// It stops listing once it is past version.
+// removePages deletes the pages that end at or before the given version and were last modified no later than the
+// time writtenBy. It stops listing pages once it has passed that version.
 func (s Series) removePages(ctx context.Context, at store.Store, version uint64, writtenBy time.Time) error {
 	var names []string
 	for o, err := range store.Browse(at).Objects(ctx, s.dir(), "") {

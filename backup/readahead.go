@@ -80,8 +80,8 @@ func (w window) downloads(ctx context.Context, at store.Store, pages iter.Seq2[p
 	}
 }
 
-// read calls visit for each batch of the series whose version is greater than after and whose timestamp is at
-// most untilMS. It returns a *gap if versions are missing.
+// read calls visit for each batch of the series that follows the given version and has a timestamp of at most
+// untilMS. It returns a *gap if versions are missing.
 func (s archived) read(ctx context.Context, at store.Store, w window, after, untilMS uint64, visit func(uint64, []byte) error) error {
 	for d, err := range w.downloads(ctx, at, s.pages(ctx, at, after)) {
 		if err != nil {
@@ -94,8 +94,8 @@ func (s archived) read(ctx context.Context, at store.Store, w window, after, unt
 	return nil
 }
 
-// visitPage calls visit for each batch of a page whose version is greater than after. At the first batch with
-// a timestamp after untilMS, it stops and returns over = true.
+// visitPage calls visit for each batch in a page that follows the given version. At the first batch with a
+// timestamp later than untilMS, it stops and returns true.
 func visitPage(name string, content []byte, after, untilMS uint64, visit func(uint64, []byte) error) (over bool, err error) {
 	for err == nil && len(content) > 0 {
 		var version uint64

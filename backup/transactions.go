@@ -60,8 +60,8 @@ func (t *Table) Model() setting.Model {
 // transactions that were in progress at that time.
 const LookAhead = (txn.MaxTimeoutSec + 2) * time.Second
 
-// Incomplete finds the transactions that a restore must omit. It reads the archives of all shards up to
-// from.HorizonMS, and later changes do not affect the result. The table must have a Cut, unless its first
+// Incomplete finds the transactions that a restore must omit. It reads the archives of all shards up to the
+// source's HorizonMS, and later changes do not affect the result. The table must have a Cut, unless its first
 // transaction started after the backup.
 func (t *Table) Incomplete(ctx context.Context, at store.Store, from setting.Source) (txn.Incomplete, error) {
 	return t.FindIncomplete(ctx, at, from, func(uint64) error { return nil })
@@ -99,8 +99,8 @@ func (t *Table) FindIncomplete(ctx context.Context, at store.Store, from setting
 	return left, nil
 }
 
-// Without wraps visit in a filter, for use with Shard.Changes. The filter omits the changes made by the
-// transactions in left. It also omits all later changes to the same records, because they depend on the
+// Without wraps visit in a filter, for use with Shard.Changes. The filter omits the changes made by the given
+// incomplete transactions. It also omits all later changes to the same records, because they depend on the
 // omitted changes.
 func Without(left txn.Incomplete, visit func(version uint64, batch []byte) error) func(uint64, []byte) error {
 	stopped := map[string]bool{}
@@ -121,9 +121,9 @@ func Without(left txn.Incomplete, visit func(version uint64, batch []byte) error
 	}
 }
 
-// WithoutHashKeys is like Without, but for tables of the records model: it omits all later changes to the
-// whole hash key. keyOfRule takes the rule from a change feed note, and must return a stored key to which the
-// rule applies.
+// WithoutHashKeys is like Without, but for tables that use the records model: it omits all later changes to the
+// whole hash key. A note in the change feed holds an encoded rule that changes many records at once (see
+// feed.NoteOf). Given such a rule, keyOfRule must return a stored key to which the rule applies.
 func WithoutHashKeys(left txn.Incomplete, keyOfRule func(rule []byte) []byte, visit func(version uint64, batch []byte) error) func(uint64, []byte) error {
 	stopped := map[string]bool{}
 	return func(version uint64, batch []byte) error {

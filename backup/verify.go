@@ -135,8 +135,8 @@ func (t *Table) verifyHeads(ctx context.Context, at store.Store, required bool) 
 // series returns the series to which this shard archives its changes.
 func (s *Shard) series(table int64) Series { return Series{table, s.Number, s.At.History} }
 
-// isContinued reports whether the shard's own series continues from the backup. If the series has no head,
-// isContinued checks for pages that are newer than the backup.
+// isContinued reports whether the shard's own series of archived changes continues from the backup. If the
+// series has no head object, isContinued checks for pages that are newer than the backup.
 func (s *Shard) isContinued(ctx context.Context, at store.Store, table int64, all []archived) (bool, error) {
 	own := s.series(table)
 	if i := slices.IndexFunc(all, func(a archived) bool { return a.Series == own }); i >= 0 {

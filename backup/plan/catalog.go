@@ -122,9 +122,9 @@ func (c *Catalog) Holder(name string, unixMS int64) (holder *Known) {
 	return holder
 }
 
-// Update brings the catalog up to date with present, the list of tables that currently exist. Each entry of
-// present must have exactly one Naming: the current name, with the table's creation time. Tables that are in
-// the catalog but not in present are marked as dropped. Update reports whether the catalog changed.
+// Update brings the catalog up to date, given a list of the tables that currently exist. Each entry of the list
+// must have exactly one Naming: the current name, with the table's creation time. Tables that are in the catalog
+// but not in the list are marked as dropped. Update reports whether the catalog changed.
 func (c *Catalog) Update(present []Known, nowMS int64) (changed bool) {
 	byNumber := make(map[int64]Known, len(present))
 	for _, k := range present {

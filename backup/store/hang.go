@@ -73,8 +73,8 @@ func (a *abandonedCalls) admits(c fileCall) bool {
 	return count < maxAbandoned
 }
 
-// run runs call and returns its error. If call does not return in time, run returns errHangs, and call may
-// still be running.
+// run calls the given function and returns its error. If the function does not return in time, run returns
+// errHangs, and the function may still be running.
 func (c fileCall) run(ctx context.Context, call func() error) error {
 	if !abandoned.admits(c) {
 		return fmt.Errorf("%s: %w", c.path, errHangs)
@@ -125,7 +125,7 @@ func (d dir) stat(ctx context.Context, path string) (fs.FileInfo, error) {
 	return resultOf(ctx, d.access(path), func() (fs.FileInfo, error) { return os.Stat(path) })
 }
 
-// open opens the file at path with the function how, such as os.Open.
+// open opens the file at path by calling the given function, such as os.Open.
 func (d dir) open(ctx context.Context, path string, how func(string) (*os.File, error)) (*file, error) {
 	f, err := resultOf(ctx, d.access(path), func() (*os.File, error) { return how(path) })
 	if err != nil {
@@ -158,7 +158,7 @@ func (f *file) Write(b []byte) (int, error) {
 	return f.transfer(f.raw.Write)
 }
 
-// transfer runs call, which is a read or a write, on f.buffer.
+// transfer calls the given read or write function with f.buffer.
 func (f *file) transfer(call func([]byte) (int, error)) (int, error) {
 	if f.hung != nil {
 		return 0, f.hung

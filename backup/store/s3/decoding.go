@@ -22,8 +22,8 @@ const (
 	maxListing = 8 << 20
 )
 
-// decodeLimiter is a transport that limits how many large listings are decoded concurrently. A large listing holds
-// a slot of the semaphore turns from its arrival until its body is closed.
+// decodeLimiter is an HTTP transport that limits how many large bucket listings are decoded concurrently. Each
+// such response holds one slot of a semaphore from the time it arrives until its body is closed.
 type decodeLimiter struct {
 	http.RoundTripper
 	turns chan struct{}
