@@ -67,8 +67,8 @@ func (q *Inspect) Brief() bool {
 	return traits.Brief
 }
 
-// ObjectSpan returns the range of records that an Edit or an Inspect sees under hashKey, starting at the sort
-// key from. For the empty hash key, the range contains at most the record with the empty sort key.
+// ObjectSpan returns the range of records that an Edit or an Inspect sees under hashKey, starting at the given
+// sort key. For the empty hash key, the range contains at most the record with the empty sort key.
 func ObjectSpan(hashKey, from []byte) Span {
 	if len(hashKey) == 0 {
 		first := key.AppendStored(nil, nil, nil)

@@ -285,9 +285,9 @@ func (f *fields) keyStepInto(s *KeyStep) (valid bool) {
 	return f.Len() == 0 && s.Valid()
 }
 
-// AnyHashKey reports whether f returns true for any hash key that w depends on, where w is a write to a table
-// of the records model. It returns false for writes that select records by a rule, writes from another
-// cluster, and rolls forward or back.
+// AnyHashKey reports whether f returns true for any hash key that w depends on. w must be a write to a table
+// that uses the records model. AnyHashKey returns false for writes that select records by a rule, for writes
+// from another cluster, and for steps that roll a transaction forward or back.
 func AnyHashKey(w Write, f func(hashKey []byte) bool) bool {
 	s, ok := w.(*KeyStep)
 	if !ok {

@@ -2,13 +2,14 @@ package kv
 
 import "iter"
 
-// Pages reads a range page by page, and yields each page together with the error from reading it. It stops
-// after an error, or after a page whose status is not Incomplete.
+// Pages reads a range page by page, and yields each page together with the error from reading it. It stops after
+// an error, or after a page whose status is not Incomplete.
 //
-// read must read the first page of the current q. Before Pages yields a page, it narrows q to the remaining
-// keys, so that q shares memory with the page's Next. The loop body may therefore change the limits of q, or
-// stop and keep q as a cursor. If a page has no Next, read must narrow q itself, for example to continue
-// after the last record that it consumed. The loop body is responsible for releasing the rows.
+// Each call of the read function must return the first page of q as it is at that time. Before Pages yields a
+// page, it narrows q to the remaining keys, so q then shares memory with the page's Next field. The loop body
+// may therefore change the limits of q, or stop and keep q as a cursor. If a page's Next field is nil, the read
+// function is responsible for narrowing q, for example to continue after the last record that it consumed. The
+// loop body is responsible for releasing the rows.
 func (q *Range) Pages(read func() (Rows, error)) iter.Seq2[Rows, error] {
 	return func(yield func(Rows, error) bool) {
 		for {
@@ -24,7 +25,7 @@ func (q *Range) Pages(read func() (Rows, error)) iter.Seq2[Rows, error] {
 	}
 }
 
-// ContinueAt narrows q so that it starts at the key next, in the direction of the read. It never widens q.
+// ContinueAt narrows q so that it starts at the given key, in the direction of the read. It never widens q.
 func (q *Range) ContinueAt(next []byte) {
 	rest := Span{Lower: next, Upper: q.Upper}
 	if q.Reverse {

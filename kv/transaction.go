@@ -66,9 +66,9 @@ type Transaction struct {
 	asWritten map[itemPlace][]byte // see PartsAsWritten
 }
 
-// PartsAsWritten returns a copy of the parts in which updates are replaced by the forms passed to
-// TransactionBuilder.WrittenAs, or nil if there are no such updates. Release 0.11 sent transactions in that
-// form, so a stored receipt may have its fingerprint.
+// PartsAsWritten returns a copy of the parts in which each update is replaced by its original encoding, as
+// passed to TransactionBuilder.WrittenAs. It returns nil if no original encoding was recorded. Release 0.11 sent
+// the original encodings, so the fingerprint in a stored receipt may have been computed from them.
 func (t *Transaction) PartsAsWritten() []Part {
 	if len(t.asWritten) == 0 {
 		return nil

@@ -76,9 +76,10 @@ func (id WriteID) Named() bool { return id.Fingerprint != 0 }
 // UntilMS returns the time at which the ID expires. It does not apply to named IDs.
 func (id WriteID) UntilMS() uint64 { return id.SentMS + 1000*uint64(id.LifeSec) }
 
-// OwnedBy returns the ID bound to the given user. Different users may choose the same name, so a named ID
-// gets a Sender that depends on the user. Other IDs only get an Owner, so that they are stored under the same
-// key, where a server that does not authenticate users also finds them.
+// OwnedBy returns a copy of the ID that is bound to the given user. Different users may choose the same name, so
+// for a named ID it derives a new Sender from the user. For any other ID it only sets Owner. The key under which
+// such an ID is stored therefore does not change, and a server that does not authenticate users can still find
+// the ID.
 func (id WriteID) OwnedBy(user string) WriteID {
 	var buf [64]byte
 	digest := sha256.Sum256(append(binary.BigEndian.AppendUint64(buf[:0], id.Sender), user...))

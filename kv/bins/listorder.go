@@ -42,8 +42,9 @@ func (c *collection) inRequestOrder(runs []matchRun, returns int64) (value, uint
 // inOrderOfOriginal puts the results from an unordered list in the order in which Aerospike returns them.
 // Aerospike documents the order as undefined, but applications depend on it.
 //
-// Values selected by rank start with the value that is furthest from the nearer end of the ranking. Their
-// indexes, and the values of an inverted selection, are ordered by index.
+// Values that are selected by rank are returned in descending order, unless more elements rank below the
+// selection than above it. If a selection by rank returns indexes, or is inverted and returns values, the
+// results are ordered by index.
 func (c *collection) inOrderOfOriginal(p pick, returns int64, a *arguments) pick {
 	if a.level1 || !c.unorderedList() || len(p.at) < 2 {
 		return p

@@ -33,7 +33,8 @@ func (m *Meter) Work() int {
 // regardless of its result.
 func (m *Meter) Exceeded() bool { return m != nil && m.patterns > maxPatternWork }
 
-// addSpent adds the work that was consumed from a budget that started at maxWork.
+// addSpent adds the work that has been consumed from a budget. The argument is what remains of the budget, which
+// must have started at maxWork.
 func (m *Meter) addSpent(left *budget) {
 	if m != nil {
 		m.spent += maxWork - max(*left, 0)

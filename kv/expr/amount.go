@@ -2,8 +2,8 @@ package expr
 
 import "bytes"
 
-// amount parses the operand of an increment, keeping its spelling, and negates it if sign is negative.
-// action.check later rejects an operand that is not a number.
+// amount parses the operand of an increment, and negates it if sign is negative. The number is not normalised.
+// If the operand is not a number, action.check rejects it later.
 func (p *parser) amount(sign int8) []byte {
 	operand := p.document()
 	if sign > 0 {

@@ -95,8 +95,8 @@ func (t *compiledTest) prepareConstants() {
 // NeedsKeys reports whether Match may read the keys of a row.
 func (c *CompiledFilter) NeedsKeys() bool { return c.readsRow }
 
-// Match is equivalent to Filter.Match, except that the row must not be absent. Like Filter.Match, it only
-// validates the JSON document if the result depends on that.
+// Match is equivalent to Filter.Match, except that r.Absent must be false. Like Filter.Match, it only checks
+// that the row's value is valid JSON if the answer could change the result.
 func (c *CompiledFilter) Match(r *Row) bool {
 	var l locator
 	l.tree = c.tree

@@ -9,8 +9,9 @@ type Element struct {
 	start, limit int // see eachStart
 }
 
-// SharedDepth returns the number of steps that lead to the elements of the innermost array shared by the ith
-// path of p and the jth path of q. It returns 0 if the paths share no array.
+// SharedDepth finds the innermost array whose elements are selected by both the ith path of p and the jth path
+// of q. It returns the number of path steps up to and including that array's [*], or 0 if there is no such
+// array.
 func SharedDepth(p *Paths, i int, q *Paths, j int) int {
 	a, b := p.list[i].steps, q.list[j].steps
 	n := 0

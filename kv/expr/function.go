@@ -29,7 +29,8 @@ func (f function) apply(v value, buf []byte) value {
 	return v
 }
 
-// applyAt calls valueAt and then apply, and gives each of them half of buf.
+// applyAt applies the function to the value at offset i of doc. Half of buf is used to parse the value, and the
+// other half to store the result.
 func (f function) applyAt(doc []byte, i int, buf []byte) value {
 	if f == noFunction {
 		return valueAt(doc, i, buf)

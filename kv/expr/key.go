@@ -52,8 +52,8 @@ const (
 )
 
 // Keys is like AppendKey, for a list of paths in which one path contains [*]. It returns one key per distinct
-// element, in ascending order. If there are no elements, that path counts as missing. The extra argument is the
-// number of bytes of spare capacity in each key. These bytes count towards MaxKeysBytes.
+// element, in ascending order. If there are no elements, that path counts as missing. The last argument is the
+// number of bytes of spare capacity to allocate in each key. These bytes count towards MaxKeysBytes.
 func Keys(p *Paths, r Row, extra int) [][]byte {
 	var d Document
 	d.Reset(r)

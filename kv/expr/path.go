@@ -50,8 +50,9 @@ func (s step) opening() byte {
 	return '['
 }
 
-// find applies the step to the value at offset i; see findMember for the results. Both results are -1 if the
-// value is not the right kind of container.
+// find applies the step to the value at offset i, and returns the same offsets as findMember. Both offsets are
+// -1 if the step selects a member and the value is not an object, or if it selects an element and the value is
+// not an array.
 func (s step) find(doc []byte, i int) (entry, start int) {
 	switch {
 	case at(doc, i) != s.opening():
@@ -70,8 +71,8 @@ func (s step) appendName(dst []byte) []byte {
 	return append(appendQuoted(dst, s.name), ':')
 }
 
-// read returns the value at the path. doc must be r.Value if the value is assumed to be JSON, and nil
-// otherwise. buf is scratch space for valueAt.
+// read returns the value at the path. To treat the row's value as JSON, pass r.Value as doc. Otherwise pass nil.
+// buf is scratch space for valueAt.
 func (p *path) read(r *Row, doc, buf []byte) value {
 	switch {
 	case r.Absent:

@@ -13,8 +13,9 @@ const (
 	highBits = 0x8080808080808080
 )
 
-// special sets the high bit of each of the first eight bytes of b that is a quote, a backslash or a control
-// character. Only the lowest high bit that is set is reliable, and all other bits are meaningless.
+// special searches the first eight bytes of b for a quote, a backslash or a control character. It returns a
+// little-endian mask with one byte per input byte. The lowest byte whose high bit is set marks the first match.
+// All other bits of the mask are meaningless.
 func special(b []byte) uint64 {
 	word := binary.LittleEndian.Uint64(b)
 	// Flipping bit 1 maps the quote to 0x20, directly after the control characters.

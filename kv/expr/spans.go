@@ -18,8 +18,9 @@ type interval struct {
 	single bool // From is the only key, so the next path can narrow it further
 }
 
-// bounds returns the sorted, disjoint intervals to which n restricts the path p. If negated is set, it uses
-// the negation of n. ofTest returns the intervals for a single test.
+// bounds returns the sorted, disjoint intervals to which the filter node n restricts the path p. If the negated
+// flag is set, it does so for the negation of n. The function ofTest must return the intervals for a single
+// test.
 func (n *node) bounds(p *path, negated bool, ofTest func(*node) []interval) (set []interval, narrowed bool) {
 	negated = negated != n.negated
 	if !n.op.joins() {
@@ -47,8 +48,8 @@ func (n *node) bounds(p *path, negated bool, ofTest func(*node) []interval) (set
 	return set, narrowed
 }
 
-// looseness ranks a set of index keys from most to least selective: single keys by their number, then ranges,
-// then all keys.
+// looseness scores a set of index keys, so that a more selective set has a lower score. A set of single keys
+// scores the number of keys. A set that contains ranges scores higher, and the set of all keys scores highest.
 func looseness(set []interval) int {
 	switch {
 	case !slices.ContainsFunc(set, func(in interval) bool { return !in.single }):
@@ -130,8 +131,8 @@ func indexInterval(o op, v value) interval {
 	return interval{comparisonSpan(o, WithPrefix(v.appendKey(nil)), keysOf(v.kind)), !o.orders()}
 }
 
-// comparisonSpan returns the keys that satisfy the comparison operator o. The same argument is the span of the
-// keys that equal the operand, and the all argument is the span of all keys under consideration.
+// comparisonSpan returns the keys that satisfy the comparison operator o. The first span holds the keys that
+// equal the operand, and the second span holds all keys under consideration.
 func comparisonSpan(o op, same, all Span) Span {
 	switch o {
 	case opLess:

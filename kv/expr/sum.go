@@ -49,10 +49,10 @@ func (s *Sum) addSmall(v *value) bool {
 	return true
 }
 
-// hasRoom reports whether another term of maxFixedDigits digits can be added to small without overflow.
+// hasRoom reports whether another term of maxFixedDigits digits can be added to s.small without overflow.
 func (s *Sum) hasRoom() bool { return max(s.small, -s.small) <= 1<<62 }
 
-// scaled moves small into large, and returns large.
+// scaled adds s.small to s.large, resets s.small to 0, and returns s.large.
 func (s *Sum) scaled() *big.Int {
 	s.large.Add(&s.large, big.NewInt(s.small))
 	s.small = 0

@@ -218,8 +218,8 @@ func (a *action) apply(doc []byte) ([]byte, Fault) {
 	return a.change(doc, start)
 }
 
-// repeats reports whether the member whose value is at start occurs again later in the object. Most JSON
-// parsers use the last occurrence, and would ignore a change to the first.
+// repeats reports whether an object has a later member with the same name as the member whose value is at offset
+// start. Most JSON parsers use the last occurrence of a name, and would ignore a change to the first.
 func (s step) repeats(doc []byte, start int) bool {
 	if s.index != byName {
 		return false

@@ -60,9 +60,10 @@ func (w *Writer) bare(k Kind, s []byte) {
 	w.string(s)
 }
 
-// afterExpiry corrects c.Existed if c directly follows the expiry of the same key. The flag is based on whole
-// seconds, so it may wrongly report that the record still existed. expired is the key that the previous item
-// expired, or nil. The result is the value of expired to pass for the next change.
+// afterExpiry clears c.Existed if c directly follows the expiry of the same key. That flag is computed from
+// whole seconds, so it may wrongly report that the record still existed. If the previous item was an expiry, the
+// argument must be that item's key, and otherwise nil. afterExpiry returns the argument to pass for the next
+// change.
 func (c *Change) afterExpiry(expired []byte) []byte {
 	if c.Kind == Expired {
 		return c.Key

@@ -5,11 +5,11 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Matching is like Select, and keeps the changes that match f. It is for tables of the records model.
+// Matching is like Select, and keeps the changes that match f. It is for tables that use the records model.
 //
 // A put is tested against its new value, and a delete or an expiry against the old value. If the old value is
-// unknown, the change is kept unless its keys cannot match. Wipes are always kept. If departures is set, a
-// put that replaces a record is also kept if a delete of that record would be kept.
+// unknown, the change is kept unless its keys rule out a match. Wipes are always kept. If the departures flag is
+// set, a put that replaces a record is also tested against the old value, in the same way as a delete.
 func Matching(page []byte, f *expr.Filter, departures bool) ([]byte, error) {
 	return Select(page, func(c *Change) bool {
 		_, hashKey, sortKey, err := key.DecodeStored(c.Key)

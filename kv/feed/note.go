@@ -53,10 +53,11 @@ func WithoutNote(batch []byte) []byte {
 	}
 }
 
-// Localised prepares a batch for consumers that do not resolve conflicts between changes. A change that
-// results from a rule carries the rule's timestamp, which requires an origin. That origin is the table
-// itself, with a version no higher than the batch's. Localised sets the table of such origins to 0, and
-// leaves other batches unchanged. Errors wrap ErrMalformed.
+// Localised prepares a batch for consumers that do not resolve conflicts between changes. A change that results
+// from a rule (see package replica/deferred) must carry the rule's timestamp, so it has an Origin even though it
+// is local. Such an Origin names the given table, and a version no higher than the given version of the batch.
+// Localised sets Origin.Table to 0 in these changes, and leaves a batch without them unchanged. Errors wrap
+// ErrMalformed.
 func Localised(batch []byte, table, version uint64) ([]byte, error) {
 	if !bytes.Contains(batch, binary.BigEndian.AppendUint64(make([]byte, 0, 8), table)) {
 		return batch, nil

@@ -100,8 +100,8 @@ func (x *Index) AppendPosition(dst, stored, value []byte) (_ []byte, ok bool) {
 // lengthLen is the size of the length field at the end of a position.
 const lengthLen = 2
 
-// Complete turns the index key of a record's fields into a position, by appending the stored key and the
-// length to it.
+// Complete turns the index key of a record's fields into an index position. It appends the record's stored key,
+// and then the length of the index key.
 func Complete(fields, stored []byte) []byte {
 	return binary.BigEndian.AppendUint16(append(fields, stored...), uint16(len(fields)))
 }

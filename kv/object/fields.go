@@ -1,7 +1,7 @@
 package object
 
-// field returns the unexpired field with the given name. The empty name is reserved for the string, and never
-// matches a field.
+// field returns the unexpired field with the given name. The empty name is reserved for the object's string
+// value, and never matches a field.
 func (r *run) field(name []byte) (Record, bool) {
 	if len(name) == 0 {
 		return Record{}, false
@@ -9,8 +9,8 @@ func (r *run) field(name []byte) (Record, bool) {
 	return r.get(name)
 }
 
-// fieldsHead is called when an operation found none of the fields that it names. It returns the object expiry
-// that a new field would inherit, or WrongType if the object is only a string.
+// fieldsHead returns the object-level expiry that a new field would inherit, or WrongType if the object has a
+// string value and no fields. It is called when none of the fields that an operation names exist.
 func (r *run) fieldsHead() (keyMS uint64, f Fault) {
 	keyMS = r.defaultMS()
 	r.walk(nil, false, func(name []byte, rec Record) bool {

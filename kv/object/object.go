@@ -177,8 +177,8 @@ func (r *run) get(name []byte) (Record, bool) {
 	return rec, true
 }
 
-// walk visits the live records, starting at the name from. If the source is a Store, each record is charged
-// as work.
+// walk visits the unexpired records, starting at the given name. If the source is a Store, each record counts
+// towards MaxWork.
 func (r *run) walk(from []byte, values bool, visit func(name []byte, rec Record) bool) {
 	if r.err != nil {
 		return

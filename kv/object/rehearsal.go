@@ -36,9 +36,10 @@ func eachOp(ops []byte, visit func(op *Op, encoded []byte)) {
 	}
 }
 
-// witness returns an extra read that runs before ops, both under the lock and in the rehearsal. It records
-// which of the fields that ops increment exist. The sum alone cannot distinguish a missing field from a field
-// with the value 0, whose expiry the increment would keep.
+// witness returns an extra read operation that reports, for each field that ops increment, whether the field
+// exists. The read runs before ops, both under the lock and in the rehearsal. It is needed because an increment
+// gives the same result for a missing field as for a field with the value 0, but only an existing field keeps
+// its expiry.
 func witness(ops []byte) []byte {
 	names := [][]byte{nil} // GetFields needs at least one name
 	eachOp(ops, func(op *Op, _ []byte) {
@@ -50,8 +51,9 @@ func witness(ops []byte) []byte {
 	return AppendOp(nil, GetFields, Lengths, 0, names...)
 }
 
-// WithoutWalks returns the witness read for ops, followed by ops with each walk replaced by a cheap read. The
-// cheap read requests a value, so that read limits apply to the locking step even if it also writes.
+// WithoutWalks returns the operations to run when the object is locked: the read from witness, followed by ops.
+// Each operation that walks a large object is replaced by a cheap read. The cheap read requests a value, so that
+// read limits apply to the locking step even if that step also writes.
 func WithoutWalks(ops []byte) []byte {
 	cheap := witness(ops)
 	eachOp(ops, func(op *Op, encoded []byte) {
@@ -84,11 +86,11 @@ func CutRehearsal(b []byte) (ops []byte, isRehearsal bool) {
 	return b[1:], true
 }
 
-// Rehearse runs the operations of a Rehearsal, and appends their results to dst. draft must read through to
-// src, and buffer its own changes without writing them to src. The operations must have passed Check.
+// Rehearse runs the operations of a Rehearsal, and appends their results to dst. The operations must have passed
+// Check. The draft store must pass reads through to src, and buffer its own changes without writing them to src.
 //
-// If src has no fields afterwards, Rehearse appends nothing. An expiry or a wipe, both of which ignore locks,
-// may then have happened between the other operations and the walks.
+// If src has no fields afterwards, Rehearse appends nothing. Expiry and wipes ignore locks, so in that case the
+// object may have been removed after the other operations ran but before the walks did.
 func Rehearse(dst []byte, src Source, draft Store, ops []byte, env Env) (encoded []byte, err error) {
 	env.MaxValue = MaxResults // the writes were already checked against the table's limit
 	out := results{b: dst, limit: len(dst) + MaxResults}

@@ -14,8 +14,8 @@ func (r *run) str() (Record, Type) {
 	return r.first()
 }
 
-// first is the slow path of str, and returns the object's first record. The walk includes the string again,
-// because a string may have replaced the fields since the point lookup.
+// first is the slow path of str, and returns the object's first record. Although str has just found no string
+// value, first looks for one again, because a concurrent write may have replaced the fields with a string.
 func (r *run) first() (first Record, t Type) {
 	r.walk(nil, true, func(name []byte, rec Record) bool {
 		if first, t = rec, Fields; len(name) == 0 {

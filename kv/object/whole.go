@@ -41,8 +41,9 @@ func (r *run) fingerprint() int64 {
 	return int64(digest.Sum64())
 }
 
-// all returns copies of all records, including their values if expiry is true. If there are too many records
-// to change individually, it sets large and returns only the first few, which include at least one field.
+// all returns copies of the object's records. The expiry flag means that the caller will change their expiry,
+// and only then do the copies include the values. If there are too many records to change individually, the
+// result large is true and only the first few records are returned, including at least one field.
 func (r *run) all(expiry bool) (records []named, large bool) {
 	limit, size, maxBytes := r.store.EagerLimit(expiry), 0, EagerRemoveBytes
 	if expiry {
@@ -59,8 +60,8 @@ func (r *run) all(expiry bool) (records []named, large bool) {
 	return records, large
 }
 
-// mayChangeAll is like mayWrite, for changing the records returned by all. The walk in all has already
-// charged for those records.
+// mayChangeAll is like mayWrite, for changing the records that r.all returned. It does not charge for those
+// records, because r.all has already done so.
 func (r *run) mayChangeAll(large bool) bool {
 	if large {
 		return r.mayWrite(lazyCost)
@@ -103,8 +104,9 @@ func (r *run) delete(op *Op) Fault {
 }
 
 // expire implements Expire. It rewrites every record, because a read of a single record only sees the expiry
-// stored in that record. For a large object, it delegates the fields to Store.ExpireFields. If that does not
-// give them a new version, expire also rewrites the first two records, so that the fingerprint changes.
+// stored in that record. For a large object, it calls Store.ExpireFields instead of rewriting each field. If the
+// store does not give those fields a new version, expire also rewrites the first two records, so that the
+// object's fingerprint changes.
 func (r *run) expire(op *Op) Fault {
 	t, current := r.head()
 	at := op.at(r.NowMS)
@@ -137,7 +139,8 @@ func (r *run) expire(op *Op) Fault {
 	return None
 }
 
-// replaces reports whether the conditions of op allow the expiry next to replace current. 0 means no expiry.
+// replaces reports whether the conditions of op allow the current expiry to be replaced by the next one. An
+// expiry of 0 means never.
 func (op *Op) replaces(current, next uint64) bool {
 	if current == 0 {
 		return next != 0 && !op.has(IfPresent|IfLater)

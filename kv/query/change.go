@@ -145,8 +145,9 @@ const sweepCursorMark = "s."
 // left returns how many more matches the query's limit allows.
 func (r *changeRun) left() int { return cmp.Or(r.query.Limit, math.MaxInt) - int(r.tally.Matched) }
 
-// byPages alternates between reading a page and changing its records. If a delete may have missed records in
-// this way, it finishes with a sweep, in which byKeys deletes the remaining matches.
+// byPages alternates between reading a page and changing its records. A delete can miss records that move
+// between pages. If that may have happened, byPages finishes with a sweep: a second pass in which byKeys deletes
+// the remaining matches.
 func (r *changeRun) byPages(ctx context.Context, cursor string, needsSweep bool) error {
 	fromStart := cursor == "" || needsSweep // records before a caller's cursor must not be deleted
 	for {
@@ -201,9 +202,9 @@ func (r *changeRun) mayPause() bool { return r.Timeout > 0 && r.query.Limit == 0
 
 func (r *changeRun) shouldPause() bool { return r.mayPause() && time.Since(r.began) >= r.Timeout }
 
-// step returns how many records to change before the next opportunity to pause. If writes are throttled, a
-// full step could take longer than the request's timeout. The step size therefore starts small and doubles,
-// so that no step takes much longer than all previous steps together.
+// step returns how many records to change before the next opportunity to pause, up to the given maximum. If
+// writes are throttled, changing the maximum number could take longer than the request's timeout. The step size
+// therefore starts small and doubles, so that no step takes much longer than all previous steps together.
 func (r *changeRun) step(full int) int {
 	if !r.mayPause() {
 		return full

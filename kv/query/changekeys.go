@@ -62,7 +62,7 @@ func (r *changeRun) byKeys(ctx context.Context, cursor string) error {
 	}
 }
 
-// mayScan reports whether the query may instead read the same records in key order, without an index.
+// mayScan reports whether the query may read its records with a scan in key order instead of using an index.
 func (r *changeRun) mayScan(run *Run) bool {
 	return run.request.MayScan && r.query.Index == "" && len(r.query.OrderBy) == 0 && !r.query.Reverse
 }
@@ -104,8 +104,8 @@ func (r *changeRun) changeSet(ctx context.Context, run *Run, set *keySet) (next 
 	return set.below, nil
 }
 
-// collect runs the query, and returns as many of the lowest matching stored keys as fit in memory, starting
-// at from.
+// collect runs the query, and returns the stored keys of the matching records, starting at the given key. If the
+// keys do not all fit in memory, it keeps the lowest ones.
 func (r *changeRun) collect(ctx context.Context, run *Run, from []byte) (*keySet, error) {
 	set := &keySet{from: from, maxBytes: maxKeyBytes}
 	run.perShard = true
@@ -135,8 +135,8 @@ func decodeKeys(stored [][]byte) []Key {
 	return keys
 }
 
-// keySet collects the added keys that are within [from, below). It lowers below as needed to stay within
-// maxBytes.
+// A keySet collects stored keys that are within the range [from, below). Whenever the keys would exceed
+// maxBytes, it lowers the upper bound of that range.
 type keySet struct {
 	from, below []byte // below is nil as long as all keys fit
 	maxBytes    int

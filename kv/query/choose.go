@@ -140,15 +140,15 @@ func (p *Plan) fits(c *candidate) bool {
 	return p.MayScan || p.Where == nil
 }
 
-// showsWalkOrder reports whether the caller receives the records in the order in which they are read. This is
-// assumed for a request in the older, non-extended format, because its next page may go to a server that
-// reads hash keys without an index.
+// showsWalkOrder reports whether the caller receives the records in the order in which the shard reads them. It
+// is always true for a request in the older, non-extended format, because the request for the next page may go
+// to a server that reads hash keys without an index.
 func (p *Plan) showsWalkOrder() bool {
 	return !p.Extended() || p.order == nil && p.fold == nil && p.Mode != kv.SelectCount
 }
 
-// withStoredKeys adds a candidate that reads the stored keys without an index to the ranked candidates, if
-// that is allowed and might be better.
+// withStoredKeys extends the ranked list with a candidate that uses no index and reads the stored keys directly.
+// It does so only if such a read is allowed and might be better than the other candidates.
 func (p *Plan) withStoredKeys(ranked []*candidate) []*candidate {
 	competes := p.hashKeys != nil && !p.showsWalkOrder()
 	lastResort := len(ranked) == 0 && (p.hashKeys != nil || p.MayScan)
@@ -200,8 +200,8 @@ func (p *Plan) indexCandidate(x *setting.Index) *candidate {
 	return c
 }
 
-// probe counts index entries to choose between candidates. It returns first, unless one of the rivals has
-// fewer than half as many entries.
+// probe counts index entries to choose between candidates. It returns the first candidate, unless one of the
+// rivals has fewer than half as many entries.
 func probe(shard Shard, first *candidate, rivals []*candidate) *candidate {
 	rivals = slices.DeleteFunc(rivals, first.narrowsLike)
 	if len(rivals) == 0 {
@@ -228,8 +228,8 @@ func probe(shard Shard, first *candidate, rivals []*candidate) *candidate {
 	return first
 }
 
-// narrowsLike reports whether c is narrowed by every path that rival is narrowed by. If so, rival cannot be
-// better.
+// narrowsLike reports whether every path that narrows the rival's key range also narrows the key range of c. If
+// so, the rival cannot be better than c.
 func (c *candidate) narrowsLike(rival *candidate) bool {
 	own := c.paths()[:c.Used]
 	return !slices.ContainsFunc(rival.paths()[:rival.Used], func(path string) bool { return !slices.Contains(own, path) })

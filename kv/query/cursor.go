@@ -238,8 +238,9 @@ func (r *Run) resumeProgress(ctx context.Context) error {
 	return nil
 }
 
-// needsRecord reports whether the page must continue until it finds a record. Without this rule, callers with
-// different encryption keys could keep discarding each other's progress forever.
+// needsRecord reports whether the page must continue until it finds a record. A cursor's progress beyond the
+// last returned record is encrypted, and a caller with a different key discards it. Without this rule, such
+// callers could keep discarding each other's progress forever.
 func (r *Run) needsRecord() bool { return r.token.Setbacks > maxSetbacks && r.last == nil }
 
 // encodeLevel9Cursor returns a cursor in the format of release level 9, which is the URL-safe base64 encoding

@@ -11,9 +11,9 @@ import (
 	"github.com/arionkv/arion/kv/fieldindex"
 )
 
-// open sends the requests that must complete before any record is returned. The first request is sent on its
-// own, because it lets one shard choose the index and may be rejected by a throttle. Then every shard
-// confirms that it has built that index.
+// open sends the requests that must complete before any record is returned. The first request is sent alone,
+// because its shard chooses the index, and because a throttle may reject the request. Then every shard confirms
+// that it has built the chosen index.
 func (r *Run) open(ctx context.Context) error {
 	for {
 		streams := r.batch(nil, (*shardStream).unasked)
@@ -61,9 +61,9 @@ func (r *Run) mayScanInOrder() bool {
 
 func (r *Run) sendsTurns() bool { return r.extended() || r.table.DropsHints }
 
-// fetch requests the next page of several streams concurrently. due, if not nil, is the stream whose next
-// record is needed regardless of its size. If the query switches to another index, fetch restarts the query
-// and leaves r.planned false.
+// fetch requests the next page of several streams concurrently. The due argument, if not nil, is the stream
+// whose next record must be returned however large that record is. If the query switches to another index, fetch
+// restarts the query and leaves r.planned false.
 func (r *Run) fetch(ctx context.Context, streams []*shardStream, due *shardStream) error {
 	requests := r.requestsFor(streams, due)
 	ask := r.table.Ask
@@ -196,7 +196,8 @@ func (r *Run) overrule(a *Answer) error {
 	return nil
 }
 
-// maxRefusals allows each index to be rejected twice.
+// maxRefusals limits how often shards may reject the index that a query has chosen. It allows two rejections for
+// each index that a table can have.
 const maxRefusals = 2 * fieldindex.MaxPerTable
 
 // chooseAgain restarts the query if a shard does not have the chosen index ready, and otherwise returns err.

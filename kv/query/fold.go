@@ -105,8 +105,9 @@ func (a *accumulator) add(v expr.Value) bool {
 	return true
 }
 
-// offer updates a minimum or maximum with v, which is the minimum or maximum of count values. Strings are
-// only considered if there are no numbers. Otherwise a stray "n/a" would be the maximum of all prices.
+// offer merges v into a running minimum or maximum. v is itself the minimum or maximum of several values, and
+// count is the number of those values. Strings are only considered if there are no numbers, because a stray
+// "n/a" would otherwise be the maximum of all prices.
 func (a *accumulator) offer(v expr.Value, count int64) {
 	if !v.IsNumber() && (!v.IsText() || a.best.IsNumber()) {
 		a.skipped += count

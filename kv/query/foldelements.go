@@ -77,7 +77,8 @@ func (g *grouping) addToElements() {
 	}
 }
 
-// accumulateIn computes the aggregates of a scope for a single element, and stores them in own.
+// accumulateIn computes the aggregates of a scope for a single array element, and stores them in the given
+// accumulators.
 func (g *grouping) accumulateIn(e expr.Element, s scope, own []accumulator) {
 	for _, a := range s.aggregates {
 		total := &own[a.function]

@@ -64,7 +64,8 @@ func overlap(a, b key.Slots) key.Slots {
 	return key.Slots{From: max(a.From, b.From), To: min(a.To, b.To)}
 }
 
-// without returns the parts of s that are not covered by taken. It sorts taken in place.
+// without returns the parts of s that are not covered by any range in the given list. It sorts the list in
+// place.
 func without(s key.Slots, taken []key.Slots) (left []key.Slots) {
 	slices.SortFunc(taken, func(a, b key.Slots) int { return cmp.Compare(a.From, b.From) })
 	for _, t := range taken {

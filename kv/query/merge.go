@@ -153,9 +153,9 @@ func (r *Run) merge(ctx context.Context, visit func(Record) bool) (more bool, er
 	return false, err
 }
 
-// mayPauseAt reports whether a cursor at s, the stream with the next record, would be ahead of the cursor
-// that the page started from. In a forward scan this is also true between two shards, so that a page does not
-// have to wait for many small shards.
+// mayPauseAt reports whether the page may end at s, the stream that holds the next record. A page may only end
+// if its new cursor is ahead of the cursor that it started from. A forward scan may also pause between two
+// shards, so that a page does not have to wait for many small shards.
 func (r *Run) mayPauseAt(s *shardStream) bool {
 	return s.requests > 0 || !r.byIndex() && !r.request.Reverse
 }

@@ -118,8 +118,8 @@ func (o *order) rank(buf, stored []byte, d *expr.Document) []byte {
 	return fieldindex.Complete(buf, stored)
 }
 
-// within determines whether and how an index on the given paths provides the order. equal is
-// expr.Narrowing.Equal.
+// within determines whether and how an index on the given paths returns records in the order o. The last
+// argument is the Equal field of the index's expr.Narrowing.
 func (o *order) within(index []string, equal []int) ordering {
 	if o.paths == nil || o.opposed != 0 || o.mustSort {
 		return ordering{flags: needsSort}

@@ -286,9 +286,9 @@ func rowOf(stored, value []byte) expr.Row {
 	return expr.Row{HashKey: hashKey, SortKey: sortKey, Value: value}
 }
 
-// FoundAt reports whether a record should be returned at the given position. A record with several positions
-// within the query's spans is only returned at the lowest, regardless of paging. A page therefore does not
-// need to know what earlier pages returned.
+// FoundAt reports whether a record should be returned at the given index position. A record with several
+// positions within the query's spans is only returned at the lowest of them, regardless of paging. A page
+// therefore does not need to know what earlier pages returned.
 func (p *Plan) FoundAt(position, stored, value []byte) bool {
 	if !p.ByIndex() {
 		return true
@@ -301,8 +301,8 @@ func (p *Plan) FoundAt(position, stored, value []byte) bool {
 	return ok && bytes.Equal(p.scratch, position)
 }
 
-// isLowest reports whether position is one of the record's positions in all, and none of the lower ones is
-// within the query's spans.
+// isLowest reports whether position is in the given sorted list of a record's positions, and no lower position
+// in the list is within the query's spans.
 func (p *Plan) isLowest(position []byte, all [][]byte) bool {
 	i, found := slices.BinarySearchFunc(all, position, bytes.Compare)
 	if !found || !slices.ContainsFunc(all[:i], p.withinSpans) {

@@ -54,8 +54,8 @@ func (r *Run) askAhead(ctx context.Context, q *kv.Select) (Answer, error) {
 	return a, err
 }
 
-// divide splits the start of q into several requests, which divide q's byte limit between them. It returns
-// nil if the extra requests might be wasted.
+// divide splits the first part of q's range into several requests, which share q's byte limit equally. It
+// returns nil if the results of the extra requests might not be needed.
 func (h *readAhead) divide(q *kv.Select) (pieces []kv.Select) {
 	nearLimit := q.MaxRows > 0 && minScans*h.matches >= q.MaxRows
 	if h.credit < minCredit || h.pieceSlots == 0 || nearLimit {
@@ -79,9 +79,9 @@ func (h *readAhead) divide(q *kv.Select) (pieces []kv.Select) {
 	return pieces
 }
 
-// join combines the leading replies that follow each other without a gap into a single reply to q. It stops
-// at an error, a shard split or the query's limit. Those cases are left to an ordinary request, so that they
-// behave the same as without read-ahead.
+// join combines the replies to the pieces of q into a single reply, starting with the first piece and continuing
+// as long as there is no gap between replies. It also stops at an error, a shard split or the query's limit.
+// Those cases are left to an ordinary request, so that they behave the same as without read-ahead.
 func (h *readAhead) join(q *kv.Select, pieces []kv.Select, answers []Answer, errs []error) (joined Answer, used int) {
 	for i := range pieces {
 		piece, a := &pieces[i], answers[i]
@@ -116,8 +116,8 @@ func nextAfter(piece, q *kv.Select) []byte {
 	return nil
 }
 
-// learn updates the size of the next pieces from a reply that was used. It aims for three quarters of a page
-// per piece, and at most doubles the size.
+// learn adjusts the number of slots that each later read-ahead request covers, based on a reply that the query
+// has used. It aims for each request to fill three quarters of a page, and at most doubles the number of slots.
 func (h *readAhead) learn(q *kv.Select, a *Answer) {
 	h.credit++
 	h.matches = a.Count

@@ -68,7 +68,8 @@ type Answer struct {
 	Table int64
 }
 
-// Check returns an error if a, the reply to q, reports an obstacle or comes from the wrong shard.
+// Check returns an error if the answer reports an obstacle or comes from the wrong shard. q must be the
+// corresponding request.
 func (a *Answer) Check(q *kv.Select) error {
 	if a.Obstacle == kv.NoObstacle && q.Settled && q.Chosen != a.IndexID {
 		a.Obstacle = kv.IndexChanged
@@ -82,7 +83,8 @@ func (a *Answer) Check(q *kv.Select) error {
 	return nil
 }
 
-// Left returns the part of positions that the page has not examined. a.Next must not be empty.
+// Left returns the part of the given span that the page has not examined. The answer's Next field must not be
+// empty.
 func (a *Answer) Left(positions expr.Span, reverse bool) expr.Span {
 	if reverse {
 		positions.To = above(a.Next)
@@ -172,7 +174,8 @@ type Run struct {
 	shards   map[key.Slots]bool // shards that have replied, for Explain
 }
 
-// start completes the request for the given mode and the cluster's release level, and opens the query.
+// start completes the request for the given mode and the cluster's release level, and sends the query's initial
+// requests; see Run.open.
 func (r *Run) start(ctx context.Context, mode kv.SelectMode) error {
 	q := &r.request
 	q.Mode, r.began = mode, time.Now()

@@ -60,8 +60,8 @@ func (r *Run) restart() {
 	r.addStreams(shardStream{left: r.request.Positions}, r.table.Layout.cut(without(r.request.Slots, resumed)), true)
 }
 
-// addStreams adds a copy of the stream model for each of the shards. If byServer is set, shards with the same
-// leader may share a stream.
+// addStreams adds a stream for each of the given shards, using the first argument as a template. If byServer is
+// set, shards with the same leader may share a stream.
 func (r *Run) addStreams(model shardStream, shards []key.Slots, byServer bool) {
 	byServer = byServer && !r.perShard && len(shards) > 1 && r.mayMergeAtServers()
 	ofServer := map[string]*shardStream{}

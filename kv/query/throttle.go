@@ -17,7 +17,8 @@ import (
 // slotStride is the number of slots divided by the golden ratio. Its multiples spread evenly over the slots.
 const slotStride = 40503
 
-// MarkThrottled records in the reply to a query's first request that the request counted against a throttle.
+// MarkThrottled sets a flag in a reply to indicate that the request counted against a throttle. It is used for
+// the first request of a query.
 func MarkThrottled(a *kv.Selected) {
 	o := decodeOrdering(a.Ordering)
 	o.flags |= throttled
@@ -31,8 +32,9 @@ func (r *Run) noteThrottle(q *kv.Select, a *Answer) {
 	}
 }
 
-// admitScan charges a new scan of a throttled table to the next shard in the rotation. It sends no request if
-// that shard is in the stream that receives the first request anyway.
+// admitScan counts a new scan against the table's throttle, by sending an empty request to one shard. Successive
+// scans rotate through the shards. admitScan sends nothing if the chosen shard belongs to the given stream,
+// which is about to receive the query's first request anyway.
 func (r *Run) admitScan(ctx context.Context, first *shardStream) error {
 	layout := r.table.Layout
 	isNewScan := r.turn == kv.TurnFirst && r.mayScanInOrder() && r.hashSlots == nil

@@ -19,8 +19,9 @@ var ErrToken = errors.New("the cursor is damaged, or belongs to another query")
 
 const tokenVersion = 0x10
 
-// noteMark precedes a note, at the offset where Setbacks would otherwise be. Older releases treat the
-// remaining bytes as progress that they cannot decrypt, and resume at the bound.
+// noteMark is the byte that precedes Token.Note in an encoded token, at the offset where Token.Setbacks would
+// otherwise be. Older releases mistake the remaining bytes for saved progress that they cannot decrypt, and
+// resume at Token.Bound.
 const noteMark = 0xFF
 
 // A Token is the position at which a multi-record read resumes. It remains valid across splits and failovers,

@@ -100,8 +100,8 @@ func (t *topReducer) Rows(emit func(key []byte, r *kv.Record)) error {
 	return nil
 }
 
-// sorted is the part of inOrder for an order that no index provides. Each pass over the matches produces one
-// top list.
+// sorted implements inOrder for a sort order that no index provides. It makes repeated passes over the matching
+// records, and each pass produces the next top-N list.
 func (r *Run) sorted(ctx context.Context, visit func(Record) bool) (more bool, err error) {
 	r.order.mustSort = true // even if the query switches to another index
 	for r.wanted > 0 {

@@ -156,8 +156,8 @@ func (f Feature) In(level int32) bool { return level >= int32(f) }
 // Level returns the release level that introduced the feature.
 func (f Feature) Level() int32 { return int32(f) }
 
-// Named returns the level to record in a log entry or a restore that is created at the given cluster level.
-// Below EntryLevel, it returns 0.
+// Named returns the release level to record in a new log entry or restore, given the cluster's current level.
+// The result is the cluster's level, or 0 if that level is below EntryLevel.
 func Named(level int32) int32 {
 	if EntryLevel.In(level) {
 		return level

@@ -79,8 +79,9 @@ var accessRules = map[string]Access{
 // Access returns the kind of access that is needed to change the setting.
 func (s *Setting) Access() Access { return accessRules[s.Name] }
 
-// Weakened reports whether changing this setting allows any request that the old value did not allow, or
-// omits any from the audit log. before and after are the table's complete settings.
+// Weakened reports whether a change to this setting allows a request that the old value did not allow, or stops
+// a request from being recorded in the audit log. The arguments are the table's complete settings before and
+// after the change.
 func (s *Setting) Weakened(before, after map[string]string) bool {
 	was, now := s.alone(before), s.alone(after)
 	return now.Audit < was.Audit || (was.ChargeWork && !now.ChargeWork) ||

@@ -80,9 +80,9 @@ func Lower(text string) string {
 	}, text))
 }
 
-// sigmaContext is a set of code points that have the same effect on how a nearby sigma is lower-cased, and
-// one member that represents them all. The members also have the same encoded lengths before and after the
-// mapping, because the library processes its input in fixed-size chunks of bytes.
+// sigmaContext is a set of code points that have the same effect on how a nearby sigma is lower-cased, together
+// with one member that represents the set. The library processes its input in fixed-size chunks of bytes, so all
+// members also have the same encoded length as each other, both before and after case mapping.
 type sigmaContext struct {
 	standIn rune
 	set     Set

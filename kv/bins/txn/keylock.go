@@ -31,8 +31,8 @@ func LockName(hashKey []byte) []byte {
 // with an empty sort key.
 func MarkKey(hashKey []byte) []byte { return key.AppendStored(nil, hashKey, nil) }
 
-// MarkKeyOf returns the MarkKey for the hash key of a stored key. The result shares memory with stored. If
-// the hash key is empty, the result is stored itself.
+// MarkKeyOf returns the MarkKey for the hash key of a stored key. The result shares memory with the argument. If
+// the hash key is empty, MarkKeyOf returns the stored key unchanged.
 func MarkKeyOf(stored []byte) []byte {
 	if _, hashKey, sortKey, err := key.DecodeStored(stored); err == nil && len(hashKey) > 0 {
 		return stored[:len(stored)-len(sortKey)]

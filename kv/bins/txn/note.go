@@ -75,16 +75,16 @@ func MarkNote(sender uint64, stored []byte, mark feed.Txn) []byte {
 // all arrived yet.
 const partly = 1
 
-// Partly returns the mark that a duplication sends instead of a feed.RolledForward mark until it has sent all
-// of the mark's changes.
+// Partly returns a variant of a feed.RolledForward mark which indicates that some of the mark's changes are
+// still missing. A duplication sends this variant until it has sent all of those changes.
 func Partly(mark feed.Txn) feed.Txn {
 	mark.Records = partly
 	return mark
 }
 
-// NoteKey converts the key of a mark in a table of the records model. It returns the name to use in place of
-// a stored key in the MarkNote, and the hash key, which is stored after the number in the note's value.
-// stored must be well formed.
+// NoteKey converts the stored key of a transaction mark, for a table that uses the records model. The stored key
+// must be well formed. The first result is the name to pass to MarkNote in place of the stored key. The second
+// result is the hash key, which follows the number in the note's value.
 func NoteKey(stored []byte) (name, hashKey []byte) {
 	_, hashKey, _, _ = key.DecodeStored(stored)
 	name = LockName(hashKey)

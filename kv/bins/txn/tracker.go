@@ -58,7 +58,8 @@ type Incomplete struct {
 	HashKeys bool
 }
 
-// Lacks reports whether all changes of the committed transaction id are missing from the restored table.
+// Lacks reports whether the restored table is missing all changes of the committed transaction with the given
+// ID.
 func (in *Incomplete) Lacks(id uint64) bool {
 	_, unwritten := slices.BinarySearch(in.Unwritten, id)
 	return unwritten || in.IDs[id]
@@ -72,9 +73,9 @@ func (in *Incomplete) Name(stored string) string {
 	return hex.EncodeToString([]byte(stored[min(key.SlotLen, len(stored)):]))
 }
 
-// NewTracker returns a Tracker for the target time untilMS. The transactions in finished are treated as
-// settled regardless of their marks. locks maps other transactions to the stored keys that they had locked
-// before the first mark.
+// NewTracker returns a Tracker for the target time untilMS. The second argument lists transactions that are
+// treated as settled regardless of their marks. The third argument maps the IDs of other transactions to the
+// stored keys that they had already locked before the first mark.
 func NewTracker(untilMS uint64, finished []uint64, locks map[uint64][][]byte) *Tracker {
 	k := &Tracker{untilMS: untilMS, finished: map[uint64]bool{}, open: map[uint64]*tracked{}, last: map[string]*tracked{}}
 	for _, id := range finished {

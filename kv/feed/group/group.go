@@ -203,8 +203,8 @@ func (s *state) targetSlots(worker string) key.Slots {
 	return key.Slots{From: uint32(i * key.SlotCount / n), To: uint32((i + 1) * key.SlotCount / n)}
 }
 
-// assign returns the group's ranges after giving the worker all unowned ranges within slots, and releasing
-// its ranges outside slots. moved reports whether any ownership changed.
+// assign computes the group's new ranges: the worker acquires all unowned ranges within the given slots, and
+// releases the ranges that it owns outside them. The second result reports whether any ownership changed.
 func (s *state) assign(worker string, slots key.Slots) (rs Ranges, moved bool) {
 	rs = s.Ranges.edit(slots, func(r *Range, inside bool) {
 		switch {

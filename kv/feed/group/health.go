@@ -26,7 +26,8 @@ func (p pace) stalled() bool { return p.AdvancedMS != 0 && p.SeenMS > p.Advanced
 // absolute difference, because the clock may have been set back.
 func (p pace) silentFor(ms, nowMS uint64) bool { return max(nowMS, p.SeenMS)-min(nowMS, p.SeenMS) > ms }
 
-// catchesUp reports whether the reported progress advances any range of the worker's share that is behind.
+// catchesUp reports whether a worker's reported progress advances at least one lagging range in its share of the
+// slots. A range is lagging if it is more than behindMS behind nowMS.
 func catchesUp(share, progress Ranges, nowMS uint64) bool {
 	return slices.ContainsFunc(share, func(r Range) bool {
 		return r.UntilMS+behindMS < nowMS && slices.ContainsFunc(progress, func(done Range) bool {

@@ -119,8 +119,8 @@ func (rs Ranges) join(r *Range) Ranges {
 	return append(rs, *r)
 }
 
-// Advance returns the ranges with the slots in to moved forward to the position in to. It skips ranges that
-// have a different owner or are already further ahead.
+// Advance returns a copy of the ranges in which the slots of the given Range are moved forward to that Range's
+// position. It skips ranges that have a different owner or history, or are already further ahead.
 func (rs Ranges) Advance(to Range) Ranges {
 	return rs.edit(to.Slots, func(r *Range, inside bool) {
 		if inside && r.Owner == to.Owner && r.At.History == to.At.History && r.compare(&to) <= 0 {
@@ -154,9 +154,10 @@ func (rs Ranges) Reads(shardAt func(slot uint32) (Range, error)) (reads Ranges) 
 	return reads
 }
 
-// awaits reports whether a change still needs to be processed. place is 0 for a record of the initial copy.
-// Such a record is skipped if it was written after the copy started, because its changes will follow and
-// would make it appear to go back in time.
+// awaits reports whether a change still needs to be processed. The place argument is the change's position
+// within its version, or 0 for a record from the initial copy of the table. A copied record is skipped if it was
+// written after the copy started. The feed will deliver that record's changes later, and the consumer would
+// otherwise see older values after a newer one.
 func (r *Range) awaits(version uint64, place int) bool {
 	if place == 0 {
 		return version <= r.At.Version

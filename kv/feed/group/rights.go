@@ -19,8 +19,8 @@ const (
 	reservedGroups = 32
 )
 
-// ErrNotOwner is a kv.ErrForbidden for a caller who has access to the table. The reason for the error may
-// therefore be disclosed to the caller.
+// ErrNotOwner wraps kv.ErrForbidden. It is returned to a caller who does have access to the table, so the reason
+// for the error may be disclosed to the caller.
 var ErrNotOwner = fmt.Errorf("%w", kv.ErrForbidden)
 
 // Caller describes the user who makes a request.

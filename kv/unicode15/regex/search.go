@@ -19,8 +19,8 @@ func (p *Parsed) MatchWithin(text []byte, limit Work) (found bool, work Work) {
 	return found, s.work
 }
 
-// WorkToFind returns the combined cost of this call and of calling Regexp.FindAllSubmatchIndex for the given
-// number of matches. It stops as soon as the cost exceeds limit.
+// WorkToFind estimates the cost of calling Regexp.FindAllSubmatchIndex on text for the given number of matches.
+// The result includes the cost of making the estimate. WorkToFind stops as soon as the cost exceeds the limit.
 func (p *Parsed) WorkToFind(text []byte, matches int, limit Work) Work {
 	const capturesPerVisit = 128 // copying this many captures costs as much as one visit
 	passes := Work(2 + p.Program.NumCap/capturesPerVisit)
