@@ -21,7 +21,7 @@ type Piece struct {
 
 var errPieceFull = errors.New("the piece is full")
 
-// CutPiece returns the changes in page that follow the point after. It returns as many as fit in about
+// CutPiece returns the changes in a page that follow the given Point. It returns as many as fit in about
 // maxBytes, and at least one. The changes keep their positions within their batch. Errors wrap ErrMalformed.
 func CutPiece(page []byte, after Point, maxBytes int) (p Piece, _ error) {
 	w := Writer{keepsPlaces: true}
