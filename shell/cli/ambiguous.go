@@ -16,8 +16,8 @@ import (
 // shell does not reinterpret it. Instead it prints a warning and, at the prompt, asks for confirmation.
 // Quoting a word makes it unambiguous.
 
-// checkAmbiguity prints a warning for each ambiguous argument. It returns a Refusal if the command changes
-// data and the user declines it through Session.AcceptAmbiguous.
+// checkAmbiguity prints a warning for each ambiguous argument. It returns a Refusal if the command changes data
+// and the user, when asked through Session.AcceptAmbiguous, chooses not to run the command.
 func (c *Run) checkAmbiguity(v *Verb) error {
 	warnings := c.ambiguities(v)
 	c.PrintWarnings(warnings)

@@ -20,8 +20,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// Complete returns the completions for last, the word being typed. words are the preceding words on the line.
-// Every candidate starts with last.
+// Complete returns the completions for the word being typed, which is passed as last. The words parameter holds
+// the preceding words on the line. Every completion starts with the text typed so far.
 func (s *Session) Complete(words []string, last string) []string {
 	var candidates []string
 	v, used := Find(words)
@@ -44,8 +44,8 @@ func (v *Verb) takesArguments() bool { return v.Max != 0 }
 
 func isNoun(words []string) bool { return len(words) > 0 && len(Under(words[0])) > 0 }
 
-// nameParts returns the next word of each command name that starts with words. It includes aliases only if
-// none of the names shown in the help continues with last.
+// nameParts returns the words that can follow the given words in a command name. Aliases are included only if no
+// command listed in the help matches the partly typed word (last).
 func nameParts(words []string, last string) []string {
 	next := continuations(registry.names, words)
 	if slices.ContainsFunc(next, func(name string) bool { return strings.HasPrefix(name, last) }) {
@@ -226,7 +226,7 @@ func (s *Session) candidates(name, last string) []string {
 	return nil
 }
 
-// files lists the directory that the partial path last refers to. Subdirectory names end with a slash.
+// files lists the directory that a partly typed path refers to. Subdirectory names end with a slash.
 func (s *Session) files(last string) []string {
 	if s.Allow != nil { // the web console must not reveal the server's files
 		return nil

@@ -24,7 +24,8 @@ var clauseOrder = map[string][]string{
 	"from":   {"from", "where", "limit"},
 }
 
-// beforeField maps each token that can be followed by a field to the keywords that can also follow it.
+// beforeField has an entry for each SQL token that a field name can follow. The entry lists the keywords that
+// are allowed in place of the field name.
 var beforeField = map[string][]string{
 	"select": append([]string{"distinct"}, aggregators...), "distinct": nil, "set": nil, "by": nil, ",": nil, "(": nil,
 	"where": testStarts, "and": testStarts, "or": testStarts, "not": testStarts[1:],

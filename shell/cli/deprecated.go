@@ -8,9 +8,9 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// ColumnsWithFormer is like Columns, for a result whose rows end with the deprecated columns listed in
-// former. Those columns appear only in JSON, JSONL and YAML output. Other formats are read by position, so
-// extra columns could break scripts.
+// ColumnsWithFormer is like Columns, but each row ends with deprecated columns, whose names are given by the
+// first parameter. Those columns appear only in JSON, JSONL and YAML output. Scripts read the other formats by
+// column position, so extra columns could break them.
 func (i *Invocation) ColumnsWithFormer(former []string, names ...string) {
 	if f := i.Session.Printer.Format; f == render.JSON || f == render.JSONL || f == render.YAML {
 		i.Columns(slices.Concat(names, former)...)
@@ -28,9 +28,10 @@ type firstColumns struct {
 
 func (r firstColumns) Row(values ...any) error { return r.Result.Row(values[:r.n]...) }
 
-// KeepImportFlag resolves the two meanings of --literal on a command line. Normally it marks the words after
-// it as data, but it is also a deprecated flag of import. For import, KeepImportFlag rewrites it as
-// --literal=true so that it is parsed as the flag, unless the only word after it is the file name.
+// KeepImportFlag resolves the two meanings of --literal on a command line. Normally, --literal marks the
+// remaining arguments as data, but import also has a deprecated flag of that name. For import, KeepImportFlag
+// rewrites the argument to --literal=true, which is parsed as that flag. The argument is left unchanged if it is
+// followed only by the file name.
 func KeepImportFlag(words []string) []string {
 	at := slices.Index(words, "--literal")
 	v, n := Find(words)

@@ -434,8 +434,8 @@ func ExitHalfDone(err error) int {
 
 // AfterStart corrects the exit status of an error that occurred after the verb had already changed something.
 // ExitUnreachable, ExitBusy and ExitRefused would lead a script to assume that nothing was applied, so they
-// become ExitInDoubt, with what as the message and try as the advice. Errors with a definite outcome, and
-// nil, are returned unchanged.
+// become ExitInDoubt. The parameters "what" and "try" supply the message and the advice of the new error. If err
+// is nil or has a definite outcome, it is returned unchanged.
 func (c *Run) AfterStart(err error, what, try string) error {
 	misleading := []int{ExitUnreachable, ExitBusy, ExitRefused, ExitInDoubt}
 	if err == nil || !slices.Contains(misleading, failureOf(err, c.Verb).Exit) {

@@ -62,8 +62,8 @@ func ReopenAt(path string, flag int, size int64) (*os.File, error) {
 	return f, nil
 }
 
-// ReadCursor decodes a JSON checkpoint into to. If path is empty or the file does not exist, it
-// succeeds and leaves to unchanged.
+// ReadCursor decodes the JSON checkpoint file at path into the given value. If path is empty or the file does
+// not exist, it returns nil and does not modify the value.
 func ReadCursor(path string, to any) error {
 	if path == "" {
 		return nil

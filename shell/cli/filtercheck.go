@@ -276,9 +276,9 @@ func letters(path string) string { return strings.ToLower(punctuation.ReplaceAll
 // likely typo.
 const shortestTypo = 5
 
-// likelyIntendedField returns the known path that the unknown path is probably a misspelling of, or "". evident is
-// true if both consist of the same letters. Names that differ in a letter, such as shipped and shipper, may
-// well be different fields.
+// likelyIntendedField guesses which of the known paths the user meant by an unknown path. It returns "" if none
+// is similar. The boolean is true if the two paths consist of the same letters. Otherwise the guess is
+// uncertain, because names that differ in one letter, such as "shipped" and "shipper", may be different fields.
 func likelyIntendedField(path, table string, known []string) (meant string, evident bool) {
 	path = arrayPosition.ReplaceAllString(path, "[*]")
 	if slices.Contains(known, path) { // the field exists, but the sampled arrays are shorter

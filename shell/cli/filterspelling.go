@@ -32,9 +32,10 @@ var (
 	variableUse = regexp.MustCompile(`\$\{([^}]*)\}`)
 )
 
-// operandsOf calls visit for each path that the expression compares with a string or sets to a string.
-// isUsual is true for the common form status = "done": an unquoted path, "=", and a plain lower-case word,
-// which would need no quotes in SQL if it were a field name.
+// operandsOf calls visit for each field path that the expression compares with a string or assigns a string to.
+// The isUsual argument is true for the common form status = "done", which has an unquoted path, the = operator
+// and a plain lower-case word. Such a word is unlikely to be a field name, because SQL would not require quotes
+// around it.
 func (e writtenExpression) operandsOf(visit func(path, operand string, isUsual bool)) {
 	for _, at := range writtenTest.FindAllStringSubmatchIndex(MaskQuoted(e.text), -1) {
 		left, operand := e.text[at[2]:at[3]], e.text[at[6]:at[7]]

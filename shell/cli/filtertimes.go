@@ -169,9 +169,10 @@ func (f *filterCheck) checkTime(ctx context.Context, term expr.Term, written exp
 	f.note(d)
 }
 
-// selectsWrongly reports whether a search finds a record that matches the filter only because the time is
-// written in the wrong format. If the formats differ only after the seconds, the record must be exactly at
-// the bound, because an error of less than a second is acceptable for a script that deletes by age.
+// selectsWrongly reports whether a search finds a record that matches the filter only because the filter's time
+// is in the wrong format. If the formats differ only after the seconds, only a record whose time equals the
+// bound counts as a wrong match. Other records are then off by less than a second, which is acceptable for a
+// script that deletes by age.
 func (f *filterCheck) selectsWrongly(ctx context.Context, term expr.Term, written, right expr.Comparison) bool {
 	tests := []string{
 		"(" + f.query.Where + ")", testOf(term.Path, written, term.Negated), testOf(term.Path, right, !term.Negated),

@@ -221,8 +221,8 @@ func (c *Run) adoptTable(v *Verb) {
 	}
 }
 
-// NamesTable warns that --table is ignored if it differs from named, the table given in the command's own
-// arguments. named may have a shard suffix.
+// NamesTable warns that --table is ignored if the command's arguments name a different table. The parameter is
+// the name from the arguments, and may have a shard suffix.
 func (c *Run) NamesTable(named string) {
 	table := c.TableInUse()
 	if _, given := commonFlag(c.Flags, "table"); given && named != table && !strings.HasPrefix(named, table+".") {

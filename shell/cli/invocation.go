@@ -251,7 +251,8 @@ func (c *Run) Keys(n int) ([][]byte, error) {
 	return all, nil
 }
 
-// DecodeArgs decodes the first len(to) arguments as keys or values and stores them in to.
+// DecodeArgs decodes the command's first arguments as keys or values, and stores one in each of the given
+// destinations.
 func (c *Run) DecodeArgs(to ...*[]byte) (err error) {
 	for i := 0; i < len(to) && err == nil; i++ {
 		*to[i], err = c.Bytes(i)

@@ -14,9 +14,9 @@ import (
 // accepted as a value, unless it is quoted or follows an equals sign. This file implements that rule for the
 // flags of verbs and of the program.
 
-// AwaitsValue returns the flag that word names if that flag takes the next word as its value, and nil
-// otherwise. It does not set any flag, but it overwrites the flag set's positional arguments, so call it
-// before parsing.
+// AwaitsValue returns the flag named by the given word if that flag takes the next word as its value, and nil
+// otherwise. It does not set any flag, but it overwrites the flag set's positional arguments, so call it before
+// parsing.
 func AwaitsValue(flags *pflag.FlagSet, word string) *pflag.Flag {
 	err := flags.ParseAll([]string{word}, func(*pflag.Flag, string) error { return nil })
 	if required, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
@@ -37,8 +37,7 @@ func FlagIn(flags *pflag.FlagSet, word string) *pflag.Flag {
 	return nil
 }
 
-// MissingValue returns the error for the flag taker when it is followed by another flag, word, instead of a
-// value.
+// MissingValue returns the error for a flag (taker) that needs a value but is followed by another flag (word).
 func MissingValue(taker *pflag.Flag, word string) error {
 	next, _, _ := strings.Cut(word, "=") // omit the second flag's value, which may be a secret
 	return fmt.Errorf("--%s has no value before %s; to pass a flag as the value, write --%[1]s=%[2]s", taker.Name, next)
@@ -67,9 +66,10 @@ func checkMissingValues(flags *pflag.FlagSet, args []string) (warnings []string,
 	return warnings, nil
 }
 
-// isHarmlessToLose reports whether dropping flag f cannot make a command change more data. That is true of
-// flags that give consent, such as --yes, and of the common flags except --table. It is also true of a
-// shorthand that needs a value, as in --suffix -v, because that value would be left over as a stray argument.
+// isHarmlessToLose reports whether flag f can be mistaken for the value of the preceding flag without making the
+// command change more data. That is true of flags that give consent, such as --yes, and of the common flags
+// except --table. It is also true of a shorthand that needs a value, such as -v in "--suffix -v", because the
+// shorthand's own value would be left over as a stray argument.
 func isHarmlessToLose(f *pflag.Flag, word string) bool {
 	isCommon := slices.ContainsFunc(commonFlags, func(common sharedFlag) bool { return common.name == f.Name })
 	leavesValue := len(word) == 2 && f.NoOptDefVal == "" && word != "-h"

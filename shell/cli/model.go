@@ -139,8 +139,8 @@ func (i *Invocation) BlameModel(ctx context.Context, needed string, err error) e
 	return i.explainWrongModel(ctx, &Verb{Model: needed}, err)
 }
 
-// WrongModel returns the error for a table whose data model is not the required one. It returns nil if model
-// equals needed or is unknown ("").
+// WrongModel returns the error for a table that does not have the required data model. It returns nil if the
+// table's model is the required one or is unknown ("").
 func (i *Invocation) WrongModel(needed, model string, exit int) error {
 	if model == "" || model == needed {
 		return nil

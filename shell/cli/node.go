@@ -21,8 +21,8 @@ type Node struct {
 	typed string
 }
 
-// Target returns the address to send a request to: the argument if it is one of the node's own addresses, and otherwise
-// the address that the meta servers list.
+// Target returns the address to which requests for the node are sent. If the user typed one of the node's own
+// addresses, that address is used. Otherwise Target returns the address listed by the meta servers.
 func (n Node) Target() string {
 	if n.Has(n.typed) {
 		return n.typed
@@ -70,9 +70,9 @@ func isPlainIP(addr string) bool {
 	return err == nil && parsed.Addr().Is4() && parsed.String() == addr
 }
 
-// advertisedAddress asks the meta servers to resolve typed to a node's advertised address, and returns "" if
-// there is no such node. It requests the node's drain status, because that is the only read-only command that
-// resolves names in every release. It works whether or not the node is being drained.
+// advertisedAddress asks the meta servers for the advertised address of the node that the user named, and
+// returns "" if there is no such node. It requests the node's drain status, because that is the only read-only
+// command that resolves names in every release. The request works whether or not the node is being drained.
 func advertisedAddress(ctx context.Context, a *admin.Admin, typed string) (string, error) {
 	status, err := admin.Call(ctx, a, metacmd.NodeDrainStatus, typed)
 	switch {

@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// Output says where a session's results go in place of Printer.Out. A file takes precedence over a pager.
+// Output redirects a session's results from Printer.Out to a file or a pager. If both are set, the file is used.
 type Output struct {
 	File *os.File
 	// Pager, if set, displays a result that is longer than the screen.

@@ -87,7 +87,7 @@ func (p *Progress) draw(now time.Time) {
 
 const barWidth = 20
 
-// Text returns the progress line, given the elapsed time took.
+// Text returns the progress line for the given elapsed time.
 func (p *Progress) Text(took time.Duration) string {
 	part := p.part
 	if p.Total > 0 {

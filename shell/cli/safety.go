@@ -137,10 +137,10 @@ func (c *Run) Proceed(p Plan) (bool, error) {
 	return true, nil
 }
 
-// Change runs an administrative verb in two steps. look inspects the cluster and returns the plan. It also
-// runs for --dry-run, so it must not modify anything. act runs once the plan is approved, and must finish the
-// result. Each step has its own timeout, so time spent at the confirmation prompt does not count. The cluster
-// may change between the two steps.
+// Change runs an administrative verb in two steps. First, the look function inspects the cluster and returns the
+// plan. That function also runs for --dry-run, so it must not modify anything. Once the plan is approved, the
+// act function makes the change and must finish the result. Each step has its own timeout, so time spent at the
+// confirmation prompt does not count. The cluster may change between the two steps.
 func (c *Run) Change(ctx context.Context, look func(context.Context, *admin.Admin) (Plan, error), act func(context.Context, *admin.Admin) error) error {
 	return c.ChangeFor(ctx, c.Session.Timeout, look, act)
 }

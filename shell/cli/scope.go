@@ -64,9 +64,9 @@ func (s *Session) TableNamed(ctx context.Context, name string) (t *client.Table,
 	return t, err
 }
 
-// KeepTable ensures that a resumed run uses the same table as the original run. number identifies the table.
-// It is saved in the run's checkpoint, and is 0 for a new run, in which case KeepTable sets it. A new run can
-// start while the meta servers are unreachable, and number then stays 0.
+// KeepTable ensures that a resumed run uses the same table as the original run. The table is identified by
+// *number, which the caller saves in the run's checkpoint. For a new run, *number is 0 and KeepTable sets it. If
+// the meta servers are unreachable, a new run can still start, and *number stays 0.
 func (c *Run) KeepTable(ctx context.Context, t *client.Table, number *int64) error {
 	return c.Brief(ctx, func(ctx context.Context) error {
 		now, err := t.Identify(ctx, *number)

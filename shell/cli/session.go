@@ -103,8 +103,8 @@ type Prompt interface {
 	Offer(text string)
 }
 
-// NextLine reads a continuation line for the running command from the same source as its first line. It
-// differs from More when a script is run from the prompt.
+// NextLine reads a continuation line for the running command from the source that supplied the command's first
+// line. Unlike Session.More, it reads from the script if the user has started a script from the prompt.
 func (s *Session) NextLine(prompt string) (string, error) {
 	if s.ScriptLine != nil {
 		return s.ScriptLine()

@@ -42,8 +42,8 @@ func TopicNames() []string {
 	return names
 }
 
-// TopicList returns the list of topics for the first help page, one per line. further adds the topics of a
-// program that has additional commands.
+// TopicList returns the list of topics for the first help page, one per line. A program that has additional
+// commands can pass their topics as arguments.
 func TopicList(further ...Topic) string {
 	var list strings.Builder
 	for _, t := range slices.Concat(Topics(), further, []Topic{{Name: AllTopics, Summary: "every command"}}) {

@@ -186,8 +186,9 @@ func Tree(run func(words []string) error, complete func(words []string, last str
 	return roots
 }
 
-// attach configures cmd to pass its words to run. v is nil for a noun that is not a command itself. Aliases
-// are hidden from cobra's command lists, unless they are also nouns.
+// attach configures the cobra command cmd to call the run function with the command's words. The verb v is nil
+// for a word that only starts the names of other commands. Aliases are hidden from cobra's command lists, unless
+// they also start the names of other commands.
 func attach(cmd *cobra.Command, path string, v *Verb, hidden bool, run func([]string) error, complete func([]string, string) []string) {
 	cmd.Hidden = hidden && nouns[path] == ""
 	cmd.DisableFlagParsing = true

@@ -82,8 +82,9 @@ func (v *Verb) printsNoRowsFor(flag string) bool {
 // recordColumns are the columns of a whole record.
 var recordColumns = []string{"hash_key", "sort_key", "value"}
 
-// seemsToLimit reports whether the user could have meant flag, one of viewFlags, to limit what the verb
-// changes. Otherwise the flag is harmless, for example when a wrapper script passes it to every command.
+// seemsToLimit reports whether the user may expect the given flag to restrict which data the verb changes. The
+// flag must be one of viewFlags, which affect only the output. If the result is false, the flag is harmless, for
+// example when a wrapper script passes it to every command.
 func (c *Run) seemsToLimit(v *Verb, flag string) bool {
 	columns := c.Session.Printer.View.Columns
 	switch {
@@ -176,7 +177,7 @@ func (c *Run) usesTable(v *Verb) bool {
 	return v.Model != "" || v.Deletes || c.Session.scope.usesTable
 }
 
-// Shown returns rows minus the number of rows that --like has hidden.
+// Shown takes the total number of rows and returns how many of them --like has not hidden.
 func (c *Run) Shown(rows int) int { return rows - c.Session.Printer.View.Effect.Hidden }
 
 // warnOfPartialView warns if --sort or --like was applied to a result that a limit had cut short.

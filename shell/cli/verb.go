@@ -101,9 +101,9 @@ func enter(v *Verb) {
 	}
 }
 
-// Find returns the verb whose name words start with, and the number of words in that name. It returns nil if
-// there is no such verb. The longest name wins, so "table list" is not the verb "table" with an argument.
-// Names cannot be abbreviated.
+// Find looks up the verb named by the first words of a command. It returns the verb and the number of words in
+// its name, or nil if there is no such verb. The longest name wins, so "table list" is not the verb "table" with
+// an argument. Names cannot be abbreviated.
 func Find(words []string) (*Verb, int) {
 	for n := min(len(words), longestName); n > 0; n-- {
 		name := strings.Join(words[:n], " ")
@@ -175,9 +175,9 @@ func NewGroup(title string, lists ...[]Verb) Group {
 	return g
 }
 
-// Register registers the verbs. It must be called once, before any session runs. The verbs in groups are
-// listed in the help. former contains deprecated verbs, which run but are not listed, and ordered contains
-// the variants for ordered tables.
+// Register registers the verbs. It must be called once, before any session runs. The verbs in groups are listed
+// in the help. The "former" slice holds deprecated verbs, which still run but are not listed. The "ordered"
+// slice holds the variants for ordered tables.
 func Register(groups []Group, former, ordered []Verb) {
 	registry.groups, registry.ordered, registry.byName = groups, ordered, map[string]*Verb{}
 	for _, g := range groups {

@@ -11,9 +11,10 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// Wording chooses between two closing lines for a command that also exists in the Pegasus shell. Scripts may
-// match the Pegasus shell's text, so Wording returns pegasus if the command was called by its Pegasus name
-// and the output goes neither to a terminal nor to the web console. Otherwise it returns plain.
+// Wording chooses the closing message of a command that also exists in the Pegasus shell. Scripts may depend on
+// the Pegasus shell's text. Wording therefore returns the Pegasus message if the command was called by its
+// Pegasus name and the output goes neither to a terminal nor to the web console. Otherwise it returns the plain
+// message.
 func (i *Invocation) Wording(plain, pegasus string) string {
 	ownName := strings.Contains(i.Called, " ") || i.Called == "scan"
 	if ownName || i.Session.Printer.Screen != nil || i.Session.Allow != nil {
@@ -30,8 +31,8 @@ func (c *Run) Say(format string, args ...any) {
 	}
 }
 
-// ForPeople returns words if the output is human-readable, and otherwise value, the stable form that programs
-// rely on.
+// ForPeople returns its first argument if the output is human-readable. Otherwise it returns its second
+// argument, which is the stable form that programs rely on.
 func (c *Run) ForPeople(words, value string) string {
 	if c.Session.Printer.People() {
 		return words

@@ -20,7 +20,8 @@ func (b *buffer) set(text string) {
 	b.cursor = len(b.text)
 }
 
-// apply handles a key that moves the cursor or changes the text. Any other key only ends a sequence of kills.
+// apply handles a key that moves the cursor or changes the text. Any other key has only one effect: the next
+// kill (cut) no longer extends the previously killed text.
 func (b *buffer) apply(k key) {
 	extend := b.killing
 	b.killing = false
@@ -40,7 +41,7 @@ func (b *buffer) apply(k key) {
 	}
 }
 
-// reach returns the position to which action a moves the cursor or deletes.
+// reach returns the target position of a cursor movement, or the far end of the text that a deletion removes.
 func (b *buffer) reach(a action) int {
 	switch a {
 	case toStart, killToStart:

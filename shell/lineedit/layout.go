@@ -122,8 +122,8 @@ func (f frame) cursorPoint(width int) point {
 	return p
 }
 
-// rows returns the part of f that is displayed in the count rows starting at row first. Those rows must
-// contain the cursor.
+// rows returns the part of f that is displayed in the screen rows [first, first+count). Those rows must contain
+// the cursor.
 func (f frame) rows(first, count, width int) frame {
 	var p point
 	start, end := 0, 0

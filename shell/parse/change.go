@@ -11,9 +11,9 @@ import (
 // therefore be read before it runs. The opening words, "update TABLE set" or "delete from", are called the
 // lead.
 
-// ChangeLead returns the number of words in the prefix "update TABLE set" or "delete from" if words start
-// with one of them, and 0 otherwise. If only flags follow the prefix, the command is not a statement: set is
-// then a sort key, and from is a table name.
+// ChangeLead returns the number of words in the prefix "update TABLE set" or "delete from" if the command has
+// one of these prefixes, and 0 otherwise. If only flags follow the prefix, the command is not an SQL-style
+// statement: "set" is then a sort key, and "from" is a table name.
 func ChangeLead(words []string) int {
 	is := func(n int, word string) bool { return n < len(words) && strings.EqualFold(words[n], word) }
 	switch {
@@ -48,9 +48,9 @@ func (r *statementReader) follows(word string) bool {
 
 func (r *statementReader) isChange() bool { return r.follows("set") || r.follows("from") }
 
-// changeContinues reports whether the line next continues an update or delete, even though it may look like a
-// command. Fields can have the same names as commands, such as count and version, and a missing comma before
-// such a field must not cut off the where clause.
+// changeContinues reports whether the next line continues an update or delete statement, even though the line
+// may look like a command. A field can have the same name as a command, such as "count" or "version". If the
+// comma before such a field is missing, the statement must not end there and lose its WHERE clause.
 func (r *statementReader) changeContinues(next string) bool {
 	if r.last == "" || !r.isChange() {
 		return false
@@ -59,8 +59,8 @@ func (r *statementReader) changeContinues(next string) bool {
 	return lastWhere.MatchString(r.last) || fieldLine.MatchString(next) || (assigning && furtherSet.MatchString(next))
 }
 
-// leadEndings are sample words that complete "update", "update TABLE" and "delete" to the opening of a
-// statement. None of those three is a valid command by itself.
+// leadEndings holds sample words that turn the incomplete commands "update", "update TABLE" and "delete",
+// respectively, into the opening of a statement. None of the three is a valid command by itself.
 var leadEndings = []string{"t set", "set", "from"}
 
 // joinLead skips the comments and line breaks between the words of "update TABLE set" or "delete from".

@@ -87,8 +87,8 @@ func (s *scanner) argument(before []Word) (Word, error) {
 	return word, err
 }
 
-// measureJSON returns the offset at which the valid JSON that begins at start ends. It also returns an error,
-// unless that JSON is a complete value and is followed by the end of the word.
+// measureJSON parses JSON from the given start offset, and returns the offset at which the valid JSON ends. It
+// also returns an error if the value is incomplete or invalid, or if more text follows in the same word.
 func (s *scanner) measureJSON(start int) (end int, _ error) {
 	// Append a newline so that an unterminated string is a syntax error immediately. No continuation line could
 	// make it valid.
@@ -117,8 +117,8 @@ func (s *scanner) invalidJSON(at int, cause string) error {
 	return &SyntaxError{At: min(at, len(s.text)-1), Text: text}
 }
 
-// failsAsWords reports whether the JSON text up to end would certainly be an error if it were read as
-// ordinary words.
+// failsAsWords reports whether the JSON text before the given end offset would certainly cause an error if it
+// were parsed as ordinary command arguments.
 func (s *scanner) failsAsWords(before []Word, end int, complete bool) bool {
 	trial := *s
 	words := 0

@@ -71,7 +71,7 @@ var switches = []string{
 	"yes", "dry_run", "as_written", "strict", "create", "show",
 }
 
-// takesValue reports whether the word after a flag of a statement is its value.
+// takesValue reports whether the given flag of an SQL-style statement takes the next word as its value.
 func takesValue(flag string) bool {
 	if name, ok := strings.CutPrefix(flag, "--"); ok {
 		return !strings.Contains(name, "=") && !slices.Contains(switches, strings.ReplaceAll(name, "-", "_"))

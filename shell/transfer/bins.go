@@ -230,8 +230,8 @@ func (m *mapper) binKey(r *row, c *cell) ([]byte, error) {
 	return binary.BigEndian.AppendUint64([]byte{bins.ParticleInteger}, uint64(n)), nil
 }
 
-// addBin adds a bin to b. If err, the error from parsing the value, is not nil, or if the name is too long,
-// it returns an error that names the bin instead.
+// addBin adds a bin to record b. The err parameter is the result of parsing the bin's value. If err is not nil
+// or the name is too long, addBin adds nothing and returns an error that includes the bin's name.
 func addBin(b *client.BinRecord, name string, particle byte, data []byte, err error) error {
 	if err := cmp.Or(err, checkBinName(name)); err != nil {
 		return fmt.Errorf("bin %.60q: %w", name, err)

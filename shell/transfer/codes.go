@@ -51,8 +51,8 @@ func (s *codeSigns) hasLists() bool { return s.single && s.listLine > 0 && !s.un
 
 func (s *codeSigns) found() bool { return s.zero || s.hasLists() }
 
-// noteCodes records evidence of codes for a cell that --decimal_comma may convert to a number even though no
-// flag names its column.
+// noteCodes records whether a cell looks like an identifier code rather than a number. It is for columns that no
+// flag names, whose cells --decimal_comma may nevertheless convert to numbers.
 func (m *mapper) noteCodes(r *row, c *cell, content []byte) {
 	if !m.DecimalComma {
 		return

@@ -33,8 +33,9 @@ func (r *csvRows) warnOfSwallowedRows(whole textfile.Piece) {
 }
 
 // warnOfSecondHeader warns about a data row that contains the names of the required columns. Either another
-// table starts there, or a line of a preamble was mistaken for the header. A name in a different column from
-// the header's counts only if the row has no numbers, because "ID" is also the code of a US state.
+// table starts at that row, or a line above the real header was mistaken for the header. A name can also be
+// data: "ID" is the code of a US state. A name outside its own column therefore counts only if the row has no
+// numbers.
 func (r *csvRows) warnOfSecondHeader(whole textfile.Piece) {
 	if r.exportHeader || len(r.m.needed) == 0 {
 		return
@@ -55,8 +56,9 @@ func (r *csvRows) warnOfSecondHeader(whole textfile.Piece) {
 	r.m.warnings.add(whole.Line, fmt.Sprintf("the row looks like a header, but is stored as data under the header in line %d; remove a preamble, or import each table on its own", r.header.line))
 }
 
-// warnOfEmptyRecord warns about an empty row that could be a record with empty keys and value, as early
-// releases exported it. The row is skipped, because a spreadsheet writes a cleared row in the same way.
+// warnOfEmptyRecord warns about an empty row that may represent a record, because early releases exported a
+// record with empty keys and an empty value as such a row. The row is skipped, because a spreadsheet writes a
+// cleared row in the same way.
 func (r *csvRows) warnOfEmptyRecord(whole textfile.Piece) {
 	if r.m.keylessAllowed && string(whole.Text) == ",,," && whole.End == "\n" {
 		r.m.warnings.skip(whole.Line, "skipped, because it is empty; if it is the record with empty keys and an empty value, write hex: in its first cell")

@@ -14,9 +14,9 @@ import (
 const wholeFrameWarning = "the file is a single JSON object that looks like a whole data frame, " +
 	`but is read as one row; write it with orient="records"`
 
-// looksLikeFrame reports whether a row has the "columns", "index" or "split" layout of pandas's to_json. An
-// ordinary document can also consist of objects with identical member names, so if the document has a key,
-// those names must be row numbers.
+// looksLikeFrame reports whether a row has the "columns", "index" or "split" layout of pandas's to_json. The
+// first two layouts consist of objects with identical member names, but so can an ordinary document. A document
+// that has a key therefore matches only if it uses row numbers as names.
 func (r *row) looksLikeFrame(hasKey bool) bool {
 	if len(r.cells) == 0 {
 		return false

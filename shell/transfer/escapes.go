@@ -121,8 +121,8 @@ func badEscape(err error) error {
 	return fmt.Errorf("%.200s; --no_escapes takes cells as they stand", text)
 }
 
-// byteCells appends the key and value cells of the row that has just been split to cells. Doubled quotes are
-// not decoded.
+// byteCells appends the key and value cells of the most recently split row to the given slice. Doubled quotes
+// are not decoded.
 func (r *csvRows) byteCells(text []byte, cells [][]byte) [][]byte {
 	for i, c := range r.header.cells[:min(len(r.header.cells), len(r.spans))] {
 		if byteColumns[c.folded] {

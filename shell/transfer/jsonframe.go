@@ -64,10 +64,10 @@ func (f *jsonFramer) next() error {
 // advanceInDocument reads the next piece of input for an unfinished document, and reports whether the piece
 // belongs to that document.
 //
-// A line that starts with a brace belongs to it only if a value is expected at that point, and is read again
-// as a new document if the current one is never closed. A truncated line therefore does not affect the
-// documents after it. Inside an array of documents, such a line ends the current document only if that
-// document is already known to be malformed.
+// A line that starts with a brace may begin a new document. Such a line continues the current document only if a
+// value is expected at that point. If the current document is then never closed, the line is read again as a new
+// document, so a truncated line does not affect later documents. Inside an array of documents, such a line ends
+// the current document only if that document is already known to be malformed.
 func (f *jsonFramer) advanceInDocument() (bool, error) {
 	if !f.piece.More && f.inString {
 		f.inString, f.escaped, f.fault = false, false, errors.New("a string is not closed at the end of its line")

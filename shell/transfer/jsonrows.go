@@ -92,9 +92,9 @@ type memberReader struct {
 	seen    map[string]bool
 }
 
-// lenient disables the decoder's checks for invalid UTF-8 and duplicate names. They are applied later, only
-// to the values that are used. The utf8 member next to a b64 member may be invalid, and detecting duplicates
-// needs memory for every name.
+// lenient disables the decoder's checks for invalid UTF-8 and duplicate names. Both checks are made later, and
+// only on the values that are used. The decoder cannot make them, because a "utf8" member may contain invalid
+// UTF-8 if a "b64" member accompanies it, and because detecting duplicates needs memory for every name.
 var lenient = []jsontext.Options{jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true)}
 
 func eachMember(object []byte, f func(name string, value []byte) error) error {

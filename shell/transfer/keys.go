@@ -26,7 +26,8 @@ func (m *mapper) wantKey(name, usual, flag string) *wanted {
 	return w
 }
 
-// readKey returns the row's key for w. blank is true if the key's cells are empty in the file.
+// readKey returns the key that row r has in column w. The boolean is true if the key's cells are empty in the
+// file.
 func (m *mapper) readKey(r *row, w *wanted) (key []byte, blank bool, err error) {
 	switch {
 	case w == m.key && m.KeyPrefix != "":

@@ -85,8 +85,8 @@ func newMapper(o Options, f Format) *mapper {
 	return m
 }
 
-// want returns the column called name, which is the value of flag, or the column called usual if name is
-// empty. It returns nil if both are empty.
+// want returns a description of a column to look for. The name parameter is the value of the given flag; if it
+// is empty, the usual column name is used instead. The result is nil if both names are empty.
 func (m *mapper) want(name, usual, flag string) *wanted {
 	if name+usual == "" {
 		return nil
@@ -98,8 +98,9 @@ func (m *mapper) want(name, usual, flag string) *wanted {
 	return w
 }
 
-// exportColumnName returns name, one of export's column names, or "" if the user has named the columns. In that
-// case the file is not an export, and a column called expires, for example, is ordinary data.
+// exportColumnName takes a column name that the export command writes, and returns it unchanged unless flags
+// name the columns. In that case it returns "", because the file is not an export, and a column called
+// "expires", for example, is ordinary data.
 func (m *mapper) exportColumnName(name string) string {
 	if m.named() {
 		return ""

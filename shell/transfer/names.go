@@ -46,8 +46,9 @@ func (h *header) nameColumns(m *mapper, width int) {
 	}
 }
 
-// flagNames reports whether a flag assigns a role to column c, such as key or ignored. Repeats of such a name
-// are not renamed: they are either ambiguous or all ignored.
+// flagNames reports whether a flag refers to column c, for example to use it as the key or to ignore it.
+// Duplicate columns with such a name are not renamed, because the flag is then either ambiguous or ignores all
+// of them.
 func (m *mapper) flagNames(c *column) bool {
 	roles := append([]*wanted{m.sortKey, m.set, m.expires, m.ttl}, m.ignore...)
 	if !m.KeyChosen && m.KeyPrefix == "" {

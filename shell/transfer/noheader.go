@@ -131,8 +131,9 @@ func (m *mapper) doubtsHeader(h *header) bool {
 	return shaped && !numbered
 }
 
-// checkHeaderAgainst compares the header with below, the cells of the next row. It returns an error if the
-// key column's name has the same shape as the key below it, and warns if the same is true of another column.
+// checkHeaderAgainst compares the header with the cells of the next row, to detect a header that is really data.
+// It returns an error if the key column's name follows the same pattern (see shapeOf) as the cell below it. For
+// any other column, such a match causes only a warning.
 func (m *mapper) checkHeaderAgainst(h *header, below []string) error {
 	for i, c := range h.cells[:min(len(h.cells), len(below))] {
 		shape := shapeOf(c.name)
@@ -155,9 +156,10 @@ func (m *mapper) warnOfDataAsHeader(line int64) {
 		"and --header confirms it", line, adviceOnNoHeader))
 }
 
-// looksLikeData reports whether row i looks like data rather than a header. That is the case if it contains a
-// number, a date or a string that recurs in its column, and has no name above a column of numbers or dates.
-// If the row also contains a name, years and dates count only if the rest of their column contains them too.
+// looksLikeData reports whether row i looks like data rather than a header. A data row contains a number, a
+// date, or a string that occurs again in the same column. It also has no name above a column of numbers or
+// dates. In a row that contains a name, a year or date may be a column heading, so it counts as data only if the
+// cells below it are years or dates too.
 func (o outline) looksLikeData(i int) bool {
 	r := o[i]
 	if r.cell(0) == "" || o.headsValues(i) { // R and pandas leave the first name empty
@@ -173,8 +175,8 @@ func (o outline) looksLikeData(i int) bool {
 	return false
 }
 
-// recursBelow reports whether the cell in row i and column at occurs again further down that column. Repeats
-// of the whole row are ignored.
+// recursBelow reports whether the cell in the given row and column occurs again further down that column.
+// Duplicates of the whole row are ignored.
 func (o outline) recursBelow(i, at int) bool {
 	text := o[i].cell(at)
 	return text != "" && slices.ContainsFunc(o[i+1:], func(r outlineRow) bool {

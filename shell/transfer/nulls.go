@@ -147,8 +147,8 @@ func unescapeDump(text []byte, f Format) []byte {
 	}
 }
 
-// leadingNumber parses the digits at the start of text in the given base, reading no more than most of them.
-// It returns the low byte of their value and the number of digits.
+// leadingNumber parses the digits at the start of text in the given base, up to the given maximum number of
+// digits. It returns the low byte of the value and the number of digits read.
 func leadingNumber(text []byte, base, most int) (value byte, digits int) {
 	for ; digits < min(most, len(text)); digits++ {
 		digit, err := strconv.ParseUint(string(text[digits:digits+1]), base, 8)

@@ -17,8 +17,8 @@ import (
 // is absent.
 var IDColumns = []string{"id", "_id"}
 
-// outlineRows is the number of rows in an outline. Even the last possible header then has as many rows below
-// it for comparison as above it.
+// outlineRows is the number of rows that are examined to guess the header. It is twice the maximum number of
+// title lines, so that even the lowest candidate header has as many rows below it as above it.
 const outlineRows = 2 * maxTitleLines
 
 // outline holds the first non-empty rows of a CSV file or sheet. It is used to guess the header.
@@ -141,8 +141,9 @@ func (o outline) skipWarning(m *mapper) string {
 	return aboveHeader + "; --header_line names another line"
 }
 
-// isAmongCodes reports whether the cell in row i and column at looks like one of a column of codes. It must
-// have the same letter case as the other cells, and also the same length unless they are all upper case.
+// isAmongCodes reports whether the cell in the given row and column looks like a value in a column of codes,
+// such as state abbreviations. The cell must have the same letter case as the other cells in the column. It must
+// also have the same length, unless those cells are all upper case.
 func (o outline) isAmongCodes(i, at int) bool {
 	isLower := func(text string) bool { return text == strings.ToLower(text) }
 	name := o[i].cells[at]
@@ -203,8 +204,8 @@ func (o outline) headsValues(i int) bool {
 	return false
 }
 
-// columnHasOnly reports whether column at has at least one non-empty cell and all its non-empty cells satisfy
-// test.
+// columnHasOnly reports whether the given column has at least one non-empty cell and all its non-empty cells
+// pass the test.
 func (o outline) columnHasOnly(at int, test func(string) bool) (found bool) {
 	for _, r := range o {
 		if r.cell(at) != "" && !test(r.cell(at)) {
@@ -288,7 +289,7 @@ func (r outlineRow) filled() (n int) {
 	return n
 }
 
-// fits reports whether the width of row other is consistent with r being its header.
+// fits reports whether the other row has a suitable number of cells to be a data row under header r.
 func (r outlineRow) fits(other outlineRow) bool {
 	return other.width >= len(r.cells) && len(other.cells) <= r.width
 }

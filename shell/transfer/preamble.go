@@ -18,9 +18,9 @@ var (
 		`(?i)^(\w*[ -]?name|title|label|description|e-?mail|address|city|country|category|status|value|comment)$`)
 )
 
-// signsOfPreamble counts the indications that row i, which has a key column name in column at, is a header
-// below a preamble. One indication is a caption in the first row, and the other is a common column name
-// elsewhere in row i.
+// signsOfPreamble counts the indications that row i is a header with introductory lines above it. The row must
+// contain the name of a key column at the given column index. There are two possible indications: a caption in
+// the file's first row, and another common column name in row i.
 func (o outline) signsOfPreamble(i, at int) (signs int) {
 	listsFields := o[i+1:].count(func(r outlineRow) bool { return commonName.MatchString(r.cell(at)) }) > 0
 	if listsFields || i+1 == len(o) || o[i].hasValues() || o.isInsideTable(i) {

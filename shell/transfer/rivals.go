@@ -18,8 +18,8 @@ var preambleLabel = regexp.MustCompile(`(?i)(:| by| on| at| of| balance)$|^((exp
 // statementLabel matches the labels of the period and totals above the rows of a bank statement.
 var statementLabel = regexp.MustCompile(`(?i)^(from|to|start|end|period|total)\b|\bbalance\b`)
 
-// rivalOf checks whether a row between first and i is a better header than row i. It returns the index of
-// that row, or i if there is none.
+// rivalOf looks for a better header than row i among the rows with indexes in [first, i). It returns the index
+// of the better row, or i if there is none.
 func (o outline) rivalOf(first, i int, m *mapper) int {
 	if o[first : i+1].isOneBlock() {
 		return o.chooseByFields(first, i, o[first].outranks(o[i:]), m)
@@ -64,8 +64,8 @@ func (o outline) isOneBlock() bool {
 	return o[1:].count(fits) == len(o)-1
 }
 
-// outranks reports whether r is the header for the rows in lower, which have the same width, even though an
-// empty line or a leading # separates it from them.
+// outranks reports whether r is the header for the given lower rows, even though r starts with # or an empty
+// line separates it from them. The lower rows have the same width as r.
 func (r outlineRow) outranks(lower outline) bool {
 	if strings.HasPrefix(r.cell(0), "# ") || caption.MatchString(r.cell(0)) || slices.ContainsFunc(r.cells, isValue) {
 		return false
@@ -85,8 +85,8 @@ func (r outlineRow) outranks(lower outline) bool {
 func isDate(text string) bool { return sortedDate.MatchString(text) || unsortedDate.MatchString(text) }
 
 // isTable reports whether o looks like a table: a row of names above several rows of the same width, with a
-// column of numbers or dates. A text-only table must be wider than the two columns of a preamble, or have at
-// least as many rows as below.
+// column of numbers or dates. A table that contains only text could be confused with a two-column preamble. It
+// must therefore have more than two columns, or at least as many rows as the outline below it.
 func (o outline) isTable(below outline) bool {
 	names := o[0]
 	rows := slices.DeleteFunc(slices.Clone(o[1:]), func(r outlineRow) bool {
@@ -111,8 +111,8 @@ func (o outline) isTable(below outline) bool {
 // tables with more than two rows.
 const longestSummary = 3
 
-// describes reports whether the table o is only a preamble for the rows in below, like the balances at the
-// top of a bank statement.
+// describes reports whether the table o is only a preamble to the rows below it, like the balances at the top of
+// a bank statement.
 func (o outline) describes(below outline) bool {
 	hasCaption := preambleLabel.MatchString(o[0].cell(0)) && !o[1:].columnHasOnly(0, isValue)
 	longest := len(o) - 1

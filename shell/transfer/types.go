@@ -91,8 +91,8 @@ func typesFlag(items ...string) string {
 	return "--types " + shellWord("auto,"+strings.Join(items, ","))
 }
 
-// wordWith returns a shell-quoted value for --types that specifies the types in t plus the given type for
-// column name.
+// wordWith returns a shell-quoted value for --types. The value lists the types in t, followed by the given type
+// for the named column.
 func (t *Types) wordWith(name string, kind cellType) string {
 	var items []string
 	if t.Auto {

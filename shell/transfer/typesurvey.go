@@ -116,8 +116,8 @@ func (s *TypeSurvey) observe(m *mapper, r *row, c *cell) {
 // maxWordKeys is the maximum number of entries in wordKeys.
 const maxWordKeys = 10_000
 
-// observeAny records the properties of a cell that suggested flags must not break. It is called even for
-// cells whose type is specified.
+// observeAny records facts about a cell that are needed to avoid suggesting a flag that would corrupt the cell.
+// It is called even for cells whose type is specified.
 func (s *TypeSurvey) observeAny(m *mapper, r *row, c *cell, given cellType) {
 	if s == nil {
 		return
@@ -262,7 +262,8 @@ func inferType(content []byte, decimalComma bool) cellType {
 	return typeText
 }
 
-// commonType returns the type that exactly the given number of cells have, or text if there is none.
+// commonType returns the type whose cell count in this column equals the given number, or typeText if there is
+// no such type.
 func (c *surveyedColumn) commonType(cells int64) cellType {
 	for kind, count := range c.counts {
 		if count == cells && kind != typeText {

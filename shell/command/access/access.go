@@ -144,8 +144,9 @@ func partFlag(f *pflag.FlagSet) {
 	f.String("part", "", "only this hash key, set or key, depending on the table's model; a trailing * matches a prefix")
 }
 
-// runGrant returns the run function of the grant or revoke command. do is the kind of acl.Change, and word is
-// the verb to show in the plan. If no table pattern is given, the role applies to everything.
+// runGrant returns the run function of the grant or revoke command. Its parameters are the kind of acl.Change
+// and the word that describes the change in the plan. If the command has no table pattern, the role applies to
+// everything.
 func runGrant(do, word string) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
 		g := acl.Granted{Role: c.Text(1), Tables: c.Optional(2, "*"), Part: c.FlagText("part")}
@@ -205,8 +206,9 @@ func runDropRole(ctx context.Context, c *cli.Run) error {
 	return changeRules(ctx, c, "remove the role "+c.Text(0), acl.Change{Do: acl.DoDropRole, Role: c.Text(0)})
 }
 
-// runFrom replaces the networks whose unauthenticated clients are treated as the user. It exists
-// for client libraries that cannot authenticate.
+// runFrom sets the list of networks that are trusted for a user, replacing the previous list. An unauthenticated
+// client from one of these networks is treated as that user. This supports client libraries that cannot
+// authenticate.
 func runFrom(ctx context.Context, c *cli.Run) error {
 	from, err := networkArguments(c)
 	if err != nil {

@@ -133,9 +133,9 @@ func aerospikeWarnings(ctx context.Context, c *cli.Run, a *transfer.Aerospike) (
 	return warnings
 }
 
-// ResumeAerospike loads the cursor file, if it exists, and configures a to save its progress there. The
-// source address is not part of a copy's identity, so a copy can be resumed through a different Aerospike
-// node.
+// ResumeAerospike loads the cursor file at path, if it exists, and configures the given copy to save its
+// progress there. The cursor does not record the source address, so a copy can be resumed through a different
+// Aerospike node.
 func ResumeAerospike(a *transfer.Aerospike, since, path string) (*AerospikeCursor, error) {
 	what := fmt.Sprintf("namespace %q, set %q, since %q, to %q", a.From.Namespace, a.Set, since, a.To.Name())
 	cursor := &AerospikeCursor{Copy: what, Began: time.Now(), Since: a.Since}

@@ -225,11 +225,11 @@ func clearDataFlags(f *pflag.FlagSet) {
 // machine.
 const clockLeeway = 5 * time.Minute
 
-// clearing returns a description of the records that clear_data will delete. If wipe.All is set, the servers
-// can delete them without a scan.
+// clearing returns a description of the records that clear_data will delete. If wipe.All is set, the servers can
+// delete them without a scan.
 //
-// A resumed run is never a wipe, so that checkScope can reject it if the user forgot to repeat the filters.
-// --before requires a wipe, because a scan does not return write times.
+// A resumed run never sets wipe.All, so that the scope check can reject the run if the user forgot to repeat the
+// filters. --before requires wipe.All, because a scan does not return write times.
 func clearing(ctx context.Context, c *cli.Run, selected walk.Selection) (what string, wipe client.Wipe, err error) {
 	what = "the matching records"
 	if wipe.All = !slices.ContainsFunc(walk.ScopeFlags, c.Flags.Changed) && !c.Flags.Changed("resume"); wipe.All {

@@ -28,8 +28,8 @@ import (
 // succeed, but the fields would still expire. The expiry of a hash can only be set through the Redis
 // protocol, so the import writes the records without the expiry and then sends PEXPIREAT.
 
-// hashExpiries sets the expiries of imported Redis hashes, if the table is served to Redis clients. Otherwise
-// each field is stored with the hash's expiry as its own TTL.
+// hashExpiries sets the expiry times of imported Redis hashes. This is possible only if the table is served to
+// Redis clients. In other tables, each field gets its hash's expiry time as its own TTL.
 type hashExpiries struct {
 	c     *cli.Run
 	table *client.Table
@@ -131,7 +131,8 @@ func (h *hashExpiries) do(ctx context.Context, command string, args ...any) (n i
 	return 0, fmt.Errorf("cannot set the expiry of the hash %.60q: %w", args[0], err)
 }
 
-// around wraps write in a target that writes each batch and then sets the expiries of the batch's hashes.
+// around returns an importTarget that passes each batch to the given target and then sets the expiry times of
+// the Redis hashes in the batch.
 func (h *hashExpiries) around(write importTarget) importTarget {
 	return func(ctx context.Context, batch []transfer.Record) (map[int]error, error) {
 		ofHash := slices.ContainsFunc(batch, func(r transfer.Record) bool { return r.Hash != nil })

@@ -229,7 +229,8 @@ func (m *importer) step(ctx context.Context) error {
 	return nil
 }
 
-// show adds read records to the progress bar, and updates the fraction of the input that has been read.
+// show advances the progress bar by the given number of records, and updates the fraction of the input that has
+// been read.
 func (m *importer) show(read int) {
 	m.bar.Add(int64(read), 0)
 	if part, known := m.partOfCurrent(); known {

@@ -13,9 +13,9 @@ import (
 
 // This file chooses the key column for imported documents when no flag specifies it.
 
-// chooseKey chooses the key column for an import of documents. In order of preference, it uses the default
-// key column, an id column that is unique across all rows, or an id column under whose values the table
-// already stores these documents. If there is no such column, the plan generates keys.
+// chooseKey chooses the key column for an import of documents. It prefers the default key column, and next an id
+// column that is unique across all rows. Failing that, it accepts an id column if the table already stores these
+// documents with those ids as keys. If no column qualifies, the returned plan generates keys.
 func (m *importer) chooseKey(ctx context.Context) (*importPlan, error) {
 	trial := m.options
 	trial.Types = transfer.Types{} // a cell with the wrong type must not affect the choice of key
@@ -77,8 +77,8 @@ type keyCensus struct {
 	ahead    []int32
 }
 
-// takeCensus reads the input and counts missing and duplicate keys. The first done records are excluded from
-// the search for duplicates.
+// takeCensus reads the input and looks for missing and duplicate keys. The "done" parameter is the number of
+// records at the start of the input to exclude from the search for duplicates.
 func (m *importer) takeCensus(ctx context.Context, o transfer.Options, done int64) keyCensus {
 	c := keyCensus{seed: maphash.MakeSeed()}
 	var hashes []uint64

@@ -22,8 +22,8 @@ var previewColumns = map[setting.Model][]string{
 	setting.ModelBins:    {"line", "set", "key", "expires", "bins"},
 }
 
-// readDry reads all files as an import would, and prints at most shown records. It writes neither records nor
-// rejects, so it cannot detect records that the server would reject.
+// readDry reads all files as an import would, and prints up to the given number of records. It writes nothing to
+// the table or the rejects file, so it cannot detect records that the server would reject.
 func (m *importer) readDry(ctx context.Context, shown int64) error {
 	defer m.bar.End()
 	for more := true; more; {

@@ -39,9 +39,11 @@ func membersOf(r transfer.Record) (map[string]any, error) {
 }
 
 // setOldRejectsAside renames the rejects file left by an earlier import of the same file, so that old rejects
-// are not mistaken for new ones. It keeps the file in place when resuming, when the input is a pipe, whose
-// rejects may be the only copy of those records, and when the user named the file, which may collect the
-// rejects of several imports.
+// are not mistaken for new ones. It does not rename the file in these cases:
+//
+//   - The import is being resumed.
+//   - The input is a pipe, so the rejects may be the only copy of those records.
+//   - The user named the rejects file, and may be using it for several imports.
 func (m *importer) setOldRejectsAside() {
 	first := m.files[0]
 	collects := m.c.Flags.Changed("resume") || m.c.Flags.Changed("rejects") || first == cli.StdStream || !isRegular(first)

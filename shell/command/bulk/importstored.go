@@ -141,9 +141,9 @@ func (m *importer) lookUp(ctx context.Context, r transfer.Record) (result func()
 	}
 }
 
-// areAlike reports whether two documents with the field names a and b look like versions of the same
-// document. They must share a field other than the key, unless a has only the key, because unrelated
-// documents may have the same id by chance.
+// areAlike reports whether two documents, given as lists of field names, look like versions of the same
+// document. Unrelated documents may have the same id by chance, so the two must share a field other than the
+// key. Sharing the key is enough only if the first document has no other field.
 func areAlike(a, b []string, keyColumn string) bool {
 	return slices.ContainsFunc(a, func(name string) bool {
 		return slices.Contains(b, name) && (!strings.EqualFold(name, keyColumn) || len(a) == 1)

@@ -33,8 +33,9 @@ func copyOxiaFlags(f *pflag.FlagSet) {
 	f.String("cursor_file", "", "file that records the progress; if it exists, the copy resumes from it")
 }
 
-// OxiaCursor is the saved progress of copy_oxia, as stored in its cursor file. Copy is checked on resume,
-// because with the cursor of a different, finished copy the command would copy nothing and still succeed.
+// OxiaCursor is the saved progress of copy_oxia, as stored in its cursor file. On resume, the Copy field must
+// match the command's source and target. Otherwise the cursor of a different, finished copy would make the
+// command succeed without copying anything.
 type OxiaCursor struct {
 	Copy        string // identifies the source and target
 	Shards      transfer.OxiaState

@@ -35,8 +35,8 @@ func (r *redisCopy) checkSurplusFlags() error {
 	return nil
 }
 
-// planRemoval adds the number of keys that --remove_surplus would delete to p. If they are more than half of
-// the table's keys, the user may have named the wrong source, so even scripts must confirm with --yes.
+// planRemoval updates plan p with the number of keys that --remove_surplus would delete. If that is more than
+// half of the table's keys, the user may have named the wrong source, so even scripts must confirm with --yes.
 func (r *redisCopy) planRemoval(ctx context.Context, p *cli.Plan) error {
 	if !r.FlagOn("remove_surplus") {
 		return nil
@@ -54,8 +54,9 @@ func (r *redisCopy) planRemoval(ctx context.Context, p *cli.Plan) error {
 	return err
 }
 
-// findSurplus counts the surplus keys, and lists or removes them if the flags request it. They count as
-// differences only with --compare_only, because several sources may be copied into the same table.
+// findSurplus counts the keys that exist in the table but not in the source, and lists or removes them if the
+// flags request it. These keys count as differences only with --compare_only, because several sources may be
+// copied into the same table.
 func (r *redisCopy) findSurplus(ctx context.Context) error {
 	list, err := createOutput(cmp.Or(r.FlagText("surplus_file"), os.DevNull), true)
 	if err != nil {
@@ -159,8 +160,8 @@ func (r *redisCopy) missingFromSource(servers []*transfer.RedisServer, names [][
 	return all, nil
 }
 
-// surplusWarnings returns a warning that lists the surplus keys that were kept or removed without failing the
-// command.
+// surplusWarnings returns a warning about the keys that were found only in the table and did not count as
+// differences. The warning says whether the keys were kept or removed.
 func (r *redisCopy) surplusWarnings() []string {
 	switch {
 	case r.surplus.Total() == 0:

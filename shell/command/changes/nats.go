@@ -225,10 +225,11 @@ func isTransient(err error) bool {
 		errors.Is(err, nats.ErrDisconnected) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// needsNewID records an acknowledgement, and reports whether the message must be resent with a new ID. After a
-// restart, the stream may store an earlier change to a key, because that change had never arrived or its ID
-// had left the duplicate window, and then discard a later change as a duplicate. Without the resend, the
-// older value would end up last in the stream.
+// needsNewID records an acknowledgement, and reports whether the message must be resent with a new ID.
+//
+// After a restart, recent changes are published again. The stream may store an older change to a key, because it
+// never received that change or no longer remembers its ID. The stream may then discard a newer change to the
+// same key as a duplicate. Unless the newer change is resent, the older value ends up last in the stream.
 func (s *natsSink) needsNewID(m *natsMessage, ack *jetstream.PubAck) bool {
 	hash := crc32.ChecksumIEEE(m.change.HashKey) % freshHashes
 	_, fresh := s.fresh[hash]

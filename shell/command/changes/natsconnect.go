@@ -74,8 +74,8 @@ func connectNATS(c *cli.Run, to string) (sink, error) {
 	return out, nil
 }
 
-// openNATS connects to the NATS server at the URL to, whose path is the subject. Errors omit the URL's user
-// name, which may be a secret token.
+// openNATS connects to the NATS server at the given URL. The URL's path is the subject to publish to. Errors
+// omit the URL's user name, which may be a secret token.
 func openNATS(to string, options ...nats.Option) (*natsSink, error) {
 	u, err := url.Parse(to)
 	subject := ""

@@ -41,8 +41,8 @@ func runCheckStop(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// needsAfter waits up to patience until the server at addr can be stopped, and returns the raft groups that
-// still need it.
+// needsAfter waits until the server at addr can be stopped or the given timeout expires. It returns the raft
+// groups that still need the server.
 func needsAfter(ctx context.Context, a *admin.Admin, addr string, patience time.Duration) ([]admin.Need, error) {
 	if patience > 0 {
 		waiting, cancel := context.WithTimeout(ctx, patience)

@@ -16,12 +16,12 @@ import (
 // command.
 type dryRun struct{ *cli.Run }
 
-// A nodeCheck predicts whether a change to the server named would be rejected. all lists every server,
-// including named.
+// A nodeCheck predicts whether a change to the named server would be rejected. The last parameter lists all
+// servers, including that one.
 type nodeCheck func(d dryRun, p *cli.Plan, named admin.Server, all []admin.Server) error
 
-// node finds the server whose id is the command's first argument, or else the server that advertises addr. If
-// then is not nil, it is called with that server.
+// node finds the server whose id is the command's first argument, or else the server that advertises addr. It
+// runs the given nodeCheck on that server, unless the check is nil.
 func (d dryRun) node(ctx context.Context, a *admin.Admin, p *cli.Plan, addr string, then nodeCheck) error {
 	all, err := a.Servers(ctx)
 	if err != nil {

@@ -134,9 +134,9 @@ func withShardNames(ctx context.Context, c *cli.Run, a *admin.Admin, text string
 
 var leadingShard = regexp.MustCompile(`(?m)^\d+\.\d+\b`)
 
-// describeRecovery converts the meta servers' preview, which has one line per shard and a closing line, into
-// the radius and notes of a plan. For human-readable output, each of several shards gets its own note,
-// because the operator must read them all before confirming.
+// describeRecovery converts the meta servers' preview of a recovery into the Radius (affected data) and notes of
+// a cli.Plan. The preview has one line per shard and a closing line. If the output is human-readable and there
+// are several shards, each shard gets its own note, because the operator must read them all before confirming.
 func describeRecovery(preview string, shards int, people bool) (radius string, notes []string) {
 	for line := range strings.Lines(strings.TrimSpace(preview)) {
 		notes = append(notes, strings.Join(strings.Fields(line), " "))

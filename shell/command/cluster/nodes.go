@@ -127,8 +127,8 @@ func errorText(err error) any {
 	return err.Error()
 }
 
-// nodeRows prints the nodes that have the given status. more returns the cells between the status and zone
-// columns. The summary counts all nodes, regardless of the status filter.
+// nodeRows prints the nodes that have the given status. The callback supplies the cells between the status and
+// zone columns. The summary counts all nodes, regardless of the status filter.
 func nodeRows(
 	ctx context.Context, c *cli.Run, a *admin.Admin, nodes []*ops.Node, status string, columns []render.Column, more func(*ops.Node) []any,
 ) error {
@@ -176,8 +176,9 @@ func drainFlags(f *pflag.FlagSet) {
 	f.BoolP("wait", "w", false, "wait until the drain has finished, and show progress")
 }
 
-// nodeChange applies a change to the node named by the first argument. Its plan shows how many replicas the
-// node holds. If asking is set, an interactive user must confirm by typing the node's address.
+// nodeChange applies a change to the node named by the command's first argument. The plan shows how many
+// replicas the node stores. If the "asking" parameter is true, an interactive user must confirm by typing the
+// node's address.
 func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, check nodeCheck, then func(context.Context, *admin.Admin) error) error {
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		p := cli.Plan{Act: act + " " + c.Text(0)}

@@ -62,7 +62,8 @@ func namedPartition(ctx context.Context, a *admin.Admin, text string) (admin.Par
 	return admin.PartitionID{Table: t.ID, Index: int32(index)}, err
 }
 
-// ReplicasOf returns the table of the partition id and the current locations of the partition's replicas.
+// ReplicasOf returns the table that the given partition belongs to, and the current locations of the partition's
+// replicas.
 func ReplicasOf(ctx context.Context, a *admin.Admin, id admin.PartitionID) (admin.Table, admin.Partition, error) {
 	tables, err := a.ListTables(ctx, admin.StatusAvailable)
 	if err != nil {
@@ -100,8 +101,8 @@ func (l location) has(addr string) bool {
 	return l.Leader == addr || slices.Contains(l.Followers, addr)
 }
 
-// nodeAddr resolves the node argument typed to the form of address that l uses: shards list nodes by name,
-// and partitions by IP address. No lookup is needed if l already lists typed.
+// nodeAddr converts a node name typed by the user to the form of address used in l. Shards list their nodes by
+// name, whereas partitions list them by IP address. If l already contains the typed name, no lookup is made.
 func (l location) nodeAddr(ctx context.Context, a *admin.Admin, typed string) (string, error) {
 	if l.has(typed) {
 		return typed, nil
@@ -124,9 +125,10 @@ func placeOfPartition(ctx context.Context, a *admin.Admin, name string) (locatio
 
 const accepted = "the meta servers have accepted the change; shard list shows the progress"
 
-// proposeSteps plans and submits a change to a replica set. find locates the partition or shard, and steps
-// builds the proposal from its current placement. what describes the change. Its first %s stands for the
-// name of the partition or shard. proposeSteps does not wait for the steps to complete.
+// proposeSteps plans and submits a change to a replica set, and does not wait for the change to complete. The
+// find function locates the partition or shard, and the steps function builds the proposal from the current
+// placement. The string parameter describes the change; its first %s is replaced by the name of the partition or
+// shard.
 func proposeSteps(ctx context.Context, c *cli.Run, find func(context.Context, *admin.Admin) (location, error), what string, steps func(location) ([]admin.Step, error)) error {
 	var p location
 	var todo []admin.Step

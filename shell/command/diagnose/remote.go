@@ -75,18 +75,19 @@ type server struct{ role, addr string }
 // userSpecified is the role shown for a server whose address was given on the command line.
 const userSpecified = "user-specified"
 
-// isListed reports whether addr is a member of the session's cluster, and assumes so if the meta servers
-// cannot be queried. For a member's address, the user means that member and not another cluster's server that
-// has taken over the address.
+// isListed reports whether addr belongs to a member of the session's cluster. It returns true if the meta
+// servers cannot be queried. A user who gives a member's address means that member, even if a server of another
+// cluster now listens at the address.
 func isListed(ctx context.Context, a *admin.Admin, addr string) bool {
 	nodes, err := a.NamedNodes(ctx)
 	isNode := slices.ContainsFunc(nodes, func(n admin.NamedNode) bool { return n.Has(addr) })
 	return err != nil || isNode || slices.Contains(a.MetaServers(ctx), addr)
 }
 
-// otherAddress asks the meta servers for the address of the node typed, if failure shows that typed cannot be
-// dialled directly because it is a node id or an unresolvable host name. It reports whether it found a
-// different address. Callers try the typed address first, because that must work without the meta servers.
+// otherAddress looks up a node's address on the meta servers after a direct connection has failed. It does so
+// only if the user typed a node id or a host name that cannot be resolved. The boolean reports whether a
+// different address was found. Callers try the user's address first, because direct connections must work
+// without the meta servers.
 func otherAddress(ctx context.Context, a *admin.Admin, typed string, failure error) (string, bool) {
 	if !errors.As(failure, new(*net.DNSError)) && (failure == nil || !cli.IsNodeID(typed)) {
 		return "", false

@@ -170,8 +170,9 @@ func Milliseconds(seconds float64) any {
 	return math.Round(seconds*1e5) / 100
 }
 
-// tableLoads returns one row per table in after, in the same order, which tableTable relies on. The replicas
-// cell is the number of replicas that the reported shards should have, not the actual number.
+// tableLoads returns one row for each table in the later snapshot. The rows are in the snapshot's order, which
+// the function tableTable relies on. The "replicas" cell is the number of replicas that the reported shards
+// should have, not the actual number.
 func tableLoads(before, after *ops.Cluster) []Load {
 	var all []Load
 	sizes, requests, loads := ops.Sizes(after.Nodes), ops.RequestRates(before, after, "read", "write"), ops.TableLoads(before, after)
@@ -198,8 +199,8 @@ var (
 	optionalTableColumns = []string{"led", "lag", "shards", "scans", "bytes", "hottest"}
 )
 
-// fitting renders a table with draw, dropping the columns in less one at a time until the table fits in width
-// or no more can be dropped. It overwrites p.Out and p.View.Without.
+// fitting renders a table by calling draw. While the table is too wide, it drops the listed columns one at a
+// time, until none is left to drop. It overwrites p.Out and p.View.Without.
 func fitting(p *render.Printer, width int, less []string, draw func()) string {
 	for gone := 0; ; gone++ {
 		var out bytes.Buffer

@@ -168,8 +168,8 @@ func (s *Screen) close() {
 	}
 }
 
-// marked highlights the words of line that differ from the corresponding words of before. If the number of
-// spaces has changed, the words cannot be paired, and nothing is highlighted.
+// marked highlights the words in a line that differ from the line's previous version. If the number of spaces
+// has changed, the words cannot be paired, and nothing is highlighted.
 func marked(line, before string) string {
 	now, was := strings.SplitAfter(line, " "), strings.SplitAfter(before, " ")
 	if line == before || len(now) != len(was) {

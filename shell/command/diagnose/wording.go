@@ -10,8 +10,9 @@ import (
 // This file adapts the text of doctor's findings for human-readable output. Machine-readable output gets the
 // text unchanged.
 
-// commentOutProse makes advice that starts with commands safe to paste into the shell, by turning the prose
-// after the commands into a comment. verbOf returns the name of the command that words start with, or "".
+// commentOutProse makes advice safe to paste into the shell. If the advice starts with commands, the prose after
+// them is turned into a comment. The verbOf function must return the name of the command at the start of its
+// argument, or "" if there is none.
 func commentOutProse(next string, verbOf func(words []string) string) string {
 	steps := strings.Split(next, "; ")
 	prose := slices.IndexFunc(steps, func(step string) bool {

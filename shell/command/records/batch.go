@@ -43,7 +43,7 @@ func BatchVerbs() []cli.Verb {
 	}
 }
 
-// tuples decodes all arguments, and checks that they form complete groups of size each.
+// tuples decodes all arguments, and checks that they form complete groups of the given size.
 func tuples(c *cli.Run, each int) ([][]byte, error) {
 	if len(c.Args)%each != 0 {
 		return nil,

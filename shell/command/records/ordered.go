@@ -164,8 +164,8 @@ func runOrderedSet(ctx context.Context, c *cli.Run) error {
 }
 
 // orderedRecords starts a result for the records of an ordered table, and returns a function that prints one
-// record. Human-readable output has one line per record, and machine-readable output has all columns. See
-// render.Shape for alone and line.
+// record. Human-readable output has one line per record, and machine-readable output has all columns. The last
+// two parameters set the Alone and Line fields of render.Shape.
 func orderedRecords(c *cli.Run, alone int, line func(p *render.Printer, row []any) string) (show func(client.OrderedRecord) error) {
 	noValue := c.FlagOn("no_value")
 	c.Result = c.Session.Printer.Begin(render.Shape{

@@ -61,7 +61,7 @@ func (r *request) grouped() bool { return len(r.GroupBy)+len(r.Aggregates) > 0 }
 
 type answerFunc func(context.Context, *cli.Run, *client.Table, *request) error
 
-// onRequest returns a run function that parses a query with read and then executes it with answer.
+// onRequest returns a run function that parses a query with the first callback and executes it with the second.
 func onRequest(read func(*cli.Run) (*request, error), answer answerFunc) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
 		r, err := read(c)

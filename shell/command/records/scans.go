@@ -155,8 +155,8 @@ func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.
 	return c.Done(summary)
 }
 
-// offerPosition saves position so that the more command can resume from it. If more is not available, it
-// prints token for use with --cursor.
+// offerPosition saves the position of a scan so that the "more" command can resume from it. If that command is
+// not available, offerPosition prints the token for use with --cursor.
 func offerPosition(c *cli.Run, position, token string) {
 	if c.OfferMore(position) {
 		return
@@ -222,9 +222,9 @@ func eachRow(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.S
 	}
 }
 
-// midPage is the error of a scan that was interrupted in the middle of a page. The scanner's cursor is
-// already past that page, so the scan must resume from begin, which repeats some rows instead of skipping
-// any.
+// midPage is the error of a scan that was interrupted in the middle of a page. The scanner's cursor is already
+// past that page, so resuming from it would skip rows. The scan must resume from the cursor in the begin field
+// instead, which repeats some rows.
 type midPage struct {
 	error
 	begin client.Cursor

@@ -126,13 +126,13 @@ func switchedOff(envs map[string]string) func(key string) bool {
 	}
 }
 
-// settingsToDelete returns the table and the settings that the arguments of envs del name. Unknown settings
-// can be deleted too, so while a table is in use, the first argument could be either a table or a setting. By
+// settingsToDelete determines the table and the settings from the arguments of "envs del". Unknown settings can
+// be deleted too, so if there is a current table, the first argument could be either a table or a setting. By
 // default it is treated as a setting.
 //
-// If it is also the name of a table, an interactive user must disambiguate with --table. So must a script, if
-// deleting the settings from the current table would do permanent damage. If the current table is only a
-// default and has none of the settings, the named table is used instead.
+// If the first argument is also the name of a table, an interactive user must choose the table with --table. A
+// script must do the same if deleting the settings from the current table would do permanent damage. If the
+// current table is only a default and has none of the settings, the named table is used instead.
 func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []string, _ error) {
 	table, keys = c.TableInUse(), c.Texts(0)
 	first := keys[0]
@@ -235,10 +235,12 @@ func deletedEnvsText(c *cli.Run, pegasus, hint string) string {
 	return text
 }
 
-// onEnvs runs f as a change to the settings of the current table, and prints the text that f returns. what
-// describes the change in the plan. sets holds the settings that get a new value, and deletes matches the
-// settings that are removed. Features that the change disables are listed in the plan and again afterwards.
-// If naming is set, an interactive user must confirm by typing the table's name.
+// onEnvs runs f as a change to the settings of the current table, and prints the text that f returns. Features
+// that the change disables are listed in the plan and again afterwards.
+//
+// The string parameter describes the change in the plan. The map holds the settings that get a new value, and
+// the predicate matches the settings that are removed. If the boolean is true, an interactive user must confirm
+// by typing the table's name.
 func onEnvs(ctx context.Context, c *cli.Run, what string, sets map[string]string, deletes func(key string) bool, naming bool,
 	f func(ctx context.Context, a *admin.Admin, table string) (string, error),
 ) error {
@@ -271,8 +273,8 @@ func onEnvs(ctx context.Context, c *cli.Run, what string, sets map[string]string
 	})
 }
 
-// disabledFeatures describes the features and protections that a table loses if the settings matched by goes are
-// deleted. Restoring the settings later does not recover what was missed in the meantime.
+// disabledFeatures describes the features and protections that a table loses if the settings that match the
+// predicate are deleted. Restoring the settings later does not recover what was missed in the meantime.
 func disabledFeatures(envs map[string]string, goes func(key string) bool) (ends []string) {
 	v, _ := setting.Parse(envs) // settings that fail to parse are not in effect
 	for _, d := range v.Duplicates {

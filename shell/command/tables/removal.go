@@ -26,8 +26,8 @@ func permanentRecordsExpire(ttlSeconds uint32) string {
 	return "all permanent records get the default_ttl, and expire after " + (time.Duration(ttlSeconds) * time.Second).String()
 }
 
-// beforeAndAfter returns the parsed settings of a table before and after a change that applies sets and
-// removes the settings matched by deletes.
+// beforeAndAfter returns the parsed settings of a table before and after a change. The change starts from envs,
+// removes the settings that match the predicate, and assigns the values in the second map.
 func beforeAndAfter(envs, sets map[string]string, deletes func(key string) bool) (before, after setting.Values) {
 	changed := map[string]string{}
 	maps.Copy(changed, envs)
@@ -38,8 +38,8 @@ func beforeAndAfter(envs, sets map[string]string, deletes func(key string) bool)
 	return before, after
 }
 
-// removedBy describes the existing records that would be deleted or expire if a table with the settings envs
-// applied sets and removed the settings matched by deletes. It returns "" if there are none.
+// removedBy describes the existing records that a change of table settings would delete or cause to expire. It
+// returns "" if there are none. The parameters describe the change as for beforeAndAfter.
 func removedBy(envs, sets map[string]string, deletes func(key string) bool) string {
 	before, after := beforeAndAfter(envs, sets, deletes)
 	var effects []string
@@ -70,9 +70,9 @@ func warningsOf(removes string) []string {
 	return []string{removes}
 }
 
-// compactOnly starts a compaction that does not apply the default TTL to permanent records. The
-// StartCompaction request has no field for that, so compactOnly writes the equivalent table settings
-// directly, together with an empty TTL order. The trigger time comes from the local clock.
+// compactOnly starts a compaction that does not apply the default TTL to records without an expiry. The
+// StartCompaction request has no field for that, so compactOnly writes the equivalent table settings directly,
+// including an empty setting.TTLOrder. The trigger time comes from the local clock.
 func compactOnly(ctx context.Context, a *admin.Admin, table string, v *setting.Values, o admin.CompactOptions) error {
 	if v.Compaction.Disabled {
 		return errors.New("the table setting " + setting.CompactDisabled + " disables manual compaction")

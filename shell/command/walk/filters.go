@@ -49,8 +49,9 @@ var filterTypes = map[string]client.FilterType{
 	"": client.NoFilter, "anywhere": client.MatchAnywhere, "prefix": client.MatchPrefix, "postfix": client.MatchPostfix,
 }
 
-// ReadSelection parses a command's filters. spelling is PegasusFilter or PegicFilter, and is called for the
-// hash key, the sort key and the value. A part with no flags is not filtered.
+// ReadSelection parses a command's filters. The callback, which is PegasusFilter or PegicFilter, is called once
+// each for the hash key, the sort key and the value. A part of the record that has no filter flags is not
+// filtered.
 func ReadSelection(c *cli.Run, spelling func(c *cli.Run, part string) (kind string, pattern []byte, err error)) (s Selection, err error) {
 	if s.where, err = c.Where(); err != nil {
 		return s, err

@@ -13,14 +13,15 @@ import (
 // different filter, the shell appends a mark, which is a checksum of the value filters. Release 0.11.0 also
 // marked positions under other filters, so the checksum must never change.
 
-// markSign separates a position from its mark. It never occurs in cursors or page tokens.
+// markSign separates a cursor or page token from the filter checksum (the mark) appended to it. It never occurs
+// in cursors or page tokens.
 const markSign = "."
 
 func markOf(where *expr.Filter, shellTest string) string {
 	return fmt.Sprintf("%08x", crc32.ChecksumIEEE(fmt.Appendf(nil, "%x %x", where.Encoded(), shellTest)))
 }
 
-// markOfValueTest returns the mark for the combination of --where and a value filter.
+// markOfValueTest returns the checksum that identifies the combination of --where and a value filter.
 func markOfValueTest(where *expr.Filter, kind string, pattern []byte) string {
 	serverKind := kind
 	// release 0.11.0 fetched the values containing the suffix, and checked the suffix in the shell
@@ -38,8 +39,8 @@ func markOfValueTest(where *expr.Filter, kind string, pattern []byte) string {
 	return markOf(both, "")
 }
 
-// Mark appends the selection's mark to a cursor or page token if the shell evaluates a value filter.
-// Otherwise it returns position unchanged.
+// Mark appends a checksum of the selection's filters to a cursor or page token if the shell evaluates a value
+// filter. Otherwise it returns the position unchanged.
 func (s *Selection) Mark(position string) string {
 	if s.value == nil {
 		return position

@@ -310,8 +310,8 @@ var importScopeFlags = []string{
 	"types", "generate_keys", "century_start", "header_line", "also_null", "allow_short_rows",
 }
 
-// Scanners divides the table among at most split scanners, or returns a single scanner if --partition is set.
-// It reads no records.
+// Scanners divides the table among at most the given number of scanners, or returns a single scanner if
+// --partition is set. It reads no records.
 func Scanners(ctx context.Context, c *cli.Run, o client.ScanOptions, split int) ([]*client.Scanner, error) {
 	t, count, err := c.Session.ExistingTable(ctx)
 	if err != nil {

@@ -65,7 +65,7 @@ type arrowSchema struct {
 	leaves []arrowType
 }
 
-// number reads a little-endian unsigned integer of size bytes at position at.
+// number reads a little-endian unsigned integer with the given byte position and size.
 func (s *arrowSchema) number(at int64, size int) int64 {
 	if at < 0 || at > int64(len(s.data)-size) {
 		s.err = errArrowSchema
@@ -74,7 +74,8 @@ func (s *arrowSchema) number(at int64, size int) int64 {
 	return littleEndian(s.data[at : at+int64(size)])
 }
 
-// follow returns the position that the offset stored at position at points to.
+// follow reads the relative offset stored at the given position, and returns the position that the offset points
+// to.
 func (s *arrowSchema) follow(at int64) int64 {
 	if at == 0 {
 		return 0
@@ -116,8 +117,8 @@ func (s *arrowSchema) addLeaves(fields int64, parent arrowType, depth int) bool 
 	return count > 0
 }
 
-// typeOf returns the type of a field. The field inherits the extension of its parent, t, unless it has its
-// own.
+// typeOf returns the type of a field, given its parent's type t. The field inherits the parent's Arrow extension
+// type unless it declares one itself.
 func (s *arrowSchema) typeOf(field int64, t arrowType) arrowType {
 	t.unit, t.bits = s.unitOf(field), s.bitsOf(field)
 	entries := s.follow(s.field(field, fieldMetadata))

@@ -169,7 +169,7 @@ type page struct {
 	body   *io.SectionReader
 }
 
-// readHeader reads the page header at offset at, and returns the offset of the next page.
+// readHeader reads the page header at the given offset, and returns the offset of the next page.
 func (p *page) readHeader(pages *io.SectionReader, at int64) (next int64, err error) {
 	for window := int64(256); ; window *= 16 {
 		data := make([]byte, min(window, pages.Size()-at))
@@ -290,9 +290,9 @@ func deltaExpansion(data []byte, values uint64, prefixes bool) (bytes int64, err
 	return bytes, nil
 }
 
-// skipDeltas skips a sequence of integers in DELTA_BINARY_PACKED encoding, and fails if their number exceeds
-// most. The encoding is a header with the first value, followed by blocks that each contain a minimum delta,
-// the bit widths of the miniblocks, and the miniblocks.
+// skipDeltas skips a sequence of integers in DELTA_BINARY_PACKED encoding, and fails if there are more integers
+// than the given maximum. The encoding is a header with the first value, followed by blocks. Each block contains
+// a minimum delta, the bit widths of its miniblocks, and the miniblocks.
 func skipDeltas(s *scanner, most uint64) {
 	blockSize, miniblocks, count := s.varint(), s.varint(), s.varint()
 	s.varint()

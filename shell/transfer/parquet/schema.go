@@ -130,7 +130,8 @@ func (a *assembly) isPresent(n *node) (bool, error) {
 	return false, nil
 }
 
-// repeat writes a repeated field between the brackets open and end, calling element to write each element.
+// repeat writes a repeated field between the given opening and closing brackets. It uses the callback to write
+// each element.
 func (a *assembly) repeat(n *node, open, end byte, element func() error) error {
 	a.out = append(a.out, open)
 	more, err := a.isPresent(n)

@@ -234,8 +234,8 @@ func tail(r *io.SectionReader, from int64) *io.SectionReader {
 }
 
 // runs decodes the RLE/bit-packing hybrid encoding that is used for levels and dictionary indexes. Each run
-// starts with a varint. Its lowest bit determines whether the rest counts groups of eight bit-packed numbers
-// or repetitions of a single number.
+// starts with a varint, whose lowest bit gives the kind of run. The remaining bits hold a count: either of
+// groups of eight bit-packed numbers, or of repetitions of a single number.
 type runs struct {
 	in    *bufio.Reader
 	width int // bits per number

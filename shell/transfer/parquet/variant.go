@@ -43,8 +43,8 @@ func (n *node) markVariant() {
 	}
 }
 
-// isPair reports whether a group is a valid pair of value and typed_value with no other children, apart from
-// besides.
+// isPair reports whether group n is a valid pair of the fields "value" and "typed_value". The only other child
+// allowed is the node passed as the argument, which may be nil.
 func (n *node) isPair(besides *node) bool {
 	for _, c := range n.children {
 		pairs := c.children
@@ -151,8 +151,8 @@ func (v *variantAssembly) pair(n *node) (bool, error) {
 	return true, v.object(typed, encoded)
 }
 
-// object writes an object: first its shredded members from typed, and then the remaining members encoded in
-// rest.
+// object writes a variant object. It first writes the shredded members, which are stored as separate columns
+// under the given node, and then the remaining members, which are encoded in the byte slice.
 func (v *variantAssembly) object(typed *node, rest []byte) error {
 	v.out = append(v.out, '{')
 	for _, member := range typed.children {

@@ -112,8 +112,8 @@ func partKey(dir, name string) string {
 	return path.Join("/", dir, name)[1:]
 }
 
-// targetOf returns the target of the first link of the given kind. If there is none, it returns usual,
-// because some writers omit the link and rely on the standard name.
+// targetOf returns the target of the first link of the given kind. If there is none, it returns the usual part
+// name given by the caller, because some writers omit the link and rely on that name.
 func targetOf(links []link, kind, usual string) string {
 	for _, l := range links {
 		if l.Type == kind {
@@ -199,7 +199,8 @@ func sheetNames(sheets []listedSheet) string {
 	return strings.Join(names, ", ")
 }
 
-// decodePart validates a small part and decodes its XML into to. If part is nil, to is left unchanged.
+// decodePart validates a small part of the workbook and decodes its XML into the given value. If the part is
+// nil, the value is not modified.
 func decodePart(part *zip.File, to any) error {
 	if err := checkSmallPart(part); err != nil || part == nil {
 		return err
