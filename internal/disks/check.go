@@ -8,9 +8,9 @@ import (
 	"github.com/arionkv/arion/internal/identity"
 )
 
-// Check validates a node's directories without writing anything. It returns the error that PlaceLog or Open
-// would return or, if there is none, the listed directories that would be added as new disks. A known disk
-// that has failed is not an error, because the node can start without it.
+// Check validates a node's directories without writing anything. It fails with the same error as PlaceLog or
+// Open would. On success, it returns the listed directories that Open would add as new disks. A known disk that
+// has failed is not an error, because the node can start without it.
 func Check(home, logDir string, listed []string) (added []string, _ error) {
 	id, err := identity.Peek(home)
 	if err != nil {

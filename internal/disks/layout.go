@@ -100,9 +100,9 @@ func Read(home string) (*Layout, error) {
 	return l, nil
 }
 
-// Open loads the layout when a node starts, and adds any listed disks that are not yet recorded. Each disk
-// has the form "DIR" or "TAG:DIR". If the node had no other disks before and its own directory is not listed,
-// that directory is marked as removed.
+// Open loads the layout when a node starts, and adds any listed disks that are not yet recorded. Each disk has
+// the form "DIR" or "TAG:DIR". If the node's own directory was its only disk so far and is not listed, that
+// directory is marked as removed.
 func Open(home string, node identity.ID, listed []string) (*Layout, error) {
 	l, err := Read(home)
 	if err != nil {
@@ -137,7 +137,8 @@ func (l *Layout) addListed(r *record, listed []string) (err error) {
 	return nil
 }
 
-// edit applies change to a copy of the record, persists the copy, and only then publishes it.
+// edit lets the callback modify a copy of the layout's record. It persists the copy before making it visible to
+// readers.
 func (l *Layout) edit(change func(*record) error) error {
 	l.editing.Lock()
 	defer l.editing.Unlock()
@@ -196,8 +197,8 @@ func (l *Layout) Holds(tag string) bool { return l.now.Load().uses(tag) }
 // Places returns the locations of all replicas. The caller must not modify the map.
 func (l *Layout) Places() map[string]Place { return l.now.Load().Replicas }
 
-// EditPlaces lets change modify the replica locations, and persists the result unless change returns an
-// error. It is serialised with all other changes to the layout.
+// EditPlaces lets the callback modify the replica locations, and persists the result unless the callback returns
+// an error. Calls are serialised with all other changes to the layout.
 func (l *Layout) EditPlaces(change func(map[string]Place) error) error {
 	return l.edit(func(r *record) error { return change(r.Replicas) })
 }

@@ -1,14 +1,17 @@
-// Package generation tells the ids that an ordered table had before a swap from its present one, in the few
-// bits that Oxia's shard ids have to spare. See docs/design/0033-names-and-members.md.
+// Package generation distinguishes the current id of an ordered table from the ids that the table had before a
+// swap. It does so with a small generation number, which fits into the few unused bits of an Oxia shard id. See
+// docs/design/0033-names-and-members.md.
 package generation
 
-// Bits is the size of a generation.
+// Bits is the width of a generation number, in bits.
 const Bits = 6
 
-// cycle is the number of swaps after which a generation comes again. The catalog's commands depend on it.
+// cycle is the number of swaps after which generation numbers repeat. The catalog's commands depend on this
+// value.
 const cycle = 1<<Bits - 1
 
-// Of returns the generation of a table with its own id and the id of its latest route. It is 0 until the first swap.
+// Of returns a table's generation number, given the table's original id (own) and the id of its latest route.
+// The result is 0 until the table's first swap.
 func Of(own, route int32) int32 {
 	if route == own {
 		return 0
@@ -16,7 +19,8 @@ func Of(own, route int32) int32 {
 	return 1 + route%cycle
 }
 
-// NextRoute returns the lowest route id, from free on, that gives the table its next generation.
+// NextRoute returns the lowest unused route id that gives the table its next generation number. The free
+// argument is the first unused id; the other arguments are the same as for Of.
 func NextRoute(own, route, free int32) int32 {
 	for route != own && free%cycle != (route+1)%cycle {
 		free++

@@ -4,13 +4,13 @@ package invariant
 
 import "fmt"
 
-// On is true if the build has the tag "invariants", or if the variable linked was set with a linker flag. The
+// On is true if the build has the tag "invariants", or if a linker flag has set the variable "linked". The
 // Makefile uses the linker flag, because the tag forces Go to recompile most of the server.
 var On = tagged || linked != ""
 
 var linked string
 
-// Check panics if holds is false. It must not be called from code whose panics are recovered.
+// Check panics if the given condition is false. It must not be called from code whose panics are recovered.
 func Check(holds bool, format string, args ...any) {
 	if !holds {
 		panic("invariant violated: " + fmt.Sprintf(format, args...))

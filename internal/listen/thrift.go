@@ -10,10 +10,10 @@ import (
 	"github.com/arionkv/arion/idl/thrift/dialect"
 )
 
-// ambiguous reports whether the first FirstBytes bytes are insufficient to identify the protocol. Every
-// Aerospike header is also a valid Thrift frame length, for example exactly 128 KiB. The next byte resolves
-// the ambiguity: in an Aerospike header, the first byte of a Thrift message would imply a size of at least 2
-// GiB.
+// ambiguous reports whether the first FirstBytes bytes of a connection could be either Aerospike or Thrift. The
+// start of every Aerospike header is also a valid Thrift frame length, for example exactly 128 KiB. The next
+// byte resolves the ambiguity: if a Thrift frame were read as an Aerospike header, that byte would give a
+// message size of at least 2 GiB.
 func ambiguous(first []byte) bool { return aerospike.Detect(first) }
 
 // IsThrift reports whether the first bytes of a connection may be plain Thrift.

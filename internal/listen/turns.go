@@ -49,8 +49,8 @@ func inTurn(h http.Handler) http.Handler {
 	})
 }
 
-// takeTurn acquires the semaphore turns for a request, and reports whether it succeeded. If wait is set, it
-// waits for up to apiTurnTimeout.
+// takeTurn tries to acquire the given semaphore for a request, and reports whether it succeeded. If wait is
+// true, it blocks for up to apiTurnTimeout.
 func takeTurn(r *http.Request, turns chan<- struct{}, wait bool) bool {
 	select {
 	case turns <- struct{}{}:

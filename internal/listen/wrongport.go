@@ -58,7 +58,7 @@ func misdirected(nc net.Conn, first []byte) (advice string, answer []byte) {
 	return "", nil
 }
 
-// turnAway logs advice, subject to a rate limit, and sends answer on nc unless it is empty.
+// turnAway logs the advice, subject to a rate limit, and writes the answer to nc. An empty answer is not sent.
 func (c *conn) turnAway(nc net.Conn, advice string, answer []byte) {
 	if advice != "" {
 		c.srv.throttle.Log(c.srv.opts.Log.WithField("remote", c.nc.RemoteAddr()), logrus.InfoLevel, advice, advice)

@@ -22,7 +22,8 @@ const loopbackCheckTimeout = 250 * time.Millisecond
 
 var errRenamed = errors.New("the address now belongs to another server")
 
-// SetName records the "host:port" that the server at the IP address addr advertises.
+// SetName records the advertised name, in the form "host:port", of the server whose IP address and port are
+// addr.
 func (p *Pool) SetName(addr, name string) {
 	n := p.Node(addr)
 	n.mu.Lock()
@@ -62,9 +63,9 @@ func (n *Node) dial(ctx context.Context) (net.Conn, string, error) {
 	return nc, addr, err
 }
 
-// isRemote reports whether the node is listed under a loopback address although its name resolves to a
-// different address on this machine. The loopback address must not be tried in that case, because this
-// machine may run another server of the cluster on the same port.
+// isRemote reports whether the node is listed under a loopback address, although this machine resolves the
+// node's name to a different address. The loopback address must not be tried in that case, because this machine
+// may run another server of the cluster on the same port.
 func (n *Node) isRemote(ctx context.Context, name string) bool {
 	listed, _ := netip.ParseAddrPort(n.addr)
 	host, _, _ := net.SplitHostPort(name)

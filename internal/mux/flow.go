@@ -74,12 +74,13 @@ type place struct {
 	sentAt wheel.Time
 }
 
-// admits reports whether a request may be sent. left is the time remaining until its deadline.
+// admits reports whether a request may be sent. The left argument is the time remaining until the request's
+// deadline.
 //
-// A request may normally queue for three quarters of its spare time, so that a brief server stall does not
-// reject requests that would still be answered in time. Once requests start to fail, the limit drops to one
-// third. That is stricter than the server's limit, so excess load is shed in the client, where it is
-// cheapest.
+// A request's spare time is its remaining time minus the latency without load. A request may normally queue for
+// three quarters of its spare time, so that a brief server stall does not reject requests that would still be
+// answered in time. Once requests start to fail, the limit drops to one third. That is stricter than the
+// server's limit, so excess load is shed in the client, where shedding is cheapest.
 //
 // The throughput estimate is used only after latency has risen, so a burst or a short pause causes no
 // rejections.

@@ -133,8 +133,9 @@ func decodeIdentity(r Reply) (*arion.MetasResponse, identification) {
 	return answer, identified
 }
 
-// KeepCluster closes, with ErrOtherCluster, all connections to servers that reported a cluster id other than
-// id. Options.Admit must already reject such servers when it is called.
+// KeepCluster closes every connection whose server has reported a cluster id other than the given one. The
+// connections fail with ErrOtherCluster. Before KeepCluster is called, Options.Admit must already reject such
+// servers.
 func (p *Pool) KeepCluster(id int64) {
 	for _, c := range p.connections() {
 		named := c.cluster.Load()

@@ -56,9 +56,9 @@ type Ticket struct {
 	Window *Window
 }
 
-// Late reports whether a request that was queued at since is too close to its deadline to be worth running. A
-// server that is slow to start a request is also slow to finish it, so the remaining time must exceed a third
-// of the wait so far, capped at maxMargin.
+// Late reports whether a queued request is too close to its deadline to be worth running. The since argument is
+// the time at which the request was queued. A server that is slow to start a request is also slow to finish it,
+// so the remaining time must exceed a margin: a third of the wait so far, but at most maxMargin.
 func (t Ticket) Late(since, now time.Time) bool {
 	return !t.Deadline.IsZero() && t.Deadline.Sub(now) <= min(now.Sub(since)/3, maxMargin)
 }
@@ -89,12 +89,12 @@ func (q *Queue[T]) Len() int { return len(q.items) - q.head }
 // Cost returns the sum of the costs of the queued items.
 func (q *Queue[T]) Cost() int64 { return q.cost }
 
-// Admits reports whether a request may join the queue, which is the case if its expected wait is less than
-// half of the time until its deadline.
+// Admits reports whether a request may join the queue, which is the case if its expected wait is less than half
+// of the time until its deadline.
 //
-// The age of the oldest item reveals a slow queue only after too many items have joined. Once that age
-// becomes significant, the wait is therefore also estimated from the queue's throughput. Any earlier, a burst
-// could distort the estimate.
+// The wait is estimated from the age of the oldest item, but that age reveals a slow queue only after too many
+// items have joined. Once the age becomes significant, the wait is therefore also estimated from the queue's
+// throughput. The throughput is not used before then, because a burst could distort the estimate.
 func (q *Queue[T]) Admits(t Ticket, now time.Time) bool {
 	if q.Len() == 0 || t.Vital {
 		return true

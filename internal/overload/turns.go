@@ -41,8 +41,9 @@ func (t *Turns[T]) Add(table uint64, item T, cost int, now time.Time) {
 	t.cost += int64(cost)
 }
 
-// Take dequeues items and passes them to visit, and returns their total cost. It stops when the queue is
-// empty, when the cost reaches most, or when the cost has reached enough and every table has had a turn.
+// Take dequeues items, calls visit for each of them, and returns their total cost. It stops when the queue is
+// empty or the total reaches the upper limit (most). It also stops when the total has reached the lower limit
+// (enough) and every table has had a turn.
 func (t *Turns[T]) Take(enough, most int, now time.Time, visit func(T)) (taken int) {
 	for unserved := len(t.tables.active); !t.Empty() && taken < most && (taken < enough || unserved > 0); unserved-- {
 		t.next %= len(t.tables.active)

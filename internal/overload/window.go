@@ -45,10 +45,12 @@ func (w *Window) Begin(bytes int) { w.inFlight.Add(int64(bytes)) }
 // End removes an entry from the bytes in flight, whether or not it was applied.
 func (w *Window) End(bytes int) { w.inFlight.Add(-int64(bytes)) }
 
-// Applied adjusts the window size based on an entry's latency, took. unloaded is the latency without
-// queueing. Per round trip, the window shrinks by a quarter if latency is high, and otherwise grows by
-// minEntry if it is at least half full. On a high-latency link such growth would take many seconds, so there
-// the window grows by half as long as there is little queueing.
+// Applied adjusts the window size after an entry has been applied. It compares the entry's latency (took) with
+// the latency without queueing (unloaded).
+//
+// In each round trip, the window shrinks by a quarter if latency is high. Otherwise, a window that is at least
+// half full grows by minEntry. On a high-latency link such growth would take many seconds, so the window grows
+// by 50% instead, as long as there is little queueing.
 func (w *Window) Applied(bytes int, took, unloaded time.Duration) {
 	extra := w.extra.Load() // a concurrent update may be lost, which only slows adaptation
 	switch size := minWindow + extra; {

@@ -15,9 +15,10 @@ const (
 	longest = 15 * time.Second
 )
 
-// For returns a fifth of timeout, or of the time until ctx's deadline if that is shorter, clamped between
-// least and 15 seconds. A dead server thus causes little delay by default, while a longer timeout gives a
-// slow server time to respond.
+// For returns how long to wait for an optional reply: a fifth of the given timeout, or a fifth of the time until
+// ctx's deadline if that is shorter. The result is at most 15 seconds, but never below the given minimum
+// (least). A dead server thus causes little delay by default, while a longer timeout gives a slow server time to
+// respond.
 func For(ctx context.Context, timeout, least time.Duration) time.Duration {
 	if end, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(end))

@@ -68,8 +68,9 @@ func (g *Group) applyQueued() {
 	}
 }
 
-// nextTasks dequeues the first task. If that task applies commands, it also dequeues all directly following
-// tasks that do, and collects their commands in g.commands. A count of 0 means that the worker must exit.
+// nextTasks dequeues the first task. If that task applies commands, nextTasks dequeues the whole run of
+// consecutive tasks that apply commands, and collects their commands in g.commands. A count of 0 means that the
+// worker must exit.
 func (g *Group) nextTasks() (first task, count int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -302,8 +302,8 @@ func (l *link) take() (buf []byte, torn bool) {
 	return buf, torn
 }
 
-// write sends buf. It uses a timeout only if the peer sends no receipts, which otherwise distinguish a slow
-// peer from a dead one.
+// write sends buf to the peer. Receipts from the peer normally distinguish a slow peer from a dead one, so a
+// write timeout is used only if the peer sends no receipts.
 func (l *link) write(buf []byte) error {
 	c := l.conn.Load()
 	if c.sendsReceipts() {

@@ -16,9 +16,10 @@ func (o Options) longestPromise() time.Duration {
 	return max(core.PromiseOf(o.Tick, o.ElectionTicks), core.DefaultPromise)
 }
 
-// inheritPromises determines until when the previous process's promises not to vote may be in force. If this
-// process makes longer promises, it records their duration before making any. A shorter duration is recorded
-// only after the previous promises have expired.
+// inheritPromises runs at startup. The previous process may have promised leaders not to vote for some time, and
+// inheritPromises computes when those promises expire. If this process makes longer promises, their duration is
+// saved to disk before any promise is made. A shorter duration is saved only after the previous promises have
+// expired.
 func (h *Host) inheritPromises() error {
 	s, _, err := readSettings(h.o.Dir)
 	if err != nil {

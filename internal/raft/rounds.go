@@ -35,8 +35,9 @@ type Proposer interface {
 	Propose(cmd []byte, done func(result any, err error)) error
 }
 
-// rounds is the part of the saver that decides whether to use rounds, and holds the leaders that have joined
-// the next round.
+// rounds is the part of the saver that batches proposals. In a round, the leaders of several groups propose just
+// before one log write. The struct decides whether to use rounds, and holds the leaders that have joined the
+// next round.
 type rounds struct {
 	active atomic.Bool
 	joined chan joiner
@@ -73,8 +74,7 @@ func (g *Group) JoinRound(propose func(Proposer)) bool {
 	}
 }
 
-// note updates the statistics with the saves, size and duration of a log write, and decides whether rounds
-// are active.
+// note adds a completed log write to the statistics, and then decides whether to use rounds.
 func (r *rounds) note(saves []queuedSave, bytes int, took time.Duration) {
 	small := bytes <= smallWriteBytes
 	count := 1
@@ -107,8 +107,8 @@ func (r *rounds) gather(b *batch) {
 	r.proposer = roundProposer{}
 }
 
-// yield gives the CPU to threads and goroutines that have received commands or entries. Rounds therefore grow
-// when CPUs are busy, and are not delayed otherwise.
+// yield gives the CPU to threads and goroutines that have received commands or entries. A round therefore
+// collects more work when the CPUs are busy, and is not delayed when they are idle.
 func (r *rounds) yield() {
 	if !r.simulated {
 		yieldThread()

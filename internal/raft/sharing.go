@@ -28,7 +28,8 @@ func (s *sharing) note(table uint64) {
 	}
 }
 
-// age updates lately and resets switched. It is called at each tick.
+// age runs at each tick. It sets s.lately if different tables have written within sharingWindow, and resets
+// s.switched.
 func (s *sharing) age(now time.Time) {
 	if s.switched.Load() {
 		s.switchedAt = now
@@ -51,7 +52,8 @@ const (
 	assumedSmallWrite = time.Millisecond
 )
 
-// writeSize estimates how many bytes the disk can write in writeStretch times the duration of a small write.
+// writeSize estimates how many bytes the disk can write within a time budget. The budget is the duration of a
+// small write multiplied by writeStretch.
 type writeSize struct {
 	small time.Duration // moving average of the duration of small writes
 	limit int

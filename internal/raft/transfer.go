@@ -45,7 +45,7 @@ const (
 
 var errNoRoom = errors.New("the receiver's disk has no room for the snapshot in addition to its reserved space")
 
-// sendSnapshot sends a snapshot to a follower. It aborts if over is closed.
+// sendSnapshot sends a snapshot to a follower. Closing the given channel aborts the transfer.
 func (g *Group) sendSnapshot(e core.Envelope, over <-chan struct{}) {
 	ctx, cancel := contextUntil(over)
 	defer cancel()

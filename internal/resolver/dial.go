@@ -37,9 +37,9 @@ func (c *Cache) Prompt(ctx context.Context, network, host string) Answer {
 	return c.await(ctx, e, state.running, host)
 }
 
-// Dial is like net.Dialer.DialContext, but uses the addresses that Prompt returns. It tries them as Race
-// does, starting at index first. If DNS has not confirmed the addresses, the connection is closed as soon as
-// a later lookup no longer includes its address.
+// Dial is like net.Dialer.DialContext, but resolves the host with Prompt and tries its addresses with Race. The
+// argument named first is the index of the address to start with. If DNS has not confirmed the addresses, the
+// connection is closed as soon as a later lookup no longer returns the connected address.
 func (c *Cache) Dial(ctx context.Context, network, address string, first uint) (net.Conn, error) {
 	var dialer net.Dialer
 	host, port, err := net.SplitHostPort(address)
@@ -79,9 +79,9 @@ func isOpen(conn syscall.Conn) bool {
 	return err == nil && raw.Control(func(uintptr) {}) == nil
 }
 
-// Race connects to one of several addresses. It starts at index first, modulo len(addrs), and starts the next
-// attempt when one fails or after nextAddressAfter. It returns the first successful connection and its
-// address, or the first error if all attempts fail. All attempts have finished when it returns.
+// Race connects to one of several addresses. It starts with addrs[first%len(addrs)], and tries the next address
+// when an attempt fails or nextAddressAfter has elapsed. It returns the first successful connection and its
+// address, or the first error if all attempts fail. All attempts have finished when Race returns.
 func Race[A any](
 	ctx context.Context, addrs []A, first uint, connect func(context.Context, A) (net.Conn, error),
 ) (net.Conn, A, error) {

@@ -150,8 +150,8 @@ func (c *Cache) run(lookup LookupFunc, q query, e *entry) {
 	e.running = nil
 }
 
-// await waits until running is closed or ctx is done, and returns the entry's answer. running is nil if no
-// lookup is in progress.
+// await waits until a lookup finishes or ctx is done, and returns the entry's result. The lookup closes the
+// given channel when it finishes. The channel is nil if no lookup is in progress.
 func (c *Cache) await(ctx context.Context, e *entry, running <-chan struct{}, host string) Answer {
 	if running != nil {
 		select {

@@ -42,6 +42,6 @@ func (b *Backoff) Wait(ctx context.Context) bool { return wait.Sleep(ctx, b.Next
 // Reset makes the next delay Min again.
 func (b *Backoff) Reset() { b.last = 0 }
 
-// Double returns twice last, clamped between least and most. It is one step of a Backoff, for callers whose
+// Double returns 2*last, clamped to the range [least, most]. It is one step of a Backoff, for callers whose
 // bounds depend on the kind of failure.
 func Double(last, least, most time.Duration) time.Duration { return min(max(2*last, least), most) }

@@ -38,7 +38,8 @@ func (b *Budget) Take() bool {
 	}
 }
 
-// Succeeded records a successful call, and refunds the taken retries that Take granted for it.
+// Succeeded records a successful call and refunds its retries. The argument is the number of retries that Take
+// granted for the call.
 func (b *Budget) Succeeded(taken int) {
 	for {
 		debt := b.debt.Load()

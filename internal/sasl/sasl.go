@@ -56,8 +56,8 @@ func (n *Negotiation) Serve(r Request) {
 }
 
 // claimant returns the caller to record in the audit log for a failed negotiation. If the client presented a
-// ticket issued by the KDC, this is the ticket's principal, whose audit entries are never dropped as those of
-// unauthenticated callers may be. Otherwise it is the connection's current caller.
+// ticket issued by the KDC, the result is the ticket's principal. Otherwise it is the connection's current
+// caller. The audit log may drop the entries of unauthenticated callers, but never drops a principal's entries.
 func (n *Negotiation) claimant(r Request) *auth.Caller {
 	if n.exchange != nil {
 		if who, err := auth.Principal(n.exchange.Principal(), r.RemoteAddr()); err == nil {

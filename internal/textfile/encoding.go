@@ -46,8 +46,9 @@ type charset struct {
 	doubted    bool  // a non-ASCII line was not decoded as Windows-1252
 }
 
-// open returns a reader that converts in to UTF-8, if the encoding can be determined from a byte order mark,
-// from name, or from the zero bytes of UTF-16. A byte order mark overrides any name except Raw.
+// open returns a reader that converts the input to UTF-8, if the encoding can be determined from a byte order
+// mark, from the given encoding name, or from the zero bytes of UTF-16. A byte order mark overrides any name
+// except Raw.
 func (c *charset) open(in *bufio.Reader, name string) (io.Reader, error) {
 	if strings.EqualFold(name, Raw) {
 		c.name = Raw

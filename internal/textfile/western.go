@@ -21,12 +21,14 @@ const (
 	symbols      = closingMarks + "€£¥¢§°©„‚•·¿¡²³½¼¾±"
 )
 
-// alphabets lists the sets of letters that a longer run may consist of. The sets are deliberately small,
-// because the same bytes encode Cyrillic and Greek words.
+// alphabets lists sets of Western European letters. A long run of non-ASCII bytes is accepted as Windows-1252
+// only if all its letters are in one set. The sets are deliberately small, because other encodings use the same
+// bytes for Cyrillic and Greek words.
 var alphabets = []string{"äöüßæøåé", "áéíóúüñ", "áéíóúýþæöð", "éèêëç"}
 
-// isWestern reports whether text is plausible as Windows-1252. strict is set once a file has contained other
-// non-ASCII text; a short run is then accepted only as part of a word with ASCII letters.
+// isWestern reports whether text is plausible as Windows-1252. The strict argument is true once the file has
+// contained other non-ASCII text. In strict mode, a short run of non-ASCII bytes is accepted only as part of a
+// word with ASCII letters.
 func isWestern(text []byte, strict bool) bool {
 	if hasUTF8(text) {
 		return false

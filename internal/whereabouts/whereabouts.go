@@ -21,9 +21,9 @@ import (
 // running.
 const maxServers = 16
 
-// Serve answers RPC_ARION_METAS with the result of known. As for routing requests, the caller needs any right
-// on any table. The ids of tables whose names are requested are passed to known only if the caller is a
-// server.
+// Serve handles RPC_ARION_METAS, using the given callback to build the reply. As with routing requests, the
+// caller must have at least one right on some table. A request may also ask for the names of tables by id. These
+// ids are passed to the callback only if the caller is a server.
 func Serve(req *rpc.Request, guard *auth.Guard, known func(tables []int32) *arion.MetasResponse) {
 	q := arion.NewMetasRequest()
 	if !req.DecodeOrFail(q) {

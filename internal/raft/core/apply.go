@@ -78,8 +78,8 @@ func (c *Core) replay(stored Stored) error {
 	return nil
 }
 
-// root hides the first log entry of a rooted group (see Config.Rooted). A member with an empty log then
-// receives a snapshot instead of the log, which does not contain the group's initial data.
+// root hides the first log entry of a group whose initial data is not in its log (see Config.Rooted). A member
+// with an empty log then receives a snapshot, which includes that data, instead of log entries.
 func (c *Core) root() {
 	if c.cfg.Rooted && c.log.base.index == 0 && c.applied.Index > 0 {
 		c.log.compact(1)

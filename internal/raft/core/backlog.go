@@ -71,7 +71,7 @@ func (c *Core) marksUpTo(index uint64) int {
 	return sort.Search(len(c.marks), func(i int) bool { return c.marks[i].index > index })
 }
 
-// truncate performs t, but removes entries only up to limit and defers the rest.
+// truncate performs the truncation t, but only up to the index limit. The removal of later entries is deferred.
 func (c *Core) truncate(t *Truncation, limit uint64) {
 	if c.deferred = nil; limit < t.UpTo {
 		c.deferred = t
@@ -89,8 +89,9 @@ func (c *Core) truncateDeferred() {
 	}
 }
 
-// truncationLimit returns upTo, lowered to retain the entries needed by followers that are catching up. It
-// drops backlogs that have become too expensive.
+// truncationLimit returns the index up to which the log may be truncated. This is upTo, or a lower index if
+// followers that are catching up still need the entries. It stops retaining entries for a follower when that has
+// become too expensive.
 func (c *Core) truncationLimit(upTo uint64) uint64 {
 	limit := upTo
 	for i := range c.peers {
@@ -109,8 +110,8 @@ func (c *Core) truncationLimit(upTo uint64) uint64 {
 	return limit
 }
 
-// noteAcknowledged advances a follower's backlog after an acknowledgement. The backlog ends when the follower
-// reaches the last truncation point.
+// noteAcknowledged stops retaining the log entries that a follower has acknowledged. Once the follower reaches
+// the last truncation point, no entries are retained for it any more.
 func (c *Core) noteAcknowledged(m *proto.Message) {
 	p := c.peer(m.From)
 	switch {

@@ -27,7 +27,8 @@ func (c *Core) noteChange(e *proto.Entry) {
 	c.newestAt, c.announced = position{e.Index, e.Term}, e.Index
 }
 
-// syncCommit makes a leader's commit index durable if it has just advanced past a membership change.
+// syncCommit makes a leader's commit index durable if that index has just advanced past a membership change. The
+// argument is the previous commit index.
 func (c *Core) syncCommit(before uint64) {
 	if at := c.newestAt.index; c.leads() && before < at && at <= c.state.Commit {
 		c.unsynced, c.syncedAfter = at, c.saveSynced()

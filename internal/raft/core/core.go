@@ -154,8 +154,8 @@ func New(cfg Config, stored Stored, now Conditions) (*Core, error) {
 // Effects returns the effects that have accumulated since the last Effects.Reset.
 func (c *Core) Effects() *Effects { return &c.out }
 
-// Step processes a message from the host identified by from. It returns an error if the message is one that a
-// correct peer would never send. The core retains the commands in the message's entries.
+// Step processes a message that the given host has sent. It returns an error for a message that a correct peer
+// would never send. The core keeps references to the commands in the message's entries.
 func (c *Core) Step(now Conditions, from proto.Target, m *proto.Message) error {
 	c.now = now
 	if now.Stalled {
@@ -249,8 +249,8 @@ func (c *Core) FollowersSpace() (worst proto.Space) {
 	return worst
 }
 
-// MajoritySpace returns the best disk space level that is met by enough followers to form a quorum with the
-// leader.
+// MajoritySpace returns the best disk space level that a quorum has. The leader counts towards the quorum at
+// every level, and a follower counts if it has that level or a better one.
 func (c *Core) MajoritySpace() proto.Space {
 	for space := range proto.SpaceSpent {
 		votes := 1
@@ -275,8 +275,8 @@ func (c *Core) peer(id uint64) *peer {
 	return nil
 }
 
-// noteSender records the reply address of an unknown sender, or the time and reported status of a follower's
-// reply.
+// noteSender records information about the sender of m. For an unknown sender, it records the address to reply
+// to. For a reply from a follower, it records the arrival time and the status that the follower reports.
 func (c *Core) noteSender(from proto.Target, m *proto.Message) {
 	p := c.peer(m.From)
 	switch {

@@ -77,8 +77,8 @@ func (c *Core) campaignEarly() {
 
 func (c *Core) resetTimeout() { c.timeout = c.minTimeout + c.random.IntN(c.cfg.ElectionTicks) }
 
-// adaptTo extends the election timeout to more than two heartbeat intervals of the leader that sent m, whose
-// configuration may differ.
+// adaptTo keeps this replica's election timeout longer than two heartbeat intervals of the leader that sent m.
+// The leader may be configured with a different interval than this replica.
 func (c *Core) adaptTo(m *proto.Message) {
 	if minTimeout := max(c.cfg.ElectionTicks,
 		int(2*min(m.HeartbeatInterval(), maxHeartbeatInterval)/c.cfg.Tick)+1); minTimeout != c.minTimeout {
@@ -108,9 +108,9 @@ func (c *Core) tickFollower() {
 	c.advance()
 }
 
-// standBackTicks returns how many ticks an unfit replica waits before it campaigns. The election may depend
-// on the vote or the campaign of a peer with longer timeouts, so the wait is extended based on the lease
-// durations that the peers have reported.
+// standBackTicks returns how many ticks a replica waits before it campaigns if it is unfit, that is, should lead
+// only as a last resort. The election may depend on the vote or the campaign of a peer with longer timeouts, so
+// the wait is extended based on the lease durations that the peers have reported.
 func (c *Core) standBackTicks() int {
 	var longer time.Duration
 	for i := range c.peers {

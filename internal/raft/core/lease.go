@@ -70,8 +70,8 @@ type read struct {
 	lease time.Duration
 }
 
-// confirmation records the latest heartbeat round that a follower answered in this term, in the library's
-// numbering, and the lease duration in that reply.
+// confirmation records the latest heartbeat round to which a follower has replied in this term, and the lease
+// duration in that reply. The round number is the one that the raft library assigned.
 type confirmation struct {
 	round uint64
 	lease time.Duration
@@ -117,8 +117,9 @@ func (c *Core) noteConfirmation(m *proto.Message) {
 	}
 }
 
-// supportedLease returns the shortest lease duration in the majority that answered the most recent rounds,
-// including this leader. It returns 0 if any of these replicas did not report a duration.
+// supportedLease returns the longest lease that a majority supports. The majority consists of this leader and
+// the followers that replied to the most recent heartbeat rounds, and the result is the shortest of their lease
+// durations. It is 0 if any of these replicas did not report a duration.
 func (c *Core) supportedLease() time.Duration {
 	others := make([]confirmation, 0, 8)
 	for i := range c.peers {
@@ -152,8 +153,8 @@ func (c *Core) revokeLease() {
 	c.leaseFrom, c.out.LeaseChanged = time.Time{}, true
 }
 
-// ReadIndex answers token once a majority has confirmed this replica's leadership, and all entries committed
-// before the call have been applied.
+// ReadIndex starts a linearizable read. The core emits an Answer with the given token once a majority has
+// confirmed this replica's leadership, and all entries committed before the call have been applied.
 func (c *Core) ReadIndex(now Conditions, token any) {
 	c.now = now
 	switch {
@@ -167,9 +168,9 @@ func (c *Core) ReadIndex(now Conditions, token any) {
 	}
 }
 
-// RenewLease starts a heartbeat round to extend the lease, if the replica is the leader and is awake. used
-// indicates that there have been reads, which keep the group awake. RenewLease reports whether rounds take so
-// long that one renewal per tick is not enough.
+// RenewLease starts a heartbeat round to extend the lease, if the replica is the leader and is not idle (see
+// Asleep). The used argument is true if there have been reads, which keep the group from becoming idle.
+// RenewLease reports whether rounds take so long that one renewal per tick is not enough.
 func (c *Core) RenewLease(now Conditions, used bool) (far bool) {
 	c.now = now
 	if !c.leads() || c.state.Term <= c.barred || c.asleep && !used || len(c.waiting) >= maxRenewals {
@@ -201,9 +202,10 @@ func (c *Core) answerRead(r *read, err error) {
 	}
 }
 
-// askForReads starts one ReadIndex round for all reads that are not yet part of one. A new leader first waits
-// until it has committed an entry in its own term, because its commit index may be too low until then. The
-// library also waits, except in a single-member group, whose commit index may have been lost in a crash.
+// askForReads starts one ReadIndex round for all reads that have no round yet. A new leader first waits until it
+// has committed an entry in its own term, because its commit index may be too low until then. The raft library
+// waits in the same way, but not in a single-member group. Such a group must wait too, because a crash may have
+// lost its commit index.
 func (c *Core) askForReads() {
 	if c.sent == len(c.waiting) || c.state.Commit < c.termStart {
 		return

@@ -29,9 +29,9 @@ type proposal struct {
 	token any
 }
 
-// Propose appends a copy of cmd to the log. If it returns nil, token is answered later: with nil once
-// the command is applied, with ErrNotLeader if another entry has been committed in its place, or with
-// ErrUnknown.
+// Propose appends a copy of cmd to the log. If Propose returns nil, the core later emits an Answer with the
+// given token. The Answer's error is nil if the command was applied, ErrNotLeader if another entry was committed
+// in its place, and otherwise ErrUnknown.
 func (c *Core) Propose(cmd []byte, token any) error {
 	size := uint64(len(cmd))
 	switch {
@@ -47,8 +47,7 @@ func (c *Core) Propose(cmd []byte, token any) error {
 	return c.track(token, func() error { return c.node.Propose(cmd) })
 }
 
-// ProposeChange is like Propose, but for a membership change. The token may also be answered with
-// ErrRejected.
+// ProposeChange is like Propose, but for a membership change. The Answer's error may also be ErrRejected.
 func (c *Core) ProposeChange(change proto.Change, token any) error {
 	switch {
 	case !c.leads():
@@ -65,8 +64,8 @@ func (c *Core) ProposeChange(change proto.Change, token any) error {
 	return err
 }
 
-// track calls propose to append an entry, and registers token to receive the outcome. The token is registered
-// first, so that Stop answers it if propose panics.
+// track calls the propose function to append an entry, and registers the token for that entry's Answer. The
+// token is registered first, so that Stop still emits an Answer if the function panics.
 func (c *Core) track(token any, propose func() error) error {
 	c.proposed = append(c.proposed, proposal{position{c.log.last + 1, c.state.Term}, token})
 	if propose() != nil {

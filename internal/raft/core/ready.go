@@ -108,7 +108,7 @@ func (c *Core) store(m *raftpb.Message) {
 	c.syncCommit(before.Commit)
 }
 
-// checkSave asserts raft's invariants for the transition from the state before to the state now, and for the
+// checkSave asserts raft's invariants for a log write: for the transition between the two states, and for the
 // entries being saved.
 func checkSave(cfg Config, before, now proto.State, entries []proto.Entry) {
 	check := func(holds bool, what string) {

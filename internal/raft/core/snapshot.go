@@ -133,9 +133,9 @@ func (c *Core) offer(from proto.Target, m *proto.Message, s proto.Snapshot) {
 	c.advance()
 }
 
-// Restore notifies the core that a snapshot's data has been staged in the state machine. token is answered
-// with nil once the snapshot is installed, or with an error if it never will be. The snapshot is recorded in
-// the log before it is installed, so the staged data must survive a crash.
+// Restore notifies the core that a snapshot's data has been staged in the state machine. The core emits an
+// Answer with the given token once the snapshot is installed, or an Answer with an error if it never will be.
+// The snapshot is recorded in the log before it is installed, so the staged data must survive a crash.
 func (c *Core) Restore(now Conditions, from proto.Target, m *proto.Message, s proto.Snapshot, token any) {
 	if err := c.WantsSnapshot(now, from, m, s); err != nil {
 		c.answer(token, 0, err)

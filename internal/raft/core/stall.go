@@ -148,9 +148,9 @@ func (c *Core) abstain(reason string) {
 	c.abstainUntil, c.abstainedIn, c.out.MakesWay = now.Add(c.abstention), c.state.Term, reason
 }
 
-// resign steps down, and orders the follower with the longest log to campaign. The library's own transfer
-// would require a follower with the complete log. Without the order, the shard would have to wait for the
-// longest of its followers' election timeouts.
+// resign steps down, and orders the healthy voter with the longest log to campaign immediately. Without that
+// request, the shard would have to wait for the longest of its followers' election timeouts. The raft library's
+// leadership transfer is not used, because it requires a follower with the complete log.
 func (c *Core) resign() {
 	var successorID, longest uint64
 	for i := range c.peers {

@@ -159,8 +159,8 @@ func (s *storage) forget(entries []*raftpb.Entry) {
 	clear(entries)
 }
 
-// evict drops entries from memory. It drops all entries up to applied, and further entries while the total
-// exceeds maxBytes, but never an entry at or after unsaved.
+// evict drops the oldest entries from memory. It drops all entries up to the applied index, and further entries
+// while the total size exceeds maxBytes. It always keeps the entries from the first unsaved index onwards.
 func (s *storage) evict(applied, unsaved, maxBytes uint64) {
 	for len(s.recent) > 0 {
 		if index := s.recent[0].GetIndex(); index >= unsaved || index > applied && s.recentBytes <= maxBytes {

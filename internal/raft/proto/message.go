@@ -126,7 +126,7 @@ func (m *Message) intervalField() *uint64 {
 // not include one.
 func (m *Message) Lease() time.Duration { return stated(m.LogTerm) }
 
-// SetLease stores the lease duration that the sender supports in a heartbeat reply.
+// SetLease stores d in a heartbeat reply, as the longest lease that the sender supports.
 func (m *Message) SetLease(d time.Duration) { m.LogTerm = uint64(d.Microseconds()) }
 
 // MaxMessageEntries limits the number of entries in a message, because decoded entries use many times more

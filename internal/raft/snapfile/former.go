@@ -28,8 +28,8 @@ const (
 	EmptyFormerSize = formerHeader + formerSessions + crc32.Size + formerTail
 )
 
-// ReadFormer streams the state in a legacy snapshot file to read. Each block's checksum is verified before
-// any of its bytes are delivered.
+// ReadFormer calls the given function with a reader for the state in a legacy snapshot file. Each block's
+// checksum is verified before any of its bytes are delivered.
 func ReadFormer(path string, read func(io.Reader) error) error {
 	file, err := fsys.Open(path)
 	if err != nil {
