@@ -105,8 +105,8 @@ const maxIDLead = time.Minute
 
 // unusedSecond returns the timestamp for the id of a backup that starts now. Ids have a resolution of one
 // second, and the scheduler and the replica servers identify a backup only by its id. To keep ids unique, the
-// timestamp is moved past the plan's last backup and past the most recently cancelled backup, whose plan has
-// been deleted.
+// timestamp is made later than two earlier ids: the id of the plan's last backup, and the id of the most
+// recently cancelled backup, whose plan has been deleted.
 func (s *Service) unusedSecond(lastID string) time.Time {
 	now := s.Now()
 	next := time.UnixMilli(max(MillisOf(lastID), s.cancelledMS.Load())).Add(time.Second)
@@ -119,8 +119,8 @@ func (s *Service) unusedSecond(lastID string) time.Time {
 // oldPlan is how long a finished one-off plan is kept so that operators can see its result.
 const oldPlan = 7 * 24 * time.Hour
 
-// deleteOldPlans deletes one-off plans that ended more than oldPlan ago, but not their backups. It
-// skips the plan named except, whose text the caller is about to compare and swap.
+// deleteOldPlans deletes one-off plans that ended more than oldPlan ago, but keeps their backups. The except
+// argument names a plan to skip, because the caller is about to update that plan with a compare-and-swap.
 func (s *Service) deleteOldPlans(ctx context.Context, state *catalog.State, except string) {
 	for name, text := range state.Plans() {
 		if p, err := plan.Parse(text); err == nil && name != except && p.Every == 0 && p.Run == "" && s.Now().Sub(time.Unix(p.Last.UnixSec, 0)) > oldPlan {

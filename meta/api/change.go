@@ -60,10 +60,10 @@ func (s *Service) commitInTurn(ctx context.Context, decide decision) (r catalog.
 	return r, err
 }
 
-// settle ensures that this server's state reflects the previous commitInTurn. A command with an unknown
-// outcome may still be applied later, but never after a subsequent log entry, so settle commits a no-op. If
-// the outcome of the no-op is also unknown, that error is returned, since the caller may be retrying the
-// original command.
+// settle ensures that this server's state includes the outcome of the previous commitInTurn. A command with an
+// unknown outcome may still be applied later, but never after a subsequent log entry, so settle commits a no-op.
+// If the outcome of the no-op is also unknown, settle returns the no-op's error, because the caller may be
+// retrying the original command, whose outcome is still unknown.
 func (s *Service) settle(ctx context.Context) error {
 	if !s.Group.IsLeader() {
 		return ErrNotLeader
@@ -76,9 +76,9 @@ func (s *Service) settle(ctx context.Context) error {
 	return err
 }
 
-// check returns the changes that c would make, or an error if the caller is not allowed to make them. A
-// command that the catalog would reject now must not be proposed, because it could succeed unchecked by the
-// time it is applied.
+// check returns the changes that c would make, or an error if the caller is not allowed to make them. It also
+// fails if the catalog would reject c now. Such a command must not be proposed: the catalog might accept it by
+// the time it is applied, and its changes would never have been authorised.
 func (s *Service) check(ctx context.Context, state *catalog.State, c catalog.Command) ([]catalog.Difference, error) {
 	next, r := state.Apply(0, c)
 	if update, ok := c.(*catalog.UpdateEnvs); ok && r.Code == fault.SettingChanged {

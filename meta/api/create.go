@@ -26,7 +26,7 @@ type TableSpec struct {
 	IfNotExists          bool              // succeed if a matching table already exists
 }
 
-// Placeholders reports whether existing is an automatically created table that may be replaced by the wanted
+// Placeholders reports whether an existing table was created automatically and may be replaced by a requested
 // table of the same name.
 type Placeholders func(ctx context.Context, existing *catalog.Table, wanted TableSpec) bool
 
@@ -75,9 +75,9 @@ func (s *Service) make(ctx context.Context, c *catalog.CreateTable) (id int32, e
 	return r.TableID, err
 }
 
-// skippedTableIDs returns the offset above which this cluster's table ids start. Oneboxes behind forwarded
-// ports all advertise the same addresses, so a client may reach the wrong onebox. With distinct ids, that
-// onebox has no table with the requested id and rejects the call.
+// skippedTableIDs returns the offset above which this cluster's table ids start. Oneboxes behind forwarded ports
+// all advertise the same addresses, so a client may reach the wrong onebox. If each onebox uses different ids,
+// the wrong onebox has no table with the requested id and rejects the call.
 func (s *Service) skippedTableIDs() int32 {
 	if !s.DistinctTableIDs {
 		return 0

@@ -28,8 +28,8 @@ const (
 )
 
 // MergeCatalog restores lost catalog entries from the replica servers at addrs, which were offline when the
-// catalog was rebuilt. If addrs is empty, it uses the servers that are being refused because the catalog
-// lacks their data. Unless really is set, it is a dry run.
+// catalog was rebuilt. If addrs is empty, it uses the servers that are being refused because the catalog lacks
+// their data. The call is a dry run unless the "really" argument is true.
 //
 // It returns one line per change; the result is empty only if there is no server to merge from. Reading the
 // servers' logs can take up to mergeTimeout, so ctx should not be a request's context.
@@ -84,8 +84,9 @@ func (s *Service) serversToMerge() []string {
 	return out
 }
 
-// mergeOnce merges from into the current catalog and, if really is set, commits the result. The error is
-// fault.CatalogChanged if another command was committed in the meantime.
+// mergeOnce merges the given replica servers' holdings into the current catalog. It commits the result only if
+// the "really" argument is true. The error is fault.CatalogChanged if another command was committed in the
+// meantime.
 func (s *Service) mergeOnce(ctx context.Context, from []*arion.HoldingsResponse, really bool) (report []string, err error) {
 	state, err := s.State(ctx)
 	if err != nil {

@@ -121,8 +121,8 @@ func (s *Service) Predecessor(state *catalog.State, n *catalog.Node) *catalog.No
 	return reconcile.Predecessor(state, n, s.Knobs.With(state), s.Now().Unix())
 }
 
-// Unmounted returns the message for a server that started with an empty directory at the address of the node
-// old, which holds replicas. The usual cause is an unmounted disk.
+// Unmounted returns the message for a server that started with an empty directory, although the previous node at
+// its address (old) holds replicas. The usual cause is an unmounted disk.
 func (s *Service) Unmounted(addr string, old *catalog.Node) string {
 	return fmt.Sprintf("it started with an empty directory, but the previous node at this address, %016x, holds "+
 		"replicas: is its disk mounted? If the disk is lost, run `node replace %s` to rebuild the replicas here now; "+
@@ -130,8 +130,9 @@ func (s *Service) Unmounted(addr string, old *catalog.Node) string {
 		s.Knobs.With(s.Group.State()).RepairDelay)
 }
 
-// ReplaceNode stops n from waiting for its predecessor's missing disk, and returns the predecessor. It
-// backdates the start of the predecessor's absence to 1970, so that any repair delay has expired.
+// ReplaceNode gives up on the disk of the node that previously had n's address, so that n stops waiting for that
+// disk to return. It backdates the start of the previous node's absence to 1970, so that any repair delay has
+// expired, and returns the previous node.
 func (s *Service) ReplaceNode(ctx context.Context, state *catalog.State, n *catalog.Node) (*catalog.Node, error) {
 	old := s.Predecessor(state, n)
 	if old == nil {

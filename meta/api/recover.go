@@ -33,12 +33,12 @@ type Recovery struct {
 	Allowed bool
 }
 
-// RecoverShards restarts each matching shard that has lost its quorum as a new raft group based on one
-// surviving replica. Acknowledged writes that this replica lacks are lost, so unless really is set it is a
-// dry run.
+// RecoverShards recovers the matching shards that have lost their quorum. Each is restarted as a new raft group
+// from one surviving replica. Acknowledged writes that this replica lacks are lost, so the call is a dry run
+// unless the "really" argument is true.
 //
-// It skips a shard if waiting could still save all data, that is, if the shard has a leader or a majority, or
-// if the node of a missing replica responds. Shards with a leader are omitted from the result.
+// It skips a shard if waiting could still save all data, that is, if the shard has a leader or a majority, or if
+// the node of a missing replica responds. Shards with a leader are omitted from the result.
 func (s *Service) RecoverShards(ctx context.Context, state *catalog.State, match func(*catalog.Table, int32) bool, really bool) (all []Recovery, err error) {
 	if s.Tracker.Young() {
 		return nil, ErrYoung
@@ -114,8 +114,8 @@ func (s *Service) termOf(ctx context.Context, state *catalog.State, table, index
 	return 0, fmt.Errorf("%s did not confirm that it holds replica %d", n.RPCAddress, replica.ID)
 }
 
-// reform creates a new raft group for a shard from the replica best. If really is false, it only describes
-// what it would do.
+// reform creates a new raft group for a shard from the given surviving replica. If the "really" argument is
+// false, it only describes what it would do.
 func (s *Service) reform(ctx context.Context, state *catalog.State, t *catalog.Table, index int32, best track.Replica, copies []string, really bool) (string, error) {
 	from := fmt.Sprintf("replica %d on %s (index %d)", best.ID, state.AddressOf(best.NodeID), best.Applied)
 	if !really {
@@ -138,10 +138,10 @@ func (s *Service) reform(ctx context.Context, state *catalog.State, t *catalog.T
 	return "is being rebuilt from " + from, nil
 }
 
-// survivor chooses the most up-to-date replica from which to rebuild a shard. Replicas in directories that
-// were restored from an old copy are candidates too, but do not count towards a majority; copies describes
-// them for the operator. A damaged replica that is still running is the last resort. An error explains why
-// the shard must not be rebuilt now.
+// survivor chooses the most up-to-date replica from which to rebuild a shard. Replicas in directories that were
+// restored from an old copy are candidates too, but do not count towards a majority. The copies result describes
+// those replicas for the operator. A damaged replica that is still running is the last resort. An error explains
+// why the shard must not be rebuilt now.
 func (s *Service) survivor(state *catalog.State, v track.View, answering map[int64]bool) (best track.Replica, copies []string, err error) {
 	there, voters := 0, 0
 	for _, r := range v.Replicas {
@@ -196,7 +196,7 @@ func bestDamaged(v track.View) (best track.Replica, voters int) {
 }
 
 // damageWarning returns a warning about damaged replicas for an operator who is about to recover a shard from
-// best, or "" if none is needed.
+// the given replica. It returns "" if no warning is needed.
 func damageWarning(state *catalog.State, v track.View, best track.Replica) string {
 	if best.RunsDamaged() {
 		return fmt.Sprintf("; warning: this replica is damaged (%s), so some of its records will remain unreadable, and "+

@@ -233,9 +233,9 @@ func (s *Service) restoreModules(ctx context.Context, r *Restore) error {
 	return nil
 }
 
-// RestoreUsers reports which users and roles of a backup have names that are still free and which do not. If
-// add is set, it creates the ones with free names. Existing users and roles are never changed, so a right
-// that was revoked from them is not granted again.
+// RestoreUsers reports which users and roles of a backup are missing from this cluster, and which have names
+// that are already taken. If the add argument is true, it creates the missing users and roles. Existing users
+// and roles are never changed, so a right that was revoked from them is not granted again.
 func (s *Service) RestoreUsers(ctx context.Context, state *catalog.State, url, id string, add bool) (plan.Users, error) {
 	m, _, err := s.manifest(ctx, url, id)
 	if err != nil {

@@ -37,8 +37,8 @@ func (s *Service) AwaitRoutes(ctx context.Context, state *catalog.State, name st
 	return t, nil
 }
 
-// Demanded returns the tables that clients have recently requested routes for and that have an unopened
-// replica among replicas.
+// Demanded returns the ids of the tables for which clients have recently requested routes. It includes a table
+// only if one of the given replicas belongs to it and is not open yet.
 func (s *Service) Demanded(replicas []*arion.ReplicaReport, now time.Time) []int32 {
 	return s.demand.among(replicas, now)
 }
@@ -63,8 +63,8 @@ func (d *demand) note(table int32, now time.Time) {
 	d.asked[table] = now
 }
 
-// among returns, in ascending order, the tables in demand that have an unopened replica among replicas. It
-// also removes expired entries.
+// among returns the ids of the recently requested tables, in ascending order. It includes a table only if one of
+// the given replicas belongs to it and is not open yet. It also removes expired entries.
 func (d *demand) among(replicas []*arion.ReplicaReport, now time.Time) (tables []int32) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -9,8 +9,9 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Needs lists the shards that would lose their quorum without node n, or without any single node if n is nil.
-// Shards for which this is temporary come first. A new leader returns ErrYoung.
+// Needs lists the shards that would lose their quorum if node n stopped. If n is nil, it lists such shards for
+// every node. Shards that depend on a node only temporarily come first. A newly elected meta leader returns
+// ErrYoung.
 func (s *Service) Needs(state *catalog.State, n *catalog.Node) ([]ops.Need, error) {
 	if s.Tracker.Young() {
 		return nil, ErrYoung

@@ -113,7 +113,7 @@ func swapCommand(state *catalog.State, names [2]string, token string) (*catalog.
 	return c, swappable(b, a)
 }
 
-// swappable returns an error if the name of t cannot be given to other.
+// swappable returns an error if the other table cannot take over the name of t.
 func swappable(t, other *catalog.Table) error {
 	const again = "remove the duplication with `dup rm`, swap the tables, and then duplicate into an empty table"
 	for _, s := range setting.All {

@@ -12,10 +12,10 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// keepWhole returns from with the options that make the restore keep transactions atomic, provided that the
-// release level supports them and the backup was made by Arion. name is the name of the new table. If that
-// table is already being restored, a repeated request must produce the same source, even though the archive
-// has grown since.
+// keepWhole adds the options that keep transactions atomic to the source of a restore, and returns the updated
+// source. It does so only if the release level supports these options and the backup was made by Arion. The name
+// argument identifies the new table. If that table is already being restored, a repeated request must produce
+// the same source, even though the archive has grown in the meantime.
 func keepWhole(state *catalog.State, t *backup.Table, reach plan.Reach, from setting.Source, name string) setting.Source {
 	from.Whole = len(t.Shards) > 0 && release.WholeRestores.In(state.Settings.ReleaseLevel)
 	if from.Whole {

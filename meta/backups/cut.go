@@ -46,7 +46,8 @@ type cutPart struct {
 	failures       map[string]int // failures per node, over all attempts
 }
 
-// wholeTable backs up a table that needs a consistent cut. It is the counterpart of the method table.
+// wholeTable backs up a table that needs a consistent cut across its shards. Scheduler.table backs up all other
+// tables.
 func (k *Scheduler) wholeTable(ctx context.Context, p plan.Plan, r *run, t *backup.Table, homes map[home]string) (err error) {
 	c := &cut{k: k, p: p, t: t}
 	for range maxTries {

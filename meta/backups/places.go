@@ -42,8 +42,8 @@ const (
 type watchers map[string]*watcher
 
 // watch starts a goroutine for each new backup location. A location that is no longer in use is still watched
-// until this server loses leadership, because its catalog must show later restores that it is no longer used.
-// Failures at such a location are only logged.
+// until this server loses leadership, because later restores must be able to see in the location's catalog that
+// the use has ended. Failures at such a location are only logged.
 func (k *Scheduler) watch(ctx context.Context, running watchers, inUse *tasks.Set, work *sync.WaitGroup) {
 	defer inUse.Prune()
 	if !k.o.Group.IsLeader() {
@@ -157,8 +157,8 @@ func (w *watcher) record(ctx context.Context, state *catalog.State) (err error) 
 	return backup.WriteCatalog(ctx, w.at, state.Settings.ClusterID, w.stored)
 }
 
-// update brings the catalog c of the location at url up to date, and reports whether it has changed. Unless
-// everything is set, a table is added only if it is backed up or archived at that location.
+// update refreshes c, the catalog of the backup location at url, and reports whether c has changed. It adds only
+// the tables that are backed up or archived at that location, unless the "everything" argument is true.
 func (k *Scheduler) update(c *plan.Catalog, state *catalog.State, url string, everything bool) bool {
 	same := map[string]bool{"": false}
 	here := func(other string) bool {
@@ -224,8 +224,9 @@ func (w *watcher) catchUp(ctx context.Context, state *catalog.State, p plan.Plan
 	return nil
 }
 
-// mayBeginExtra reports whether p is an idle repeating plan whose last backup succeeded and started at least
-// pause ago. A failed backup is retried anyway, so it needs no extra backup.
+// mayBeginExtra reports whether an extra backup may start for p. The plan must be repeating and idle, its last
+// backup must have succeeded, and the given pause must have elapsed since that backup started. A failed backup
+// is retried anyway, so it needs no extra backup.
 func mayBeginExtra(state *catalog.State, p plan.Plan, now time.Time, pause time.Duration) bool {
 	if !release.ExtraBackups.In(state.Settings.ReleaseLevel) || p.Every == 0 || p.Paused || p.Run != "" || p.Failed() {
 		return false

@@ -66,8 +66,9 @@ func (s *scans) stop() {
 	s.work.Wait()
 }
 
-// Reach reports how far the archive at url extends after table t of backup id. It runs a brief scan, which
-// resumes from a recent ScanArchive if there is one. If untilMS is not 0, gaps after that time may not be
+// Reach reports up to what time a table can be restored from the archive at url, starting from the backup with
+// the given id. The argument t is the table's entry in that backup. Reach runs a brief scan, which reuses the
+// progress of a recent ScanArchive call if there is one. If untilMS is not 0, gaps after that time may not be
 // detected.
 func (k *Scheduler) Reach(ctx context.Context, at store.Store, url, id string, t *backup.Table, untilMS uint64) (plan.Reach, error) {
 	o := backup.Scan{UntilMS: untilMS, Brief: true}

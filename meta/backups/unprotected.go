@@ -167,8 +167,8 @@ type listedPlace struct {
 	ids []string
 }
 
-// checkArchives checks the archives of tables and returns the problems, keyed by table number. Archives that
-// were verified within the last few minutes are only checked again if time remains after the others, so that
+// checkArchives checks the archives of the given tables and returns the problems, keyed by table number.
+// Archives that were verified within the last few minutes are checked last, and only if time remains, so that
 // repeated calls eventually cover all tables.
 func (k *Scheduler) checkArchives(ctx context.Context, p listedPlace, tables []*catalog.Table) map[int64]error {
 	problems := map[int64]error{}
@@ -204,7 +204,7 @@ func (k *Scheduler) protects(ctx context.Context, p listedPlace, table int64, ma
 }
 
 // checkContinuity checks that the archive continues without a gap from the backup s, using only the names of the
-// archive's pages. It skips the check if it succeeded within maxAge.
+// archive's pages. It returns nil immediately if the same check has succeeded within maxAge.
 func (k *Scheduler) checkContinuity(ctx context.Context, at store.Store, s saved, t *backup.Table,
 	maxAge time.Duration) error {
 	k.memory.mu.Lock()

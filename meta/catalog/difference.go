@@ -8,7 +8,8 @@ import (
 // Difference holds a table's state before and after a command. Before is nil for a new table.
 type Difference struct{ Before, After *Table }
 
-// Differences returns the tables that were created or modified between the state before and s.
+// Differences compares s with an earlier state, and returns the tables that have been created or modified since
+// then.
 func (s *State) Differences(before *State) (all []Difference) {
 	for _, t := range s.tables {
 		if old := before.Table(t.ID); old != t { // unmodified tables are shared between states

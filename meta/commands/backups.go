@@ -18,8 +18,8 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// amount parses an argument of the form name=N, with N from 1 to most. It returns 0 for name=-,
-// which stands for an omitted value.
+// amount parses an argument of the form "name=N", where 1 <= N <= most. It returns 0 for "name=-", which stands
+// for an omitted value.
 func amount(text, name string, most int64) (int64, error) {
 	value, named := strings.CutPrefix(text, name+"=")
 	if named && value == "-" {

@@ -146,8 +146,9 @@ func (s *Server) serve(c *command, args []string, f form, text *string) func(con
 	}
 }
 
-// encodeReply encodes the result of a command as the single string that the RPC returns. A rejection by the
-// catalog is always prefixed with its Pegasus status, which scripts may match, whether or not codes is set.
+// encodeReply encodes the result of a command as the single string that the RPC returns. If the codes argument
+// is true, an error includes its fault code. A rejection by the catalog is always prefixed with its Pegasus
+// status, because scripts may match that status.
 func encodeReply(text string, err error, codes bool) string {
 	if err == nil {
 		return text

@@ -75,8 +75,8 @@ func drainStatus(_ context.Context, r request) (all ops.DrainList, _ error) {
 	return all, nil
 }
 
-// nodeNeeded lists up to maxShown shards that cannot spare a node, starting with those that a restart has to
-// wait for.
+// nodeNeeded lists up to maxShown shards that would lose their quorum if a node stopped. Shards that need the
+// node only temporarily come first, because a restart has to wait for them.
 func nodeNeeded(_ context.Context, r request) (_ []ops.Need, err error) {
 	var only *catalog.Node
 	if len(r.args) > 0 {

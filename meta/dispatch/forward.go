@@ -44,10 +44,10 @@ type Call struct {
 	NewReply func() frame.Message
 }
 
-// OnLeader executes c locally if this server is the leader, and forwards it otherwise. It retries until a
-// leader has replied, ctx is done, or the sender's timeout expires (see WithPatience). The error is the one
-// returned by Serve, or ErrUnanswered, or an error with the code fault.Unavailable. lost reports that an
-// earlier attempt of a repeatable call may have been executed.
+// OnLeader executes c locally if this server is the leader, and forwards c to the leader otherwise. It retries
+// until a leader has replied, ctx is done, or the sender's timeout expires (see WithPatience). The error comes
+// from c.Serve, or is ErrUnanswered, or has the code fault.Unavailable. The lost result is true if an earlier
+// attempt of a repeatable call got no reply, and may therefore have been executed.
 func (d *Dispatcher) OnLeader(ctx context.Context, c Call) (lost bool, err error) {
 	awaited, cancel := withSenderDeadline(ctx)
 	defer cancel()

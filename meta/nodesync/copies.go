@@ -47,8 +47,8 @@ func (s *Server) copyDue(state *catalog.State, node int64) bool {
 	return slices.Contains(c.holders, node) && !now.Before(c.after[node])
 }
 
-// pause delays a node's next copy in proportion to the n bytes of this one, which keeps the average
-// below copyRate.
+// pause postpones the next catalog copy for a node after a copy of n bytes. The delay is proportional to n,
+// which keeps the average transfer rate below copyRate.
 func (c *copies) pause(node int64, n int, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -99,9 +99,10 @@ func (s *Server) refuse(state *catalog.State, q *arion.SyncRequest, d *nodeRefus
 	return code.Errorf(code.InconsistentState, "%s", d.text)
 }
 
-// endStaleEra starts a new era if a node has seen a higher version of the current era than this leader has,
-// as happens when a machine is resumed from a memory snapshot. Otherwise the catalog would eventually reach
-// that version again with different contents, and the node would be accepted.
+// endStaleEra starts a new era of the catalog's history if a node reports a higher catalog version than this
+// leader has, within the same era. That happens when a machine is resumed from a memory snapshot. Without a new
+// era, the catalog would eventually reach the node's version again with different contents, and the node would
+// be accepted.
 func (s *Server) endStaleEra(ctx context.Context, state *catalog.State, q *arion.SyncRequest) {
 	p, now := q.GetObeyed(), state.Position()
 	if p != nil && p.Era == now.Era && uint64(p.Version) > now.Version {

@@ -25,12 +25,12 @@ type duplicateNodeError struct{ error }
 
 func (e duplicateNodeError) Unwrap() error { return e.error }
 
-// registered ensures that the catalog records the node's current life, that is, this run of the server. If
-// the node's directory never reached the log position that the node last reported, it is an older copy. The
-// node may then stay, but its replicas are marked as outdated.
+// registered ensures that the catalog records the node's current life, that is, this run of the server. If the
+// node's directory never reached the log position that the node last reported, the directory is an older copy.
+// The node may then stay in the cluster, but its replicas are marked as outdated.
 //
-// registered returns the state to continue with. In the usual case, a known life whose log has not gone
-// backwards, it makes no call and no proposal.
+// registered returns the catalog state that the caller should use from then on. It makes no RPC and no proposal
+// in the usual case, in which the life is already recorded and the node's log has not gone backwards.
 func (s *Server) registered(ctx context.Context, state *catalog.State, q *arion.SyncRequest, cert string) (*catalog.State, error) {
 	n, old := s.registration(q), state.Node(q.Node.NodeID)
 	if err := s.bindCert(ctx, state, &n, cert); err != nil {
@@ -86,8 +86,8 @@ func livesOf(q *arion.SyncRequest) identity.Lives {
 	return lives
 }
 
-// heard returns the latest known log position of a node. The catalog's value lags by a second or
-// two, so the tracker's is used if it is newer and from the same life.
+// heard returns the latest known log position of a node. The position in the catalog lags by a second or two, so
+// the tracker's position is used if it is newer and comes from the same run of the server.
 func (s *Server) heard(n *catalog.Node) identity.Position {
 	if last := s.Tracker.Position(n.ID); last.Life == n.Position.Life && last.Log > n.Position.Log {
 		return last
@@ -96,9 +96,9 @@ func (s *Server) heard(n *catalog.Node) identity.Position {
 }
 
 // soleLife checks for a second process with the same node id by calling the node's registered address. If a
-// different process responds there, that process stays and the sender of q gets a duplicateNodeError error. Otherwise
-// soleLife returns the sender's log position, taken from the fresh reply where possible, so that a delayed
-// SYNC is not mistaken for a rollback.
+// different process responds there, that process keeps the id and the sender of q gets a duplicateNodeError.
+// Otherwise soleLife returns the sender's log position. It takes the position from the reply to its own call
+// where possible, so that a delayed SYNC is not mistaken for a rollback.
 func (s *Server) soleLife(ctx context.Context, old *catalog.Node, q *arion.SyncRequest) (end uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, identityProbeTimeout)
 	defer cancel()

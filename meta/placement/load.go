@@ -73,8 +73,9 @@ type relief struct {
 	gain     float64
 }
 
-// consider replaces r with the candidate c if c balances the two nodes better. The move c removes the load
-// shed from the node from, and puts the load added on c.to.
+// consider replaces r with the candidate move c if c balances the source node (from) and the target node (c.to)
+// better. The shed argument is the load that c removes from the source, and the added argument is the load that
+// c puts on the target.
 func (r *relief) consider(c relief, from *member, shed, added float64) {
 	c.gain = shed * (from.utilisation() - c.to.with(added))
 	if c.gain > r.gain && c.to.with(added) <= (1-leastGain)*from.utilisation() {
@@ -136,7 +137,8 @@ func (b *balancer) passReplica(from *member) bool {
 	return true
 }
 
-// giver returns the fullest node whose replica of q may be moved to the node to, or nil if there is none.
+// giver returns the fullest node whose replica of q may be moved to the given target node, or nil if there is
+// none.
 func (b *balancer) giver(q *Shard, to *member) (best *member) {
 	for _, id := range q.Nodes {
 		if n := b.nodes[id]; n != nil && b.mayGo(q, n, to) && (best == nil || n.fill() > best.fill()) {

@@ -56,8 +56,9 @@ func (b *balancer) evenSpace() bool {
 	return false
 }
 
-// mostUneven considers the shards that the node to can take, and picks one from the table that is most
-// unevenly distributed between the two nodes. It returns nil if there is none.
+// mostUneven picks a shard to move from one node to another. Among the shards that the target node can take, it
+// picks one from the table that is most unevenly distributed between the two nodes. It returns nil if no shard
+// can be moved.
 func (b *balancer) mostUneven(shards []*Shard, from, to *member) (best *Shard) {
 	var surplus map[int32]int
 	for _, q := range shards {
@@ -74,7 +75,8 @@ func (b *balancer) mostUneven(shards []*Shard, from, to *member) (best *Shard) {
 	return best
 }
 
-// surplusByTable returns, for each table, how many more replicas the node from has than the node to.
+// surplusByTable returns, for each table, the number of replicas on the source node minus the number on the
+// target node.
 func surplusByTable(from, to *member) map[int32]int {
 	surplus := make(map[int32]int, len(from.shards)+len(to.shards))
 	for _, q := range from.shards {

@@ -31,8 +31,8 @@ const (
 )
 
 // weigh sets the load of q from its measured rates. The rates are unreliable just after a split or a leader
-// change, so q then keeps the load that it had in the previous views (the before argument). Each half of a
-// split shard gets half of the previous load.
+// change, so q then keeps its previous load, which is taken from the given earlier views. Each half of a split
+// shard gets half of the previous load.
 func (q *shardView) weigh(before []shardView, nowUnixSec int64) {
 	reads, writes := q.Work.Reads.Seconds(), q.Work.Writes.Seconds()
 	shared := q.Work.FollowerReads.Seconds() / float64(max(1, len(q.Replicas)-1))

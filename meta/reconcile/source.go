@@ -33,8 +33,8 @@ const (
 	completeVerdictTTL = 24 * time.Hour
 )
 
-// source identifies a shard's leader in one term, whose data is verified before another replica's data is
-// removed.
+// source identifies the leader of a shard in one term. That leader's data is verified before the data of another
+// replica is removed.
 type source struct {
 	shardID
 	term    int64
@@ -131,9 +131,10 @@ func (l *Loop) needsCheck(s *catalog.State, leader source) bool {
 	})
 }
 
-// dropNeedlessChecks discards the results and cancels the verifications that no repair needs any more. It
-// also cancels all verifications while the meta level forbids repair. Servers before release 1.2 do not
-// support cancellation, so verify keeps waiting for their reply and does not start a second, concurrent read.
+// dropNeedlessChecks cancels the verifications that no repair needs any more, and discards results that are no
+// longer needed. It also cancels all verifications while the meta level forbids repair. Servers before release
+// 1.2 do not support cancellation, so Loop.verify keeps waiting for their reply and does not start a second,
+// concurrent read.
 func (l *Loop) dropNeedlessChecks(ctx context.Context, s *catalog.State, now time.Time) {
 	l.sources.mu.Lock()
 	defer l.sources.mu.Unlock()

@@ -130,10 +130,10 @@ type successor struct {
 	address string
 }
 
-// successors returns a majority of healthy replicas for the shard of a trashed replica, and for each shard
-// that was split from it. It returns nil if there is no such majority, or if the trashed replica must be kept
-// for another reason: it may be the last copy of a purged table, or belong to a former raft group and contain
-// writes that the recovery lost.
+// successors returns the healthy replicas that now hold the records of the trashed replica r: a majority of the
+// replicas of r's shard, and of each shard that was split from it. It returns nil if any of these shards lacks
+// such a majority, or if r must be kept for another reason. For example, r may be the last copy of a purged
+// table, or may belong to a former raft group and contain writes that were lost in a recovery.
 func (l *Loop) successors(r ops.TrashedReplica) (all []successor) {
 	s := l.o.Group.State()
 	own := s.Shard(r.TableID, r.Shard)

@@ -53,8 +53,8 @@ func (cluster *clusterState) huddled(q *shardView) (worst track.Replica, found b
 	return worst, false
 }
 
-// describeHuddle describes a shard whose replicas repair still has to spread over more zones. It returns ""
-// for any other shard.
+// describeHuddle describes a shard that has several replicas in one zone and is waiting for one of them to be
+// moved to another zone. It returns "" for any other shard.
 func (cluster *clusterState) describeHuddle(q *shardView) string {
 	r, found := cluster.huddled(q)
 	if !found {

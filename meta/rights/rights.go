@@ -77,8 +77,9 @@ func (c *Change) demand(want acl.Rights, table, why string) error {
 	return nil
 }
 
-// checkControl checks a change of a protective setting. It compares the settings that apply to the same
-// records before and after, so a swap weakens the protection if it moves the records to a name without it.
+// checkControl authorises a change of a setting that protects a table's records. It compares the values that
+// apply to the same records before and after the change. A swap therefore weakens the protection if it moves the
+// records to a table name that lacks the setting.
 func (c *Change) checkControl(s *setting.Setting) error {
 	if !c.ProtectControls || !s.Weakened(c.FormerSettings(), c.After.Envs) {
 		return nil
@@ -90,9 +91,9 @@ func (c *Change) checkControl(s *setting.Setting) error {
 	return c.demand(acl.Control, cluster, why)
 }
 
-// checkExport checks a change of an archive or duplication setting. It compares the settings under the same
-// table name, because an archive stays with the name in a swap, and is therefore neither started nor stopped
-// by it.
+// checkExport authorises a change of an archive or duplication setting. It compares the values that apply to the
+// same table name before and after the change. An archive stays with the table name in a swap, so a swap neither
+// starts nor stops an archive.
 func (c *Change) checkExport(s *setting.Setting) error {
 	before := c.FormerSettings()
 	if namesake := c.State.TableNamed(c.After.Name); namesake != nil && s.OnSwap() == setting.WithName {
@@ -153,7 +154,7 @@ func rightsForExport(name string, before, after map[string]string) acl.Rights {
 	return 0
 }
 
-// hasOther reports whether these contains a duplication that is not in known.
+// hasOther reports whether the first list contains a duplication that is missing from the second list.
 func hasOther(these, known []setting.Duplication) bool {
 	return slices.ContainsFunc(these, func(d setting.Duplication) bool {
 		return !slices.ContainsFunc(known, func(k setting.Duplication) bool { return reflect.DeepEqual(d, k) })

@@ -84,9 +84,9 @@ func (p *progress) add(m mark) {
 	p.marks = append(p.marks, m)
 }
 
-// due returns the index that a follower must have reached by now to count as caught up, given its leader's
-// history p and the time at which the follower was opened. If the history is shorter than ops.MaxLag, the
-// result is the first known index.
+// due returns the index that a follower must have reached by now to count as caught up. The receiver p is the
+// history of the follower's leader, and the opened argument is the time at which the follower was opened. If the
+// history is shorter than ops.MaxLag, the result is the first known index.
 func (p *progress) due(now, opened time.Time) (index int64) {
 	for i, m := range p.marks {
 		if i == 0 || now.Sub(m.at) >= ops.MaxLag || m.after.Before(opened) {

@@ -11,8 +11,8 @@ import (
 // leader ever reports a long stall, although the shard completes no write. The stalls of successive leaders
 // are therefore combined, for as long as the shard's applied index does not advance.
 
-// stallMemory is how long a replica's stall still counts towards its shard's stall. It is long enough for
-// each voter to become the leader in between.
+// stallMemory is how long a stall that one replica has reported still counts as part of the shard's stall. It is
+// long enough for every voter to take a turn as the leader.
 const stallMemory = 4 * ops.MaxLag
 
 // stall is the period during which a replica has reported being unable to commit at one applied index.
@@ -21,7 +21,7 @@ type stall struct {
 	since, last time.Time
 }
 
-// note records a leader's report that it has been unable to commit for the duration stalled.
+// note records a leader's report that it has been unable to commit for the given duration.
 func (s *stall) note(now time.Time, index int64, stalled time.Duration) {
 	if s.index != index || now.Sub(s.last) >= stallMemory {
 		*s = stall{index: index, since: now.Add(-stalled)}
