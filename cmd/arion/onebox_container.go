@@ -16,10 +16,10 @@ import (
 	"github.com/arionkv/arion/cmd/arion/onebox"
 )
 
-// oneboxFallbacks lists the environment variables and --container defaults for onebox flags that are not
-// given on the command line. The variables exist because CI systems can often pass variables, but not
-// arguments, to a service container. The image does not set them itself, because they would also expose a
-// onebox that is started with a custom command.
+// oneboxFallbacks lists the environment variables and --container defaults for onebox flags that are not given
+// on the command line. The variables exist because CI systems can often pass variables, but not arguments, to a
+// service container. The container image does not set the variables, because that would also open a onebox to
+// the network when it is started with a custom command.
 var oneboxFallbacks = []struct{ flag, variable, inContainer string }{
 	{"dir", "", "/data"},
 	{"listen", "ARION_ONEBOX_LISTEN", "0.0.0.0"},
@@ -28,8 +28,8 @@ var oneboxFallbacks = []struct{ flag, variable, inContainer string }{
 	{"table", "ARION_ONEBOX_TABLES", ""},
 }
 
-// applyOneboxFallbacks sets the flags that were not given from oneboxFallbacks. An empty variable counts as
-// unset.
+// applyOneboxFallbacks uses oneboxFallbacks to set each flag that is missing from the command line. An empty
+// environment variable counts as unset.
 func applyOneboxFallbacks(flags *pflag.FlagSet, container bool) error {
 	for _, fallback := range oneboxFallbacks {
 		text := os.Getenv(fallback.variable)

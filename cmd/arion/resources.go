@@ -12,9 +12,9 @@ import (
 	"github.com/arionkv/arion/internal/machine"
 )
 
-// The percentage of memory that a process uses by default: of its cgroup limit, or else of the machine. The
-// rest is left for the page cache, which also counts against a cgroup's limit, and for other programs on the
-// machine.
+// The default memory budget of a process, as a percentage of its cgroup limit or, without such a limit, of the
+// machine's memory. The rest is left for the page cache, which also counts against a cgroup's limit, and for
+// other programs on the machine.
 const (
 	ofLimit         = 75
 	serverOfMachine = 50
@@ -46,8 +46,8 @@ func resources(ofMachine config.Size) (config.Resources, error) {
 	}, nil
 }
 
-// loadFitted loads the settings, deriving the defaults of unset ones from the machine's processors and
-// memory.
+// loadFitted loads the configuration. The defaults of omitted settings are derived from the machine's processors
+// and memory.
 func loadFitted(file string, ofMachine config.Size) (*config.Config, error) {
 	r, err := resources(ofMachine)
 	if err != nil {

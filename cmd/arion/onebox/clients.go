@@ -106,8 +106,8 @@ func (o *Options) guide(tables []admin.Table) string {
 // maxListedNames limits the number of names listed, so that each kind of client fits on one line.
 const maxListedNames = 4
 
-// named formats a list of names preceded by noun, such as "tables a, b". If the list is empty, it suggests
-// command, the shell command that creates one.
+// named formats a noun and a list of names, such as "tables a, b". If the list is empty, the result suggests the
+// given shell command, which creates such an object.
 func named(noun string, names []string, command string) string {
 	switch {
 	case len(names) == 0:

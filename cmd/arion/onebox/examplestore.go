@@ -16,9 +16,9 @@ import (
 // a script.
 var exampleStore = Table{Name: "user-profile", PrimaryKey: "firstname"}
 
-// givesWay reports whether the existing table should be replaced so that a request to create wanted can
-// succeed. This is the case only for an empty, unmodified exampleStore that is the sole obstacle to the
-// request.
+// givesWay reports whether an existing table should be replaced by the table that a create request asks for.
+// Only an empty, unmodified exampleStore is replaced, and only if nothing else prevents the request from
+// succeeding.
 func (b *box) givesWay(ctx context.Context, existing *catalog.Table, wanted api.TableSpec) bool {
 	if existing.Name != exampleStore.Name || !maps.Equal(existing.Envs, exampleStore.envs(b.options.Replicas)) {
 		return false

@@ -24,7 +24,7 @@ func (o *Options) listenIP() netip.Addr {
 	return ip.Unmap()
 }
 
-// listensOnLoopback reports whether binding listenIP also serves 127.0.0.1.
+// listensOnLoopback reports whether a listener on listenIP also accepts connections to 127.0.0.1.
 func (o *Options) listensOnLoopback() bool {
 	return o.listenIP().IsUnspecified() || o.listenIP().String() == loopback
 }

@@ -136,14 +136,15 @@ func (s *Server) tryEdit(who *auth.Caller, name, key string, edit settingEdit) (
 	return s.updateSetting(who, name, key, after, tables[i].Envs[key])
 }
 
-// setSetting changes one table setting on behalf of who. The meta leader checks who's permissions.
+// setSetting changes one table setting on behalf of the given caller. The meta leader checks that caller's
+// permissions.
 func (s *Server) setSetting(who *auth.Caller, table, name, value string) error {
 	_, err := s.updateSetting(who, table, name, value)
 	return err
 }
 
-// updateSetting is a conditional setSetting. If former is given, the setting is changed only if it still has
-// that value, and done reports whether it was changed.
+// updateSetting is like setSetting, but supports compare-and-set. If a former value is given, the setting is
+// changed only if it still has that value. The done result reports whether the setting was changed.
 func (s *Server) updateSetting(who *auth.Caller, table, name, value string, former ...string) (done bool, err error) {
 	q, reply := admin.NewConfigurationUpdateAppEnvRequest(), admin.NewConfigurationUpdateAppEnvResponse()
 	q.AppName, q.Op, q.Keys, q.Values, q.Were = table, admin.AppEnvOperation_APP_ENV_OP_SET, []string{name}, []string{value}, former

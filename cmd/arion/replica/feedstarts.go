@@ -22,7 +22,7 @@ const (
 // feedStarts maps a table id to the oldest retained feed position of each of its shards.
 type feedStarts map[int32][]group.Range
 
-// ownFeedStarts returns the oldest feed positions of the shards of the given tables that this server leads.
+// ownFeedStarts returns the oldest feed position of each shard that this server leads in the given tables.
 func (s *Server) ownFeedStarts(tables map[int32]bool) feedStarts {
 	starts := feedStarts{}
 	s.host.Each(func(table, _ int32, r *host.Replica) {

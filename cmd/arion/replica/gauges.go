@@ -71,7 +71,7 @@ func (s *Server) registerGauges(reg prometheus.Registerer) error {
 	)
 }
 
-// counting returns a function that counts the local replicas for which has returns true.
+// counting returns a function that counts the local replicas that satisfy the given predicate.
 func (s *Server) counting(has func(*host.Replica) bool) func() float64 {
 	return func() (n float64) {
 		s.host.Each(func(_, _ int32, r *host.Replica) {

@@ -21,9 +21,9 @@ const (
 // peers returns the addresses of the other live replica servers.
 func (s *Server) peers() []string { return slices.Sorted(maps.Values(s.others())) }
 
-// redirectClients is the first step of a graceful shutdown. Pegasus's Python, Go and Node clients discover a
-// new leader only through the old one, and Oxia clients fail until they have been notified of it. If any such
-// clients have connected recently, the server therefore transfers leadership while its port is still open,
+// redirectClients is the first step of a graceful shutdown. Pegasus's Python, Go and Node clients discover a new
+// leader only through the old leader, and Oxia clients fail until they are notified of the new leader. If any
+// such clients have connected recently, the server therefore transfers leadership while its port is still open,
 // and keeps serving for a few seconds.
 func (s *Server) redirectClients(ctx context.Context) {
 	routed, connected := s.records.HasRoutedClients(), s.ordered.HasClients()

@@ -45,7 +45,8 @@ func Report(ctx context.Context, ready func() error, first bool, log logrus.Fiel
 	})
 }
 
-// report calls tell for each change of state, and retries a message if tell returns false.
+// report passes a status message to the tell callback whenever the server's state changes. If the callback
+// returns false, the message is sent again later.
 func report(ctx context.Context, ready func() error, first bool, tell func(message string) bool) {
 	began, started, told := time.Now(), false, ""
 	for ctx.Err() == nil {
