@@ -126,9 +126,9 @@ func (d *doctor) eachDisk(n *Node) {
 	}
 }
 
-// disks reports nodes that are low on disk space, and what is using the space. A node rejects writes below
-// its own threshold, which is critical regardless of the percentage. A capacity of zero means that the disks
-// were not reported.
+// disks reports nodes that are low on disk space, and what is using the space. If a node is below its own
+// threshold and therefore rejects writes, the finding is critical regardless of the percentage of free space. A
+// capacity of zero means that the node's disks were not reported.
 func (d *doctor) disks() {
 	d.waitingBuilds()
 	for _, n := range d.now.Nodes {

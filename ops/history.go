@@ -144,9 +144,10 @@ type Point struct {
 	Missing []string `json:"missing"`
 }
 
-// Points aggregates a condensed history over all nodes. Columns for which no node has a sample are omitted.
-// expected lists the nodes that should have a sample in each column, and whether each is alive. A live node
-// is not reported as missing from the last column, because it may not have reached it yet.
+// Points aggregates a condensed history over all nodes. Columns for which no node has a sample are omitted. The
+// keys of the expected map are the nodes that should have a sample in each column, and the values indicate
+// whether the nodes are alive. A live node is not reported as missing from the last column, because the node may
+// not have recorded a sample for that column yet.
 func (h History) Points(c Columns, expected map[string]bool) []Point {
 	points := []Point{}
 	nodes := slices.Concat(slices.Collect(maps.Keys(h)), slices.Collect(maps.Keys(expected)))

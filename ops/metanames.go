@@ -2,9 +2,9 @@ package ops
 
 import "strings"
 
-// unresolvedMetas reports the meta servers whose names this machine cannot resolve, and returns true if they
-// could complete a quorum. In that case it is unknown whether a quorum exists, and advising the operator to
-// recover the meta servers would be harmful.
+// unresolvedMetas checks for meta servers whose names this machine cannot resolve. If those servers and the
+// running ones could together form a quorum, it reports a finding and returns true. In that case it is unknown
+// whether a quorum exists, and advising the operator to recover the meta servers would be harmful.
 func (d *doctor) unresolvedMetas() bool {
 	var unresolved []string
 	var lookup error

@@ -108,8 +108,8 @@ func (d *doctor) consequences(n *Node) string {
 }
 
 // repairOf returns a sentence, with a leading full stop, that explains what the repair of a table is waiting
-// for, or "". If it uses the meta servers' per-shard reasons, it picks the first reason that contains the
-// string about.
+// for. It returns "" if no reason is known. When it has to choose among the meta servers' per-shard reasons, it
+// picks the first reason that contains the given substring.
 func (d *doctor) repairOf(t *Table, about string) string {
 	switch alive := len(d.now.Nodes) - d.now.deadNodes(); {
 	case d.now.NoRepair != "":

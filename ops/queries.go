@@ -40,7 +40,7 @@ type QueryCost struct {
 	Idle time.Duration `json:"idle_ns"`
 }
 
-// Add adds n times the counts of other.
+// Add multiplies the other value's counters by n, and adds the results to q.
 func (q *QueryCost) Add(other *QueryCost, n int64) {
 	q.Calls += n * other.Calls
 	q.Examined += n * other.Examined
