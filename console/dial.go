@@ -15,8 +15,8 @@ var (
 )
 
 // namingServers lists the commands that connect to a user-supplied address, which must be checked against the
-// cluster's servers. Other commands skip the check: they get all addresses from the cluster, and must also
-// work for users who are not allowed to list its servers.
+// cluster's servers. Other commands skip the check: they get all addresses from the cluster, and must also work
+// for users who are not allowed to list the cluster's servers.
 var namingServers = commands(`server_info, server_stat, detect_hotkey,
 	node add_disk, node remove_disk, node move_to_disk`)
 
