@@ -51,7 +51,7 @@ type ownDeferred[T any] struct {
 	cancelled atomic.Bool
 }
 
-// firedByProgram is a marker method that lets a survey recognise an ownDeferred of any type T.
+// firedByProgram is a marker method that identifies an ownDeferred, whatever its type argument.
 func (*ownDeferred[T]) firedByProgram() {}
 
 func (o *ownDeferred[T]) cancel(cause error) {

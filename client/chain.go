@@ -143,8 +143,8 @@ func (ch *chain) enqueue(c callback) (ready *chain) {
 	return ch
 }
 
-// join makes c the chain's owner unless it already has one, and makes the owner's Drain wait until the chain
-// has settled.
+// join makes client c the owner of the chain, unless the chain already has an owner. The owner's Drain then
+// waits until the chain's result is final.
 func (ch *chain) join(c *Client) {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
@@ -159,8 +159,8 @@ func (ch *chain) joinLocked(c *Client) {
 	}
 }
 
-// inherit merges the call state of another chain (its owner, context and writes) into ch. It returns the work
-// that the other chain left running.
+// inherit merges the call state of another chain (its owner, context and writes) into ch. It returns the
+// unfinished work that the other chain started but no longer waits for.
 func (ch *chain) inherit(from *chain) []*gatheredWork {
 	from.mu.Lock()
 	owner, ctx := from.owner, from.ctx
@@ -191,8 +191,9 @@ func (ch *chain) lockIfUnfired() bool {
 	return true
 }
 
-// fireAndUnlock records the first result and releases the lock. If the chain has callbacks and the executor
-// does not accept them, it returns the chain, which the caller must then run.
+// fireAndUnlock records the chain's first result and releases the lock. If the chain has callbacks, it is
+// offered to the executor. If the executor declines, fireAndUnlock returns the chain, and the caller must run
+// it.
 func (ch *chain) fireAndUnlock(err error) (ready *chain) {
 	ch.fired, ch.busy = true, ch.first.deferred != nil
 	ch.arriveLocked(err)
@@ -302,8 +303,8 @@ func (ch *chain) catchPanic(err *error) {
 	}
 }
 
-// follow makes ch wait for inner, and forwards any cancellation to inner. Like enqueue, it returns a chain
-// that the caller must run, or nil.
+// follow makes ch wait for the inner chain, and cancels the inner chain if ch is cancelled. Like enqueue, it
+// returns either nil or a chain that the caller must run.
 func (ch *chain) follow(inner *chain, back callback) (ready *chain) {
 	ch.mu.Lock()
 	ch.source, ch.starting = inner, false
@@ -316,7 +317,8 @@ func (ch *chain) follow(inner *chain, back callback) (ready *chain) {
 	return inner.enqueue(back)
 }
 
-// resume continues ch with the error of the inner chain that it was waiting for. The caller must then run ch.
+// resume is called when the inner chain that ch was waiting for has finished. It passes the inner chain's error
+// to ch. The caller must then run ch.
 func (ch *chain) resume(inner *chain) {
 	ch.inherit(inner)
 	err := ch.errorOfWhole(inner.err)

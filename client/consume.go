@@ -130,8 +130,9 @@ func (w *worker) leaseLeft() time.Duration {
 	return time.Until(w.leaseEnd)
 }
 
-// claim obtains the worker's share of the slots for the next shift. The group is only created before the
-// worker's first successful claim. Otherwise a deleted group would be silently recreated.
+// claim asks the consumer group which slots the worker should process next. If the group does not exist, claim
+// creates it, but only until the worker's first successful claim. A running worker therefore never silently
+// recreates a deleted group.
 func (w *worker) claim(ctx context.Context) error {
 	r, err := w.report(ctx, group.Claim)
 	if errors.Is(err, ErrGroupNotFound) && w.epoch == 0 {
@@ -152,8 +153,8 @@ func (w *worker) leave(ctx context.Context) {
 	}
 }
 
-// shift handles the changes of the worker's current share. It returns nil if the worker must claim a share
-// again. It never returns while handle is running.
+// shift processes the changes in the slots that are currently assigned to the worker. It returns nil if the
+// worker must claim slots again. It never returns while the application's handler is running.
 func (w *worker) shift(ctx context.Context) error {
 	owning, lose := context.WithCancel(ctx)
 	defer lose()
@@ -171,8 +172,8 @@ func (w *worker) shift(ctx context.Context) error {
 	return cmp.Or(<-ended, err)
 }
 
-// heartbeat commits the worker's progress periodically until ctx is done or the share is lost. It calls
-// finish when the server requests a rebalance, and lose when the lease expires.
+// heartbeat commits the worker's progress periodically until ctx is done or the worker loses its slots. It calls
+// the first callback when the server requests a rebalance, and the second when the lease expires.
 func (w *worker) heartbeat(ctx context.Context, finish, lose func()) error {
 	lease := time.AfterFunc(w.leaseLeft(), lose)
 	defer lease.Stop()
@@ -190,8 +191,8 @@ func (w *worker) heartbeat(ctx context.Context, finish, lose func()) error {
 	return nil
 }
 
-// follow passes the changes of the worker's share to the handler until reading is done. owning is the context
-// that the handler receives.
+// follow passes the changes in the worker's slots to the handler until the first context is done. The second
+// context is passed to the handler.
 func (w *worker) follow(reading, owning context.Context) error {
 	claimed := w.share
 	o := ChangesOptions{Details: true, Departures: w.o.Departures}

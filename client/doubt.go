@@ -28,8 +28,9 @@ type doubt struct {
 // for two calls that each take the default timeout.
 const longestDelay = 10 * time.Second
 
-// inDoubt is like afterWrites, but for running work that may never write. If err already has doubts, they are
-// extended to cover that work.
+// inDoubt marks err as having an unknown outcome, like afterWrites. The mark is provisional (see doubt), because
+// the given work is still running and may never write. Any provisional marks that err already has are extended
+// to cover this work too.
 func inDoubt(err error, work []*gatheredWork) error {
 	if isInterruption(err) && !IsUnknownOutcome(err) {
 		d := &doubt{original: err, until: time.Now().Add(longestDelay)}
@@ -81,8 +82,8 @@ func (d *doubt) endDelayBy(deadline time.Time) {
 	d.until = earlier(d.until, deadline)
 }
 
-// remains reports whether the work has written or may still write. It waits for the answer until limit at the
-// latest.
+// remains reports whether the work that caused the doubt has written or may still write. It waits to find out,
+// but not beyond the given time limit.
 func (d *doubt) remains(ctx context.Context, limit time.Time) bool {
 	d.mu.Lock()
 	work := d.work

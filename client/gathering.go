@@ -14,7 +14,8 @@ type gathering struct {
 	wasLive atomic.Bool // a survey has found a member whose context was still active
 }
 
-// cancel is never called, because walk continues with the members.
+// cancel implements canceler. It is never called, because the walk function visits the gathering's members
+// instead.
 func (*gathering) cancel(error) {}
 
 // collect records that a member has delivered its result. The member may have gatherings of its own whose
@@ -38,8 +39,8 @@ func (g *gathering) survey() survey {
 	return s
 }
 
-// leaveMembersRunning is called when the gathering fires with err before all members have finished. It makes
-// the chain's outcome account for anything that the remaining members may write.
+// leaveMembersRunning is called when the gathering delivers its result before all members have finished. It
+// ensures that the chain's later errors take into account any writes that the unfinished members may make.
 func (g *gathering) leaveMembersRunning(err error) {
 	s := g.survey()
 	if !s.wrote && !s.mayStart {
@@ -64,8 +65,8 @@ type gatheredWork struct {
 	awaited  atomic.Pointer[gathering] // set while Wait should wait for known to fire
 }
 
-// maxLeftRunning is the maximum number of unfinished gatherings that a chain tracks. Any further gatherings
-// are assumed to write.
+// maxLeftRunning is the maximum number of unfinished gatherings whose writes a chain tracks. If there are more,
+// the chain assumes that they write.
 const maxLeftRunning = 128
 
 // surveyInterval is how often Wait polls the running members. Polling is needed because they may keep running

@@ -18,8 +18,9 @@ import (
 // the ID of that attempt, so that the servers return the original outcome instead of applying the write
 // again. See docs/design/0060-write-ids.md.
 
-// setTermsLocked appends the terms of the next attempt, such as its write ID, to the request as a trailer. It
-// does nothing if the cluster's release level does not support terms.
+// setTermsLocked appends a trailer to the request. The trailer holds the terms of the next attempt, which are
+// extra request fields such as the write ID. Nothing is appended if the cluster's release level does not support
+// the trailer.
 func (c *pendingCall) setTermsLocked(now wheel.Time) {
 	if !release.WriteIDs.In(c.snap.Level) && !c.snap.Simulated {
 		c.t.route.Recheck(c.snap)
@@ -53,9 +54,10 @@ func (c *pendingCall) setTermsLocked(now wheel.Time) {
 // identifiedLocked reports whether the write has an ID, by which the servers would recognise a retry.
 func (c *pendingCall) identifiedLocked() bool { return !c.terms.ID.IsZero() }
 
-// outwaitsLocked reports whether a write that may already have been applied should be retried after an error
-// that would be final for a first attempt. A full disk or a disabled operation reveals nothing about the
-// earlier attempt, and the condition may clear while the servers still retain the write's ID.
+// outwaitsLocked reports whether to retry a write that was rejected because of a full disk or a disabled
+// operation. Such an error is final for a first attempt. If an earlier attempt may have been applied, however,
+// the error does not reveal that attempt's outcome. The write is then retried for as long as the servers retain
+// its ID, because the condition may clear.
 func (c *pendingCall) outwaitsLocked(refusal code.Code, now wheel.Time) bool {
 	switch {
 	case !c.maybe || refusal != code.DiskInsufficient && refusal != code.OperationDisabled:

@@ -50,10 +50,9 @@ func (e *amendedError) Error() string {
 	return e.original.Error()
 }
 
-// afterWrites adjusts the error of one step of an operation whose other steps have written, or may have
-// written, something. An interruption such as a timeout is marked as having an unknown outcome, because it
-// would otherwise imply that nothing was written. A definite result such as ErrNotFound is returned
-// unchanged.
+// afterWrites adjusts the error of one step in a multi-step operation, when other steps may already have written
+// data. An interruption such as a timeout is marked as having an unknown outcome, because the error would
+// otherwise imply that nothing was written. A definite result such as ErrNotFound is returned unchanged.
 func afterWrites(err error) error {
 	if err == nil || !isInterruption(err) || isDefinitelyUnknown(err) {
 		return err
@@ -86,8 +85,8 @@ func (ch *chain) mayHaveWrittenLocked() bool {
 	return ch.writes.Load() > 0 || slices.ContainsFunc(ch.leftRunning, (*gatheredWork).mayWrite)
 }
 
-// trackRunningLocked makes the chain's errors account for possible writes by the members that a gathering left
-// running.
+// trackRunningLocked records that members of a gathering are still running and may write, so that the chain's
+// later errors take those writes into account.
 func (ch *chain) trackRunningLocked(work *gatheredWork) {
 	switch {
 	case !work.mayWrite():
@@ -188,8 +187,8 @@ func (s *survey) addLocked(ch *chain, now time.Time) {
 	}
 }
 
-// endOf reports whether ctx is done, and returns the latest time at which that can have happened. It compares
-// the deadline with now directly, because the context's timer may fire late.
+// endOf reports whether ctx is done. If so, it also returns the context's deadline if that has passed, and the
+// current time otherwise. It checks the deadline itself, because the context's timer may fire late.
 func endOf(ctx context.Context, now time.Time) (_ time.Time, ended bool) {
 	if ctx == nil {
 		return now, false

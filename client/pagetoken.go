@@ -94,7 +94,7 @@ func (s *Scanner) identity() []byte {
 	return fmt.Appendf(s.formerIdentity(), " %d %x", s.bounds.Filter.Type, s.bounds.Filter.Pattern)
 }
 
-// strictIdentity returns identity, extended with the filter where if ScanOptions.SameWhere is set.
+// strictIdentity is like identity, but also includes the given filter if ScanOptions.SameWhere is set.
 func (s *Scanner) strictIdentity(where *expr.Filter) []byte {
 	if !s.o.SameWhere || where == nil {
 		return s.identity()

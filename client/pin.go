@@ -48,10 +48,11 @@ func (t *Table) pinnedTo(number int64) *Table {
 }
 
 // Identify asks the meta servers for the table's number, which is never reused for another table. If t is a
-// pinned handle, Identify also binds it to that table. A resumable job should store the number with its
-// progress and pass it as earlier when it resumes; a new job passes 0. Identify fails with ErrTableReplaced
-// if the name now refers to a table other than the earlier or the pinned one. With Apache Pegasus, the number
-// is always 0.
+// pinned handle, Identify also binds the handle to that table. With Apache Pegasus, the number is always 0.
+//
+// A resumable job should store the number with its progress, and pass the stored number to Identify when it
+// resumes. A new job passes 0. Identify fails with ErrTableReplaced if the table's number differs from the
+// stored number, or if t is pinned to a different table.
 func (t *Table) Identify(ctx context.Context, earlier int64) (number int64, _ error) {
 	routing, err := t.c.QueryRouting(ctx, t.name)
 	if err != nil {
@@ -72,9 +73,9 @@ const noTableNumber = -1
 // A pin restricts the calls of a handle to one table. Tables are identified by their numbers, where 0 means
 // unknown.
 //
-// The cached routing may belong to a table that lost the name long ago, so a pin is settled only by a
-// server's reply. Until then, all calls in flight go to the same candidate table. Otherwise the parts of a
-// batch could be applied to two different tables.
+// The cached routing may describe a table whose name was reassigned long ago, so only a server's reply settles
+// the pin, that is, binds it permanently to a table. Until then, all calls in flight go to the same candidate
+// table. Otherwise the parts of a batch could be applied to two different tables.
 type pin struct {
 	number atomic.Int64 // 0 until the pin is settled
 	// lastExtent is the extent of the handle's most recent read across hash keys.
@@ -94,8 +95,8 @@ func (p *pin) settle(number int64) bool {
 	return p.number.CompareAndSwap(0, number) || p.number.Load() == number
 }
 
-// claim reports whether the call may be sent to the table with the given number now. If the pin is not
-// settled, it makes that table the candidate.
+// claim reports whether call c may currently be sent to the table with the given number. If the pin is not yet
+// bound to a table, a successful claim makes this table the candidate to which all calls in flight must go.
 func (p *pin) claim(c *pendingCall, number int64) bool {
 	if p == nil || number == 0 || p.number.Load() == number {
 		return true

@@ -90,8 +90,8 @@ func (s *pegasusSource) lastRows(r Range, o MultiGetOptions) (rows []Row, below 
 	return rows, below, err
 }
 
-// scanForLast scans a range forwards and returns its last page of records. more reports whether other records
-// precede that page.
+// scanForLast scans a range forwards and returns its last page of records. The Boolean result is true if other
+// records precede that page.
 func (s *pegasusSource) scanForLast(r Range, o ScanOptions) (rows []Row, more bool, err error) {
 	forward := s.t.Scan(s.hashKey, r, ScanOptions{NoValue: o.NoValue, SortKeys: o.SortKeys, Expiry: o.Expiry})
 	defer forward.Close()

@@ -27,7 +27,8 @@ type readAhead struct {
 	width    uint32     // the width of the next segment, in slots
 }
 
-// segment is a request for the records after one encoded key, up to and including the key stop.
+// A segment is a prefetch request for one range of encoded keys. The lower bound is exclusive, and the stop
+// field is the inclusive upper bound.
 type segment struct {
 	stop   []byte
 	result chan *arrival // receives nil if the request fails
@@ -46,9 +47,9 @@ var hashKeyOfSlot = sync.OnceValue(func() *[key.SlotCount][4]byte {
 	return keys
 })
 
-// beginSegments is called after a page that started at slot began and did not reach the end of its shard. It
-// starts reading the rest of the shard in segments, provided that the scan is an unfiltered scan across hash
-// keys with the default page size and prefetching enabled.
+// beginSegments starts prefetching the rest of the current shard in segments. It is called after a page that did
+// not reach the end of the shard, and its argument is the first slot of that page. It applies only to unfiltered
+// scans across hash keys that use the default page size and have prefetching enabled.
 func (s *pegasusSource) beginSegments(began uint16) {
 	unfiltered := s.o.HashKeys.matcher().Trivial() && s.o.SortKeys.matcher().Trivial()
 	if s.ordered || s.o.NoPrefetch || s.o.PageSize > 0 || !unfiltered || s.t.c.pegasus.Load() {

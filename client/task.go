@@ -113,8 +113,9 @@ func (t *task) countWrites(n int64) {
 	}
 }
 
-// maxSlotHold is the maximum time for which a function holds its slot. The limit is needed because a
-// function may never make a call, or may wait for a function that is started later.
+// maxSlotHold is the maximum time for which an asynchronous function that has not made a call yet counts towards
+// the concurrency limit in task.admit. The timeout is needed because a function may never make a call, or may
+// wait for a function that is started later.
 const maxSlotHold = 100 * time.Millisecond
 
 // admit blocks until c can accept another call, as a single call would. The limit on calls in flight does not
@@ -134,8 +135,8 @@ func (t *task) admit(ctx context.Context, c *Client) {
 	}
 }
 
-// releaseSlots releases the slots of t and its parent tasks. It is called when they make a call, or when
-// maxSlotHold has passed.
+// releaseSlots releases the concurrency slots that admit acquired for t and its parent tasks. It is called when
+// the task makes a call, or when maxSlotHold has passed.
 func (t *task) releaseSlots() {
 	for ; t != nil; t = t.parent {
 		if slot := t.slot.Swap(nil); slot != nil {

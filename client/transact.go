@@ -209,8 +209,9 @@ func (tx *Tx) compute(hashKey []byte, m Mutation) {
 // unless the function returns an error of its own. A nil err has no effect.
 func (tx *Tx) Abort(err error) { tx.err = cmp.Or(tx.err, err) }
 
-// finish completes a run in which the function returned result. If one of the run's reads is stale, finish
-// returns that read as conflict. Otherwise its error is the result of Transact.
+// finish completes one run of the transaction function, given the error that the function returned. If a record
+// that the run read has since changed, the conflict result identifies that record. Otherwise the returned error
+// is the final result of Transact.
 func (tx *Tx) finish(ctx context.Context, result error) (conflict *ConditionError, _ error) {
 	if tx.err != nil {
 		return nil, cmp.Or(result, tx.err)

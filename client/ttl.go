@@ -21,8 +21,8 @@ type expiry struct {
 	ttl uint32
 }
 
-// checkTTL validates a TTL and converts it to an expiry. Servers that do not support relative TTLs use the
-// field at, which is computed from the local time rounded down to a whole second.
+// checkTTL validates a TTL and converts it to an expiry. The result also contains an absolute time, for servers
+// that do not support relative TTLs. That time is computed from the local clock, rounded down to a whole second.
 func checkTTL(op, table string, ttl time.Duration) (expiry, error) {
 	if ttl == 0 || ttl == NoTTL {
 		return expiry{}, nil
@@ -43,7 +43,8 @@ func (e expiry) addTo(ttls kv.TTLs) kv.TTLs {
 	return ttls.Add(e.ttl)
 }
 
-// living attaches to a write the TTLs from which its expiry times were computed.
+// living attaches the original relative TTLs to a write, alongside the absolute expiry times that were computed
+// from them.
 func (p prepared[T]) living(ttls kv.TTLs) prepared[T] {
 	p.op.c.terms.TTLs = ttls
 	return p

@@ -79,8 +79,8 @@ func (t *Table) update(hashKey, sortKey []byte, u *Update) prepared[Versioned] {
 	})
 }
 
-// decodeUpdated decodes the reply to an Update. unmet is the error to report if the update's filter does not
-// match, or nil if it has no filter.
+// decodeUpdated decodes the reply to an Update. The last argument is the error to report if the record does not
+// match the update's filter. It is nil if the update has no filter.
 func decodeUpdated(c *pendingCall, body []byte, unmet *ConditionError) (Versioned, error) {
 	r, err := decodeTxn(c, body)
 	switch {

@@ -43,8 +43,8 @@ func (a *Admin) NodeAt(ctx context.Context, addr string) NamedNode {
 	return n
 }
 
-// dropTakenAddresses replaces the IP address of a dead node with its name if another node now has the same IP
-// address. Requests for the dead node would otherwise reach the other node.
+// dropTakenAddresses replaces a dead node's IP address with the node's host name if another node now has the
+// same IP address. Requests for the dead node would otherwise reach the other node.
 func dropTakenAddresses(nodes []NamedNode) {
 	holders := map[string]int{}
 	for _, n := range nodes {

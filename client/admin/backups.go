@@ -93,9 +93,9 @@ func (a *Admin) WaitBackup(ctx context.Context, planName, id string) (BackupResu
 
 var errNoBackup = failure(ErrJobFailed, "the backup was cancelled")
 
-// lastBackup returns the result of a plan's last backup, or an error if that backup failed. It returns
-// errNoBackup if the plan no longer exists, has no result, or has a result whose ID differs from a non-empty
-// id.
+// lastBackup returns the result of the named plan's last backup, or an error if that backup failed. It returns
+// errNoBackup if the plan no longer exists or has no result. If id is not empty, it also returns errNoBackup if
+// the last backup has a different ID.
 func (a *Admin) lastBackup(ctx context.Context, name, id string) (BackupResult, error) {
 	plans, err := a.BackupPlans(ctx)
 	switch i := slices.IndexFunc(plans, func(p BackupPlan) bool { return p.Name == name && (id == "" || p.Last.ID == id) }); {

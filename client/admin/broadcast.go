@@ -26,9 +26,9 @@ func (a *Admin) probeTimeout(ctx context.Context) time.Duration {
 }
 
 // despiteSilence retries a read-only call while its server is unresponsive, for up to twice probeTimeout. The
-// client closes an unresponsive connection within two seconds regardless of the timeout, in order to find a
-// shard's new leader quickly. That does not help for a request about one particular server, which no other
-// server can answer.
+// retries are needed because the client closes an unresponsive connection within two seconds, regardless of the
+// timeout, in order to find a shard's new leader quickly. Giving up so early does not help a request that only
+// one particular server can answer.
 func (a *Admin) despiteSilence(ctx context.Context, call func() error) error {
 	if _, ok := ctx.Deadline(); !ok {
 		return call() // the client's default timeout applies, and would restart with each attempt
@@ -100,9 +100,9 @@ func liveAddrs(nodes []Node) (addrs []string) {
 	return addrs
 }
 
-// gather runs a text command that returns a JSON list on every live replica server, and concatenates the
-// lists. If from is not nil, it is called for each item to record which server it came from. If any server
-// fails, gather returns the error together with the lists of the servers before it.
+// gather runs a text command that returns a JSON list on every live replica server, and concatenates the lists.
+// The optional callback "from" is called with each item and the address of the server that returned it. If a
+// server fails, gather returns the error together with the items collected so far.
 func gather[T any](ctx context.Context, a *Admin, command string, from func(item *T, node string)) (all []T, err error) {
 	nodes, err := a.ListNodes(ctx)
 	for _, answer := range a.survey(ctx, liveAddrs(nodes), command) {

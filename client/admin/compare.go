@@ -72,8 +72,8 @@ func (d *digest) add(rows []client.Row) {
 	}
 }
 
-// at returns the sum of the records that have certainly not expired at the given moment, and the number of
-// other records.
+// at returns the sum of the hashes of the records that have certainly not expired at the given moment. It also
+// returns the number of records that may have expired by then.
 func (d *digest) at(moment time.Time) (alive sum, expiring int64) {
 	alive = d.longLife
 	for span, s := range d.bySpan {

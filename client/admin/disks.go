@@ -23,8 +23,9 @@ type NodeDisks struct {
 	Err   error // set if the server could not be queried
 }
 
-// Disks queries the live replica servers for their disks, with the timeout described at ProbeTimeout. If only
-// is not empty, Disks queries just the node with that address, and fails if the node does not respond.
+// Disks queries the live replica servers for their disks, with the timeout described at ProbeTimeout. If a node
+// address is given, Disks queries just that node, and fails if the node does not respond. An empty address
+// selects all live nodes.
 func (a *Admin) Disks(ctx context.Context, only string) ([]NodeDisks, error) {
 	nodes, err := a.NamedNodes(ctx)
 	chosen, found := findNode(nodes, only)

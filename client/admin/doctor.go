@@ -29,13 +29,13 @@ const (
 	Note     = ops.Note     // informational
 )
 
-// Doctor diagnoses the cluster. It returns its findings, most severe first, and the snapshot on which they
-// are based. To detect hot shards and slow disks, it compares two snapshots that are taken the duration watch
-// apart. A watch of 0 skips those checks.
+// Doctor diagnoses the cluster. It returns its findings, most severe first, and the snapshot on which they are
+// based. To detect hot shards and slow disks, it compares two snapshots. The watch argument is the time between
+// them; 0 skips those checks.
 //
 // An unresponsive server is reported as a finding rather than an error, as long as at least one meta server
-// responds. Each snapshot may wait up to ProbeTimeout for an unresponsive meta server, and as long again for
-// an unresponsive node. Doctor also waits a few seconds for a newly elected meta leader to find out which
+// responds. Each snapshot may wait up to ProbeTimeout for an unresponsive meta server, and another ProbeTimeout
+// for an unresponsive node. Doctor also waits a few seconds for a newly elected meta leader to find out which
 // nodes are alive, and for a shard to elect a leader.
 func (a *Admin) Doctor(ctx context.Context, watch time.Duration) ([]Finding, *Snapshot, error) {
 	ctx, cancel := context.WithCancel(ctx)
@@ -69,8 +69,8 @@ func (a *Admin) Doctor(ctx context.Context, watch time.Duration) ([]Finding, *Sn
 	return ops.Findings(before, now), now, nil
 }
 
-// findHotKeys records in now the hash keys that are overloading their tables. It records none if the caller
-// lacks the right to see keys.
+// findHotKeys finds the hash keys that are overloading their tables, and stores them in now.HotKeys. It finds
+// none if the caller lacks the right to see keys.
 func (a *Admin) findHotKeys(ctx context.Context, now *Snapshot) {
 	ctx, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 	defer cancel()
@@ -117,9 +117,9 @@ func (a *Admin) reportedSnapshot(ctx context.Context) (*Snapshot, error) {
 	}
 }
 
-// isElecting reports whether a shard has no leader even though a majority of its replicas are running. Stuck
-// is read after Shards, so a shard that is leaderless only in Shards has elected a leader between the two
-// reads.
+// isElecting reports whether the snapshot shows a shard that has no leader even though a majority of its
+// replicas are running. It also returns true if now.Shards lists a leaderless shard but now.Stuck is empty. The
+// Stuck field is read later, so such a shard elected a leader while the snapshot was being taken.
 func isElecting(now *Snapshot) bool {
 	if len(now.Stuck) == 0 && now.StuckErr == nil {
 		return slices.ContainsFunc(now.Shards, func(s ops.Shard) bool { return s.Leaderless() && isListed(now, s) })
@@ -132,8 +132,9 @@ func isListed(now *Snapshot, s ops.Shard) bool {
 	return slices.ContainsFunc(now.Tables, func(t ops.Table) bool { return s.Of(t.ID) })
 }
 
-// lacksLeaderDuringSplit reports whether a leaderless shard may simply be the new shard of a split in
-// progress. Stuck is read after Shards, so the new shard may appear in only one of them.
+// lacksLeaderDuringSplit reports whether a leaderless shard may simply be the new shard of a split in progress.
+// The new shard may appear in only one of now.Shards and now.Stuck, because the two lists are read at different
+// times.
 func lacksLeaderDuringSplit(now *Snapshot) bool {
 	return slices.ContainsFunc(now.Shards, func(s ops.Shard) bool {
 		inSameTable := func(stuck ops.Stuck) bool { return s.Of(stuck.Table) }
@@ -247,9 +248,9 @@ func releaseOf(info string) string {
 	return release
 }
 
-// askLeader adds the information that only the meta leader has to the snapshot now. If a request fails, its
-// field stays empty and the failure is recorded in now.Unexamined. The requests run concurrently, because
-// each may be slow on a busy cluster.
+// askLeader adds to the snapshot the information that only the meta leader has. If a request fails, the
+// corresponding field stays empty and the failure is recorded in now.Unexamined. The requests run concurrently,
+// because each may be slow on a busy cluster.
 func (a *Admin) askLeader(ctx context.Context, now *Snapshot) {
 	var calls sync.WaitGroup
 	var omitted omissions
@@ -296,7 +297,7 @@ func (a *Admin) askLeader(ctx context.Context, now *Snapshot) {
 	}
 }
 
-// askPlacement adds the status of zones, repairs and balancing to the snapshot now.
+// askPlacement adds the status of zones, repairs and balancing to the snapshot.
 func (a *Admin) askPlacement(ctx context.Context, now *Snapshot, omitted *omissions) {
 	var err error
 	now.Topology, err = Call(ctx, a, metacmd.ZoneStatus)

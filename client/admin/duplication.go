@@ -40,8 +40,8 @@ type Duplication struct {
 	planned, found bool
 }
 
-// within looks up the destination of d in table t and returns its current state. It fails if t does not have
-// that destination.
+// within returns the current state of duplication d, as recorded in the settings of table t. It fails if t does
+// not have the destination of d.
 func (d Duplication) within(t Table) (Duplication, error) {
 	all, err := duplicationsOf(&t)
 	i := slices.IndexFunc(all, func(to Destination) bool { return to.ID == d.To.ID })
@@ -61,8 +61,8 @@ func sentToItself() error {
 		"specify another cluster with --to, or another table with --as")
 }
 
-// changeDuplication replaces the destination that FindDuplication returned with to, or removes it if to is
-// empty.
+// changeDuplication replaces the destination of d, which must come from FindDuplication, with the given
+// destination. If none is given, it removes the destination of d.
 func (a *Admin) changeDuplication(ctx context.Context, d Duplication, to ...Destination) error {
 	if !d.found {
 		return misuse("the duplication was not returned by FindDuplication", "")
@@ -70,7 +70,8 @@ func (a *Admin) changeDuplication(ctx context.Context, d Duplication, to ...Dest
 	return a.setDuplications(ctx, &d.Table, d.stored(to...))
 }
 
-// stored returns the table's list of destinations with d.To replaced by to, or removed if to is empty.
+// stored returns the table's list of destinations, in which d.To is replaced by the given destination. If none
+// is given, d.To is omitted from the list.
 func (d Duplication) stored(to ...Destination) []Destination {
 	return slices.Insert(slices.Clone(d.others), d.at, to...)
 }
@@ -168,13 +169,12 @@ func checkCerts(name string) error {
 	return nil
 }
 
-// AddDuplication starts a duplication that PlanDuplication returned. It connects to the destination cluster
-// with the client options in there, creates the table in that cluster if necessary, and then adds the
-// destination to the source table. If the last step fails, the empty table remains and is reused by the next
-// attempt.
+// AddDuplication starts a duplication that PlanDuplication returned. It connects to the destination cluster with
+// the given client options, creates the table in that cluster if necessary, and then adds the destination to the
+// source table. If the last step fails, the empty table remains and is reused by the next attempt.
 //
-// For a duplication without an initial copy, AddDuplication waits until every shard is sending changes,
-// because an earlier write might never reach the destination.
+// For a duplication without an initial copy, AddDuplication waits until every shard is sending changes, because
+// a write made before then might never reach the destination.
 func (a *Admin) AddDuplication(ctx context.Context, d Duplication, there ...client.Option) error {
 	if !d.planned {
 		return misuse("the duplication was not returned by PlanDuplication", "")
@@ -254,9 +254,9 @@ func (a *Admin) ensureDestinationTable(ctx context.Context, d Duplication, optio
 	return err
 }
 
-// FindDuplication looks up one of a table's duplications. metas selects the destination cluster by any of its
-// meta servers, and as selects the name of the destination table. Either may be empty, as long as exactly one
-// duplication matches.
+// FindDuplication looks up one of a table's duplications. The metas argument selects the destination cluster by
+// any of its meta servers, and the argument "as" is the name of the destination table. Either argument may be
+// empty, as long as exactly one duplication matches.
 func (a *Admin) FindDuplication(ctx context.Context, table string, metas []string, as string) (d Duplication, err error) {
 	var all []Destination
 	if d.Table, err = a.GetTable(ctx, table); err == nil {

@@ -103,8 +103,8 @@ func (r *jobRun) matches(id string) bool {
 	return r.id == id
 }
 
-// pollJob is like Job, but also fails if a bulk load or a restore has been replaced since run first observed
-// it.
+// pollJob is like Job, but also fails if a bulk load or a restore is no longer the same job that the given
+// jobRun first observed.
 func (a *Admin) pollJob(ctx context.Context, kind, object string, run *jobRun) (*Job, error) {
 	switch kind {
 	case JobSplit:
@@ -227,8 +227,9 @@ func (a *Admin) WaitJob(ctx context.Context, kind, object string) error {
 	return a.awaitIndexes(ctx, kind, object)
 }
 
-// outcome checks the result of a job that is not running. ran reports whether the job was observed running. A
-// missing table is an error; this happens, for example, if a restore is abandoned during the wait.
+// outcome checks the result of a job that is not running. The last argument is true if the caller saw the job
+// running earlier. A missing table is an error; a table disappears, for example, if its restore is abandoned
+// during the wait.
 func (a *Admin) outcome(ctx context.Context, kind, object string, ran bool) error {
 	switch {
 	case kind == JobBackup:
@@ -270,8 +271,8 @@ func afterJobStart(kind, object string, err error) error {
 		" to continue waiting")
 }
 
-// follow polls a job and reports its progress until the job is no longer running. ran is false if the job was
-// never observed. A nil error means that the job has finished, not that it succeeded.
+// follow polls a job and reports its progress until the job is no longer running. The Boolean result is false if
+// the job was never seen running. A nil error means that the job has finished, not that it succeeded.
 func (a *Admin) follow(ctx context.Context, kind, object string) (ran bool, err error) {
 	var run jobRun
 	// said is the last progress message that was reported, and moved is the last time that the job was not

@@ -120,8 +120,8 @@ func (a *Admin) WaitDrained(ctx context.Context, node string) (status string, er
 	}
 }
 
-// stillNeeded reports whether a shard still needs a relieved node for its quorum because another node has
-// just stopped.
+// stillNeeded reports whether another node has just stopped, so that a shard needs the given node for its quorum
+// even though the node's leaders have been moved away.
 func (a *Admin) stillNeeded(ctx context.Context, node string) bool {
 	if !a.nodeHasEnded(ctx) {
 		return false
@@ -198,9 +198,9 @@ func (a *Admin) RestartNode(ctx context.Context, node string, restart func() err
 	return a.WaitHealthy(ctx)
 }
 
-// relieve starts moving the leaders off a node. The returned function resume puts the node back in service.
-// It is never nil, and works even after ctx is cancelled. If an operator has already taken the node out of
-// service, neither relieve nor resume changes anything.
+// relieve starts moving the leaders off a node, and returns a function that puts the node back in service. The
+// function is never nil, and works even after ctx is cancelled. If an operator has already taken the node out of
+// service, neither relieve nor the returned function changes anything.
 func (a *Admin) relieve(ctx context.Context, node string) (resume func(), err error) {
 	drains, err := Call(ctx, a, metacmd.NodeDrainStatus, node)
 	if err != nil || jobOf(drains.Jobs(), node) != nil {

@@ -53,10 +53,12 @@ func (a *Admin) say(format string, args ...any) {
 // server that has just started denies all requests until it has received the access rules.
 const lastingRefusal = 5 * time.Second
 
-// until polls done until it returns true, for at most conditionWait. Each poll has the timeout of one step. A
-// failed poll counts as false, because servers restart during these waits, but a persistent lack of rights
-// stops the wait. The description what is reported as progress once if the first poll is false, and is also
-// the prefix of any error.
+// until polls a condition until it is true, for at most conditionWait. Each poll calls the function done, with
+// Options.Timeout applied. A failed poll counts as false, because servers restart during these waits, but a
+// persistent lack of rights stops the wait.
+//
+// The argument "what" describes the wait. It is reported once as progress if the first poll returns false, and
+// is also the prefix of any error.
 func (a *Admin) until(ctx context.Context, what string, done func(context.Context) (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, conditionWait)
 	defer cancel()

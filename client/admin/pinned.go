@@ -12,8 +12,8 @@ import (
 // pinned Admin itself creates a table with FailIfExists, the name is pinned to the new table.
 func (a *Admin) Pinned() *Admin { return &Admin{c: a.c, o: a.o, pins: new(sync.Map)} }
 
-// pin pins the name of t to t if the name is not pinned yet. It returns an error if the name is pinned to a
-// different table.
+// pin binds the name t.Name to the table's ID, unless the name is already pinned. It returns an error if the
+// name is pinned to a different table.
 func (a *Admin) pin(t *Table) error {
 	if a.pins == nil {
 		return nil

@@ -190,9 +190,10 @@ func leavesUnknown(err error) bool {
 	return err != nil
 }
 
-// preview checks each selected table and determines the time to restore it to. When restoring all tables, it
-// omits those that had been dropped by that time, and the older of two tables with the same name. It returns
-// lines that show how far each table's changes are archived and when records were deleted in bulk.
+// preview checks each selected table and determines the point in time to which it is restored. A restore of all
+// tables omits a table that had been dropped by then. If two tables have the same name, it omits the older
+// table. The returned text shows how far each table's changes are archived and when records were deleted in
+// bulk.
 func (r *restore) preview(ctx context.Context) (details string, _ error) {
 	picks := r.picks
 	r.picks = nil
@@ -285,8 +286,8 @@ func (r *restore) reachLatest(ctx context.Context, p *pick) error {
 	return nil
 }
 
-// stepBack replaces p with the table's previous backup, provided that the archive continues from that backup
-// to a time after the backup of p started.
+// stepBack switches p from the selected backup to the table's previous backup. It does so only if the change
+// archive has no gap from the previous backup until after the selected backup started.
 func (r *restore) stepBack(ctx context.Context, p *pick) (stepped bool, err error) {
 	if began, _ := plan.Began(p.backup.ID); began.IsZero() || r.Backup != "" || p.preview.UntilMS < began.UnixMilli() {
 		return false, nil
@@ -397,8 +398,9 @@ func (r *restore) one(ctx context.Context, p *pick, wait bool) error {
 	return afterJobStart(JobRestore, p.name, r.a.step(ctx, func(ctx context.Context) error { return r.a.outcome(ctx, JobRestore, p.name, true) }))
 }
 
-// savedUsers divides the users and roles in the backup into those whose names are unused in this cluster and
-// those whose names are taken. If do is "add" rather than "look", it also creates the unused ones.
+// savedUsers divides the users and roles in the backup into two groups, depending on whether their names already
+// exist in this cluster. The last argument is "look" or "add". With "add", savedUsers also creates the users and
+// roles that do not exist yet.
 func (r *restore) savedUsers(ctx context.Context, do string) (plan.Users, error) {
 	return Call(ctx, r.a, metacmd.BackupUsers, r.From, r.usersFrom, do)
 }

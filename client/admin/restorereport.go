@@ -21,10 +21,10 @@ func (r *restore) note(format string, args ...any) {
 	r.notes = append(r.notes, fmt.Sprintf(format, args...))
 }
 
-// fallShort records that a table cannot be restored to the time requested with --until. When restoring a
-// single table, it returns an error. When restoring all tables, the other tables are restored first and the
-// command fails at the end. It only adds a note if the user selected the backup explicitly or did not request
-// a time.
+// fallShort handles a table that cannot be restored to the time requested with --until. If the user selected the
+// backup explicitly or did not request a time, it only adds a note. Otherwise, for a single-table restore, it
+// returns an error. For a restore of all tables, it records the problem, so that the command fails after the
+// other tables have been restored.
 func (r *restore) fallShort(p *pick, format string, args ...any) error {
 	text := fmt.Sprintf(format, args...)
 	switch {

@@ -47,9 +47,9 @@ func (a *Admin) Shard(ctx context.Context, name string) (Shard, error) {
 		name[:at]+" to see its shards"))
 }
 
-// SplitShard starts splitting a shard, moving the slots from at upwards to a new shard. If at is 0, it moves
-// the upper half of the slots. Use WaitSplit to wait for completion. The request is not retried if the reply
-// is lost, because that could split the shard a second time.
+// SplitShard starts splitting a shard. The argument "at" is the first slot that moves to the new shard; all
+// higher slots move too. If it is 0, the upper half of the slots moves. Use WaitSplit to wait for completion.
+// The request is not retried if the reply is lost, because a retry could split the shard a second time.
 func (a *Admin) SplitShard(ctx context.Context, shard string, at uint16) (report string, err error) {
 	if at == 0 {
 		return a.splitCommand(ctx, shard)
@@ -72,9 +72,9 @@ func (a *Admin) splitCommand(ctx context.Context, shard string, args ...string) 
 	return report, err
 }
 
-// WaitSplit waits until a shard is no longer splitting, and returns its state at that time. ran is false if
-// no split was in progress. WaitSplit detects a cancelled split by comparing the shard before and after,
-// because the only sign of a cancellation is that the shard still has all its slots.
+// WaitSplit waits until a shard is no longer splitting, and returns the shard's state at that time. The Boolean
+// result is false if no split was in progress. WaitSplit detects a cancelled split by comparing the shard before
+// and after the wait, because the only sign of a cancellation is that the shard still has all its slots.
 func (a *Admin) WaitSplit(ctx context.Context, shard string) (now Shard, ran bool, err error) {
 	before, err := a.Shard(ctx, shard)
 	if err != nil || !before.Splitting() {
@@ -90,9 +90,9 @@ func (a *Admin) WaitSplit(ctx context.Context, shard string) (now Shard, ran boo
 }
 
 // RecoverShards rebuilds the shards that have permanently lost their quorum, each from its most up-to-date
-// surviving replica. which is "all", a table or a shard. Acknowledged writes may be lost, so RecoverShards
-// only reports what it would do unless really is set. Make a backup afterwards, because older backups cannot
-// be restored to a time after the recovery.
+// surviving replica. The argument "which" is a table name, a shard name or "all". Acknowledged writes may be
+// lost, so RecoverShards only reports what it would do unless the argument "really" is true. Make a backup
+// afterwards, because older backups cannot be restored to a time after the recovery.
 //
 // If the meta leader has just been elected, for example after `arion meta recover`, RecoverShards waits until
 // the leader has received the nodes' reports.

@@ -73,9 +73,10 @@ func (t Table) report() ops.Table {
 	return out
 }
 
-// findShards adds the placement of all shards to the snapshot now, using a single call to the meta servers.
-// If that call fails, as it does on Apache Pegasus, findShards queries the routing of each table and treats
-// each partition as a shard. now.Shards then stays nil, and further errors are stored in Table.PlacesErr.
+// findShards adds the placement of all shards to the snapshot, using a single call to the meta servers. If that
+// call fails, as it does on Apache Pegasus, findShards queries the routing of each table and treats each
+// partition as a shard. In that case the snapshot's Shards field stays nil, and routing errors are stored in
+// Table.PlacesErr.
 func (a *Admin) findShards(ctx context.Context, now *Snapshot) {
 	shards, err := a.Shards(ctx, "")
 	now.Shards = shards

@@ -128,9 +128,12 @@ func (a *Admin) nodeHasEnded(ctx context.Context) bool {
 	return slices.ContainsFunc(nodes, func(n *ops.Node) bool { return errors.Is(n.Err, syscall.ECONNREFUSED) })
 }
 
-// probeNeeds determines the needs of the tables' shards from the node reports that ask returns. Under load, a
-// follower always lags slightly. If the first round of reports shows a need, probeNeeds therefore gives the
-// followers pollInterval to reach the positions that their leaders had in that round, and checks again.
+// probeNeeds determines which servers the tables' shards need for their quorums. The callback fetches the node
+// reports on which the result is based.
+//
+// Under load, a follower always lags slightly. If the first round of reports shows that a server is needed,
+// probeNeeds therefore waits for pollInterval and checks again. This time it compares each follower with the
+// position that its leader had in the first round.
 func probeNeeds(ctx context.Context, tables []ops.Table, ask func() ([]*ops.Node, error)) ([]Need, error) {
 	before, err := ask()
 	if err != nil {

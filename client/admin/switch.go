@@ -258,8 +258,8 @@ const laterWritesNote = "this table was restored from a backup, and the other cl
 
 var errLaterWrites = errors.New(laterWritesNote)
 
-// olderThanRestored reports whether the remote table there may contain writes that a restore of the local
-// table here has undone.
+// olderThanRestored reports whether the local table ("here") was restored from a backup after the remote table
+// ("there") was created. If so, the remote table may contain writes that the restore has undone.
 func olderThanRestored(there, here *Table) bool {
 	return here.Envs[setting.RestoredFrom] != "" && there.Created.Before(here.Created)
 }
@@ -344,11 +344,13 @@ func (h *handover) sameTables(ctx context.Context) (Table, error) {
 	return t, err
 }
 
-// await polls the shards' reports until done returns true for their sum. The argument whole is true if every
-// shard has reported, and every report is about the table that will take over. This matters because a sender
-// keeps reporting progress for the old table until it notices that the remote name has been reassigned. The
-// wait fails if a name is reassigned during the switchover, if the duplication is paused or removed, or if
-// the caller lacks a right.
+// await polls the shards' duplication reports until the callback returns true for their summary. The wait fails
+// if a table name is reassigned during the switchover, if the duplication is paused or removed, or if the caller
+// lacks a right.
+//
+// The callback's second argument is true if every shard has reported, and every report is about the table that
+// will take over. The latter matters if the remote name has been reassigned, because a sending shard keeps
+// reporting progress for the old table until it notices the change.
 func (h *handover) await(ctx context.Context, what string, done func(sum ops.DuplicationSummary, whole bool) bool) error {
 	var obstacle error
 	err := h.here.until(ctx, what, func(ctx context.Context) (bool, error) {

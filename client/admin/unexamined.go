@@ -15,8 +15,8 @@ type omissions struct {
 	list []ops.Unexamined
 }
 
-// note records that the request for what failed with err. It ignores a nil error, and requests that an older
-// server does not support.
+// note records that a request failed with err. The first argument names the requested information. Nothing is
+// recorded if err is nil, or if the server is too old to support the request.
 func (o *omissions) note(what string, err error) {
 	if err == nil || errors.Is(err, client.ErrNotSupported) {
 		return

@@ -28,8 +28,8 @@ type Log struct {
 	to    io.Writer
 }
 
-// NewLog returns a Log for the given level name, which is case-insensitive. Each line is written to the
-// writer to in a single call, possibly from several goroutines.
+// NewLog returns a Log for the given level name, which is case-insensitive. The Log outputs each line with a
+// single Write call, and may call the writer from several goroutines.
 func NewLog(level string, to io.Writer) (Log, error) {
 	i := slices.Index(logLevels, strings.ToLower(level))
 	if i < 0 {

@@ -27,7 +27,8 @@ func argsFor[V any](given []any) []any {
 	return args
 }
 
-// inFormOfField converts a parameter to the stored form of the document field at the path members.
+// inFormOfField converts arg to the form in which a document field is stored. The members slice is the path to
+// that field.
 func inFormOfField(document reflect.Type, members []string, arg any) any {
 	switch v := arg.(type) {
 	case []byte:
@@ -57,8 +58,8 @@ func inFormOfField(document reflect.Type, members []string, arg any) any {
 // unknownType is used for a field that does not exist in the document's type.
 var unknownType = reflect.TypeFor[any]()
 
-// typeAt returns the type of the field at the path members within t. For an array or slice, it returns the
-// element type.
+// typeAt returns the type of a nested field of t. The members slice is the path to the field. If the field is an
+// array or a slice, typeAt returns its element type.
 func typeAt(t reflect.Type, members []string) reflect.Type {
 	for range expr.MaxNesting { // bounded, because a recursive type can be its own element type
 		kind := t.Kind()

@@ -42,15 +42,15 @@ func (c claim) advertisesName(addr string) bool {
 	return !numeric.IsValid() && slices.Contains(c.metas, addr)
 }
 
-// After an uncertain choice of cluster, the client reconnects to the given addresses every recheckEvery, for
-// a period of recheckFor.
+// If the client may have chosen the wrong cluster, it probes its configured meta server addresses again. It does
+// so at intervals of recheckEvery, until recheckFor has passed.
 const (
 	recheckFor   = 10 * time.Minute
 	recheckEvery = 2 * time.Second
 )
 
-// recheck probes the given addresses again if the client has recently left a cluster, or chose its cluster
-// without a majority. It reports whether further rechecks are needed.
+// recheck probes the configured meta server addresses again if the client has recently switched clusters, or
+// chose its cluster without a majority of those addresses. It reports whether further rechecks are needed.
 func (m *Metas) recheck(ctx context.Context) bool {
 	m.mu.Lock()
 	doubtful := m.left != 0 || !m.confirmed
@@ -109,8 +109,7 @@ func (m *Metas) Admit(addr string, server *arion.MetasResponse) bool {
 	return !foreign
 }
 
-// decidesLocked reports whether the claim of the server at addr is sufficient for the client to choose that
-// server's cluster.
+// decidesLocked reports whether the client should choose the cluster that the server at addr has just reported.
 func (m *Metas) decidesLocked(addr string, said claim) bool {
 	given := m.addrs[:m.given]
 	switch {
@@ -125,13 +124,14 @@ func (m *Metas) decidesLocked(addr string, said claim) bool {
 	return m.countLocked(said, m.addrs) == len(m.addrs)
 }
 
-// hasMajorityLocked reports whether a cluster has responded on a majority of the given addresses.
+// hasMajorityLocked reports whether the servers at a majority of the configured addresses have reported the
+// given cluster ID.
 func (m *Metas) hasMajorityLocked(cluster int64) bool {
 	return 2*m.countLocked(claim{cluster: cluster}, m.addrs[:m.given]) > m.given
 }
 
-// Undecided reports whether some servers have reported their cluster IDs, but no cluster has a majority of
-// the given addresses yet.
+// Undecided reports whether some servers have reported their cluster IDs, but the client has not chosen a
+// cluster yet because no ID was reported at a majority of the configured addresses.
 func (m *Metas) Undecided() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -150,9 +150,10 @@ func (m *Metas) Settle() {
 }
 
 // followSuccessor switches to a cluster that has replaced the client's cluster, if there is one. It is called
-// when no meta server of the client's cluster responds. The successor may have fewer meta servers than there
-// are given addresses. A majority of its own meta servers is then sufficient, unless nodes of the client's
-// cluster are still responding.
+// when no meta server of the client's cluster responds.
+//
+// The new cluster may have fewer meta servers than the client has configured addresses. A majority of the new
+// cluster's meta servers is then sufficient, unless nodes of the old cluster are still responding.
 func (m *Metas) followSuccessor(nodesAnswer bool) {
 	m.mu.Lock()
 	best, count := m.rivalLocked()
@@ -167,8 +168,9 @@ func (m *Metas) followSuccessor(nodesAnswer bool) {
 	m.joinAndUnlock(best.cluster)
 }
 
-// rivalLocked returns the cluster, other than the current one, that has the largest number of the given
-// addresses, and that number. Ties go to the cluster at the earlier address.
+// rivalLocked returns the cluster, other than the current cluster, that was reported at the most configured
+// addresses. It also returns the number of those addresses. In a tie, the cluster whose address is listed first
+// wins.
 func (m *Metas) rivalLocked() (best claim, most int) {
 	given := m.addrs[:m.given]
 	for _, addr := range given {

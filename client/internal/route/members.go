@@ -100,8 +100,9 @@ func (m *Metas) Learn(ctx context.Context) []string {
 	return members
 }
 
-// adopt adds members to the set, and removes previously discovered addresses that are no longer in named.
-// lost means that no server in the set responded, in which case one of members is tried first from now on.
+// adopt updates the set of meta servers. It adds the addresses in the members slice, and removes previously
+// discovered addresses that are missing from the second slice, which is the cluster's current list. The last
+// argument is true if no server in the old set responded. In that case, later calls try members[0] first.
 func (m *Metas) adopt(members, named []string, lost bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
