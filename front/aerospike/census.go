@@ -84,9 +84,9 @@ type countedReplica struct {
 	leads bool
 }
 
-// count returns the statistics of all local replicas of a table. The argument asked is the time of the client's
-// request, and count prefers a census that started after that time. If such a census does not finish by
-// asked+wait, count uses the previous census.
+// count returns the statistics of all local replicas of a table. It prefers a census that started after the
+// given time, which is when the client sent its request. If no such census finishes within the given duration of
+// that time, count uses the previous census.
 func (f *Front) count(table int32, asked time.Time, wait time.Duration) ([]countedReplica, error) {
 	value, held := f.censusOf(table), f.held(table)
 	last := value.Last()
@@ -111,8 +111,8 @@ func (f *Front) held(table int32) []inventory.Held {
 	return slices.DeleteFunc(f.o.Inventory.Held(setting.ModelBins), func(r inventory.Held) bool { return r.Table != table })
 }
 
-// The of method returns the statistics for each of the given replicas. complete is false if the census does not
-// cover one of the replicas, for example after a split.
+// The "of" method returns the statistics for each of the given replicas. Its second result is false if any of
+// the replicas is missing from the census, for example after a split.
 func (c *census) of(held []inventory.Held) (all []countedReplica, complete bool) {
 	for _, r := range held {
 		found := countsOf(c.replicas, r)
@@ -143,8 +143,8 @@ func (f *Front) censusOf(table int32) *cached.Value[census] {
 	})
 }
 
-// takeCensus scans the given replicas. For a replica that cannot have changed since the previous census, it
-// reuses that census's statistics, which the caller passes in the before argument.
+// takeCensus scans the given replicas and returns their statistics. The second argument holds the statistics
+// from the previous census, which are reused for each replica that cannot have changed since then.
 func (f *Front) takeCensus(held []inventory.Held, before []*counts) (all []*counts, err error) {
 	f.censuses.working.RLock()
 	defer f.censuses.working.RUnlock()

@@ -106,8 +106,9 @@ func (p plan) succession(owner int64) []int64 {
 	return nodes
 }
 
-// appointDeputies sends a share to its deputies. If a deputy does not accept the share, the error is logged
-// and the job continues without that deputy.
+// appointDeputies sends one node's share of a job to its deputies, which are the nodes that take over if that
+// node fails. If a deputy does not accept the share, the error is logged and the job continues without that
+// deputy.
 func (f *Front) appointDeputies(saved *savedJob) {
 	command := appointDeputy + ":job=" + encoded(asJSON(saved))
 	var asked sync.WaitGroup
@@ -141,8 +142,9 @@ func (s *session) becomeDeputy(_ *view, q *question) string {
 	return "ok"
 }
 
-// standBy polls the nodes that precede this node in the share's succession. It returns the share's final
-// state if one of those nodes finishes it, or shareLost if this node must take over.
+// standBy waits while another node runs a share of the job, by polling the nodes that precede this node in the
+// takeover order. It returns the share's final state if one of those nodes finishes the share, or shareLost if
+// this node must take over.
 func (j *job) standBy() string {
 	nodes := j.plan.succession(j.deputyOf)
 	nodes = nodes[:max(slices.Index(nodes, j.worker.front.o.NodeID), 1)]
@@ -169,13 +171,13 @@ func (j *job) awaitTable() {
 	}
 }
 
-// conclude records the end of the job in every shard of the share, and returns the share's result. cause is
-// the error that stopped the writes, or nil if they completed. The job must not be reported as done before
-// this step. Otherwise a node could resume the job later and apply it to records that clients have written in
-// the meantime.
+// conclude records the end of the job in every shard of this share of the job, and returns the share's result.
+// The argument is the error that stopped the writes, or nil if they completed. The job must not be reported as
+// done before this step. Otherwise a node could resume the job later and apply it to records that clients have
+// written in the meantime.
 //
-// All nodes start with the same shard and adopt the first outcome that was recorded there, so they agree on
-// the result.
+// Every node records the end in the same shard first, and adopts the earliest outcome stored in that shard, so
+// all nodes agree on the result.
 func (j *job) conclude(cause error) error {
 	end := kv.JobFailed
 	switch {

@@ -124,8 +124,9 @@ func (j *job) partitionsLeft() []byte {
 	return partitionsIn(left)
 }
 
-// take applies the job to targets, which must be in key order. A record may have changed since it was read,
-// so each write evaluates the filter again. If search is not nil, the index condition is also checked again.
+// take applies the job to the target records, which must be in key order. A record may have changed since it was
+// read, so each write evaluates the filter again. If the search argument is not nil, the index condition is also
+// checked again.
 func (j *job) take(targets []target, search *bins.Search) error {
 	targets = slices.DeleteFunc(targets, func(t target) bool { return bytes.Compare(t.stored[:], j.last) <= 0 })
 	size := min(jobStep, 1+maxCallBytes/len(j.request.Fields)) // each command holds a copy of the arguments
@@ -143,8 +144,8 @@ func (j *job) take(targets []target, search *bins.Search) error {
 	return nil
 }
 
-// rounds splits targets into groups that contain at most one record per lane. It preserves the order of the
-// records within each lane.
+// rounds splits the targets into groups that contain at most one record per lane, as assigned by kv.JobLane.
+// Records in the same lane keep their order across the groups.
 func rounds(targets []target) (all [][]target) {
 	var taken [kv.JobLanes]int
 	for _, t := range targets {
@@ -158,9 +159,9 @@ func rounds(targets []target) (all [][]target) {
 	return all
 }
 
-// writeStep writes a group of records that are all in different lanes, and sleeps as needed to respect the
-// client's rate limit. If a write was not applied or has an unknown outcome, the job fails, because the missing
-// write could not be detected after a later write in the same lane.
+// writeStep writes a group of records, each in a different lane (see kv.JobLane), and sleeps as needed to
+// respect the client's rate limit. The job fails if a write was not applied or has an unknown outcome. It cannot
+// continue, because a later write in the same lane would make the missing write undetectable.
 func (j *job) writeStep(step []target, search *bins.Search) (err error) {
 	began, passed := time.Now(), j.passed
 	if search != nil {
@@ -192,8 +193,8 @@ func (j *job) writeStep(step []target, search *bins.Search) (err error) {
 	return nil
 }
 
-// stillFound rereads the given records, and returns those that still match the index query. A record may have
-// changed, because a long time can pass between the query and the write.
+// stillFound rereads the given records, and returns those that still match the index query. The check is needed
+// because a record can change in the possibly long time between the query and the write.
 func (j *job) stillFound(step []target, search *bins.Search) (found []target, err error) {
 	for until := time.Now().Add(busyPatience); ; time.Sleep(lookAgain) {
 		if err := j.hindrance(); err != nil {

@@ -31,8 +31,8 @@ func (s *session) pinTable(_ *view, q *question) string {
 	return "ok"
 }
 
-// localTable is like Front.table, but on a pinned connection it returns 0 for every table except the pinned
-// one. Requests for those tables then fail in hop.
+// localTable is like Front.table, but if the connection is pinned to a table, it returns 0 for every other
+// table. Requests for those tables are then rejected in the hop method.
 func (s *session) localTable(namespace []byte) int32 {
 	id := s.front.table(namespace)
 	if s.pinned != 0 && id != s.pinned {

@@ -47,7 +47,8 @@ func (s *skipped) nextLimit() int {
 	return s.limit
 }
 
-// costly reports whether a read for each cursor is cheaper than skipping.
+// costly reports whether reading and discarding records has cost more than a separate seek to each cursor would
+// have.
 func (s *skipped) costly() bool { return s.cost > s.cursors*seekCost }
 
 // pieces parses the partitions and cursors of a scan request. It returns the ranges of consecutive partitions,

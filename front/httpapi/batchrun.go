@@ -125,8 +125,9 @@ func (b *batchRun) collect(c *route.Call) {
 	b.finish(i, err)
 }
 
-// pay reserves memory for a returned value of the given size, plus any earlier shortfall, and reports whether
-// it succeeded. An update that has already been applied returns its value even if the reservation fails.
+// pay reserves memory for a returned value of the given size, plus any bytes that earlier calls failed to
+// reserve. It reports whether it succeeded. An update that has already been applied returns its value even if
+// the reservation fails.
 func (b *batchRun) pay(bytes int) bool {
 	b.owed += bytes
 	if b.afford(b.owed) {

@@ -9,13 +9,14 @@ import (
 
 // refuseWebPages prevents web pages from using a visitor's browser to access records.
 //
-// Browsers send an Origin header with every write, and Sec-Fetch-Site with every request to a secure origin,
-// so those requests are easy to reject. That leaves reads over plain HTTP. A page from another origin cannot
-// see the responses, unless it points its own domain at this server (DNS rebinding). A request that may come
-// from a browser must therefore address the server by IP address. Other programs may use any host name.
+// Browsers send an Origin header with every write, and Sec-Fetch-Site with every request to a secure origin, so
+// those requests are easy to reject. Reads over plain HTTP have neither header. A page from another origin
+// cannot see the responses to such reads, unless the page's domain is made to resolve to this server (DNS
+// rebinding). A request that may come from a browser must therefore address the server by IP address. Other
+// programs may use any host name.
 //
-// A request with credentials is exempt from that rule, but only if logins are checked, because a page can
-// send an arbitrary Authorization header.
+// A request with credentials may also use any host name, but only if the server verifies credentials, because a
+// page can send an arbitrary Authorization header.
 func refuseWebPages(r *http.Request, loginsChecked bool) error {
 	if site := r.Header.Get("Sec-Fetch-Site"); has(r, "Origin") || site != "" && site != "none" {
 		return errForbidden.because("records are not served to web pages: access them from a program, or use the console")

@@ -159,8 +159,8 @@ func (r *feedRequest) shardAt(ctx context.Context, slot uint32) (group.Range, er
 	return group.Range{Slots: page.Slots, At: page.At}, err
 }
 
-// fetch reads one page of changes for the range at. If the range spans several shards, the page covers only
-// the slots in the first shard.
+// fetch reads one page of changes for the given slot range. If the range spans several shards, the page covers
+// only the slots in the first shard.
 func (r *feedRequest) fetch(ctx context.Context, at *group.Range) (changefeed.Changes, error) {
 	size := min(max(r.limit, defaultChanges)*bytesPerChange, maxChangesBytes)
 	a, err := r.callLeader(ctx, at.Slots.From, &feedCall{Follow: &changefeed.Follow{
@@ -181,7 +181,7 @@ func (r *feedRequest) fetch(ctx context.Context, at *group.Range) (changefeed.Ch
 	return a.Changes, err
 }
 
-// await polls the shards until it has at least one change or the time end is reached.
+// await polls the shards until it has at least one change or the given deadline has passed.
 func (r *feedRequest) await(ctx context.Context, end time.Time) error {
 	backoff := retry.Backoff{Min: firstRoundPause, Max: lastRoundPause}
 	for {
@@ -279,8 +279,8 @@ func (r *feedRequest) take(at group.Range, page *changefeed.Changes) error {
 	return err
 }
 
-// add appends change c to the response, restricted to the slots in within for which the cursor has not passed
-// it yet.
+// add appends change c to the response. The change is restricted to the given slots, excluding any slots whose
+// cursor position is already past c.
 func (r *feedRequest) add(c *feed.Change, within key.Slots, at feed.Position, place int) error {
 	if r.full() {
 		return errAnswerFull

@@ -37,7 +37,8 @@ func (r *feedRequest) claim(ctx context.Context) (fenced bool, _ error) {
 	return reply.Fenced, err
 }
 
-// placeGroup creates or resets the group, depending on do, at the requested start position.
+// placeGroup creates or resets the consumer group, depending on the given action. The group starts at the
+// position that the request specifies.
 func (r *feedRequest) placeGroup(ctx context.Context, do group.Action) error {
 	start, err := r.startOfFeed(ctx)
 	if err == nil {

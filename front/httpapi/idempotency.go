@@ -81,9 +81,9 @@ func (r *request) fingerprintOf(p params, body []byte) uint64 {
 // ignore the header, as earlier releases did.
 func (r *request) named() bool { return r.key != "" && release.WriteIDs.In(r.gate.ReleaseLevel()) }
 
-// writeID returns the ID for one write of the request. index is the number of preceding operations in the
-// request, and place is the number of preceding writes to the same hash key. If the result is zero, the
-// router generates an ID.
+// writeID returns the ID for one write of the request. The index argument is the number of preceding operations
+// in the request, and the place argument is the number of preceding writes to the same hash key. If the result
+// is zero, the router generates an ID.
 func (r *request) writeID(hashKey []byte, index, place int) kv.WriteID {
 	if r.named() {
 		return kv.NamedID(fmt.Sprintf("%s %d %s", unicode15.Quote(hashKey), place, r.key), r.fingerprint)

@@ -60,8 +60,8 @@ func textOrBytes(b []byte, base64 bool) (*string, *[]byte) {
 	return nil, new(append([]byte{}, b...)) // a nil slice would be encoded as null
 }
 
-// fromMembers returns the content of the text member or the base64 member, whichever is present. given is
-// false if neither is present. It is an error if both are.
+// fromMembers returns the content of the JSON member NAME or NAME_base64, whichever is present. The Boolean
+// result is false if neither is present. It is an error if both are present.
 func fromMembers(name string, text *string, bytes *[]byte) (b []byte, given bool, err error) {
 	switch {
 	case text != nil && bytes != nil:

@@ -54,8 +54,8 @@ func (r *request) awaitMemory(ctx context.Context, take func() bool) error {
 	return nil
 }
 
-// hold tries to reserve the given number of bytes without waiting, and reports whether it succeeded. spare is
-// the part of the reservation that is available for the response.
+// hold tries to reserve the given number of bytes without waiting, and reports whether it succeeded. The second
+// argument is how many of those bytes are available for the response.
 func (r *request) hold(bytes, spare int64) bool {
 	if !r.memory.TryAcquire(bytes) {
 		return false

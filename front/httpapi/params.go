@@ -97,8 +97,8 @@ func refuseEmptyFlags(query string) error {
 	return nil
 }
 
-// integer parses an integer parameter, which must be between least and most inclusive. If the parameter is
-// missing, it returns the default value absent.
+// integer parses an integer parameter, which must be in the range [least, most]. If the parameter is missing, it
+// returns the default value given as the second argument.
 func (p params) integer(name string, absent, least, most int64) (int64, error) {
 	if !p.has(name) {
 		return absent, nil

@@ -20,7 +20,7 @@ func selects(serve func(*request, context.Context, *selection) error, params ...
 	}, params...)
 }
 
-// read prepares a query run for the selection and passes it to use. The read is cancelled if the client
+// read prepares a query.Run for the selection and passes it to the callback. The read is cancelled if the client
 // disconnects, even for a POST request.
 func (r *request) read(ctx context.Context, s *selection, use func(*query.Run, *gateway.ShardReader) error) error {
 	shared := r.shared()

@@ -93,7 +93,8 @@ func (s *selection) parseLists(p params) error {
 
 var matchSuffixes = [...]string{kv.MatchPrefix: "_prefix", kv.MatchSuffix: "_suffix", kv.MatchAnywhere: "_contains"}
 
-// filter parses the prefix, suffix or substring filter for a key. on is "hash_key" or "sort_key".
+// filter parses the prefix, suffix or substring filter for a key. The argument selects the key, and is either
+// "hash_key" or "sort_key".
 func (p params) filter(on string) (f kv.Filter, err error) {
 	for match, suffix := range matchSuffixes {
 		if suffix == "" || !p.has(on+suffix) {

@@ -101,9 +101,9 @@ func sizeOf(text *string, binary *[]byte) int {
 	return 0
 }
 
-// writeList is like writeJSON, but streams the response if it is large. answer must point to a struct, and
-// list to the field of that struct that holds the items. Only numeric fields may precede that field.
-// writeList may leave the field empty.
+// writeList is like writeJSON, but streams the response if it is large. The answer argument must point to a
+// struct, and the list argument must point to the struct field that holds the items. Only numeric fields may
+// precede the list field. The list may be empty after the call.
 func writeList[T listItem](w http.ResponseWriter, status int, answer any, list *[]T) {
 	items, size := *list, 0
 	for _, item := range items {

@@ -110,8 +110,8 @@ func (t *transaction) addOperation(o *operation) {
 	t.operations = append(t.operations, o)
 }
 
-// addCondition adds all tests in j to the transaction. at is the JSON pointer to j in the request body, for
-// error reports.
+// addCondition adds all tests in j to the transaction. The second argument is the JSON pointer to j in the
+// request body, and is used in error reports.
 func (t *transaction) addCondition(j *conditionJSON, at string) error {
 	hashKey, hasHashKey, hashKeyErr := fromMembers("hash_key", j.HashKey, j.HashKeyBase64)
 	sortKey, hasSortKey, sortKeyErr := fromMembers("sort_key", j.SortKey, j.SortKeyBase64)

@@ -68,8 +68,8 @@ func (r *request) receive() ([]byte, error) {
 	}
 }
 
-// await waits until take succeeds in reserving memory. It keeps waiting if the connection closes, because a
-// client may send a write and then disconnect.
+// await retries the given function until the function succeeds in reserving memory. It keeps waiting if the
+// connection closes, because a client may send a write and then disconnect.
 func (u *upload) await(take func() bool) error { return u.awaitMemory(context.Background(), take) }
 
 func (u *upload) setDeadline(t time.Time) {
@@ -89,7 +89,7 @@ func (u *upload) grow(size int64) error {
 	return nil
 }
 
-// charge tries to reserve more bytes for the buffer, and reports whether it succeeded.
+// charge tries to reserve the given number of additional bytes for the buffer, and reports whether it succeeded.
 func (u *upload) charge(more int64) bool {
 	all := &u.uploads
 	all.mu.Lock()

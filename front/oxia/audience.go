@@ -83,8 +83,8 @@ func (s servers) target() string {
 	return s.scheme() + strings.Join(s, ",")
 }
 
-// covers reports whether a client that already has the list s does not need the list next. This is the case
-// if both have the same first server and next adds no servers.
+// covers reports whether a client that has the server list s does not need to be sent the new list. This is the
+// case if both lists start with the same server and the new list adds no servers.
 func (s servers) covers(next servers) bool {
 	return s[0] == next[0] && !slices.ContainsFunc(next, func(a string) bool { return !slices.Contains(s, a) })
 }

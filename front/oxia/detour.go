@@ -45,9 +45,9 @@ type detour struct {
 	avoid string   // address of the follower that failed most recently
 }
 
-// apply replaces this server with a follower in every entry of the assignment where this server is the
-// client's only address. If no follower is available, the assignment is unchanged. One follower is enough for
-// all partitions, because any server can forward any call.
+// apply redirects the client through a follower. In every entry of the assignment that lists only this server,
+// it substitutes the follower's address. If no follower is available, the assignment is unchanged. One follower
+// is enough for all partitions, because any server can forward any call.
 func (d *detour) apply(ctx context.Context, n namespace, a *assignment) {
 	var here []int
 	for i, list := range a.servers {

@@ -16,7 +16,7 @@ const generationShift = 16 + 31
 
 func (s shardID) generation() int32 { return int32(s >> generationShift) }
 
-// in returns s with the given generation. The generation bits of s must be zero.
+// The "in" method returns s with its generation set to the given value. The generation bits of s must be zero.
 func (s shardID) in(generation int32) shardID { return s | shardID(generation)<<generationShift }
 
 // sibling returns the shard ID of another partition in the same table and generation.

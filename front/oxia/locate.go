@@ -54,8 +54,8 @@ func (p parts) ofPython(k string) *reader { return p.at(uint32(xxhash.Sum64Strin
 
 func (p parts) at(hash uint32) *reader { return p[key.PartitionAt(uint16(hash>>16), int32(len(p)))] }
 
-// each calls do for all partitions concurrently, and returns the first error. Each call gets a separate
-// reader that has no memory reservation, so do must not retain record values.
+// each calls the given function for all partitions concurrently, and returns the first error. Each call gets a
+// separate reader that has no memory reservation, so the function must not retain record values.
 func (p parts) each(do func(i int, r *reader) error) error {
 	var group errgroup.Group
 	group.SetLimit(maxFanOut)
@@ -108,9 +108,9 @@ func (p parts) locate(k string) (location, error) {
 	}
 }
 
-// mayBeRolledBack reports whether the current record at a location may still be rolled back. This is possible
-// if it supersedes another record and is so new that its writer may not have checked for duplicates yet; see
-// confirm.
+// mayBeRolledBack reports whether the current record at a location may still be rolled back. This is possible if
+// the record supersedes another record, and was created so recently that its writer may not have checked for
+// duplicates yet; see parts.confirm.
 func (p parts) mayBeRolledBack(at location) bool {
 	return at.superseded != nil && at.current.version.CreatedTimestamp+uint64(settleTime.Milliseconds()) > p[0].clock.UnixMS(time.Now())
 }
@@ -191,8 +191,9 @@ func (p parts) nearest(g *wire.GetRequest) (*wire.GetResponse, error) {
 	return found, nil
 }
 
-// wantsLargest reports whether the larger of the results a and b is the better match for g. If both records
-// have exactly the requested secondary key, the first one wins; see reader.getByIndex.
+// wantsLargest reports whether the result with the larger key, out of a and b, is the better match for request
+// g. If both records have exactly the requested secondary key, the record that sorts first is preferred; see
+// reader.getByIndex.
 func wantsLargest(g *wire.GetRequest, a, b *wire.GetResponse) bool {
 	matches := g.SecondaryIndexName != nil && a.GetSecondaryIndexKey() == g.Key && b.GetSecondaryIndexKey() == g.Key
 	return g.ComparisonType == wire.KeyComparisonType_LOWER || g.ComparisonType == wire.KeyComparisonType_FLOOR && !matches

@@ -96,10 +96,10 @@ func (p parts) put(put *wire.PutRequest) (out *wire.PutResponse, err error) {
 	return nil, r.refusal(r.ctx, r.shard, kv.ErrBusy)
 }
 
-// tryPut makes one attempt at a put, and returns nil, nil on a conflict. It overwrites the record in
-// whichever partition holds it, or creates it in partition own. It must never create a record in any other
-// partition, even if the record was just deleted there: a client that did not find the record would create a
-// duplicate in own.
+// tryPut makes one attempt at a put, and returns nil, nil on a conflict. It overwrites an existing record in
+// whichever partition stores it. A new record is always created in the partition given by the "own" argument,
+// even if the key was just deleted from another partition. Otherwise a client that did not find the record could
+// create a duplicate in the "own" partition.
 func (p parts) tryPut(put *wire.PutRequest, own *reader) (*wire.PutResponse, error) {
 	at, err := p.locateForWrite(put.Key, put.ExpectedVersionId)
 	if err != nil {
@@ -127,9 +127,9 @@ func (p parts) tryPut(put *wire.PutRequest, own *reader) (*wire.PutResponse, err
 	return out, nil
 }
 
-// tryAppend makes one attempt to write the next key of a sequence to partition own. An Oxia shard has only
-// one sequence per name, so the new key must follow the highest key in any partition. Calling endTurn lets
-// other puts to the same sequence start.
+// tryAppend makes one attempt to write the next key of a sequence to the given partition. An Oxia shard has only
+// one sequence per name, so the new key must follow the highest key across all partitions. The endTurn callback
+// allows other puts to the same sequence to start.
 func (p parts) tryAppend(put *wire.PutRequest, own *reader, endTurn func()) (*wire.PutResponse, error) {
 	ends, err := p.sequenceEnds(put.Key)
 	if err != nil {
@@ -163,10 +163,10 @@ func (p parts) tryAppend(put *wire.PutRequest, own *reader, endTurn func()) (*wi
 	return p.confirm(own, *out.Key, out)
 }
 
-// confirm checks that no other partition has created key k concurrently with a put that created it in own. If
-// there is no duplicate, it returns out, the response to that put. Otherwise it deletes the new record and
-// returns nil. Each writer checks for a duplicate after its own write, so at least one of two concurrent
-// writers sees the other.
+// confirm is called after a put has created key k in the given partition. It checks that no other partition has
+// created k concurrently. If there is no duplicate, confirm returns the put's response unchanged. Otherwise it
+// deletes the new record and returns nil. Each writer checks for a duplicate after its own write, so at least
+// one of two concurrent writers sees the other.
 func (p parts) confirm(own *reader, k string, out *wire.PutResponse) (*wire.PutResponse, error) {
 	others := slices.DeleteFunc(slices.Clone(p), func(r *reader) bool { return r == own })
 	rivals, err := others.instances(k)

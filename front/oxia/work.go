@@ -25,8 +25,8 @@ type work struct {
 
 type workKey struct{}
 
-// withWork returns a context whose requests all belong to one work. If ctx already has a work, it is returned
-// unchanged.
+// withWork returns a context whose requests are all counted as one client call; see the work type. If ctx
+// already belongs to a client call, withWork returns ctx.
 func withWork(ctx context.Context, freeReads bool) context.Context {
 	if workOf(ctx) != nil {
 		return ctx

@@ -45,10 +45,10 @@ func (d *departure) note(req *rpc.Request, now time.Time) {
 	}
 }
 
-// triggerRouteRefresh handles a request that was rejected because leadership has moved. If the client is due for a
-// route refresh, triggerRouteRefresh replies with the error that triggers one, and returns true. A scan is interrupted
-// in this way only if the server is stopping. The scan keeps its position, so the client can retry the
-// request.
+// triggerRouteRefresh handles a request that was rejected because leadership has moved. If it is time for the
+// client to refresh its routes, triggerRouteRefresh replies with the error that makes the client do so, and
+// returns true. A scan is interrupted in this way only if the server is stopping. The scan keeps its position,
+// so the client can retry the request.
 func (c *recordRequest) triggerRouteRefresh(refusal error) bool {
 	d := &c.records.departure
 	if !keepsRoutes(c.Request) || c.kind.wide && !d.leaving.Load() {

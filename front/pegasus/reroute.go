@@ -17,8 +17,8 @@ func (c *recordRequest) reroute(refusal error) bool {
 	return c.placeUnhashed(refusal) || c.triggerRouteRefresh(refusal) || c.relayScan(refusal) || c.followLeader(refusal)
 }
 
-// readOn is like reroute, but for a read that the shard executed and cannot answer on its own. In these cases
-// rows contains no records.
+// readOn is like reroute, but handles a read that the shard executed and that needs data from other shards or
+// servers. The rows argument is the shard's result, which contains no records in such cases.
 func (c *recordRequest) readOn(rows *kv.Rows) bool {
 	switch {
 	case rows.Status == kv.NotFound && c.kind.op == load.Scan:

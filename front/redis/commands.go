@@ -5,8 +5,8 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// command describes a Redis command that Arion supports. It is implemented by plan, by serve, or by compose
-// with an optional plan.
+// command describes a Redis command that Arion supports. Its implementation is in one of the function fields
+// "plan", "serve" and "compose". A command that sets "compose" may also set "plan".
 type command struct {
 	name  string // in lower case
 	arity int    // argument count, including the name; a negative value -n means at least n

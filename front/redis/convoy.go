@@ -55,8 +55,9 @@ func (cs *convoys) transact(s *session, t *kv.Transaction) ([]kv.PartResult, err
 	return p.results, p.err
 }
 
-// runInConvoy queues p and blocks until p has an outcome. If p reaches the front of the queue, it builds a
-// convoy from the waiting transactions and executes it with run.
+// runInConvoy queues transaction p and blocks until p has an outcome. If p reaches the front of the queue,
+// runInConvoy merges the waiting transactions into a convoy, and passes the convoy to the given function for
+// execution.
 func (cs *convoys) runInConvoy(class string, p *convoyMember, run func(*convoy) ([]kv.PartResult, error)) {
 	err := cs.serve(p, queueNames(class, p.parts), func(q *queue[*convoyMember]) int {
 		if time.Now().After(p.deadline) {

@@ -42,8 +42,9 @@ func onlyFields(args [][]byte) (names [][]byte, err string) {
 	return args[4:], ""
 }
 
-// cutFields parses a count from the start of args, followed by that many groups of size arguments. It returns
-// the groups and the remaining arguments. errCount is the error reply to use if the count is not positive.
+// cutFields parses a field count from the start of args, followed by that many fields. The size parameter is the
+// number of arguments per field. It returns the fields' arguments and the remaining arguments. If the count is
+// not positive, it returns errCount as the error reply.
 func cutFields(args [][]byte, size int, errCount string) (fields, rest [][]byte, err string) {
 	var n int64
 	if len(args) > 0 {
@@ -143,9 +144,9 @@ var (
 	hSetExOptions = map[string]object.Flags{"keepttl": object.KeepExpiry, "fnx": object.IfAbsent, "fxx": object.IfPresent}
 )
 
-// parse parses the FIELDS clause, in which each field has size arguments, the expiry options, and the flag
-// options in table. untimed is the name of the flag that cannot be combined with an expiry, for use in an
-// error message.
+// parse parses the FIELDS clause, the expiry options, and the flag options that the table map lists. The size
+// parameter is the number of arguments per field. The last parameter names the flag that cannot be combined with
+// an expiry, and is used in an error message.
 func (o *fieldOptions) parse(q *request, args [][]byte, size int, table map[string]object.Flags, untimed string) (err string) {
 	for err == "" && len(args) > 0 {
 		flag, known := option(table, args[0])

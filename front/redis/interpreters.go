@@ -26,8 +26,8 @@ func (in *interpreters) init() {
 	})
 }
 
-// run waits for a free interpreter for the table, and then calls scripts. If scripts has not started by the
-// deadline, run returns false and guarantees that it will never be called.
+// run waits for a free interpreter for the table, and then calls the given function. If the function has not
+// started by the deadline, run returns false and guarantees that the function will never be called.
 func (in *interpreters) run(table int32, deadline time.Time, scripts func()) bool {
 	var claimed atomic.Bool
 	var relay panics.Relay

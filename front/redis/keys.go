@@ -61,8 +61,8 @@ func (q *request) answerMany(w *resp.Writer) {
 	}
 }
 
-// partly returns the error reply for a multi-key command. If a write was applied to some keys, it wraps
-// failure in a PARTIAL error.
+// partly returns the error reply for a failed multi-key command. If the command is a write that was applied to
+// some keys, the given error is wrapped in a PARTIAL error.
 func (q *request) partly(failure string, done, unknown int64) string {
 	if !q.op.Write() || done == 0 {
 		return failure
@@ -112,8 +112,8 @@ func planTTL(unit timeUnit) planner {
 	})
 }
 
-// fromMS converts an expiry from milliseconds to the unit, after adding the offset rounding. Negative values,
-// which mean no expiry or no key, are returned unchanged.
+// fromMS converts an expiry from milliseconds to the unit u. The second argument is added before the division,
+// to control rounding. Negative values, which mean no expiry or no key, are returned unchanged.
 func (u timeUnit) fromMS(ms, rounding int64) int64 {
 	if ms < 0 {
 		return ms

@@ -53,8 +53,8 @@ func newLink(nc net.Conn, spinners *socket.Spinners, m *memory) *link {
 
 func (l *link) Read(b []byte) (int, error) { return l.receive(b, false) }
 
-// receive is like Read. soon is a hint that the client will probably send more data immediately; see
-// socket.Spinner.
+// receive is like Read. The Boolean argument is a hint that the client will probably send more data immediately;
+// see socket.Spinner.
 func (l *link) receive(b []byte, soon bool) (int, error) {
 	l.mu.Lock()
 	for l.draining && len(l.backlog) == 0 {

@@ -280,9 +280,9 @@ func readsValues(q *request) bool {
 	return q.op == swaps
 }
 
-// purposeOnOneKey returns the purpose of a single-key transaction that replaces a kv.Edit. Such a transaction
-// locks its key if its results are large, so it normally joins a convoy. It runs alone if a throttle or a
-// quota has to count it individually.
+// purposeOnOneKey selects the contention handling for a single-key transaction that is used instead of a
+// kv.Edit. Such a transaction locks its key if its results are large, so it is normally merged with other
+// transactions on that key; see convoys. It runs alone if a throttle or a quota has to count it individually.
 func (s *session) purposeOnOneKey() purpose {
 	if s.limited() {
 		return alone

@@ -121,8 +121,8 @@ func (b *batch) mayShare(q *request) bool {
 		b.s.guard.Meter(b.s.who) == nil
 }
 
-// worthSharing reports whether the pipeline should be attempted as a transaction. A transaction across shards
-// needs as many round trips as two separate writes.
+// worthSharing reports whether the pipeline should be attempted as a single transaction. Two writes to different
+// shards do not qualify, because a transaction across shards needs as many round trips as two separate writes.
 func (b *batch) worthSharing() bool {
 	p := &b.pipeline
 	switch {
@@ -199,8 +199,8 @@ func cutAtCounters(requests []*request) (pieces [][]*request) {
 	return append(pieces, requests[from:])
 }
 
-// share runs requests as one transaction and writes their replies. If it returns an error, none of the
-// requests has been applied or answered.
+// share runs the requests as one transaction and writes their replies. If it returns an error, no request has
+// been applied and no reply has been written.
 func (b *batch) share(requests []*request, p purpose) error {
 	for _, q := range requests {
 		b.add(q)
@@ -248,8 +248,9 @@ func (b *batch) runOneByOne(requests []*request) {
 	b.finishUnits()
 }
 
-// placeWithoutStoring is like place, but runs a write that returns a value as a transaction. If the value is
-// small, this still needs only one log entry. If it is large, the transaction avoids storing it for retries.
+// placeWithoutStoring is like batch.place, but uses a transaction for a write command that returns a value. An
+// ordinary write would store the returned value in case of a retry. A transaction avoids storing a large value,
+// and still needs only one log entry for a small value.
 func (b *batch) placeWithoutStoring(q *request) {
 	if q.writes() && readsValues(q) && b.s.mayLockFor(q.ops) {
 		b.finishUnits()

@@ -27,12 +27,12 @@ type queue[T any] struct {
 	turns []chan bool
 }
 
-// serve adds member to a queue that has any of the given names, or to a new queue, and blocks until the
-// member's work is done. If the member reaches the front of the queue, serve calls lead, which returns the
-// number of members whose work it has completed.
+// serve adds a member to a queue that has any of the given names, or to a new queue, and blocks until the
+// member's work is done. If the member reaches the front of the queue, serve calls the given function, which
+// performs the work of one or more members and returns their number.
 //
-// serve returns an error if another member's lead function panicked. It is then unknown whether this member's
-// work was done.
+// serve returns an error if another member's function panicked. It is then unknown whether this member's work
+// was done.
 func (qs *queues[T]) serve(member T, names []queueName, lead func(*queue[T]) (done int)) error {
 	q, turn := qs.join(member, names)
 	first, open := <-turn
@@ -103,7 +103,8 @@ func (q *queue[T]) renameLocked(names []queueName) {
 	q.names = names
 }
 
-// release removes the first done members, whose work is complete, and wakes the next member.
+// release removes the given number of members from the front of the queue, because their work is complete, and
+// wakes the next member.
 func (q *queue[T]) release(done int) {
 	q.all.mu.Lock()
 	defer q.all.mu.Unlock()

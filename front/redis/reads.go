@@ -58,9 +58,10 @@ func (b *batch) finishReads() {
 	b.reads = emptied(b.reads)
 }
 
-// readRound sends requests concurrently, and replies to the longest prefix that is known to be in order. A
-// read may fail only because of the other reads, for example by running out of memory. Its error is therefore
-// returned to the client only after it has been retried alone.
+// readRound sends the reads concurrently, and replies to the longest prefix whose results are known to be
+// consistent with running the reads in order. Concurrency alone can make a read fail, for example if the reads
+// together run out of memory. An error is therefore returned to the client only after the failed read has been
+// retried alone.
 func (b *batch) readRound(requests []*request) (answered int, failed bool) {
 	defer b.clear()
 	for _, q := range requests[len(b.units):] {

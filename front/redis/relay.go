@@ -158,8 +158,8 @@ func ridersOf(group []*waitingJob) (riders kv.Riders) {
 	return riders
 }
 
-// withdraw returns all relayed scripts in group to their senders, because it is not known which of them
-// caused errWithdrawn.
+// withdraw marks every relayed script in the group as cancelled, so that it is handed back to the server that
+// relayed it. All of them are marked because errWithdrawn does not identify the script that was cancelled.
 func withdraw(group []*waitingJob) {
 	for _, j := range group {
 		j.s.withdrawn = !j.s.relayed.IsZero()

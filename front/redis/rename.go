@@ -113,8 +113,8 @@ func (c *command) composes(args [][]byte) bool {
 const errStringAndFields replyError = "ERR the key has both a string value and hash fields, so it was written by " +
 	"a non-Redis client"
 
-// copyTo overwrites the key in view to with the contents of v, including all expiry times. The key in v must
-// exist.
+// copyTo overwrites the key of the destination view with the contents of v, including all expiry times. The key
+// of v must exist.
 func (v *view) copyTo(to *view) error {
 	var records []namedRecord
 	if v.remote != nil {

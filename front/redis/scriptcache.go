@@ -114,8 +114,8 @@ func (c *scriptCache) compiled(digest string) *script.Script {
 	return cmp.Or(c.loaded.get(digest), c.evaluated.get(digest), c.relayed.get(digest))
 }
 
-// add compiles source, unless it is already cached, and stores the script in to, which must be one of c's
-// caches.
+// add compiles source, unless it is already cached, and stores the script in the given cache, which must belong
+// to c.
 func (c *scriptCache) add(to *scriptGenerations, source []byte) (*script.Script, error) {
 	s, err := c.compile(source)
 	if err != nil {
@@ -149,8 +149,8 @@ func (c *scriptCache) find(ctx context.Context, digest string) *script.Script {
 	return nil
 }
 
-// addFetched compiles a source that was fetched from another server. It caches the script, unless a flush has
-// happened since askedAfter.
+// addFetched compiles a script's source that was fetched from another server. It caches the script only if
+// askedAfter is still the most recent flush.
 func (c *scriptCache) addFetched(source []byte, askedAfter scriptFlush) *script.Script {
 	s, err := c.compile(source)
 	if err != nil {

@@ -174,7 +174,8 @@ func (e *eval) allows(args [][]byte) []byte {
 }
 
 // scriptRefusal writes an audit log entry and returns the error reply for a user who is not allowed to run
-// scripts. where describes the denied tables, and tables is the argument for the suggested grant command.
+// scripts. The first argument describes the tables on which the right is missing. The second is the table
+// pattern for the grant command that the reply suggests.
 func (s *session) scriptRefusal(where, tables string) string {
 	s.guard.Audit(s.who, auth.Event{Remote: s.peer, Call: "script on " + where, Err: acl.ErrRefused})
 	return fmt.Sprintf("NOPERM the user %[1]s lacks the right %[2]v on %[3]s; to grant it, run `role set scripts "+

@@ -216,9 +216,9 @@ func (s *session) flushIfLong() {
 	}
 }
 
-// flushIfSlow sends a pipeline's buffered replies at intervals of flushAfter. At that point it also ends the
-// session if the server is stopping. since is the start of the current interval, or zero on the first call;
-// the result is the value for the next call.
+// flushIfSlow sends a pipeline's buffered replies once every flushAfter. After each such flush, it ends the
+// session if the server is stopping. The argument is the start of the current interval, or zero on the first
+// call. The result is the argument for the next call.
 func (s *session) flushIfSlow(since time.Time) time.Time {
 	now := s.front.o.Now()
 	switch {

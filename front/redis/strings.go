@@ -187,7 +187,7 @@ func planGetRange(q *request, args [][]byte) string {
 	return ""
 }
 
-// substring returns the bytes of s from first to last, inclusive. Negative offsets count from the end.
+// substring returns the bytes of s between the two offsets, inclusive. Negative offsets count from the end.
 func substring(s []byte, first, last int64) []byte {
 	if first < 0 && last < 0 && first > last {
 		return nil

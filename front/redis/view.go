@@ -31,8 +31,9 @@ type namedRecord struct {
 	object.Record
 }
 
-// maxViewWork is the limit for view.work, both for one job and for all jobs in a group together. It keeps the
-// replay at the leader within object.MaxWork and object.MaxResults.
+// maxViewWork is the limit for view.work. It applies both to each job and to the total of all jobs that are
+// committed together. It ensures that the leader stays within object.MaxWork and object.MaxResults when it
+// applies the views' recorded operations.
 const maxViewWork = 16 << 20
 
 var errViewWork = limitError(fmt.Sprintf("the command writes or deletes more than %d MB", maxViewWork>>20))

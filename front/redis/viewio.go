@@ -58,8 +58,8 @@ func (s *session) callKey(op load.Op, stage gate.Stage, key, ops []byte) (object
 	return results, failureIn(results, op.Write())
 }
 
-// failureIn returns the error for the first failure in results, or nil. The first result must come from a
-// guard or a fingerprint operation. wrote reports whether the operations were writes.
+// failureIn returns the error for the first failed operation in the results, or nil. The first result must come
+// from a guard or a fingerprint operation. The Boolean argument is true if the operations were writes.
 func failureIn(results object.Results, wrote bool) error {
 	switch fault := results.Next().Fault; fault {
 	case object.None:
@@ -127,8 +127,8 @@ var (
 	readOps = object.AppendOp(slices.Concat(fingerprintOp, headOps), object.AllFields, 0, 0)
 )
 
-// takeHead consumes the results of headOps and sets the view's current time. str is nil if the key has no
-// string value.
+// takeHead consumes the results of headOps and sets the view's current time. It returns the key's expiry time
+// and its string value. The latter is nil if the key has no string value.
 func (s *session) takeHead(v *view, results *object.Results) (keyMS uint64, str *object.Record) {
 	v.env.NowMS = uint64(s.batch.nowMS())
 	if atMS, leftMS := results.Next().Int, results.Next().Int; atMS > 0 {
@@ -176,7 +176,7 @@ func (s *session) copyKey(stage gate.Stage, v *view) (object.Source, error) {
 	return copied, s.addFields(v, copied, fields.fields(fields.Int, 0), keyMS)
 }
 
-// addFields reads the expiry times of fields, and adds the fields to copied.
+// addFields reads the expiry times of the given hash fields, and adds the fields to the local copy of the key.
 func (s *session) addFields(v *view, copied *object.Copy, fields [][2][]byte, keyMS uint64) error {
 	results, err := s.callKey(reads, gate.Further, v.key, expiriesOp(object.AppendOp(nil, object.Guard, 0, v.fingerprint), fields))
 	if err != nil {

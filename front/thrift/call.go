@@ -129,8 +129,8 @@ type operation struct {
 	id    kv.WriteID
 }
 
-// do runs operation o at the shard's leader and passes the result to use. The result is valid only until use
-// returns.
+// do runs operation o at the shard's leader and passes the result to the callback. The result is valid only
+// until the callback returns.
 func (c *call) do(o operation, use func(*route.Result) error) error {
 	routed := routerCalls.Get().(*route.Call)
 	routed.Op, routed.Key = o.op, o.key

@@ -75,7 +75,7 @@ func checkNotEmpty[T any](name string, value []T) error {
 	return nil
 }
 
-// checkRange returns an error if an optional number is set and is not between 1 and most, inclusive.
+// checkRange returns an error if an optional number is set and is outside the range [1, most].
 func checkRange[T int32 | int64](name string, value *T, most T) error {
 	if value != nil && (*value < 1 || *value > most) {
 		return gateway.Invalid.Because("%s must be from 1 to %d, not %d", name, most, *value)

@@ -99,7 +99,8 @@ func (m *memory) reserveOrAwaitTurn(bytes int) {
 	}
 }
 
-// await waits until it can reserve more bytes. Only the connection's oldest call may use it.
+// await waits until it can reserve the given number of additional bytes. It may be called only for the
+// connection's oldest call.
 func (m *memory) await(ctx context.Context, more int64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -114,8 +115,8 @@ func (m *memory) await(ctx context.Context, more int64) error {
 	}
 }
 
-// growLocked tries to reserve more bytes while leaving at least keepFree bytes of the budget free. A negative
-// keepFree allows the budget to be exceeded by that amount.
+// growLocked tries to reserve the given number of additional bytes while leaving at least keepFree bytes of the
+// budget free. A negative keepFree allows the budget to be exceeded by that amount.
 func (m *memory) growLocked(more, keepFree int64) bool {
 	if !m.session.budget.TryAcquire(keepFree, more, !m.stranger) {
 		return false

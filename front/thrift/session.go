@@ -135,8 +135,8 @@ func (s *session) receive() bool {
 	return inStep
 }
 
-// submit queues a call. If no other call is expected to follow (alone) and the connection is idle, the call
-// runs on the current goroutine, which saves a context switch.
+// submit queues a call. The Boolean argument is true if no other call is expected to follow. In that case, if
+// the connection is idle, the call runs on the current goroutine, which saves a context switch.
 func (s *session) submit(c *call, alone bool) {
 	s.mu.Lock()
 	for len(s.queue) >= maxQueued {

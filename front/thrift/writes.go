@@ -166,8 +166,8 @@ func checkNoTTL(o *store.WriteOptions) error {
 
 func (c *call) storedKey(sortKey []byte) []byte { return key.AppendStored(nil, c.hashKey, sortKey) }
 
-// write executes w and passes the result to use. If the call has a request ID, that ID is scoped to the
-// record with sortKey, or to the whole hash key if no sort key is given.
+// write executes w and passes the result to the callback. If the call has a request ID, the ID is scoped to the
+// record with the given sort key, or to the whole hash key if no sort key is given.
 func (c *call) write(
 	op load.Op, w kv.Write, o *store.WriteOptions, use func(*route.Result) error, sortKey ...[]byte,
 ) error {

@@ -68,8 +68,8 @@ func (c *checker) require(at span, typ *typeVar, what string) {
 	c.required = append(c.required, requirement{at, typ, what})
 }
 
-// prefer registers a default: when inference ends, typ is unified with preferred if the two are still
-// compatible. rank determines the order in which defaults are applied.
+// prefer registers a default type for typ. When inference ends, typ is unified with the preferred type if the
+// two are still compatible. Defaults are applied in order of rank.
 func (c *checker) prefer(rank int, typ, preferred *typeVar) {
 	c.defaults[rank] = append(c.defaults[rank], func() {
 		if typ.types()&preferred.types() != 0 {

@@ -107,11 +107,12 @@ func (p *path) apply(root form, module int, operation form) form {
 	return callOn(root, typeOf(p), module, operation)
 }
 
-// wrap wraps operation in the path steps that lead to the nested value it applies to.
+// wrap makes an operation apply to a nested value, by enclosing the operation in the path steps that lead to the
+// value.
 //
-// A step creates a missing child only if its kind has order bits set, but those bits describe the parent
-// container that the step descends into. An order suffix therefore sets bits on two steps: its own step and
-// the next one.
+// In the encoding, a step's order bits have two meanings. They describe the ordering of the parent container,
+// and if any are set, the step creates its child when the child is missing. An order suffix therefore sets bits
+// on two steps: the step that has the suffix, and the next step.
 func (p *path) wrap(operation form) form {
 	if p.wrapped == 0 {
 		return operation

@@ -190,8 +190,8 @@ func (l *lexer) number() tokenKind {
 	return kind
 }
 
-// delimited advances past a quoted literal, whose first byte is also its closing delimiter. A backslash
-// escapes the next byte. what names the literal in error messages.
+// delimited advances past a quoted literal, whose first byte is also its closing delimiter. A backslash escapes
+// the next byte. The argument names the kind of literal in error messages.
 func (l *lexer) delimited(what string) {
 	from, delimiter := l.offset, l.peek(0)
 	escaped := false

@@ -78,7 +78,8 @@ func bitsChange(number int, params []parameter, flags ...string) *method {
 	return m
 }
 
-// bitField returns the parameters of a method that operates on a range of bits: offset, size and then more.
+// bitField returns the parameters of a method that operates on a range of bits: offset and size, followed by the
+// given parameters.
 func bitField(more ...parameter) []parameter {
 	return append(takes(intArg("offset"), intArg("size")), more...)
 }

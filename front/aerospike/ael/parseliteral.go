@@ -16,8 +16,8 @@ func (p *parser) literal() node {
 	return p.finish(&literal{constant: p.constant(0, "an operand")}, from)
 }
 
-// constant parses a literal that is nested inside depth lists and maps. what describes the expected input in
-// error messages.
+// constant parses a literal. The depth is the number of lists and maps that enclose it. The string argument
+// describes the expected input in error messages.
 func (p *parser) constant(depth int, what string) constant {
 	t := p.token
 	switch {

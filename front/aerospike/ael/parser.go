@@ -95,9 +95,9 @@ func (p *parser) count(at span) {
 	}
 }
 
-// finish sets the span and height of node n, which starts at offset from and ends with the last token
-// consumed. below lists its children. The height limit is enforced here because left-associative operators
-// and chained calls deepen the tree without any recursion in the parser.
+// finish sets the span and height of node n. The span runs from the given offset to the end of the last token
+// consumed. The variadic arguments are the node's children. The height limit is enforced here because
+// left-associative operators and chained calls deepen the tree without any recursion in the parser.
 func (p *parser) finish(n node, from int, below ...node) node {
 	info := n.info()
 	info.span = span{from, p.end}
@@ -124,7 +124,7 @@ func (p *parser) nested() {
 	}
 }
 
-// binary parses an expression whose binary operators all have a precedence of least or higher.
+// binary parses an expression whose binary operators all have at least the given precedence.
 func (p *parser) binary(least int) node {
 	p.nested()
 	from := p.token.from

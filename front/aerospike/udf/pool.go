@@ -6,11 +6,11 @@ import (
 	"github.com/arionkv/arion/internal/lua"
 )
 
-// Pool keeps interpreters between the calls of one batch or job, because opening one costs far more than a short
-// function. Each call still finds its interpreter as if it were new, and runs the module again. The memory of all
-// pools is bounded; see lua.OpenReusable.
+// Pool caches Lua interpreters between the calls of one batch or job, because creating an interpreter costs far
+// more than running a short function. Each call still gets an interpreter in its initial state, and runs the
+// module again. The total memory of all pools is bounded; see lua.OpenReusable.
 //
-// The zero value is ready for concurrent use. A nil Pool keeps nothing.
+// The zero value is ready to use, and is safe for concurrent use. A nil Pool caches nothing.
 type Pool struct {
 	mu   sync.Mutex
 	idle []*lua.State

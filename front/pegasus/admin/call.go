@@ -109,9 +109,9 @@ func (s *front) accept(m *method, req *rpc.Request) {
 	}
 }
 
-// answer returns the leader's reply to q. If the leader does not answer a routing query within routeTimeout,
-// the query is answered from local state if possible (see localRoutes). Otherwise it keeps waiting for the
-// leader.
+// answer returns the meta leader's reply to q. If q is a routing query and the leader does not reply within
+// routeTimeout, this server replies from its local state if possible (see localRoutes). If that is not possible,
+// it asks the leader again.
 func (s *front) answer(ctx context.Context, m *method, q frame.Message) reply {
 	if query, ok := q.(*admin.QueryCfgRequest); ok {
 		early, cancel := context.WithTimeout(ctx, routeTimeout)

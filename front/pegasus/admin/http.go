@@ -31,9 +31,9 @@ func (s *front) registerPages(h *obs.HTTP) {
 // row is one row of a tabular response, keyed by column name.
 type row map[string]string
 
-// page returns an HTTP handler that runs body on the meta leader, after a read barrier. Followers redirect to
-// the leader. body returns a value to send as JSON, an HTTP status and an error message. If the message is
-// not empty, it is sent instead of the value.
+// page returns an HTTP handler that runs the given function on the meta leader, after a read barrier. Followers
+// redirect to the leader. The function returns a value to send as JSON, an HTTP status and an error message. If
+// the message is not empty, it is sent instead of the value.
 func (s *front) page(body func(state *catalog.State, r *http.Request) (any, int, string)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), dispatch.ReadTimeout)

@@ -23,10 +23,10 @@ import (
 // maxPost is the maximum size of a POST body, which contains only a few names and numbers.
 const maxPost = 64 << 10
 
-// post returns an HTTP handler for a request that makes a change. It decodes a JSON object from the body and
-// passes it to do, which returns the hint to send on success. A rejected request gets status 200, with the
-// error code in the body. A follower redirects to the leader. After status 503, the change may or may not
-// have been committed.
+// post returns an HTTP handler for a request that makes a change. The handler decodes a JSON object from the
+// body and passes it to the given function, which returns the hint message to send on success. A rejected
+// request gets status 200, with the error code in the body. A follower redirects to the leader. After status
+// 503, the change may or may not have been committed.
 func (s *front) post(do func(context.Context, *catalog.State, map[string]any) (string, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodPost {

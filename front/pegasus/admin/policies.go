@@ -26,8 +26,8 @@ const leastPolicy = 86400
 // backup.create allows shorter intervals.
 func validInterval(seconds int64) bool { return seconds >= leastPolicy && seconds <= api.MostEvery }
 
-// startOf returns the first time at or after now whose time of day is text, given as "hh:mm" in now's time
-// zone. Hour 24 means now.
+// startOf parses a time of day in the format "hh:mm", and returns its next occurrence at or after the given
+// current time, in the same time zone. If the hour is 24, it returns the current time.
 func startOf(text string, now time.Time) (time.Time, error) {
 	var hour, minute int
 	if n, err := fmt.Sscanf(text, "%d:%d", &hour, &minute); n != 2 || err != nil || hour < 0 || hour > 24 || minute < 0 || minute > 59 {

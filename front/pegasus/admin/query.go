@@ -74,8 +74,8 @@ func (s *front) config(state *catalog.State, t *catalog.Table, q *admin.QueryCfg
 	return r
 }
 
-// wanted returns the valid partition indexes in asked, without duplicates. If none is valid, it returns all
-// indexes from 0 to count-1.
+// wanted returns the requested partition indexes, without duplicates and invalid indexes. If no valid index was
+// requested, it returns all indexes from 0 to count-1.
 func wanted(asked []int32, count int32) []int32 {
 	seen := make(map[int32]bool, min(len(asked), int(count)))
 	var out []int32
