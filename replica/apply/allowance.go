@@ -12,9 +12,9 @@ import (
 // allowance), and the sender continues with another update. These calculations determine what is stored, and
 // must never change.
 
-// sharedAllowance limits how many requests share a log entry: once the entry has used 1/sharedAllowance of
-// its byte allowance, it starts no more requests. Each request that does start gets a full allowance, so that
-// other requests in the entry cannot make it non-atomic.
+// sharedAllowance limits how many requests share a log entry. Once the requests in an entry have used
+// 1/sharedAllowance of the byte allowance, apply starts no more requests in that entry. Each request that does
+// start gets a full allowance of its own, so its atomicity does not depend on the other requests in the entry.
 const sharedAllowance = 8
 
 // rowBytes returns the cost, in bytes, of writing or deleting all rows of the ordered record with key k.
@@ -35,8 +35,8 @@ func (o *op) hasEnoughRequests() bool {
 	return o.has(release.Allowances) && o.spent > o.allowance/sharedAllowance
 }
 
-// reserve charges the rowBytes of one record to the request's byte allowance. It returns false if they would
-// exceed the allowance. The first record of a request is always accepted.
+// reserve charges the cost of one record, as computed by rowBytes, to the request's byte allowance. It returns
+// false if the cost would exceed the allowance. The first record of a request is always accepted.
 func (u *update) reserve(bytes int) bool {
 	bytes *= u.copies()
 	if u.spent == u.spentByOthers {

@@ -83,9 +83,9 @@ func (o *op) change(c *change) {
 	o.putRow(c.key, c.value, c.header)
 }
 
-// remember makes a local change win over older writes from other clusters, even if the change leaves no live
-// record. For example, it turns a delete into a tombstone. It returns false for a delete of a record that
-// does not exist; such a delete is not sent to other clusters either.
+// remember adjusts a local change so that it wins over older writes from other clusters, even if the change
+// leaves no live record. For example, a delete becomes a tombstone. remember returns false if c deletes a record
+// that does not exist. Such a delete is not sent to other clusters.
 func (o *op) remember(c *change) bool {
 	if !c.removes {
 		if c.header.Expire > 0 && c.header.Exact.LastMS() == 0 {

@@ -26,8 +26,9 @@ const (
 // oldBytes counts the bytes of old values recorded for the current log entry and for the current write.
 type oldBytes struct{ entry, write int }
 
-// hasEnoughOldValues reports whether w must be postponed because the log entry has exceeded entryOldBytes.
-// Pages of writes from another cluster are never postponed, because they must stay in order.
+// hasEnoughOldValues reports whether the current log entry has already added more than entryOldBytes of old
+// values to the change feed, in which case w must wait for a later entry. It always returns false for a page of
+// writes from another cluster, because those pages must stay in order.
 func (o *op) hasEnoughOldValues(w kv.Write) bool {
 	_, ordered := w.(*kv.Duplicate)
 	return o.old.entry > entryOldBytes && !ordered
@@ -84,9 +85,10 @@ func (o *op) foundExpired(c *change, before *found) bool {
 	return c.cause == local && before.Exact.Over(o.judgedMS) && o.state.Timers.Run() && o.has(release.ExactChanges)
 }
 
-// losesOldValues reports whether pipelined commands that were joined into one step may together exceed
-// maxOldBytes. If they ran separately, each would have the full limit. The values that the commands write are
-// counted too, because later commands may replace them.
+// losesOldValues reports whether the change feed might omit old values because pipelined commands were joined
+// into the single step s. The joined commands share one limit of maxOldBytes, whereas separate commands would
+// each have the full limit. Newly written values count towards the limit too, because a later command may
+// replace them.
 func (o *op) losesOldValues(s *kv.KeyStep, parts []eval.Evaluated) bool {
 	if !s.Pipeline || o.details&command.OldValues == 0 || !o.has(release.ExactChanges) {
 		return false

@@ -63,8 +63,8 @@ func (o *op) fieldless() bool {
 	return *state == fieldless
 }
 
-// examineSlot scans a slot for records with a sort key. On an error it returns mayHaveFields, and leaves it
-// to the caller's subsequent read to report the error.
+// examineSlot scans a slot for records with a sort key. If the scan fails, it returns mayHaveFields and drops
+// the error, which the caller's next read will report.
 func examineSlot(storage Storage, slot uint16) slotState {
 	lower, upper := key.Slots{From: uint32(slot), To: uint32(slot) + 1}.Bounds()
 	it, err := storage.NewIter(engine.IterOptions{Lower: lower, Upper: upper, Label: "apply"})

@@ -58,8 +58,9 @@ func (o *op) countsFieldEntries() bool { return o.countsEntries() && o.state.Ind
 // indexedBeyond reports whether the log entry's index work exceeds the given budget.
 func (o *op) indexedBeyond(work int) bool { return o.countsEntries() && o.indexed.work() > work }
 
-// hasEnoughIndexEntries reports whether w must be postponed because the log entry has exceeded
-// entryIndexBytes; see MayTurnBack. Pages of writes from another cluster are split instead of postponed.
+// hasEnoughIndexEntries reports whether the current log entry has already changed more than entryIndexBytes of
+// index entries, in which case w must wait for a later log entry; see MayTurnBack. It always returns false for a
+// page of writes from another cluster, because such a page is split instead.
 func (o *op) hasEnoughIndexEntries(w kv.Write) bool {
 	_, divided := w.(*kv.Duplicate)
 	return o.indexed.bytes > entryIndexBytes && o.countsFieldEntries() && !divided
@@ -127,10 +128,11 @@ func (o *op) addRemoval(c *indexCost, budget int, stored, value []byte) (beyond 
 	return c.work() > budget
 }
 
-// hasCostlyFields reports whether changing the hash key's fields individually would need too much index work. The
-// limit parameter is the field count above which the key is handled lazily anyway. A limit of 0 means that a
-// deferred rule should be avoided, and selects a larger budget. Read errors are saved and returned later by
-// endChanges.
+// hasCostlyFields reports whether changing the hash key's fields one by one would need too much index work.
+//
+// The limit parameter is the number of fields above which the caller changes them lazily, whatever the index
+// work. The caller passes 0 if it wants to avoid a deferred rule, and a larger work budget then applies. Read
+// errors are saved and returned later by endChanges.
 func (s *hashStore) hasCostlyFields(limit int) bool {
 	o := s.o
 	if !o.countsFieldEntries() || len(s.hashKey) == 0 {

@@ -124,8 +124,8 @@ func (c *entryCount) add(kind kv.Kind, stored, value []byte) {
 	c.left -= c.o.fieldCost(stored, before, after).bytes
 }
 
-// fits reports whether the counted changes are within the limit. If they are not, it marks the log entry's
-// index budget as exhausted, to account for the cost of counting.
+// fits reports whether the counted changes are within the limit. If they are not, it marks the log entry's index
+// budget as exhausted, because counting the changes was itself expensive.
 func (c *entryCount) fits() bool {
 	if c.left < 0 {
 		c.o.indexed.bytes += unbounded
@@ -133,9 +133,9 @@ func (c *entryCount) fits() bool {
 	return c.left >= 0
 }
 
-// mutationsFit reports whether the mutations change at most limit bytes of index entries. Use it only for
-// mutations that cannot fail. The listed parameter, if not nil, holds the records that the range removals among
-// the mutations delete.
+// mutationsFit reports whether the size of the index entries that the mutations change is within the given
+// limit. Use it only for mutations that cannot fail. If the mutations include range removals, the caller may
+// pass the records in those ranges as the listed parameter, so that they are counted too.
 func (o *op) mutationsFit(hashKey []byte, list []kv.Mutation, listed *listedRanges, limit int) bool {
 	if !o.countsFieldEntries() || boundOf(o.state.Indexes).ofMutations(hashKey, list) <= limit {
 		return true

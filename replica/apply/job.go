@@ -18,8 +18,9 @@ const jobEndRow = 0xff
 //
 //	engine.TxnPrefix │ 'j' │ job u64 │ lane u8
 //
-// The key is too short to end with a stored record key. Compactions therefore remove the row when it expires,
-// but not after a split, and both new shards continue from the same progress.
+// The key is too short to end with a record's stored key, so the row belongs to no slot. Compactions therefore
+// remove the row only when it expires. After a split, both shards keep the row and continue from the same
+// progress.
 func jobKey(id uint64, lane byte) []byte {
 	return append(binary.BigEndian.AppendUint64(slices.Concat(engine.TxnPrefix, []byte{'j'}), id), lane)
 }

@@ -45,9 +45,10 @@ func decodeTime(b []byte) (uint64, error) {
 // empty sort key.
 func fieldsOf(hashKey []byte) kv.Span { return kv.ObjectSpan(hashKey, []byte{0}) }
 
-// reserveFields prevents the hash key's fields from being dropped if the lock's effects would extend their expiry.
-// At release levels where the roll forward gives the fields a new write time, the fields are reserved for any
-// change of expiry, so that a wipe by age does not remove them.
+// reserveFields keeps the hash key's fields in storage if the transaction that has locked the key will extend
+// their expiry. From release.StampedRules onwards, committing any change of expiry also gives the fields a new
+// write time. The fields are then reserved for every such change, so that a wipe of old records does not remove
+// them first.
 func (o *op) reserveFields(hashKey []byte, effects []txn.Effect) {
 	if len(effects) > 0 && effects[0].Kind == kv.KindExpire && (effects[0].ExtendsMS() != 0 || o.has(release.StampedRules)) {
 		o.state.Deferred = o.state.Deferred.Reserve(fieldsOf(hashKey), effects[0].ExtendsMS())

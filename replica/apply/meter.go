@@ -8,10 +8,10 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// meter verifies, in test builds, that the separate budgets together keep every log entry below one memory
-// ceiling. It measures the batch directly, so index entries and change feed rows are included. It must never
-// affect a result, because replicas stage different rows after a split or a compaction. See
-// docs/design/0090-apply-ceiling.md.
+// meter verifies, in test builds, that the various budgets together keep the memory use of every log entry below
+// one overall limit. It measures the write batch directly, so index entries and change feed rows are included.
+// The measurement must never affect a result, because the batch can differ between replicas after a split or a
+// compaction. See docs/design/0090-apply-ceiling.md.
 type meter struct {
 	before int // stagedBytes at the start of the log entry
 	// indivisible is the size of the largest unit of work in the entry that must be done regardless of its
@@ -34,9 +34,9 @@ func (o *op) copies() int {
 	return 1
 }
 
-// checkCeiling returns an error if the log entry has added too many bytes to the batch. The ceiling is 1.5
-// times the allowance; the extra half covers the writes before the last one, and the bytes of the entry
-// itself.
+// checkCeiling returns an error if applying the log entry has added too many bytes to the write batch. The limit
+// is 1.5 times the byte allowance. The entry's last write may use one full allowance, and the extra half covers
+// the earlier writes and the size of the entry itself.
 func (o *op) checkCeiling(kind command.Kind) error {
 	if !o.has(release.Allowances) || kind == command.KindRestamp {
 		return nil

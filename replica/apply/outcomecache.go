@@ -7,8 +7,9 @@ import "encoding/binary"
 // later searches. A summary returns the same result as the rows and charges the same cost, so replicas stay
 // identical regardless of what they cache.
 
-// maxSummaries limits a shard's cached summaries to about 48 KB. If there are more senders than this, each
-// has only a few rows to search.
+// maxSummaries is the maximum number of blockSummary values that a shard caches, which take about 48 KB. If more
+// senders than this write to the shard, each sender has only a few outcome rows, so a search without a summary
+// is cheap.
 const maxSummaries = 256
 
 // A blockSummary summarises the rows that list the outcomes of one idBlock.

@@ -63,8 +63,8 @@ func (a *readAhead) get(storage Storage, key, dst []byte) (value []byte, found b
 	return dst, false, nil
 }
 
-// supply passes s the prefetched rows at the start of its key range, and narrows the range that s must read
-// from the engine.
+// supply gives s the prefetched rows that lie at the start of its key range. It then narrows that range, so that
+// s reads only the remaining rows from the engine.
 func (a *readAhead) supply(s *stored) error {
 	o := &s.options
 	if o.Reverse || len(o.Skip) > 0 || !a.covers(o.Lower) {

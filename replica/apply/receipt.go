@@ -111,8 +111,9 @@ func (o *op) storeReceipt(name, value []byte, expire uint32, sender uint64) {
 	}
 }
 
-// takeReceipts stores the receipts that another table sent in w, and records whether that table is supplying
-// its receipts. transacts is set if w contains transaction marks.
+// takeReceipts stores the transaction receipts that another table sent in w. It also records whether that table
+// is sending its receipts, has finished sending them, or omits them. The caller sets transacts if w contains
+// transaction marks.
 func (o *op) takeReceipts(w *kv.Duplicate, transacts bool) error {
 	news := false
 	err := w.EachReceipt(func(c *feed.Change) error {

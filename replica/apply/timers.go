@@ -31,8 +31,8 @@ var (
 	detailsKey = internalKey("details")
 )
 
-// Timers records a shard's progress in reporting expiries to the change feed. Values are immutable. The
-// pointer is nil if the feed has never included old values or expiries, and the value is zero while expiry
+// Timers records a shard's progress in reporting expiries to the change feed. A Timers value is immutable. A nil
+// *Timers means that the feed has never included old values or expiries. The zero value means that expiry
 // reporting is off.
 type Timers struct {
 	// Sec and Key identify the first timer that may not have fired yet.

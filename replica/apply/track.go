@@ -12,9 +12,9 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// NoteRow is the kind of row that stores a note: information that duplication has reported about the sending
-// table's transactions. The row key contains the note's name where other kinds of row have a record's stored key;
-// see txn.Arrivals.
+// NoteRow is the kind of row that stores a note. A note holds what an incoming duplication has reported about
+// the transactions of its source table; see txn.Arrivals. The row key ends with the note's name instead of a
+// record's stored key.
 const NoteRow TxnRow = 'n'
 
 // trackUnmarked records the time up to which changes in w may have arrived without their transaction marks.
@@ -79,8 +79,9 @@ func (o *op) trackArrived(w *kv.Duplicate) error {
 	return err
 }
 
-// hasEarlierPages reports whether this shard contains the changes of the sender's earlier pages. It does if t
-// names this table's number and the shard's current State.History.
+// hasEarlierPages reports whether this shard contains the changes from the pages that the sender delivered
+// earlier. That is the case if t.Table is this table's number and t.History equals the shard's current
+// State.History.
 func (o *op) hasEarlierPages(t *kv.Track) bool {
 	return t.Table == o.Number && t.History == o.state.History
 }

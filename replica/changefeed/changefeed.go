@@ -159,8 +159,8 @@ func awaitChanges(ctx context.Context, g *gate.Gate, f Follow) (Changes, error) 
 	}
 }
 
-// demand returns the request's demand on quotas and throttles. A copy counts as resumed, rather than new,
-// after its first page.
+// demand returns what the request is charged against quotas and throttles. When a consumer copies a table, each
+// page after the first counts as resumed work rather than new work.
 func (f *Follow) demand() quota.Demand {
 	if f.Copy && (len(f.From) > 0 || f.Slot > 0) {
 		return gate.Resumed.Demand(false, 1, 0)
@@ -184,9 +184,11 @@ func (f *Follow) admit(g *gate.Gate) (*host.Replica, gate.Visible, error) {
 	return r, visible, err
 }
 
-// readThrottled reads one page. A page of a copy is treated as a scan: it is subject to the table's read
-// limits and counted in its load. Pages of changes are exempt, because the write limits already bound them,
-// and a consumer that is delayed for too long loses its position and must copy the whole table.
+// readThrottled reads one page. If the consumer is copying the existing records, the read is treated as a scan:
+// it is subject to the table's read limits, and counts towards the table's load.
+//
+// Reads of changes are not throttled. The write limits already bound the volume of changes, and a consumer that
+// is delayed for too long loses its position and must copy the whole table.
 func (f *Follow) readThrottled(r *host.Replica, shows filter, meter *quota.Meter, quotaWait time.Duration) (shard.Changes, error) {
 	switch {
 	case f.Oldest && f.After == feed.Position{}:
@@ -255,10 +257,10 @@ func (f *Follow) read(r source, shows filter) (shard.Changes, error) {
 	return out, err
 }
 
-// copy reads a page of existing records. If the caller may see only part of the table, the shard's
-// continuation key could reveal a hidden key. copy therefore replaces it with the start of its slot or the
-// key after the last visible record, whichever is later. If neither is past f.From, copy reads more pages
-// until it can report progress.
+// copy reads a page of existing records. If the caller may see only part of the table, the shard's continuation
+// key could reveal a hidden key. copy therefore returns a different continuation key: the start of the original
+// key's slot, or the key just after the last visible record, whichever is later. If neither is past f.From, copy
+// reads more pages until it can report progress.
 func (f *Follow) copy(r source, shows filter) (shard.Changes, error) {
 	for from := f.From; ; {
 		out, err := r.CopyFrom(f.After, from, f.MaxBytes)

@@ -65,7 +65,8 @@ func (c *GroupCall) audit(g *gate.Gate, r *host.Replica, name string, err error)
 	g.Guard().Audit(c.Who, e)
 }
 
-// manages reports whether who has the metadata permission on r's table. It returns false if r is nil.
+// manages reports whether the given caller has the metadata permission on r's table. It returns false if r is
+// nil.
 func manages(g *gate.Gate, who *auth.Caller, r *host.Replica) bool {
 	return r != nil && g.Guard().May(who, acl.Metadata, r.Table().Name) == nil
 }

@@ -16,8 +16,8 @@ func (d detailed) ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, e
 	return d.DetailedChangesAfter(at, maxBytes)
 }
 
-// readShare is like read, but returns only the slots that f requests, so that a worker receives only its
-// share of a shard. has is the shard's slot range.
+// readShare is like read, but returns only the changes in the slots that f requests, so that a worker receives
+// only its share of a shard. The key.Slots argument is the slot range of the whole shard.
 func (f Follow) readShare(r source, has key.Slots, shows filter) (shard.Changes, error) {
 	share := key.Slots{From: uint32(f.Slot), To: f.End}
 	if !share.Valid() || share.Holds(has) {

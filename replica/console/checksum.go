@@ -16,8 +16,8 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// checksumTimeout is the default timeout of replica.checksum. The command reads all data, and by then its
-// caller has most likely given up.
+// checksumTimeout is the default timeout of the replica.checksum command, which reads all of a replica's data.
+// After this long, the caller has most likely stopped waiting.
 const checksumTimeout = 5 * time.Minute
 
 // checksumLine is the result for one replica in the reply to replica.checksum.

@@ -15,8 +15,9 @@ import (
 // Reserves reports whether the rule is a reservation.
 func (r *Rule) Reserves() bool { return r.Version == 0 }
 
-// Reserve returns the rules plus a reservation for the records in span s, which expire at expiryMS, or never
-// if that is 0.
+// Reserve returns a copy of the rules with a reservation added for span s. A reservation keeps expired records
+// in storage while a transaction may still extend their expiry. expiryMS is the time at which the records
+// expire, or 0 if they never do.
 func (rs *Rules) Reserve(s kv.Span, expiryMS uint64) *Rules {
 	return rs.Release(s).Edit(s.Lower, func(list []Rule) []Rule {
 		return slices.Insert(list, 0, Rule{Span: s, Mixed: true, HoldMS: expiryMS})

@@ -122,7 +122,8 @@ const holdMS = 60_000
 // atOnce is the dueMS value of a rule that is due immediately.
 const atOnce = 1
 
-// dueMS returns when a pass should start for this rule, without regard to other rules.
+// dueMS returns the time at which the leader should start rewriting the records that this rule covers. It does
+// not take other rules into account.
 func (r *Rule) dueMS() uint64 {
 	if r.Owed || r.Removes || r.Reserves() || len(r.Cursor) > 0 || r.KeyMS == 0 && r.HoldMS == 0 {
 		return atOnce
@@ -137,11 +138,12 @@ func (r *Rule) dueMS() uint64 {
 	return Earlier(held, expired)
 }
 
-// flags returns the rule's boolean fields, from the lowest bit upwards. As with numbers and keys, the order
-// defines the stored format.
+// flags returns pointers to the rule's boolean fields, in the order of their bits in the encoding, lowest first.
+// This order is part of the stored format, as is the order in the numbers and keys methods.
 func (r *Rule) flags() [4]*bool { return [...]*bool{&r.Removes, &r.Owed, &r.Mixed, &r.Final} }
 
-// stampedFlag is the bit after those of flags. It indicates that StampMS is stored.
+// stampedFlag is the bit in an encoded rule that indicates that StampMS is stored. It follows the bits listed by
+// Rule.flags.
 const stampedFlag = 1 << 4
 
 func (r *Rule) numbers(flags byte) []*uint64 {

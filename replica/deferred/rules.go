@@ -44,7 +44,8 @@ type bucket struct {
 	summary
 }
 
-// summary holds the minimum of each of these times over a set of rules, or 0 if no rule has that time.
+// summary holds the earliest times among a set of rules. Each field is the minimum over the rules, or 0 if no
+// rule has such a time.
 type summary struct {
 	holdMS, dueMS uint64
 	owedMS        uint64 // minimum SinceMS of the rules with Owed set
@@ -90,8 +91,8 @@ func (rs *Rules) EditAll(change func([]Rule) []Rule) *Rules {
 	return next.summarised()
 }
 
-// Mixed returns the rules with Mixed set on each. Use it when records were added to the shard without being
-// checked against the rules.
+// Mixed returns a copy of the rules in which every rule has its Mixed field set. Use it after records have been
+// added to the shard without being checked against the rules.
 func (rs *Rules) Mixed() *Rules {
 	return rs.EditAll(func(list []Rule) []Rule {
 		for i := range list {
@@ -181,8 +182,8 @@ func (rs *Rules) summarised() *Rules {
 // deferred.
 func (rs *Rules) Full(stored []byte) bool { return len(rs.Near(stored)) >= Buckets.Full }
 
-// Oldest returns the oldest rule of the hash key with the given prefix, or nil. pressed is true if the rule
-// should be completed soon.
+// Oldest returns the oldest rule of the hash key with the given prefix, or nil. The second result is true if the
+// rule should be completed soon.
 func (rs *Rules) Oldest(prefix []byte) (r *Rule, pressed bool) {
 	near := rs.Near(prefix)
 	for i := range near {
@@ -263,9 +264,9 @@ func (rs *Rules) Resolve(stored []byte, h *record.Header, wipes Wipes) (e Effect
 	return e
 }
 
-// Prepare adjusts iterator options for the rules. The iterator will skip spans that the rules have emptied,
-// and will not skip records that only appear to be expired. Prepare reports whether the iteration may
-// encounter a record to which a rule applies.
+// Prepare adjusts the iterator options o to take the rules into account. The iterator will skip spans in which a
+// rule has left no live record. It will still return records whose stored expiry has passed but has been
+// extended by a rule. Prepare reports whether any rule overlaps the iterator's key range.
 func (rs *Rules) Prepare(o *engine.IterOptions) (concerned bool) {
 	if rs == nil {
 		return false
@@ -315,8 +316,8 @@ func (rs *Rules) used() (bits uint64) {
 	return bits
 }
 
-// Replace adds to b the writes that replace the stored rules with rs. It writes only the rows that differ, in
-// key order.
+// Replace adds writes to batch b that replace the rules currently in storage, which the caller passes in, with
+// rs. It writes only the rows that differ, in key order.
 func (rs *Rules) Replace(stored *Rules, b *engine.Batch) {
 	if rs == stored {
 		return

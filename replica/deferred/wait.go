@@ -9,12 +9,12 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// HoldUp reports whether write w, in an entry of the given release level, must wait for rules in slots to
-// complete.
+// HoldUp reports whether write w must wait until some rule in the given slots has completed. level is the
+// release level of the log entry that contains w.
 //
-// A change to a hash key must come after all earlier changes to that key that are still to be reported to the
-// change feed. A wipe by age waits for reservations, because their transactions may already have been
-// acknowledged, in which case their writes must precede the wipe.
+// There are two reasons to wait. A change to a hash key must not overtake earlier changes to that key that have
+// yet to be reported to the change feed. A wipe of old records must wait for reservations: a transaction that
+// holds a reservation may already have been acknowledged, and its writes must then precede the wipe.
 func (rs *Rules) HoldUp(w kv.Write, slots key.Slots, level int32) bool {
 	if wipe, ok := w.(*kv.Wipe); ok {
 		return wipe.BeforeMS > 0 && release.StampedRules.In(level) && rs.reservesWithin(slots)

@@ -5,9 +5,9 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// Wipes holds the wipes of a shard. A wipe hides records based on their version and write time, both of which
-// a stamped rule overwrites. A stamped rule must therefore skip records that were wiped before it. The zero
-// value contains no wipes.
+// Wipes holds the wipes (bulk deletes) of a shard. A wipe hides records based on their version and write time. A
+// rule that has a StampMS overwrites both, which could make a wiped record visible again. Such a rule must
+// therefore skip records that were wiped before the rule was created. The zero value contains no wipes.
 type Wipes struct {
 	Drops *kv.Drops
 	// Loads, if not nil, provides the write times of bulk-loaded records, whose stored time is earlier.

@@ -26,9 +26,10 @@ func (b *diskBatch) lookUp(r *Read) {
 	}
 }
 
-// collect retries the gets in b.fetching whose blocks have arrived, without waiting. Among the oldest overdue
-// gets, those whose blocks have not arrived are moved to the fetchQueue. After those, collect stops at the
-// first block that is still being read.
+// collect retries the gets in b.fetching whose blocks have arrived from disk, oldest first. It does not wait. If
+// it finds a get whose block has not arrived, it normally stops there. However, the overdue parameter gives a
+// number of gets at the start of the list that have waited too long. Any of those whose block has not arrived is
+// moved to the fetchQueue, and collect continues.
 func (b *diskBatch) collect(overdue int) {
 	done := 0
 	for _, r := range b.fetching { // does not visit the gets that lookUp appends

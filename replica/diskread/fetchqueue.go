@@ -36,9 +36,9 @@ type fetchQueue struct {
 	pause, left int // number of gets that skip polling: the current backoff, and how many of those remain
 }
 
-// poll busy-waits for a get's block, and reports whether it arrived. It does so only if no other get on this
-// server is waiting for the disk. A fast disk responds sooner than the get could be handed to another thread
-// that then sleeps.
+// poll busy-waits for a get's block, and reports whether the block arrived. With a fast disk, polling takes less
+// time than handing the get to another thread that sleeps until the block arrives. poll waits only if no other
+// get on this server is waiting for the disk.
 func (q *fetchQueue) poll(f engine.Fetch, begin time.Time) (arrived bool) {
 	if !q.beginPoll() {
 		return false

@@ -32,7 +32,7 @@ type Read struct {
 	disk      read.Disk
 }
 
-// NewRead returns the initial scheduling state for the request owner.
+// NewRead returns the initial scheduling state for a request, which is passed as the Owner.
 func NewRead(s *Scheduler, owner Owner) Read { return Read{scheduler: s, owner: owner} }
 
 // Release frees the read's reservation against maxColdBytes. Call it when the request finishes.
@@ -88,9 +88,9 @@ func (r *Read) workers() *overload.Workers[*Read] {
 	return lane.memory
 }
 
-// Missed reschedules a read that failed with miss, an engine.ErrNotInMemory. alone means that no other
-// request is waiting on this goroutine, so the read may briefly busy-wait for the disk. begin is the time at
-// which the read started.
+// Missed reschedules a read that failed because its data is not in memory. The error must match
+// engine.ErrNotInMemory. The caller sets alone if no other request is waiting on this goroutine, in which case
+// the read may briefly busy-wait for the disk. The last argument is the time at which the read started.
 func (r *Read) Missed(miss error, alone bool, begin time.Time) {
 	switch {
 	case errors.Is(miss, engine.ErrNotCached):

@@ -31,9 +31,9 @@ const (
 
 func ofRecord(c *feed.Change) bool { return c.Kind == feed.Put || c.Kind == feed.Remove }
 
-// restampAhead corrects the write time of the records in page whose changes are stamped far in the future. It
-// returns a threshold, wrongAfter: the page's record changes with a later time have been restamped. The copied
-// parameter is true if the page is part of a full copy.
+// restampAhead finds the changes in page whose timestamps are far in the future, and corrects the write time of
+// their records. It returns a threshold: every record change in the page with a timestamp after wrongAfter has
+// been corrected. The caller sets copied if the page is part of a full copy.
 func (s *sending) restampAhead(ctx context.Context, page []byte, copied bool) (wrongAfter uint64, err error) {
 	const none = math.MaxUint64
 	if !release.Restamps.In(s.runner.level.Load()) {

@@ -37,9 +37,9 @@ func (s *sending) loadFilter() error {
 	return nil
 }
 
-// holdIfOutdated blocks while the table's current filter differs from this sender's; the next Tick replaces
-// the sender. A client that has set a filter expects it to apply to its next write, so the caller must call
-// holdIfOutdated after reading its page.
+// holdIfOutdated blocks while this sender's filter differs from the filter in the table's current settings. The
+// next Tick then replaces the sender. A client that has just set a filter expects the filter to apply to the
+// client's next write, so call holdIfOutdated after reading each page.
 func (s *sending) holdIfOutdated(ctx context.Context) error {
 	changed := func(d setting.Duplication) bool { return d.ID == s.To.ID && !bytes.Equal(d.Filter, s.To.Filter) }
 	for s.Latest != nil && slices.ContainsFunc(s.Latest(), changed) && ctx.Err() == nil {

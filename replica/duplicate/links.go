@@ -56,10 +56,12 @@ func endpointKey(d *setting.Duplication) string {
 	return name
 }
 
-// table returns the destination table and the identity of its cluster, connecting on first use. The known
-// parameter is the cluster that the sender has used so far, if any. table normally stays with that cluster; see
-// survey.choose. It returns an error if the configured addresses now point to a cluster other than the one that
-// the client is connected to; see survey.check.
+// table returns the destination table and the identity of its cluster, connecting on first use. The metaGroup
+// argument identifies the cluster that the sender has used so far, if any. That cluster is normally used again;
+// see survey.choose.
+//
+// It returns an error if the client is connected to one cluster but the configured addresses now lead to
+// another; see survey.check.
 func (r *Runner) table(ctx context.Context, d *setting.Duplication, known metaGroup) (remote, metaGroup, error) {
 	e, err := r.endpointOf(ctx, d)
 	if err != nil {

@@ -30,9 +30,10 @@ func (s *sending) receiverTakesReceipts(ctx context.Context) (bool, error) {
 	return err == nil && !slices.ContainsFunc(s.places, func(d client.Duplicated) bool { return !release.SharedReceipts.In(d.ReleaseLevel) }), err
 }
 
-// announce notifies every shard of the destination table that more receipts may follow, so that no shard reports
-// an unknown transaction ID as unused if this cluster is lost. Regular progress reports normally do this, but none
-// are sent during a full copy or a backlog.
+// announce notifies every shard of the destination table that more transaction receipts may follow. Without this
+// notice, if the source cluster were lost, a destination shard could wrongly report that a transaction ID was
+// never used. Regular progress reports normally carry the notice, but none are sent during a full copy or while
+// there is a backlog.
 func (s *sending) announce(ctx context.Context) error {
 	if !s.hasReceipts() || s.runner.now().Sub(s.announcedAt).Abs() < announceEvery {
 		return nil

@@ -174,7 +174,7 @@ func (r *request) addTransactions(page []byte, t tracking) (err error) {
 	return err
 }
 
-// unmarked records in each request that changes up to the time ms may arrive separately from their
+// unmarked records in each request that changes made up to the given time may arrive separately from their
 // transaction marks.
 func unmarked(requests []request, ms uint64) {
 	for i := range requests {

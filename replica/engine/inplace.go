@@ -23,7 +23,8 @@ type Consumed struct {
 	LastKey     []byte
 }
 
-// NextInPlace calls it.NextInPlace if it is an InPlaceIter and c is not nil. Otherwise it calls it.Next.
+// NextInPlace calls the iterator's NextInPlace method if the iterator is an InPlaceIter and c is not nil.
+// Otherwise it calls the iterator's Next method.
 func NextInPlace(it Iter, maxRows, maxBytes int, p *Page, c Consumer) error {
 	if inPlace, ok := it.(InPlaceIter); ok && c != nil {
 		return inPlace.NextInPlace(maxRows, maxBytes, p, c)

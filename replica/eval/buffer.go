@@ -106,7 +106,8 @@ func (b *Buffer) add(e txn.Effect) {
 	b.effects = keyindex.Append(b.effects, e)
 }
 
-// lastEffect returns the index of the last effect that affects sortKey, or none.
+// lastEffect returns the index of the last buffered change that affects sortKey. If there is no such change, it
+// returns the constant none.
 func (b *Buffer) lastEffect(sortKey []byte) int {
 	if len(b.effects) == 0 {
 		return none
@@ -117,7 +118,8 @@ func (b *Buffer) lastEffect(sortKey []byte) int {
 	return max(last, b.lastRange(sortKey))
 }
 
-// lastRange returns the index of the last range removal that covers sortKey, or none.
+// lastRange returns the index of the last range removal that covers sortKey. If there is no such removal, it
+// returns the constant none.
 func (b *Buffer) lastRange(sortKey []byte) int {
 	for _, i := range slices.Backward(b.ranges) {
 		if e := &b.effects[i]; bytes.Compare(e.SortKey, sortKey) <= 0 && (len(e.Value) == 0 || bytes.Compare(sortKey, e.Value) < 0) {

@@ -75,9 +75,9 @@ func (e *Evaluator) Test(conditions []kv.Condition) (kv.Verdict, error) {
 	return kv.Verdict{}, nil
 }
 
-// Do applies the mutations in order, and appends the results of gets and increments to got. It stops at the
-// first failure, which can only come from an increment, a patch or the Meter. Earlier changes then remain in
-// the Store.
+// Do applies the mutations in order, and appends the results of gets and increments to *got. It stops at the
+// first failure, which can only come from an increment, a patch or the Meter's limits. Changes made before the
+// failure remain in the Store.
 func (e *Evaluator) Do(mutations []kv.Mutation, got *[]kv.Got) (kv.Verdict, error) {
 	for i := range mutations {
 		fault, err := e.mutate(&mutations[i], got)
@@ -120,8 +120,9 @@ func (e *Evaluator) Branch(w *kv.Txn) ([]kv.Mutation, kv.Status, error) {
 	return nil, v.Status, err
 }
 
-// testTxn tests the conditions of w. It enforces the work limit only if they include a filter, because logs
-// from earlier releases contain other conditions that exceed any limit.
+// testTxn tests the conditions of w. It enforces the work limit only if the conditions include a filter. Other
+// conditions must stay unlimited, because logs written by earlier releases may contain arbitrarily expensive
+// ones.
 func (e *Evaluator) testTxn(w *kv.Txn) (kv.Verdict, error) {
 	if e.FilterWork = 0; !kv.HasFilter(w.If) {
 		return e.Test(w.If)

@@ -61,9 +61,9 @@ func (e *Evaluator) Put(sortKey, value []byte, expire uint32) error {
 	return err
 }
 
-// put stores a record. If keeps is set, the record keeps its previous expiry, former; otherwise it gets
-// expire. In addition, a field inherits its hash key's expiry, and a record that has no expiry at all gets
-// the default TTL.
+// put stores a record. If the keeps flag is set, the record retains its previous expiry, which the caller passes
+// as the last argument. Otherwise the record gets the expiry time in the expire parameter. In addition, a field
+// inherits its hash key's expiry, and a record that has no expiry at all gets the default TTL.
 func (e *Evaluator) put(sortKey, value []byte, expire uint32, keeps bool, former object.Expiry) (txn.Effect, error) {
 	now, effect := e.Store.Moment(), txn.Effect{Kind: kv.KindPut, SortKey: sortKey, Value: value}
 	kept := headerWith(former)

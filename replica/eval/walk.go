@@ -82,8 +82,8 @@ func (m *merge) visitStored(name []byte, r object.Record) bool {
 	return m.more
 }
 
-// visitOwn visits the buffered puts whose sort keys are less than below, or all remaining puts if below is
-// nil.
+// visitOwn visits the buffered puts whose sort keys are less than the given bound. If the bound is nil, it
+// visits all remaining puts.
 func (m *merge) visitOwn(below []byte) {
 	for m.more && m.own != none && (below == nil || bytes.Compare(m.effects[m.own].SortKey, below) < 0) {
 		name := m.effects[m.own].SortKey
@@ -98,8 +98,9 @@ func (m *merge) visitOwn(below []byte) {
 	}
 }
 
-// firstPut returns the index of the first effective put at or after the sort key from, or none. It avoids
-// sorting the puts if it can, because most iterations stop at their first record.
+// firstPut returns the index of the first put at or after the given sort key, ignoring puts that a later change
+// has superseded. If there is no such put, it returns the constant none. It avoids sorting the puts if it can,
+// because most iterations stop at their first record.
 func (b *Buffer) firstPut(from []byte) int {
 	if b.lowest == none {
 		return none
@@ -110,7 +111,7 @@ func (b *Buffer) firstPut(from []byte) int {
 	return b.nextPut(from, none)
 }
 
-// nextPut is like firstPut, but ignores the put with index except.
+// nextPut is like firstPut, but ignores the put with the given index.
 func (b *Buffer) nextPut(from []byte, except int) int {
 	next := none
 	b.putsInForce().AscendGreaterOrEqual(placed{key: from}, func(p placed) bool {

@@ -112,8 +112,8 @@ func (p *Pass) admitToThrottle(d quota.Demand, shortest time.Duration) throttle.
 	return p.replica.Throttle.Admit(d, p.Stale, shortest, longest)
 }
 
-// refund reverses the quota charges for a rejected request. The throttle charges are reversed only if
-// throttles is set, which is for requests that will be retried.
+// refund reverses the quota charges for a rejected request. If the argument is true, it also reverses the
+// throttle charges. Callers pass true for requests that will be retried.
 func (c *charges) refund(throttles bool) {
 	c.meter.Cancel(c.quotaRead)
 	c.meter.Cancel(c.quotaWrite)
@@ -151,10 +151,13 @@ func (p *Pass) chargeOutcome(out *kv.Outcome, now time.Time) {
 	}
 }
 
-// recentAttempts is a fixed-size set of recent transaction attempts, hashed by their random IDs. Each server
-// enforces its limits independently, so a step that was admitted on another server, or as a write, has not
-// passed this server's read limits. An attempt's first read on this server is therefore treated as new work.
-// If its ID is evicted early, a later read is treated as new work too.
+// recentAttempts is a fixed-size set of the transaction attempts that have recently passed this server's read
+// limits, hashed by their random IDs.
+//
+// Each server enforces its limits independently. An attempt whose earlier steps were admitted on another server,
+// or only as writes, has not passed this server's read limits. Its first read on this server is therefore
+// treated as new work. If the attempt's ID is evicted from the set early, a later read is treated as new work
+// too.
 type recentAttempts [4096]atomic.Uint64
 
 func (r *recentAttempts) note(w kv.Write) {

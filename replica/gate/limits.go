@@ -39,8 +39,9 @@ const (
 	Free
 )
 
-// maxResumedDebt is how far Resumed calls may run ahead of a limit. Any client can claim to be resuming, and
-// such calls are delayed only briefly, so without this bound enough concurrent calls could bypass the limit.
+// maxResumedDebt is how far calls in the Resumed stage may exceed a rate limit, measured as the time needed to
+// pay off the excess. Any client can claim to be resuming, and such calls are delayed only briefly. Without this
+// bound, enough concurrent calls could bypass the rate limit.
 const maxResumedDebt = 30 * time.Second
 
 // Begun reports whether rejecting a request at this stage would leave work half done.
@@ -112,7 +113,8 @@ func ends(w kv.Write) bool {
 	return false
 }
 
-// consistsOf reports whether u has at least one step of kind act, and all its other steps are boundaries.
+// consistsOf reports whether u has at least one step with the given action, and all its other steps are
+// kv.ActBoundary.
 func consistsOf(u *kv.Update, act kv.Act) (found bool) {
 	for i := range u.Steps {
 		if u.Steps[i].Act == act {
@@ -130,8 +132,9 @@ const (
 	minPageBytes   = 4 << 10
 )
 
-// PageBytes reduces the wanted page size of a scan to fit the byte limits. After a larger page, the scan
-// would be delayed beyond its client's timeout, and all new reads would be rejected in the meantime.
+// PageBytes returns the page size for a scan: the requested size, reduced if necessary to fit the byte rate
+// limits. A larger page would exceed those limits by so much that the scan's next request would be delayed
+// beyond the client's timeout, and all new reads would be rejected in the meantime.
 func PageBytes(wanted int, held *throttle.Pass, m *quota.Meter) int {
 	perSecond := min(held.BytesPerSecond(), m.BytesPerSecond())
 	return int(min(float64(wanted), max(perSecond/pagesPerSecond, minPageBytes)))

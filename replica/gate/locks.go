@@ -75,9 +75,11 @@ func (p *Pass) heldUp() bool {
 	return len(locks) > 0
 }
 
-// resolve waits until the locks no longer block the read, and then resubmits it. The read goes through the
-// read barrier again, because a deleted monitor also appears uncommitted, and a deposed leader may have
-// missed the roll forward.
+// resolve waits until the given locks no longer block the read, and then resubmits the read.
+//
+// The read must pass the read barrier again. A transaction appears uncommitted once its monitor (the row that
+// records its outcome) has been deleted, even if it did commit. If this replica has lost its leadership, it may
+// not have applied that transaction's writes.
 func (p *Pass) resolve(locks []Lock) {
 	defer panics.Contain("read", p.abort)
 	deadline := p.Deadline

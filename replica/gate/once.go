@@ -34,8 +34,9 @@ func (p *Pass) ownID() error {
 	return nil
 }
 
-// repeated restores the slot range of a retried wipe's first attempt. The shard may have split since then,
-// and the sender must not go on to wipe the new shard a second time.
+// repeated handles a retried wipe, by extending the wipe's slot range to the range that its first attempt
+// covered. The shard may have split since the first attempt. Without the original range, the sender would go on
+// to wipe the new shard a second time.
 func (p *Pass) repeated(out *kv.Outcome) {
 	if end := kv.EndSlotOf(p.write); end != nil {
 		*end = max(*end, uint32(out.Sum))

@@ -38,9 +38,9 @@ func StageOfSelect(q *kv.Select) Stage {
 	return Further
 }
 
-// tellThrottle marks the response to invite the caller to have its next scans counted by other servers. It
-// does not do so under a byte limit, which only the server that reads the bytes can enforce. answer is nil if
-// the read failed.
+// tellThrottle marks the response to tell the caller that other servers may count its next scans against the
+// request limit. It does not mark the response if a byte limit applies, because only the server that reads the
+// bytes can enforce such a limit. The response is nil if the read failed.
 func (p *Pass) tellThrottle(q *kv.Select, answer *kv.Selected) {
 	if answer == nil || q.Turn != kv.TurnFirst {
 		return

@@ -16,8 +16,8 @@ type Visible struct {
 	Shows func(*feed.Change) bool // reports whether a change is in those parts; nil for the whole table
 }
 
-// AdmitToShard returns the local replica that leads the shard containing slot, provided that who has the
-// wanted permissions on at least part of the table. Leadership is not confirmed by a lease or a quorum.
+// AdmitToShard returns the local replica that leads the shard containing the given slot. The caller must have
+// the requested permissions on at least part of the table. Leadership is not confirmed by a lease or a quorum.
 func (g *Gate) AdmitToShard(
 	who *auth.Caller, want acl.Rights, table int32, slot uint16,
 ) (*host.Replica, Visible, error) {
@@ -37,8 +37,8 @@ func (g *Gate) AdmitToWholeShard(who *auth.Caller, want acl.Rights, table int32,
 	return r, err
 }
 
-// leader returns the local replica that leads the shard containing slot, and the parts of the table on which
-// who has the wanted permissions. It does not confirm leadership by a lease or a quorum.
+// leader returns the local replica that leads the shard containing the given slot, and the parts of the table on
+// which the caller has the requested permissions. It does not confirm leadership by a lease or a quorum.
 func (g *Gate) leader(who *auth.Caller, want acl.Rights, table int32, slot uint16) (r *host.Replica, parts acl.Parts, err error) {
 	if route := g.host.Route(table); route != nil {
 		r = route.At(slot)

@@ -14,8 +14,8 @@ import (
 // nobody had written. A read of just the fingerprint, as for Redis's WATCH, therefore waits for the feed to
 // catch up, like a write. If that takes too long, the read proceeds anyway.
 
-// defaultFeedPatience is the longest that a fingerprint read waits for the change feed. A read with a
-// deadline waits for at most half of its time.
+// defaultFeedPatience is the maximum time that a fingerprint read waits for the change feed. A read with a
+// deadline spends at most half of its timeout waiting.
 const defaultFeedPatience = 3 * time.Second
 
 var fingerprintOps = object.AppendOp(nil, object.Fingerprint, 0, 0)

@@ -10,12 +10,13 @@ import (
 // the table between pages, the read must fail rather than silently skip records. Its cursors therefore carry
 // the acl.Extent that the user had at the start.
 
-// maxCursorExtent is the maximum size of the extent in a cursor, which keeps cursors short enough for a URL.
-// Losing access to a part that was cut off by this limit is not detected.
+// maxCursorExtent is the maximum size of the acl.Extent in a cursor, which records what the user was allowed to
+// read. The limit keeps cursors short enough for a URL. If an extent is truncated and the user later loses
+// access to an omitted part, the loss is not detected.
 const maxCursorExtent = 1 << 10
 
-// beginExtent records what the user could read at the first page. If the cursor has no extent, it uses the
-// user's current permissions.
+// beginExtent records which parts of the table the user was allowed to read when the first page was requested.
+// It takes this information from the cursor or, if the cursor has none, from the user's current permissions.
 func (r *ShardReader) beginExtent() {
 	s := r.selected
 	if s.extent != nil || !r.gate.Guard().On() || len(s.HashKey) > 0 {

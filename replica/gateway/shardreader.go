@@ -208,8 +208,9 @@ type layouts struct {
 	byKey map[layoutKey]*query.Layout
 }
 
-// A layoutKey gives users with a byte quota a separate layout. A layout also records whether a scan may be
-// admitted by a server other than the one that reads the data, and such a server cannot enforce a byte quota.
+// A layoutKey identifies a cached shard layout. Users with a byte quota get a separate layout, because a layout
+// also records whether a scan may be admitted by a server that does not read the data. Such a server cannot
+// enforce a byte quota.
 type layoutKey struct {
 	table     int32
 	byteQuota bool

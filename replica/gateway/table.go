@@ -41,9 +41,10 @@ func (r *Request) CurrentTable(ctx context.Context) (*route.Description, error) 
 	return t, nil
 }
 
-// OnOneTable runs work, which may make several calls, and ensures that all those calls reach the same table.
-// If work fails with TableReplaced, it must not have changed anything; it is then retried on the table that
-// now has the name, unless TableID was specified. resumed is set if the client sent a cursor.
+// OnOneTable runs the work function, which may make several calls, and ensures that all those calls reach the
+// same table. If the function fails with TableReplaced, it must not have changed anything. OnOneTable then runs
+// it again on the table that now has the requested name, unless the request specified a TableID. The caller sets
+// resumed if the client sent a cursor.
 func (r *Request) OnOneTable(ctx context.Context, resumed bool, work func(*route.Description) error) error {
 	given := r.TableID != 0
 	t, err := r.FindTable(ctx)

@@ -10,9 +10,9 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// removeLocked handles the meta servers' notice that a replica has been removed. A replica that was in use is
-// at first only closed, and reported as KEPT. Its data is discarded when the meta servers repeat the notice
-// in response to that report, which they do once the replica has been replaced.
+// removeLocked handles the meta servers' notice that a replica has been removed. If the replica was in use, the
+// node at first only closes it, and reports it as KEPT. Once the replica has been replaced, the meta servers
+// respond to that report by repeating the notice. Only then is the replica's data discarded.
 func (h *Host) removeLocked(s *slot) {
 	reported := h.link.reported[refOf(s.assignment)]
 	s.gone = reported == nil || reported.State == arion.ReplicaState_KEPT

@@ -35,9 +35,10 @@ func (l *releaseLevel) endWait() { l.once.Do(func() { close(l.asked) }) }
 // forward requests; see LevelForRequests.
 func (h *Host) ReleaseLevel() int32 { return h.level.value.Load() }
 
-// LevelForRequests is like ReleaseLevel, for code that interprets client requests. Just after startup, it
-// waits for the meta servers. If they do not respond, it returns this build's level. The shard's leader can
-// then reject the request, instead of the request silently getting the semantics of an older level.
+// LevelForRequests is like ReleaseLevel, but is meant for code that interprets client requests. Just after
+// startup, it waits for the meta servers to report the level. If they do not respond, it returns the level of
+// this build. At worst, the shard's leader then rejects the request, which is safer than silently running the
+// request with the semantics of an older level.
 func (h *Host) LevelForRequests() int32 {
 	l := &h.level
 	if !l.known.Load() {
@@ -53,8 +54,8 @@ func (h *Host) LevelForRequests() int32 {
 	return l.value.Load()
 }
 
-// MayHaveHadLevel reports whether the cluster may have been at the given release level at any time during the
-// last period within.
+// MayHaveHadLevel reports whether the cluster may have been at the given release level at any time in the recent
+// past. The second argument specifies how far back to look.
 func (h *Host) MayHaveHadLevel(level int32, within time.Duration) bool {
 	if !h.level.known.Load() || h.ReleaseLevel() == level {
 		return true

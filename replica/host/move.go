@@ -29,9 +29,10 @@ const (
 // ErrNoReplica means that the node has no replica of a shard.
 var ErrNoReplica = errors.New("the node has no replica of shard")
 
-// Move requests that the node's replica of a shard be moved to disk to, and reports whether the replica is
-// already there. Call it again to poll for progress; it then returns the error if the move has failed. If
-// from is not empty, the replica must be on that disk.
+// Move starts moving the node's replica of a shard to another disk, and reports whether the replica is already
+// on that disk. Call Move again to poll for progress; if the move has failed, that call returns the error. The
+// last two arguments are the tags of the source and destination disks. The source tag is optional, but must
+// match the replica's current disk if it is given.
 func (h *Host) Move(table, index int32, from, to string) (arrived bool, _ error) {
 	target, err := h.DiskByTag(to)
 	if err != nil {
@@ -75,7 +76,7 @@ type move struct {
 
 func (m move) dir() string { return m.from.DirOf(m.replica) }
 
-// movable returns the replicas that are assigned to the node, have a disk, and satisfy chosen.
+// movable returns the replicas that are assigned to the node, have a disk, and satisfy the given predicate.
 func (h *Host) movable(chosen func(*slot) bool) (all []move) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -220,7 +221,8 @@ func (h *Host) detachForMove(s *slot) error {
 	return err
 }
 
-// claim reserves a slot for a move, after waiting until no other operation uses the slot or needs its files.
+// claim reserves s so that its replica can be moved. It first waits until no other operation is using the
+// replica or needs the replica's files.
 func (h *Host) claim(s *slot) error {
 	ctx, cancel := context.WithTimeout(h.ctx, claimTimeout)
 	defer cancel()

@@ -63,8 +63,9 @@ func (h *Host) learnPeers(nodes []*arion.NodeEndpoint) {
 	}
 }
 
-// Invited handles a request from meta servers that the node report to them. It records their addresses if
-// they belong to the node's cluster and the known meta servers have stopped responding.
+// Invited handles an invitation, in which meta servers ask the node to report to them. The node records their
+// addresses only if they belong to its cluster and the meta servers that it already knows have stopped
+// responding.
 func (h *Host) Invited(clusterID int64, metas []string) {
 	h.mu.Lock()
 	ours := h.obeyed.ClusterID == clusterID

@@ -12,8 +12,8 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 )
 
-// unanswered returns an error that explains why a newly started node is not ready. failure is the error of
-// the last SYNC call, or nil if the first call is still in progress.
+// unanswered returns an error that explains why a newly started node is not ready. The argument is the error
+// from the last SYNC call to the meta servers, or nil if the first call is still in progress.
 func unanswered(failure error) error {
 	const state = "no meta server has answered yet, and replicas stay closed until one does"
 	if failure == nil {

@@ -18,9 +18,10 @@ func writeInSteps(r *host.Replica, w *kv.Duplicate, done shard.Done) {
 	})
 }
 
-// writeRest writes the changes of w that remain after the first written changes. Transaction marks, and the
-// deletes implied by a full copy, can only be applied with the whole page. Such a page is therefore written
-// once more at the end, which does not apply any change twice.
+// writeRest writes the remaining changes of w, skipping the given number of changes that have already been
+// written. Transaction marks, and the deletes implied by a full copy, can only be applied with the whole page.
+// If w has either, the whole page is therefore written once more at the end. This does not apply any change
+// twice.
 func writeRest(r *host.Replica, w *kv.Duplicate, written int64, done shard.Done) {
 	rest := &kv.Duplicate{Sender: w.Sender, Table: w.Table, Slots: w.Slots}
 	err := w.Each(func(version uint64, c *feed.Change) error {

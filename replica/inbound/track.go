@@ -10,9 +10,9 @@ import (
 // notesBytes is the maximum size of a page of notes.
 const notesBytes = 256 << 10
 
-// tracked returns w in the form in which it goes into the log. If the sender provides no transaction
-// information, its changes are recorded as unmarked. A progress report from a clock that is too far ahead is
-// ignored.
+// tracked returns a copy of w that is ready to be written to the raft log. If the sender provides no transaction
+// information, the copy records that the changes arrived without transaction marks. The sender's progress report
+// is dropped if its time is too far ahead of the local clock.
 func tracked(w *kv.Duplicate, here *Duplicated) *kv.Duplicate {
 	out := *w
 	switch {

@@ -135,9 +135,10 @@ func sleep(d time.Duration, stop <-chan struct{}) bool {
 	}
 }
 
-// Pace charges the job associated with ctx for a piece of work that started at began and read or wrote the
-// given number of bytes, and then pauses as the budget requires. It returns ctx.Err(). If ctx has no job, it
-// does nothing else. Pieces should be short, because a client may have to wait for a whole piece.
+// Pace charges a piece of work to the job associated with ctx, and then pauses as the budget requires. The
+// arguments are the number of bytes that the work read or wrote, and the time at which it started. Pace returns
+// ctx.Err(), and does nothing else if ctx has no job. Pieces of work should be short, because a client may have
+// to wait for a whole piece.
 func Pace(ctx context.Context, bytes int, began time.Time) error {
 	if j, ok := ctx.Value(jobKey{}).(*job); ok {
 		j.s.pace(j.kind, bytes, time.Since(began), ctx.Done())

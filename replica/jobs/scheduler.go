@@ -41,7 +41,7 @@ type Scheduler struct {
 	queues [kinds]queue
 }
 
-// A queue holds the jobs of one kind in order of arrival. The first running jobs are running, and the rest
+// A queue holds the jobs of one kind in order of arrival. The jobs in jobs[:running] have started, and the rest
 // are waiting.
 type queue struct {
 	jobs           []*job

@@ -9,9 +9,10 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Placement compares shards by the CPU time that their requests use, which is estimated from request counts
-// with these prices. Measured time would make a shard look heavier on a busy server than on an idle one, so
-// every move would change the numbers that had caused it. Only the ratios between the prices matter.
+// These constants are the assumed CPU costs of requests. Replica placement compares shards by CPU time, which is
+// estimated by multiplying request counts by these costs. Measured CPU time is not used, because the same shard
+// would look heavier on a busy server than on an idle one, so moving a shard would change the numbers that
+// justified the move. Only the ratios between the costs matter.
 const (
 	pointPrice = 5 * time.Microsecond
 	queryPrice = 20 * time.Microsecond
@@ -101,8 +102,8 @@ func (s *Slots) observe(slot uint16, cost time.Duration) {
 	}
 }
 
-// Middle returns the partition boundary, as a slot number, that most evenly divides the sampled work within
-// the slots of. It returns 0 if no boundary divides the work, for example if there is a single hot key.
+// Middle returns the partition boundary, as a slot number, that most evenly divides the sampled work within the
+// given slot range. It returns 0 if no boundary divides the work, for example if there is a single hot key.
 func (s *Slots) Middle(of key.Slots, partitions int32) (middle uint32) {
 	width := key.SlotCount / uint32(max(partitions, 1))
 	starts := make([]uint32, 0, slotSamples)

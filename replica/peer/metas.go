@@ -100,9 +100,9 @@ func (p *Peers) askMetas(name string, arg frame.Message, reply metaReply) error 
 	return err
 }
 
-// CallMetas tries each meta server once, starting with the one that last succeeded, until a call succeeds and
-// check, which inspects the reply, returns nil. A call that timed out may still have taken effect, so the
-// request can be executed more than once.
+// CallMetas tries each meta server once, starting with the server that last succeeded. It stops when a call
+// succeeds and the check function, which inspects the reply, returns nil. A call that timed out may still have
+// taken effect, so the request can be executed more than once.
 func (p *Peers) CallMetas(name string, arg, reply frame.Message, check func() error) error {
 	failures := []string{"no meta server answers"}
 	first, metas := int(p.answering.Load()), p.metas()

@@ -89,9 +89,9 @@ func (p *Prober) SetNodes(nodes []*arion.NodeEndpoint) {
 	p.peers = peers
 }
 
-// choose returns the peers that the node self should probe. In each zone, the selection starts after the
-// node's own position in its zone, so that probes are spread evenly. All nodes without a zone are treated as
-// one zone.
+// choose returns the peers that the node with the given ID should probe. If that node is the i-th node of its
+// own zone, the selection in every zone starts at position i+1, so that probes are spread evenly. All nodes
+// without a zone are treated as one zone.
 func choose(self int64, nodes []*arion.NodeEndpoint) (peers []*arion.NodeEndpoint) {
 	byZone, own, position := map[string][]*arion.NodeEndpoint{}, "", 0
 	for _, n := range slices.SortedFunc(slices.Values(nodes), func(a, b *arion.NodeEndpoint) int { return cmp.Compare(a.NodeID, b.NodeID) }) {

@@ -10,8 +10,9 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Indexes counts the reads of each secondary index. It tracks an index from the first call in which the index
-// is declared. The zero value is ready to use, and it is safe for concurrent use.
+// Indexes counts the reads of each secondary index. It starts tracking an index when a method call first lists
+// that index among the table's declared indexes. The zero value is ready to use, and it is safe for concurrent
+// use.
 type Indexes struct {
 	mu     sync.Mutex
 	tables map[int32][]watchedIndex
@@ -48,8 +49,8 @@ func (x *Indexes) watchLocked(table int32, declared []setting.Index, now time.Ti
 	return watched
 }
 
-// Add counts one request to a table that has the declared indexes. It reports whether the table was not being
-// tracked before.
+// Add counts one request. The caller passes in the indexes that the request's table declares. Add reports
+// whether it has just started tracking that table.
 func (x *Indexes) Add(request *ops.QueryCost, declared []setting.Index, now time.Time) (isNew bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -50,8 +50,8 @@ func (t *ContextTable) All() []OpenScan {
 	return all
 }
 
-// guestsOf returns the owner of those scans of a table that were not opened by a local shard. For the limits
-// on open scans, it counts as one additional shard.
+// guestsOf returns the Contexts that holds a table's open scans that no local shard has opened. For the limits
+// on open scans, this Contexts counts as one additional shard.
 func (t *ContextTable) guestsOf(tableID int32) *Contexts {
 	t.mu.Lock()
 	defer t.mu.Unlock()

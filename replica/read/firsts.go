@@ -9,8 +9,8 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// seekAfter is the number of records of one hash key that are skipped before seeking to the next hash key
-// instead. Beyond this number, a seek is cheaper.
+// seekAfter is the number of remaining records of a hash key that an iterator skips one by one before it seeks
+// to the next hash key instead. Beyond this number, a seek is cheaper.
 const seekAfter = 64
 
 // firsts is the row source for a kv.Range with Firsts set. For each hash key, it returns the rows up to and

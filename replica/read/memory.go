@@ -53,8 +53,8 @@ func SourceLike(src Source, e engine.Engine) Source {
 	return &Disk{e}
 }
 
-// unrepeatable reports whether src is restricted to memory and a read from src must not pass any record to the
-// caller twice.
+// unrepeatable reports whether src is a Memory source whose Repeatable field is false. A read from such a source
+// must not pass any record to the caller twice.
 func unrepeatable(src Source) bool {
 	if f, ok := src.(*frozen); ok {
 		src = f.of

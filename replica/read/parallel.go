@@ -15,13 +15,13 @@ const shareBytes = 128 << 10
 // filtering counts the goroutines in the process that are running matchAhead or helping it.
 var filtering atomic.Int32
 
-// matchAhead runs the plan's filter over a large batch of records in parallel, using the CPUs that are not already
-// running a filter. The batch is divided into shares. The calling goroutine claims shares too, so it never waits
-// for a helper goroutine that cannot get a CPU.
+// matchAhead runs the plan's filter over a large batch of records in parallel, using the CPUs that are not
+// already running a filter. The batch is divided into shares. The calling goroutine processes shares too, so it
+// never waits for a helper goroutine that cannot get a CPU.
 //
-// For a large batch, matchAhead adds the cost of filtering the whole batch to kv.Work.Filtered. That cost includes
-// the records that Consume has already examined directly in the engine's blocks. To avoid counting them twice, the
-// caller passes in filtered, the value that kv.Work.Filtered had before the batch was fetched.
+// The argument is the value that kv.Work.Filtered had before the batch was fetched. For a large batch,
+// matchAhead sets kv.Work.Filtered to that value plus the cost of filtering the whole batch. Starting from the
+// earlier value avoids counting twice the records that Consume has already filtered.
 func (w *walk) matchAhead(filtered int) {
 	if w.matches == nil || w.shows != nil || w.source != &w.single {
 		return

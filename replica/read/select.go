@@ -274,8 +274,8 @@ func (s *selection) planEntries() error {
 	return nil
 }
 
-// openNeighbour opens the local shard that owns slots, and also returns its full slot range. It returns nil
-// if that shard must be queried separately.
+// openNeighbour opens another shard on this server, which owns the given slots. It returns the shard and the
+// shard's full slot range, or nil if the shard must be queried separately.
 func (s *selection) openNeighbour(slots key.Slots) (*shard, key.Slots, error) {
 	reader, v := s.view.Neighbour(uint16(slots.From))
 	if reader == nil {
@@ -303,8 +303,9 @@ func (s *selection) stateOfEntries(of *shard) candidateState {
 	return unfetched
 }
 
-// wantsEntry filters out entries that are hidden from the caller. It marks entries for keys outside the query
-// as rejected, so they still count as examined.
+// wantsEntry returns false for an index entry that the caller is not allowed to see. If the entry's record key
+// is outside the query, the entry is marked as rejected instead of being dropped, so that it still counts as
+// examined.
 func (s *selection) wantsEntry(c *candidate) bool {
 	if !s.query.Concerns(c.stored) {
 		c.state = rejected

@@ -13,8 +13,9 @@ const shortlistWork = selectWork / 2
 
 var errLongShortlist = errors.New("the shortlist takes too much work")
 
-// confineToShortlist restricts an index walk to the entries of a few records, if the plan can find a
-// query.Shortlist. It reports whether it did so. The plan is then valid only for the home shard.
+// confineToShortlist tries to restrict an index walk to the entries of a few candidate records (a
+// query.Shortlist), and reports whether it succeeded. The restricted plan is valid only for the shard that
+// received the request.
 func (s *selection) confineToShortlist() (bool, error) {
 	list := s.query.FindShortlist(s)
 	if list == nil || s.probeErr != nil {

@@ -7,8 +7,9 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
-// Expiry returns the record's expiry with millisecond precision. If Exact is not set, it converts Expire, and
-// treats it as the record's own expiry rather than its hash key's.
+// Expiry returns the record's expiry with millisecond precision. This is h.Exact if that field is set. Otherwise
+// the result is derived from h.Expire, and is reported as the expiry of the record itself (OwnMS), not of the
+// hash key.
 func (h *Header) Expiry() object.Expiry {
 	if h.Exact != (object.Expiry{}) {
 		return h.Exact

@@ -77,9 +77,9 @@ func (r *Restorer) convert(ctx context.Context, to Target) error {
 	return nil
 }
 
-// holds reports whether partition number index, out of count partitions, may contain records in slots. A
-// partition is a contiguous slot range only if count is a power of two; otherwise all partitions must be
-// read.
+// holds reports whether the partition with the given index may contain records in the given slots. count is the
+// table's number of partitions. A partition is a contiguous slot range only if count is a power of two;
+// otherwise all partitions must be read.
 func holds(slots key.Slots, index, count int32) bool {
 	if count&(count-1) != 0 || count > key.SlotCount {
 		return true

@@ -13,8 +13,8 @@ type Progress func(text string) error
 // reports to the meta servers.
 const progressEvery = time.Second
 
-// between returns a function that reports the progress of a pass over the changes from fromMS to untilMS.
-// Call it with the time of each change. done describes what the pass does with the changes, such as
+// between returns a function that reports the progress of a pass over the changes from fromMS to untilMS. Call
+// that function with the time of each change. The string argument is the verb for the progress message, such as
 // "replayed".
 func (p Progress) between(fromMS, untilMS uint64, done string) func(stampMS uint64) error {
 	var told time.Time

@@ -8,8 +8,9 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// replaying returns a visitor that passes archived batches to a replica, omitting the transactions in left. A
-// transaction's ID counts as used in the restored table only if the transaction's outcome is restored too.
+// replaying returns a visitor that passes archived batches to a replica, omitting the given incomplete
+// transactions. It omits their receipts too, so that a transaction's ID counts as used in the restored table
+// only if the transaction's outcome is restored.
 func replaying(to shard.Replayer, left txn.Incomplete, level int32) func(uint64, []byte) error {
 	take := without(left, to.Take)
 	if !release.SharedReceipts.In(level) {

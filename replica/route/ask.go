@@ -30,7 +30,7 @@ func (rt *Router) Ask(ctx context.Context, address, topic string, question []byt
 	return rt.AskWhile(ctx, address, topic, question, func() bool { return true })
 }
 
-// AskWhile is like Ask, but also stops waiting once worthwhile returns false. worthwhile is called
+// AskWhile is like Ask, but also stops waiting once the given callback returns false. The callback is called
 // periodically, and must not block.
 func (rt *Router) AskWhile(ctx context.Context, address, topic string, question []byte, worthwhile func() bool) ([]byte, error) {
 	timeout := AnswerTimeout

@@ -177,7 +177,8 @@ func (a *attempt) prepare(ctx context.Context) (shown int, v kv.Verdict, err err
 	return shown, v, err
 }
 
-// sharesWith returns the shares that contain a part whose index in the transaction is less than places.
+// sharesWith returns the shares that contain any of the first n parts of the transaction, where n is the
+// argument. A share is a group of parts that is sent to one shard.
 func (a *attempt) sharesWith(places int) (shares []*share) {
 	for i := range a.shares {
 		if g := &a.shares[i]; int(slices.Min(a.places[g.from:g.to])) < places {
@@ -275,8 +276,9 @@ func (a *attempt) send(ctx context.Context, s *kv.KeyStep, g *share) (reply, err
 	return r, err
 }
 
-// paidFor reports whether quotas and throttles have already charged for the share's next step in an earlier
-// attempt. A rejected step, such as one that finds a lock, is refunded and so does not count.
+// paidFor reports whether an earlier attempt has already been charged, against quotas and throttles, for the
+// next step of share g. A step that was rejected, for example because a key was locked, has been refunded and
+// does not count as charged.
 func (a *attempt) paidFor(g *share) bool {
 	for i := g.from; i < g.to; i++ {
 		if a.taken[i] >= a.paid[i] {
@@ -364,8 +366,9 @@ func (a *attempt) preferUnmet(ctx context.Context, failure kv.Verdict) (kv.Verdi
 	return kv.Verdict{Status: v.Status, Part: places[v.Part], Index: v.Index}, nil
 }
 
-// settle stores a failure as the outcome of the transaction's ID, unless the ID already has an outcome. The
-// failure may have been caused by an earlier successful attempt at the same transaction.
+// settle stores the failure v as the outcome of the transaction's ID, and returns the stored outcome. If the ID
+// already has an outcome, that outcome is kept. This matters because an earlier attempt at the same transaction
+// may have succeeded, and so caused this failure.
 func (a *attempt) settle(ctx context.Context, v kv.Verdict) (kv.Verdict, error) {
 	if a.receipt == nil {
 		return v, nil
@@ -394,9 +397,9 @@ func (a *attempt) commitStep() *kv.KeyStep {
 	return s
 }
 
-// maxStoredResults is how much larger than the commit step itself its results may be. A shard stores the
-// results of a commit for retries, but not the results of a lock step. A transaction that reads more than
-// this therefore locks all its parts.
+// maxStoredResults is the number of bytes by which the results of a commit step may exceed the size of the step
+// itself. The limit exists because a shard stores the results of a commit step for retries. The results of a
+// lock step are not stored, so a transaction that reads more than this runs all its parts as lock steps.
 const maxStoredResults = 4 << 10
 
 var errReadsMuch = fmt.Errorf("%w: the results are too large to be stored", kv.ErrBusy)

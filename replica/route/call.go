@@ -201,9 +201,9 @@ func (rt *Router) Start(calls ...*Call) {
 	}
 }
 
-// Do runs a call, waits for it, and returns its Err. It does not call Done. Cancelling ctx stops further
-// retries. The deadline of ctx applies in the same way as the call's own, except for a call with a Caller,
-// which uses the deadline of its request.
+// Do runs a call, waits for it, and returns c.Err. It does not call c.Done. Cancelling ctx stops further
+// retries. The deadline of ctx normally applies in the same way as the call's own deadline. If c.Caller is set,
+// the deadline of the Caller's request is used instead.
 func (rt *Router) Do(ctx context.Context, c *Call) error {
 	c.reset(ctx, rt, true)
 	if err := ctx.Err(); err != nil && c.Caller == nil {
@@ -371,8 +371,8 @@ func (c *Call) attempt(now time.Time, b *gate.Burst) {
 	}
 }
 
-// lookupTime is the minimum time that a call with Until set waits for the meta servers to look up its table,
-// even if it has no time for a retry.
+// lookupTime is the minimum time for which a call waits for the meta servers to look up its table. It applies to
+// a call whose Until field is set, even if that deadline leaves no time for a retry.
 const lookupTime = time.Second
 
 func (c *Call) awaitTable() {

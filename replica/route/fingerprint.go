@@ -40,7 +40,8 @@ func fingerprintToStore(t *kv.Transaction, level int32) uint64 {
 	return fingerprintOf(t.Parts)
 }
 
-// mayHaveFingerprint reports whether any release could have computed the fingerprint stored for t.
+// mayHaveFingerprint reports whether any release could have computed the given stored fingerprint from
+// transaction t.
 func mayHaveFingerprint(t *kv.Transaction, stored uint64) bool {
 	return stored == fingerprintOf(t.Parts) || stored == fingerprintOf(t.PartsAsWritten()) ||
 		stored == fingerprintOf(normalised(t.Parts))

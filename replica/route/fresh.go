@@ -28,8 +28,9 @@ type Distances interface {
 	Nearest(leader string, followers []string) string
 }
 
-// nearest chooses where a read with a MaxAge is tried first: on this server if here is set, otherwise at
-// address. If neither is set, the read goes to the leader.
+// nearest chooses where a read with a MaxAge is tried first. It returns true if the read should run on this
+// server, or else the address of the server to try. If it returns false and an empty address, the read goes to
+// the leader.
 func (c *Call) nearest(t *Description) (here bool, address string) {
 	s, rt := &c.state, c.state.router
 	if s.request.MaxAge == 0 || s.triedNearest {

@@ -12,8 +12,8 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// NewID returns an ID for a write that is first sent at now. It returns the zero ID if the cluster's release
-// level does not support write IDs.
+// NewID returns an ID for a write that is first sent at the given time. It returns the zero ID if the cluster's
+// release level does not support write IDs.
 func (rt *Router) NewID(now time.Time) kv.WriteID {
 	if !release.WriteIDs.In(rt.host.ReleaseLevel()) {
 		return kv.WriteID{}
@@ -92,8 +92,9 @@ func (rt *Router) NowMS() uint64 { return rt.gate.NowMS(time.Now()) }
 
 var idleOp = object.AppendOp(nil, object.TypeOf, 0, 0)
 
-// SettleRider determines the outcome of a request that another server was supposed to execute as a rider. If
-// done is false, the request is guaranteed never to be executed. table is the ID of the request's table.
+// SettleRider determines the outcome of a rider, which is a request that another server was supposed to execute
+// as part of one of its own writes; see kv.Riders. If the done result is false, the request is guaranteed never
+// to be executed. The table parameter is the ID of the request's table.
 func (rt *Router) SettleRider(as Client, table int32, hashKey []byte, id kv.WriteID) (reply []byte, done bool, _ error) {
 	c := Call{
 		Who: as.Who, Peer: as.Peer, Table: as.Table, onlyTable: table, Op: load.Txn, Stage: gate.Free,

@@ -15,8 +15,8 @@ import (
 // filteredRows is the minimum number of rows requested from the leader when a filter is applied locally.
 const filteredRows = 1024
 
-// withoutLocalParts returns the part of query that can be sent to the leader. paged is set if its pages may
-// be empty.
+// withoutLocalParts returns the query in a form that can be sent to the leader, without the filters and cursor
+// that only this server can handle. The second result is true if the query's pages may be empty.
 func withoutLocalParts(query kv.Query) (_ kv.Query, paged bool) {
 	unfiltered := func(w kv.Want) kv.Want {
 		if w.NoValues = false; w.MaxRows > 0 {
@@ -85,9 +85,9 @@ func (r *Result) replayFind(q *kv.Find, rows *kv.Rows) {
 	rows.Last = bytes.Clone(last)
 }
 
-// encode passes the rows to want.As in the order in which they were read. filter, if set, selects rows and
-// returns their keys. In that case the limits of want are applied here, and encode returns the first row that
-// was cut off by them.
+// encode passes the rows to want.As in the order in which they were read. The optional filter function selects
+// rows and returns their keys. If there is a filter, encode also enforces want.MaxRows and want.MaxBytes, and
+// returns the first row that did not fit.
 func (r *Result) encode(want *kv.Want, reverse bool, rows *kv.Rows, filter func(*Row) ([]byte, bool)) (left *Row) {
 	if want.As == nil {
 		rows.Count, rows.CountOnly = r.Count, true

@@ -78,9 +78,9 @@ func (c *Call) policy() retryPolicy {
 	return p
 }
 
-// setStage sets the call's stage. Work that has already started is retried when the leader is busy, which
-// also covers leaders of releases that have no stages and would reject it. Transaction steps are not retried,
-// because it is better to release their locks.
+// setStage sets the call's stage. A call that continues earlier work is retried if the leader rejects it as
+// busy. This also handles leaders of older releases, which ignore stages and may reject any call. Transaction
+// steps are not retried in this way, because it is better to release their locks.
 func (c *Call) setStage(stage gate.Stage) {
 	s := &c.state
 	s.request.Stage = stage
@@ -103,10 +103,12 @@ func (p retryPolicy) covers(err error) bool {
 	return gate.Elsewhere(err)
 }
 
-// Repeat calls attempt until it returns true. It is for steps that a single Call cannot express, such as a
-// read followed by a write. It pauses between attempts in the same way as a Call. It gives up and returns
-// false when stopped returns true, or when the time that until returns has passed; until is called after each
-// failed attempt.
+// Repeat calls the attempt function repeatedly, and returns true as soon as an attempt succeeds. It is for steps
+// that a single Call cannot express, such as a read followed by a write. It pauses between attempts in the same
+// way as a Call.
+//
+// After each failed attempt, Repeat calls until() to get the current deadline. It gives up and returns false if
+// that deadline has passed or stopped() returns true.
 func Repeat(until func() time.Time, stopped func() bool, attempt func() (done bool)) bool {
 	var p pacer
 	for !attempt() {

@@ -144,8 +144,9 @@ func (c *catalog) fetchRoutes(id int32) (Routes, error) {
 }
 
 // find returns the table that ref selects from the list of tables. Only a list fetched during this call can
-// prove that the table does not exist. If no list can be fetched, find returns here, if that is not nil. This
-// matters because meta servers without a quorum cannot list tables, but can still report leaders.
+// prove that the table does not exist. If no list can be fetched, find falls back to the given local description
+// of the table, unless that is nil. The fallback is useful because meta servers without a quorum cannot list
+// tables, but can still report leaders.
 func (c *catalog) find(ctx context.Context, ref TableRef, here *Description) (*Description, error) {
 	if list := c.last.Load(); list != nil && list.tables[ref] != nil {
 		return list.tables[ref], nil

@@ -41,7 +41,7 @@ func (t target) send(ctx context.Context, s *kv.KeyStep) (reply, error) {
 	return t.sendAs(ctx, &Client{Who: auth.Server, Table: TableRef{id: t.table}}, acl.Write, s)
 }
 
-// sendAs runs a step on behalf of the client as. Lock and commit steps are not idempotent; see settlesItself.
+// sendAs runs a step on behalf of the given client. Lock and commit steps are not idempotent; see settlesItself.
 func (t target) sendAs(ctx context.Context, as *Client, needs acl.Rights, s *kv.KeyStep) (r reply, err error) {
 	c := t.rt.calls.Get().(*Call)
 	defer c.Release()
@@ -77,8 +77,9 @@ func spansSlots(w kv.Write) bool {
 	return !s.Within(key.Slots{From: uint32(slot), To: uint32(slot) + 1})
 }
 
-// slotsAround returns the slot range of the shard that owns slot, or just that slot if the shard is unknown.
-// It allows for the child shard of a split being reported before its parent has shrunk.
+// slotsAround returns the slot range of the shard that owns the given slot, or a range of just that slot if the
+// shard is unknown. During a split, the new shard may be listed while its parent still reports the old, wider
+// range. The result therefore ends no later than the start of the next shard.
 func slotsAround(shards []Shard, slot uint16) key.Slots {
 	end := uint32(key.SlotCount)
 	for _, s := range slices.Backward(shards) {

@@ -135,8 +135,8 @@ func (rt *Router) TransactionOutcome(ctx context.Context, c Client, id string) (
 // uses a log entry.
 const reportPoll = 500 * time.Millisecond
 
-// reportPatience is how long TransactionOutcome waits for a table that duplicates into this one to report
-// that it has sent all its receipts. Such a table reports every five seconds.
+// reportPatience is how long TransactionOutcome waits for the source table of an incoming duplication to confirm
+// that all its transaction receipts have been sent. A source table reports every five seconds.
 const reportPatience = 7 * time.Second
 
 // maxPatience is the longest that a transaction is retried. It is well below the retention time of receipts
@@ -242,8 +242,8 @@ func (co *coordination) setParts(parts []kv.Part) {
 	co.home, co.paid = co.slots[n-1], make([]uint8, n)
 }
 
-// again wraps the error of an attempt that should be retried. The attempt changed nothing, unless it was
-// added to coordination.doubtful.
+// again is an error type. It wraps the error of a transaction attempt that should be retried. The attempt
+// changed nothing, unless it was added to coordination.doubtful.
 type again struct{ cause error }
 
 func (e *again) Error() string { return e.cause.Error() }
@@ -313,8 +313,9 @@ func gaveUp(cause error) error {
 	return fmt.Errorf("%w: the transaction timed out (last attempt: %v)", kv.ErrBusy, cause)
 }
 
-// planned replaces the attempt's empty parts with the parts that plan returns, and returns their number.
-// Locked hash keys that plan does not use are numbered after them.
+// planned calls a.plan, and replaces the attempt's empty parts with the parts that a.plan returns. It returns
+// the number of those parts. A hash key that is locked but unused keeps its empty part, which is numbered after
+// all the returned parts.
 func (a *attempt) planned() (int, error) {
 	parts, err := a.plan()
 	if err == nil && len(parts) > 0 {

@@ -41,8 +41,8 @@ const (
 	isFollowed = 1 << 9 // servers before release.FollowedWrites reject this flag
 )
 
-// stageShift places the stage in the high bits of the retry policy, which releases without stages accept and
-// ignore.
+// stageShift is the position of the stage within the encoded retry policy. The stage uses the high bits, because
+// older releases that have no stages ignore those bits.
 const stageShift = 4
 
 // wireErrors lists the errors that keep their identity when sent between servers. Their indexes are part of

@@ -27,9 +27,9 @@ func takeCheckpoint(ctx context.Context, r Source, index uint64) (*checkpoint, e
 var errNoPin = errors.New(
 	"the checkpoint for this backup no longer exists: the server has restarted, or the upload was not requested in time")
 
-// Pin takes a checkpoint now, which includes the log at least up to index. Calling Save with the same id
-// uploads it. If Save is not called within the timeout patience, the checkpoint is removed. id must have a
-// Cut.
+// Pin immediately takes a checkpoint that includes the log at least up to the given index. A later call of Save
+// with the same ID uploads the checkpoint. If Save is not called in time (see the constant patience), the
+// checkpoint is removed. id.Cut must be set.
 func (s *Saver) Pin(ctx context.Context, id ID, r Source, index uint64) error {
 	db, err := takeCheckpoint(ctx, r, index)
 	if err != nil {

@@ -25,8 +25,9 @@ const (
 	batchingShare = 0.6
 )
 
-// proposed records a proposed entry, and computes the delay before the next one. queued returns the number of
-// writes still in the queue. admitted is the engine's rate limit, or 0 if there is none.
+// proposed records that an entry was proposed, and computes the delay before the next entry. The queued callback
+// returns the number of writes still in the queue. The admitted parameter is the engine's write rate limit in
+// bytes per second, or 0 if there is no limit.
 func (b *batching) proposed(writes, bytes int, queued func() int, admitted uint64, now time.Time) {
 	if admitted == 0 {
 		*b = batching{}

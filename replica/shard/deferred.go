@@ -62,12 +62,13 @@ func (r *rewriter) next(rules *deferred.Rules) *deferred.Rule {
 	return all[r.turn/4%len(all)]
 }
 
-// awaitsSpace reports whether a step must wait because some replica is low on disk space. A pass rewrites
-// every record of the hash key, unless the records are being deleted.
+// awaitsSpace reports whether the next step of a rule's pass must wait because some replica is low on disk
+// space. A pass needs space because it rewrites every record of the hash key, unless the records are being
+// deleted.
 //
-// While a write is waiting for the pass, the steps count as part of that write. Like any write, they may then
-// proceed even if a minority of the disks is full. They never use the reserved space, without which a replica
-// could not apply the entries that free its disk.
+// While a client write is waiting for the pass, the steps count as part of that write. Like any write, the steps
+// may then proceed even if a minority of the disks is full. They never use a disk's reserved space, because a
+// replica needs that space to apply the entries that free its disk.
 func (r *rewriter) awaitsSpace(rules *deferred.Rules, rule *deferred.Rule) bool {
 	frees := rule.Reserves() || slices.ContainsFunc(rules.Near(rule.Lower), func(other deferred.Rule) bool {
 		ends := other.Removes || other.KeyMS != 0 && other.KeyMS < r.p.NowMS()
@@ -90,8 +91,9 @@ func (r *rewriter) awaitsRoll(rules *deferred.Rules, rule *deferred.Rule) bool {
 	return first.Reserves()
 }
 
-// awaitsLevel reports whether a step must wait for a higher release level. Below release.StampedRules, it
-// would destroy another hash key's rule with the same version. Reads remain correct without the pass.
+// awaitsLevel reports whether the next step of a rule's pass must wait until the cluster's release level is
+// raised. Below release.StampedRules, the step would destroy any rule of another hash key that has the same
+// version. Reads remain correct while the pass is delayed.
 func (r *rewriter) awaitsLevel(rules *deferred.Rules, rule *deferred.Rule) bool {
 	if release.StampedRules.In(r.p.releaseLevel.Load()) {
 		return false

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// freshness tracks a time before which the replica is known to have applied all acknowledged writes. This is
-// the time at which the replica requested a leader index that it has since reached. It does not depend on any
-// other server's clock.
+// freshness tracks how stale a replica may be. It holds a time such that the replica has applied all writes
+// acknowledged before then. The replica notes the time, asks the leader for its log index, and stores the noted
+// time after applying that index. No other server's clock is involved.
 type freshness struct {
 	asOf   atomic.Pointer[time.Time]
 	asking atomic.Bool

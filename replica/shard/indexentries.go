@@ -16,9 +16,10 @@ import (
 	"github.com/arionkv/arion/replica/command"
 )
 
-// indexesNeedBarrier reports whether an entry must be answered before anything else is proposed. This
-// preserves the order of writes that apply sends back because the entry has produced too many index entries.
-// Whether that can happen depends on the table's indexes, so an entry that adds an index is also a barrier.
+// indexesNeedBarrier reports whether the log entry for these writes must complete before anything else is
+// proposed. If a log entry changes too many index entries, apply returns its remaining writes to be proposed
+// again, and later writes must not overtake them. Whether that can happen depends on the table's indexes, so the
+// result is also true if one of the writes adds an index.
 func (r *proposer) indexesNeedBarrier(writes []write) bool {
 	writeAt := func(i int) kv.Write { return writes[i].op }
 	return apply.MayTurnBack(r.p.Indexes(), len(writes), writeAt) || slices.ContainsFunc(writes, addsIndex)
@@ -55,8 +56,8 @@ var largeRuns = sync.OnceValue(func() *semaphore.Weighted {
 	return semaphore.NewWeighted(max(1, min(heapLimit()/largeRunMemory, int64(runtime.GOMAXPROCS(0)))))
 })
 
-// hugeRuns admits one run at a time that exceeds command.MinAllowance, because each such run may fill the
-// heap.
+// hugeRuns ensures that only one run (a batch of applied entries) at a time exceeds command.MinAllowance,
+// because a single such run may fill the heap.
 var hugeRuns = semaphore.NewWeighted(1)
 
 // largeRun holds a shard's permits for a run (a batch of applied entries) that needs a lot of memory. Apply

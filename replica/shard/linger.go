@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// lingers reports whether the queued writes should stay in the queue for now, because they are all rolls (see
-// rolls.go) or are waiting for the rest of their batch (see followed.go). If so, it sets a timer to wake run.
+// lingers reports whether the queued writes should stay in the queue for now. They stay if they all only release
+// transaction locks (see rolls.go), or are waiting for the rest of their batch (see followed.go). In that case,
+// lingers sets a timer that wakes proposer.run.
 func (r *proposer) lingers() bool {
 	rollsMayStay := r.queue.rolls.Load() > 0 && !r.readWaits.Load() && r.waiting.count.Load() == 0
 	if !rollsMayStay && r.queue.followed.Load() == 0 {
@@ -19,8 +20,8 @@ func (r *proposer) lingers() bool {
 	return left > 0
 }
 
-// mayStay returns how much longer the queued writes may wait, and configures which new write will wake the
-// proposer earlier.
+// mayStay returns how much longer the queued writes may wait before they are proposed. It also sets the
+// condition under which a new write ends the wait early.
 func (q *queue) mayStay(rollsMayStay bool) time.Duration {
 	now := q.now()
 	q.mu.Lock()

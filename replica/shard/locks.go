@@ -42,8 +42,8 @@ func (l *Lock) Ended() <-chan struct{} { return l.end.done }
 // shard. It is valid only after Ended is closed.
 func (l *Lock) Lost() bool { return l.end.lost }
 
-// Monitor records the outcome of a transaction attempt, and since when this replica has seen it in its
-// current state.
+// Monitor records the outcome of a transaction attempt, and the time at which this replica first saw the monitor
+// in its current state.
 type Monitor struct {
 	apply.Decided
 	since time.Time
@@ -151,8 +151,9 @@ func (p *Shard) WriteLocks(hashKey []byte) (locks []Lock) {
 // delay.
 func (p *Shard) HurryRolls() { p.proposer.hurryRolls() }
 
-// These timeouts define how long a monitor is left to its transaction's coordinator before it counts as
-// abandoned. They use the monotonic clock, so a clock change cannot shorten them.
+// These timeouts define how long a shard waits for a transaction's coordinator to clean up a monitor (the row
+// that records the transaction's outcome). After that, the monitor counts as abandoned. The timeouts use the
+// monotonic clock, so a clock change cannot shorten them.
 const (
 	rollTimeout = 5 * time.Second
 	// finishedLife is much longer than a coordinator keeps working on an attempt.

@@ -48,13 +48,13 @@ func newPiece(slots, owned key.Slots, previous *piece) *piece {
 	return p
 }
 
-// orphaned reports whether a piece other than the first is already certain to get no sum, because an earlier
-// piece is missing or has failed.
+// orphaned reports whether it is already certain that p cannot produce a chained checksum, because an earlier
+// piece is missing or has failed. It is not meaningful for the first piece.
 func (p *piece) orphaned() bool {
 	return p.before == nil || isClosed(p.before.done) && p.before.sum == ""
 }
 
-// needs reports whether p, which may be nil, is still waiting for the digest of the piece earlier.
+// needs reports whether p is still waiting for the digest of the given earlier piece. p may be nil.
 func (p *piece) needs(earlier *piece) bool {
 	for ; p != nil && !isClosed(p.done); p = p.before {
 		if p == earlier {

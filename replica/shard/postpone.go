@@ -84,8 +84,9 @@ func (r *proposer) needsBarrier(f *flight, details command.Details) bool {
 	return (details&command.OldValues != 0 && len(f.writes) > 1) || r.indexesNeedBarrier(f.writes)
 }
 
-// postpone requeues a write that was skipped because its entry exceeded the memory budget. Later writes may
-// overtake it, except those of its line. The first write of an entry is never skipped, which guarantees progress.
+// postpone requeues a write that was skipped because its log entry exceeded the memory budget. Later writes may
+// overtake it, unless they belong to the same ordered sequence (overload.Ticket.Line). The first write of an
+// entry is never skipped, which guarantees progress.
 func (r *proposer) postpone(w write) {
 	w.ticket.Followed = false
 	if err := r.queue.put(w); err != nil {
@@ -95,9 +96,9 @@ func (r *proposer) postpone(w write) {
 
 func isOrdered(w write) bool { return w.ticket.Line != nil }
 
-// anyWaits reports whether any write is already waiting, or will wait because of one of the outcomes. Waiting
-// writes are proposed ahead of the queue, so in that case an ordered write must wait instead of being
-// postponed.
+// anyWaits reports whether the waiting list contains any write, or one of the outcomes will add a write to that
+// list. Writes on the waiting list are proposed ahead of the queue. If the result is true, a write that must
+// keep its order therefore has to join the waiting list instead of returning to the queue.
 func (r *proposer) anyWaits(outcomes []kv.Outcome) bool {
 	return r.waiting.count.Load() > 0 || slices.ContainsFunc(outcomes, func(out kv.Outcome) bool { return out.Waits })
 }
@@ -125,9 +126,10 @@ func (q *queue) restoreOrder() {
 	}
 }
 
-// interleave returns the first write of each line, then the second write of each line, and so on. Writes
-// without a line belong to the first round. Each round is ordered oldest first, so a short line waits for
-// older lines only if their first writes fill an entry.
+// interleave merges several lines of writes in round-robin order. A line is a sequence of writes that must stay
+// in order. The result has the first write of each line, then the second write of each line, and so on. Writes
+// without a line belong to the first round. Each round is ordered oldest first, so a short line waits for older
+// lines only if their first writes fill a whole log entry.
 func interleave(writes []*write) []write {
 	const neverProposed = math.MaxUint64
 	oldestFirst := slices.SortedStableFunc(slices.Values(writes), func(a, b *write) int {

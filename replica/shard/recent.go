@@ -9,10 +9,13 @@ import (
 	"github.com/arionkv/arion/replica/apply"
 )
 
-// recent records when each slot was last changed by a transaction. Separate reads of several hash keys use it
-// to verify that they did not see a partially applied transaction: a transaction that changed any of the keys
-// before the first read began had already locked all the others. recent also records other writes, which lets
-// reads verify that they saw a single point in time.
+// recent records when each slot was last changed by a transaction. A caller that reads several hash keys
+// separately uses these times to verify that it did not see a partially applied transaction. The check works
+// because a transaction locks all its keys before it changes any. If it changed one key before the first read
+// began, all its other keys were already locked by then.
+//
+// The type also records the times of other writes, which lets a caller verify that its reads saw a single point
+// in time.
 type recent struct {
 	start  time.Time    // origin of the monotonic times below; set before the first read
 	opened atomic.Int64 // when the engine was opened; earlier changes are unknown
@@ -42,7 +45,7 @@ func (r *recent) reset() {
 	r.opened.Store(int64(r.now()))
 }
 
-// note records that the given slots were changed at time at. It must not be called concurrently.
+// note records that the given slots were changed at the given time. It must not be called concurrently.
 func (r *recent) note(owned key.Slots, transacted []uint16, w apply.Written, at time.Duration) {
 	r.transacted.set(owned, transacted, at)
 	r.written.set(owned, w.Slots, at)

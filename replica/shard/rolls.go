@@ -25,9 +25,10 @@ func countRolls(writes []write) (n int) {
 	return n
 }
 
-// callersAmong returns the number of callers that the next entry should wait for, after an entry with the
-// given numbers of writes and rolls. A single caller must not be delayed by its own rolls. If there are
-// several callers, each roll represents a caller whose transaction has just been answered.
+// callersAmong returns the number of callers whose next writes the proposer should wait for. The arguments
+// describe the previous entry: its total number of writes, and how many of them were rolls, which release
+// transaction locks. If there is only one caller, the rolls are ignored, so that the caller is not delayed by
+// its own rolls. With several callers, each roll represents a caller whose transaction has just completed.
 func callersAmong(writes, rolls int) int {
 	if others := writes - rolls; others <= 1 {
 		return others
@@ -52,8 +53,9 @@ func (r *proposer) nothingAhead() bool {
 }
 
 // placeUnlocks moves the writes that release locks to the end of an entry. Otherwise the entry's other writes
-// could overtake earlier writes that apply has sent back. If there can be no such earlier writes, the rolls
-// go first instead, so that the other writes do not have to wait.
+// could overtake earlier writes that were blocked by those locks and must be proposed again. If no earlier write
+// is outstanding, rolls (see isRoll) are moved to the front instead, so that the entry's other writes are not
+// blocked by the locks.
 func (r *proposer) placeUnlocks(writes []write) {
 	rollsFirst := r.nothingAhead()
 	place := func(w write) int {

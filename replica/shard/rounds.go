@@ -29,8 +29,9 @@ func (r *proposer) schedule() {
 
 func (r *proposer) fitsRound() bool { return r.queue.cost() <= maxRoundBytes && !r.waiting.holdsBack() }
 
-// proposeInRound is the callback for a round. It runs on a goroutine that all shards share, so it hands over
-// to run instead of blocking on r.turn.
+// proposeInRound proposes the shard's queued writes as part of a round, in which many shards write to the log
+// together. It runs on a goroutine that all shards share, and must not block. If r.turn is locked, it therefore
+// leaves the work to proposer.run.
 func (r *proposer) proposeInRound(round raft.Proposer) {
 	r.joined.Store(false)
 	if !r.turn.TryLock() {
@@ -51,8 +52,9 @@ func (r *proposer) proposeInRound(round raft.Proposer) {
 	}
 }
 
-// outsideRound calls refuse immediately or, during a round, defers the call to run. The callbacks of rejected
-// writes may write to the audit log, which must not delay the other shards.
+// outsideRound calls the given function, which rejects writes. During a round, which many shards share, it
+// leaves the call to proposer.run instead. The callbacks of rejected writes may write to the audit log, and that
+// must not delay the other shards.
 func (r *proposer) outsideRound(refuse func()) {
 	if r.round == nil {
 		refuse()

@@ -39,8 +39,9 @@ func (p *Shard) WatchDisks(d Disks) {
 	}))
 }
 
-// growth measures the disks again after each megabyte that the engine stores. Measuring once a second is not
-// enough, because a pass can write more than the reserved space in that time.
+// growth triggers a new measurement of free disk space after each megabyte that the engine stores. Measuring
+// once a second is not enough, because a background rewrite can use up more than the reserved space in one
+// second.
 type growth struct {
 	measure atomic.Pointer[func(*Handle)]
 	bytes   int // bytes stored since the last measurement
@@ -86,9 +87,10 @@ func allowsPass(space raft.Space, frees bool) bool {
 	return space < raft.SpaceFull || frees && space < raft.SpaceSpent
 }
 
-// detailsFor returns the details that the change feed records for an entry of the given kind. With old
-// values, a delete would use as much space as it frees. They are therefore omitted while clients may only
-// delete, and also for passes while any replica's disk is full.
+// detailsFor returns the details that the change feed records for an entry of the given kind. If the feed stores
+// old values, a delete uses as much space as it frees. Old values are therefore omitted from all entries while a
+// full disk restricts clients to deletes. They are also omitted from background rewrites, expiries and sweeps
+// while any replica's disk is full.
 func (p *Shard) detailsFor(kind command.Kind) command.Details {
 	details := p.wantedDetails()
 	if details&command.OldValues == 0 {
@@ -105,10 +107,12 @@ func (p *Shard) detailsFor(kind command.Kind) command.Details {
 	return details &^ command.OldValues
 }
 
-// PushClockForFeed lets a shard without writes discard changes that should no longer be retained. Disabling
-// the feed requires a log entry, and changes age by the shard clock, which advances only with log entries.
-// keep is 0 if changes are not trimmed by age. The leader calls the method about once a second. It does not
-// block.
+// PushClockForFeed proposes an empty log entry if an idle shard needs one to discard old changes from its change
+// feed. A shard needs an entry to disable the feed. It also needs entries to age changes, because age is
+// measured by the shard clock, which advances only with log entries.
+//
+// The argument is the retention period, or 0 if changes are not trimmed by age. The leader calls the method
+// about once a second. It does not block.
 func (p *Shard) PushClockForFeed(keep time.Duration) {
 	const (
 		worthBytes = 1 << 20 // minimum feed size that justifies waking an idle shard

@@ -46,9 +46,9 @@ func (p *Shard) ReportExpiries() {
 	}
 }
 
-// DropTimers is called instead of ReportExpiries for a table that does not report expiries. It proposes an
-// empty entry if timers remain. Any entry deletes them, but a shard that is idle or has a full disk produces
-// no entries.
+// DropTimers is called instead of ReportExpiries for a table that does not report expiries. If the shard still
+// has expiry timers, DropTimers proposes an empty log entry. Applying any entry deletes the timers, but a shard
+// that is idle or has a full disk would otherwise produce no entry.
 func (p *Shard) DropTimers() {
 	if p.machine.timers.Load().Run() && p.expiring.CompareAndSwap(false, true) {
 		p.PushClock(func(error) { p.expiring.Store(false) }) // on failure, the next call retries

@@ -67,9 +67,9 @@ func scanTxnRows(e engine.Engine, kind apply.TxnRow, slots key.Slots, visit func
 	})
 }
 
-// finish rolls forward the locks of the given transactions. Each record is written in the same batch that
-// removes its lock and drops the indexes, which do not contain the record. finish can therefore be repeated
-// after a crash.
+// finish applies the pending writes of the given committed transactions, and removes their locks. It also drops
+// the indexes, because they lack entries for those writes. A record's write, the removal of its lock and the
+// dropping of the indexes are in one batch, so finish can safely be repeated after a crash.
 func (r *replayed) finish(ids []uint64) error {
 	committed := map[uint64]bool{}
 	for _, id := range ids {

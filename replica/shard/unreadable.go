@@ -28,9 +28,9 @@ func (p *Shard) recheckReads() {
 	}
 }
 
-// recheck retries a failed read, and marks the replica as damaged for as long as the read keeps failing. The
-// meta servers replace the replica only after their repair delay, so a shorter fault costs it at most its
-// leadership.
+// recheck retries a failed read, and marks the replica as damaged for as long as the read keeps failing. A
+// damaged replica may lose its leadership. The meta servers replace the replica only if the fault lasts longer
+// than their repair delay.
 func (p *Shard) recheck(failed *engine.ReadError) {
 	live, pause := p.machine.engines.live.Load(), firstRecheck
 	for tries := 1; ; tries++ {

@@ -35,9 +35,9 @@ func (m *machine) verify(path string) error {
 	return err
 }
 
-// checkSent verifies a file before it is sent in a snapshot. It fails if the file is damaged, so that a
-// healthy replica sends the snapshot instead. The last remaining replica sends the file anyway: its checksums
-// are sent with it, so the same reads fail on the copy.
+// checkSent verifies a file before it is sent in a snapshot. If the file is damaged, checkSent returns an error,
+// so that a healthy replica sends the snapshot instead. If this is the last remaining replica, the file is sent
+// anyway. The file's checksums are sent too, so the receiver detects the same damage when it reads that data.
 func (m *machine) checkSent(path string) error {
 	err := m.verify(path)
 	if errors.Is(err, engine.ErrCorruption) && !m.yields() {

@@ -11,13 +11,14 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// waiting holds the writes that apply has sent back, until their hash keys are unlocked and all deferred
-// changes to those keys have been added to the change feed; see deferred.Rule.Owed. postpone.go describes how
-// they are ordered.
+// waiting holds the writes that could not be applied yet and must be proposed again. A write stays here until
+// its hash keys are unlocked and all deferred changes to those keys have been added to the change feed; see
+// deferred.Rule.Owed. postpone.go describes how these writes are ordered.
 //
-// A transaction needs all of its hash keys at once. To prevent other transactions from starving it by locking
-// them alternately, no later transaction is proposed that would lock a hash key that it is waiting for. A
-// step that must not wait stays here only until the rolls that were already proposed have been applied.
+// A transaction needs all of its hash keys at once, so other transactions could starve it by locking those keys
+// in turn. To prevent this, a later transaction is not proposed if it would lock a hash key that a waiting
+// transaction needs. A transaction step that must not wait stays here only until the lock releases that were
+// already proposed have been applied.
 type waiting struct {
 	barrier atomic.Uint64 // sequence number of the barrier entry in flight, or 0
 	count   atomic.Int32  // len(writes)
@@ -38,9 +39,9 @@ const maxWaiters = 4096
 
 var errOwed = fmt.Errorf("%w: a large change to this hash key is still being added to the change feed", kv.ErrBusy)
 
-// passWaitLimit is how long a transaction step waits for a pass while its attempt may hold locks in other
-// shards. After that, the coordinator releases the locks and retries, so that those hash keys are not blocked
-// by the pass too.
+// passWaitLimit is how long a transaction step waits for the background rewrite of a large hash key, if the
+// transaction may hold locks in other shards. After this time, the coordinator releases those locks and retries,
+// so that the rewrite does not also block the hash keys in the other shards.
 const passWaitLimit = 20 * time.Millisecond
 
 // heldUp reports whether a write has to wait for a deferred rule.
@@ -136,9 +137,10 @@ func (w wanted) add(op kv.Write) {
 	}
 }
 
-// keepsBack reports whether op must wait because it would lock one of the hash keys in the set. An attempt
-// that already holds locks in this shard is exempt, because the other transactions may be waiting for those
-// locks. This can happen around a split, when a coordinator treats one shard as two.
+// keepsBack reports whether op must wait because it would lock one of the hash keys in the set. A transaction
+// attempt that already holds locks in this shard never waits, because the waiting transactions may need those
+// locks. An attempt can lock keys of one shard in two steps around the time of a split, when its coordinator
+// treats the shard as two.
 func (w wanted) keepsBack(op kv.Write, locks *lockTable) bool {
 	return len(w) > 0 && takesLocks(op) && kv.AnyHashKey(op, func(hashKey []byte) bool { return w[string(hashKey)] }) &&
 		!locks.anyOf(op.(*kv.KeyStep).ID)
@@ -179,8 +181,9 @@ func (s lineSet) add(w write) {
 	}
 }
 
-// inTurn filters writes taken from the queue, and returns those that may be proposed now. A write that would
-// overtake a waiting transaction, or a waiting write of its own line, is added to the waiting list instead.
+// inTurn filters writes taken from the queue, and returns those that may be proposed now. A write is added to
+// the waiting list instead if it would overtake a waiting transaction, or a waiting write of the same ordered
+// sequence (overload.Ticket.Line).
 func (r *proposer) inTurn(writes []write) []write {
 	mayOvertake := func(w write) bool { return takesLocks(w.op) || isOrdered(w) }
 	if r.waiting.count.Load() == 0 || !slices.ContainsFunc(writes, mayOvertake) {
@@ -216,8 +219,9 @@ func (r *proposer) arrange(writes []write) {
 	r.placeUnlocks(writes)
 }
 
-// pass lifts an entry's barrier after all of its writes have been answered. If the entry belongs to an
-// earlier term, a later entry may already be the barrier, and stays so.
+// pass lets proposals continue after a barrier entry, once all writes of that entry have completed. If the entry
+// belongs to an earlier raft term, a later entry may have become the barrier in the meantime. That later barrier
+// stays in effect.
 func (r *proposer) pass(f *flight) {
 	if f.barrier && r.waiting.barrier.CompareAndSwap(f.sequence, 0) {
 		r.queue.signal()

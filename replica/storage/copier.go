@@ -33,7 +33,7 @@ func newCopier(ctx context.Context, from, to string, disk *Disk) *copier {
 	return &copier{ctx: ctx, from: from, to: to, disk: disk, copied: map[string]fs.FileInfo{}, buf: make([]byte, copyPiece)}
 }
 
-// CopyDatabase durably copies the database of a closed replica to the directory to on d, replacing any
+// CopyDatabase durably copies the database of a closed replica into the given directory on d, replacing any
 // previous contents.
 func (d *Disk) CopyDatabase(ctx context.Context, from shard.Inspection, to string) error {
 	if isDisputed(from.Dir) {

@@ -79,8 +79,9 @@ func (d *Disk) KeepsReserve(dir string, bytes int64) bool {
 	return leaves(dir, bytes, d.Reserve()+d.Margin())
 }
 
-// leaves reports whether writing write bytes to dir would leave at least free bytes available. If the free
-// space is unknown it returns true, because the write itself will fail if there is none.
+// leaves reports whether dir would still have the required free space after a write of the given size. Both
+// amounts are in bytes. If the available space is unknown, leaves returns true, because the write itself will
+// fail if the disk is full.
 func leaves(dir string, write, free int64) bool {
 	_, available, err := fsys.Space(dir)
 	return err != nil || available-write >= free

@@ -201,9 +201,9 @@ func (s *Set) Space() (capacity, available int64) {
 	return capacity, available
 }
 
-// Room returns the space to report to the meta servers, which assign no replicas to a node that has little
-// available. It is like Space, but also reports little or no space if the node has no working disk or its
-// raft log's disk is full.
+// Room returns the disk space to report to the meta servers, which assign no replicas to a node that is short of
+// space. It is like Space, but reports little or no available space if the node has no working disk or the raft
+// log's disk is full.
 func (s *Set) Room() (capacity, available int64) {
 	capacity, available = s.Space()
 	logCapacity, logAvailable := s.LogDisk.Space()
@@ -288,8 +288,8 @@ func (s *Set) DiskFailure(a *arion.ReplicaAssignment) error {
 	return nil
 }
 
-// SourceOfData returns the local replica from whose directory the replica a gets its initial data, or nil if
-// there is none.
+// SourceOfData returns the local replica whose directory provides the initial data for the given replica, or nil
+// if there is none.
 func SourceOfData(a *arion.ReplicaAssignment) *arion.ReplicaAssignment {
 	switch {
 	case a.Join:

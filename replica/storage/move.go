@@ -33,7 +33,7 @@ const (
 	unevenShare = 0.2
 )
 
-// TakeError returns the error stored in kept, if any, and clears it.
+// TakeError atomically clears the given pointer, and returns the error that it held, if any.
 func TakeError(kept *atomic.Pointer[error]) error {
 	if err := kept.Swap(nil); err != nil {
 		return *err
@@ -106,8 +106,8 @@ func (s *Set) MoveReplica(ctx context.Context, a *arion.ReplicaAssignment, from,
 	return nil
 }
 
-// EvenOut returns the disk to which the replica in dir should be moved to balance free space, and the
-// replica's size. It returns nil if the replica should stay on from.
+// EvenOut returns the disk to which the replica in dir should be moved to balance free space, and the replica's
+// size. It returns nil if the replica should stay on its current disk.
 func (s *Set) EvenOut(from *Disk, dir string) (to *Disk, bytes int64) {
 	targets := slices.DeleteFunc(slices.Clone(s.Disks()), func(to *Disk) bool { return !helps(from, to, 0) })
 	if len(targets) == 0 || !shard.HasData(dir) {

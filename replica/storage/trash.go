@@ -67,8 +67,8 @@ func (s *Set) EmptyTrash() (deleted int, err error) {
 	return deleted, err
 }
 
-// emptyTrashOf deletes replicas from the trash of the disk at root, oldest first, for as long as needed
-// returns true. Disputed replicas are deleted last, because they may hold the only copy of some writes.
+// emptyTrashOf deletes replicas from the trash of the disk at root, oldest first, until the callback returns
+// false. Replicas marked by MarkDisputed are deleted last, because they may hold the only copy of some writes.
 func (s *Set) emptyTrashOf(root string, needed func() bool) (deleted int, err error) {
 	s.trashMu.Lock()
 	defer s.trashMu.Unlock()

@@ -9,9 +9,9 @@ func (t *Table) RouteID() int32 {
 	return t.Routes[len(t.Routes)-1].ID
 }
 
-// Retired reports whether a client that uses id looked the table up before a swap. The only ID that survives
-// from before a swap is the table's own, and a swap is recognisable because the next route has the same
-// partition count.
+// Retired reports whether a client that uses the given table ID must have looked the table up before a table
+// swap. Of the IDs issued before a swap, only t.ID remains in use. The method detects a swap by checking whether
+// the table's first two routes have the same partition count.
 func (t *Table) Retired(id int32) bool {
 	return id == t.ID && len(t.Routes) > 1 && t.Routes[0].PartitionCount == t.Routes[1].PartitionCount
 }

@@ -5,9 +5,10 @@ import (
 	"github.com/arionkv/arion/replica/apply"
 )
 
-// compactionOf returns a replica's compaction schedule. A compaction that is meant to give old records the
-// default TTL is postponed until the leader's sweep has set the TTLs and this replica has applied the sweep.
-// Waiting for the compaction therefore also waits for the TTLs.
+// compactionOf returns a replica's compaction schedule. An operator can request a compaction in order to give
+// old records the default TTL, but the TTLs are actually set by a sweep on the leader. Such a compaction is
+// postponed until this replica has applied the sweep, so that anyone who waits for the compaction also waits for
+// the TTLs.
 func compactionOf(r *Replica, v *setting.Values) setting.Compaction {
 	schedule := v.Compaction
 	if at := schedule.Once.AtUnixSec; v.OrdersTTL(at) && !r.sweptBy(v.RulesAt(at)) {

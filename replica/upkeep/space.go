@@ -47,8 +47,8 @@ type relief struct {
 }
 
 // dueLocked reports whether the disk has been full at some point since the replica was last compacted. The
-// disk may have free space again only because a regular compaction failed, and its next attempt would fill
-// the disk again.
+// result stays true even if the disk has free space again. That space may be free only because a regular
+// compaction failed, in which case the compaction's next attempt would fill the disk again.
 func (f *relief) dueLocked() bool { return f.seen && !f.done }
 
 // CompactionWaits returns the error with which a compaction of the replica stopped for lack of space, or nil.
@@ -164,9 +164,9 @@ func (w *Work) postponeRelief(r *Replica) func(error) {
 	}
 }
 
-// nextToRelieve returns the next replica to compact on a full disk, or nil. Each replica is compacted once
-// after the disk has filled up, and again whenever it has been written to. Replicas that were written to take
-// priority, because those writes are deletes.
+// nextToRelieve returns the next replica to compact on a full disk, or nil. Each replica is compacted once after
+// the disk has filled up, and again after each further write. Replicas with such writes take priority, because a
+// full disk accepts only deletes.
 func (w *Work) nextToRelieve(serving []*Replica, now time.Time) *Replica {
 	var written, others []*Replica
 	due := map[tableOnDisk]bool{}

@@ -52,8 +52,8 @@ func (r *Recorder) copiedUntil(node string) int64 {
 	return min(samples[len(samples)-1].Minute, time.Now().Unix()/60) // the node's clock may have been ahead
 }
 
-// fetch requests node's samples from peer, starting at minute since, and adds them to the history. It reports
-// whether it succeeded.
+// fetch asks a peer for its samples of the given node, from the given minute onwards, and adds them to the
+// history. It reports whether the request succeeded.
 func (r *Recorder) fetch(ctx context.Context, peer, node string, since int64) bool {
 	ctx, cancel := context.WithTimeout(ctx, copyTimeout)
 	defer cancel()

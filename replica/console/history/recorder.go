@@ -153,7 +153,8 @@ func summarise(counts map[string]*latency) (ops.Activity, []ops.TableActivity) {
 	return all.activity(), slices.Clone(tables[:min(len(tables), maxTables)])
 }
 
-// addIncrease adds the difference between the histograms now and was to sum.
+// addIncrease subtracts the earlier histogram (was) from the current histogram (now), and adds the difference to
+// sum.
 func addIncrease(sum *load.Histogram, was, now load.Histogram) {
 	if sum.Buckets == nil {
 		sum.Buckets = map[float64]uint64{}

@@ -41,8 +41,9 @@ type gap struct {
 
 func (g *gap) bytes() int { return gapBytes + len(g.Lower) + len(g.Upper) }
 
-// joins reports whether g can be merged with the following gap, next. A gap is not merged with one that
-// expired recently, because readers whose time is slightly behind could then use neither.
+// joins reports whether g can be merged with the gap that follows it. Two gaps with different expiry times are
+// not merged if either expired only recently. A reader whose time is slightly behind could not use the merged
+// gap, but can still use the older of the two.
 func (g *gap) joins(next *gap, nowMS uint64) bool {
 	return bytes.Equal(g.Upper, next.Lower) && (g.lastMS/1000 == next.lastMS/1000 || max(g.lastMS, next.lastMS)+settledMS < nowMS)
 }

@@ -26,9 +26,10 @@ type sampler struct {
 	due     []request
 }
 
-// deleted records the deletion of an index entry. If the entry is sampled, deleted schedules a survey around
-// the most similar earlier sample, limited to their common prefix. A wider gap would extend to the end of the
-// neighbouring indexed value, where every append would cut it.
+// deleted records the deletion of an index entry. If the entry is chosen as a sample, the method finds the
+// earlier sample that shares the longest prefix with it. It then schedules a survey (a background scan for dead
+// entries) around that sample, limited to the keys with the shared prefix. Without this limit, the gap would
+// extend to the end of the neighbouring indexed value, and every append there would split the gap.
 func (s *sampler) deleted(entry []byte) {
 	s.deletes++
 	if s.deletes%entriesPerSample != 0 {

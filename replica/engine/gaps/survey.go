@@ -11,8 +11,9 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// A request asks a survey to find the widest span around the key at, within bounds, that contains no record
-// that is live at nowMS. The key slices are immutable.
+// A request describes one survey. The survey starts at a given key, and finds the widest span around that key in
+// which no record is live at nowMS. The span must stay within the request's bounds. The key slices are
+// immutable.
 type request struct {
 	bounds kv.Span
 	at     []byte

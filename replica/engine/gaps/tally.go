@@ -18,9 +18,9 @@ const (
 	counters = 256
 )
 
-// A tally counts deletes, and puts with an expiry, per hash key. Several hash keys map to each counter, and a
-// key keeps the counter only while it is written more often than the others. Scattered writes therefore never
-// trigger a survey.
+// A tally counts two kinds of write per hash key: deletes, and puts with an expiry. Several hash keys map to
+// each counter, and a hash key owns the counter only while that key is written more often than the others.
+// Writes that are scattered over many hash keys therefore never trigger a survey.
 type tally struct {
 	counters *[counters]counter
 	due      []*counter

@@ -34,9 +34,9 @@ type run struct {
 	hiddenByAll float64
 }
 
-// dead estimates the bytes that a merge would free from r, given that newer runs in the merge overwrite or
-// delete the fraction hidden. If last is set, the merge includes the oldest version of each key, so
-// tombstones are dropped too.
+// dead estimates the number of bytes that a merge would free from r. The hidden parameter is the fraction of r
+// that newer runs in the merge overwrite or delete. The caller sets last if the merge includes the oldest
+// version of each key, in which case tombstones are dropped too.
 func (r *run) dead(v *View, hidden float64, last bool) float64 {
 	var kept float64
 	for _, t := range r.tables {
@@ -86,9 +86,10 @@ func hiddenShare(older, newer tables) float64 {
 	return 1 - (1-share(rewritten, sampled))*(1-share(covered, float64(older.bytes())))
 }
 
-// compareSamples compares t's key samples with the samples of the tables in above. all is the number of
-// stored bytes that t's samples represent, and again is the part whose keys also occur in above. Only hashes
-// that every table would have sampled are compared.
+// compareSamples estimates how much of t has been overwritten, by comparing t's key samples with the samples of
+// the given newer tables. The first result is the number of stored bytes that t's samples represent. The second
+// is how many of those bytes belong to keys that also occur in the newer tables. A key hash is compared only if
+// every table would have sampled it.
 func compareSamples(t *Table, above tables) (all, again float64) {
 	below := t.Summary.sampledBelow()
 	for _, u := range above {
@@ -112,7 +113,8 @@ func hasSample(s *Summary, hash uint32) bool {
 	return found
 }
 
-// coveredShare estimates the fraction of a table that is covered by range deletions in the tables in above.
+// coveredShare estimates the fraction of the table summarised by s that is covered by range deletions in the
+// given newer tables.
 func coveredShare(s *Summary, above tables) float64 {
 	covered := 0
 	for _, l := range s.Landmarks {
@@ -183,8 +185,8 @@ func (s *survey) level0HoldsGarbage(v *View) bool {
 	return all >= garbageShare*s.bytes && byLevel0 >= max(localShare*s.bytes, s.least, 1)
 }
 
-// bestGarbage returns the adjacent runs of one piece whose merge would reclaim the most space for its cost,
-// or nil if no merge is worthwhile. It ignores the levels above top.
+// bestGarbage returns the adjacent runs of one piece (key range) whose merge would reclaim the most space for
+// its cost, or nil if no merge is worthwhile. It considers only levels whose number is at least top.
 func (s *survey) bestGarbage(v *View, top int) (best []run) {
 	var bestGain float64
 	for _, runs := range s.pieces {

@@ -91,8 +91,8 @@ type Job struct {
 	resume string // the value of sweep.cursor after this job
 }
 
-// A sweep merges the levels from through to into level to. It proceeds through a key range one piece at a
-// time.
+// A sweep merges a range of levels into the deepest level of that range, which is sweep.to. It works through its
+// keys one piece (key range) at a time.
 type sweep struct {
 	reason   Reason
 	from, to int
@@ -195,8 +195,8 @@ func (p *Planner) Done(j *Job, succeeded bool, now time.Time) {
 // PausedUntil returns the earliest time at which Next may start another merge of dense tombstones.
 func (p *Planner) PausedUntil() time.Time { return p.deletesAfter }
 
-// AwaitsClock reports whether no garbage merge is due at v.Clock, but one would be due at the later time
-// clock, when more records have expired.
+// AwaitsClock reports whether a merge to reclaim space is not due at v.Clock, but would become due if the clock
+// advanced to the given value, because more records would have expired.
 func (p *Planner) AwaitsClock(v View, clock uint32) bool {
 	if clock <= v.Clock || v.Scenario == setting.ScenarioBulkLoad {
 		return false
@@ -213,8 +213,9 @@ func (p *Planner) surveyOf(v *View) *survey {
 	return p.survey
 }
 
-// pieceBytes returns the target input size for one step of a sweep. It excludes overwritten data: a piece
-// that has just been merged contains none, and would otherwise look too small and be joined to its neighbour.
+// pieceBytes returns the target input size for one step of a sweep. The target is derived from the size of the
+// database without its overwritten data. A piece that has just been merged contains no overwritten data, so it
+// would otherwise fall short of the target and be joined to its neighbour.
 func (p *Planner) pieceBytes(v *View) uint64 {
 	s := p.surveyOf(v)
 	return max(uint64(s.bytes-s.backlog())/piecesWanted, p.TableBytes)

@@ -57,9 +57,9 @@ func (s Space) Plus(other Space) Space {
 	return Space{s.Tables + other.Tables, s.Backlog + other.Backlog, s.Held + other.Held}
 }
 
-// backlogFill returns the overwritten fraction of the tables, scaled to 0 at its lower threshold and 1 at its
-// upper threshold. excessFill does the same but includes held files. Both treat the tables as being at least
-// least bytes in size.
+// backlogFill returns the fraction of the table data that has been overwritten, scaled so that 0 is the lower
+// threshold and 1 is the upper threshold. excessFill is similar, but also counts table files that are no longer
+// live and are still on disk. Both methods use their argument as a lower bound for the total size of the tables.
 func (s Space) backlogFill(least float64) float64 {
 	return between(share(s.Backlog, max(s.Tables, least)), slowBacklog, overwhelmedBacklog)
 }
@@ -68,7 +68,8 @@ func (s Space) excessFill(least float64) float64 {
 	return between(share(s.Backlog+s.Held, max(s.Tables, least)+s.Held), slowExcess, mostExcess)
 }
 
-// between scales sign linearly, so that the result is 0 at the threshold first and 1 at the threshold second.
+// between scales a signal linearly, so that the result is 0 at the first threshold and 1 at the second
+// threshold.
 func between(sign, first, second float64) float64 { return (sign - first) / (second - first) }
 
 // Pressure measures how far a database's merges have fallen behind its writes.
@@ -91,8 +92,10 @@ func (p Pressure) Pooled() Space {
 	return p.own
 }
 
-// ofSpace evaluates a disk space signal for the database. A small database is normally measured against a
-// minimum size. Its actual size is used instead to the extent that its whole pool shows the same pressure.
+// ofSpace evaluates a disk space signal for the database. A small database is normally treated as if it had a
+// minimum size, which weakens its signal. However, many small databases can fill a disk together. The signal is
+// therefore raised towards its value for the database's actual size, but no higher than the signal of the whole
+// pool of small databases.
 func (p Pressure) ofSpace(sign func(Space, float64) float64) float64 {
 	return max(sign(p.own, p.least), min(sign(p.own, 0), sign(p.Pool, p.least)))
 }
@@ -155,9 +158,9 @@ func (p *Planner) behind(v *View) bool {
 	return !v.Quiet && p.pressure(v).Fill(int64(len(tables(v.Tables).in(0, 0)))) > 0
 }
 
-// runsAlone reports whether there is too little disk space to start another job alongside running. A job pins
-// all tables that existed when it started, so a second job would add its output without freeing anything.
-// Slowing writes would not prevent this.
+// runsAlone reports whether there is too little disk space to start a second job while the given job is running.
+// A job pins all tables that existed when it started, so a second job would add its output without freeing
+// anything. Slowing down writes would not prevent that growth.
 func (p *Planner) runsAlone(v *View, running *Job) bool {
 	atItsEnd := p.pressure(v)
 	atItsEnd.own.Held += float64(tables(running.Inputs).bytes())

@@ -42,7 +42,8 @@ func (p *Planner) endSweep(v *View) {
 	}
 }
 
-// nextSweep returns the most urgent sweep of the levels from top downwards, or nil if none is needed.
+// nextSweep returns the most urgent sweep, or nil if none is needed. It considers only levels whose number is at
+// least top.
 func (p *Planner) nextSweep(v *View, top int) *sweep {
 	all := tables(v.Tables)
 	switch {
@@ -84,10 +85,10 @@ func sweepOf(reason Reason, runs []run) *sweep {
 	return s
 }
 
-// sweepForRoom returns a sweep that frees levels, once the stack of runs has grown up to crowdedLevel. It
-// chooses the number of top runs that frees the most levels per byte merged, so runs of similar size are
-// merged together and large runs are rarely rewritten. Level 1 is left for the next level 0 merge, unless
-// that would make the job too long.
+// sweepForRoom returns a sweep that frees levels for new runs, once the stack of runs has grown up to
+// crowdedLevel. It merges the topmost runs, and chooses how many so as to free the most levels per byte merged.
+// As a result, runs of similar size are merged together and large runs are rarely rewritten. Level 1 is left for
+// the next level 0 merge, unless level 1 is so large that the merge would take too long.
 func (p *Planner) sweepForRoom(all tables, top int) *sweep {
 	crowded := all.in(max(top, crowdedLevel), crowdedLevel)
 	if level1 := all.in(top, 1); len(crowded) == 0 && level1.bytes() > fullLevel0*p.TableBytes {
@@ -124,9 +125,9 @@ func (p *Planner) sweepForDeletes(v *View, top int) *sweep {
 	return nil
 }
 
-// sweepForReads returns a sweep that merges as many top runs as is justified by the reads that have probed
-// them since they were created. If writes have stopped, it merges without waiting for reads, so that later
-// reads do not compete with the merge for CPU.
+// sweepForReads returns a sweep that merges the topmost runs to speed up reads. It includes a run only if the
+// reads since the runs were created have cost enough to justify the merge. If writes have stopped, it merges
+// without waiting for such reads, so that later reads do not compete with the merge for CPU.
 func sweepForReads(v *View, top int) (s *sweep) {
 	if v.Scenario != setting.ScenarioNormal {
 		return nil
@@ -182,10 +183,10 @@ func (p *Planner) step(v *View, s *sweep) *Job {
 	return &Job{Inputs: inputs, Level: s.to, Reason: s.reason, sweep: s, resume: inputs.largest() + "\x00"}
 }
 
-// divide returns a job that helps split roughly the first bytes bytes off an oversized piece, or nil if no
-// such job exists. The job rewrites one table that straddles a table boundary of the largest run. This is
-// needed for tables from earlier releases and bulk loads, and for small runs. A range deletion cannot be
-// split, so each cut is attempted only once.
+// divide returns a job that helps to split an oversized piece (key range), or nil if there is no such job. The
+// first part should have roughly the given size. The cut is placed at a table boundary of the largest run, and
+// the job rewrites one table that straddles the cut. This is needed for tables from earlier releases and bulk
+// loads, and for small runs. A range deletion cannot be split, so each cut is attempted only once.
 func (s *sweep) divide(piece tables, bytes uint64) *Job {
 	// Choose the cut from the largest run only, so that it stays at the same key while the other runs are
 	// split.

@@ -57,7 +57,7 @@ func (ts tables) where(keep func(*Table) bool) (kept tables) {
 	return kept
 }
 
-// in returns the tables in the levels from through to, inclusive.
+// in returns the tables whose level is in the range [from, to].
 func (ts tables) in(from, to int) tables {
 	return ts.where(func(t *Table) bool { return from <= t.Level && t.Level <= to })
 }
@@ -104,9 +104,10 @@ func (ts tables) pieces() (all []tables) {
 	return all
 }
 
-// seams returns the keys at which every run should start a new table, spaced at least apart bytes from each
-// other. Runs smaller than apart are ignored, because they are cheap to split when necessary. A piece that
-// has grown too large gets additional seams, and splits at them once its runs have been rewritten.
+// seams returns the keys at which every run should start a new table. The argument is the minimum distance
+// between two such keys, in bytes. Runs smaller than that distance are ignored, because they are cheap to split
+// when necessary. A piece (key range) that has grown too large gets additional keys, and is split there once its
+// runs have been rewritten.
 func (ts tables) seams(apart uint64) (keys []string) {
 	sizes := ts.levelBytes()
 	var bytes uint64
@@ -131,8 +132,8 @@ func (ts tables) largestRun() tables {
 	return ts.in(level, level)
 }
 
-// halvings returns the table boundaries that result from repeatedly halving a sorted run until no part is
-// larger than most bytes. Lowering the limit only adds keys, so successive jobs choose the same boundaries.
+// halvings returns the table boundaries that result from repeatedly halving a sorted run until no part exceeds
+// the given size in bytes. A lower limit only adds boundaries, so successive jobs choose the same ones.
 func (ts tables) halvings(most uint64) []string {
 	all := ts.bytes()
 	if len(ts) < 2 || all <= most {

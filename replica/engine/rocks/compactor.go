@@ -156,8 +156,9 @@ func (c *compactor) viewLocked() lsm.View {
 	}
 }
 
-// begin returns the next job that is due, or nil, and updates the published estimates. flush is set if
-// records have expired that no job may drop until after the next flush; see clock.h.
+// begin returns the next job that is due, or nil, and updates the published estimates. The second result is true
+// if the memtable should be flushed, because some expired records cannot be dropped by any job until after the
+// next flush; see clock.h.
 func (c *compactor) begin(cancel context.CancelFunc) (j *lsm.Job, flush bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

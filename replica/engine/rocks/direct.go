@@ -45,8 +45,9 @@ type directView struct {
 // directIdle is how long a store keeps its view open without any gets.
 const directIdle = time.Minute
 
-// current returns the view. If there is none, it returns nil and adds gets to the count that triggers opening
-// one.
+// current returns the open view of the table files, or nil if there is none. In the latter case it counts the
+// given number of gets as unserved, and opens a view in the background once that count reaches
+// Config.DirectAfter.
 func (d *direct) current(gets int) *directView {
 	if !d.used.Load() {
 		d.used.Store(true)

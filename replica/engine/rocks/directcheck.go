@@ -41,7 +41,8 @@ func (d *direct) confirmed(v *directView, k, value []byte, found bool) bool {
 	return false
 }
 
-// sampled increments answers, and reports whether this result should be verified against RocksDB.
+// sampled increments the given counter of direct reads, and reports whether the current result should be
+// verified against RocksDB.
 func (o *Opener) sampled(answers *atomic.Uint64) bool {
 	n, every := answers.Add(1), o.cfg.DirectCheckEvery
 	return every > 0 && (n-1)%every == 0

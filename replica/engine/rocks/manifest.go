@@ -93,8 +93,8 @@ func hasChecksum(record []byte, crc uint32) bool {
 }
 
 // unfinished reports whether tail, which does not start with a valid record, could be the result of an
-// interrupted write. That requires that its record is truncated or blank, that the checksum does not match
-// for any other length, and that no valid record follows.
+// interrupted write. Three conditions must hold: the first record is truncated or blank, its checksum does not
+// match a payload of any other length, and no valid record follows.
 func unfinished(tail []byte) bool {
 	if len(tail) < logHeaderBytes {
 		return true

@@ -36,8 +36,8 @@ func (s *store) multiGet(keys [][]byte, p *engine.Page, memoryOnly bool) error {
 	return s.multiGetByRocksDB(nil, keys, p, false)
 }
 
-// multiGetFromMemory looks up keys without waiting for the disk, using the direct view v where possible. v
-// may be nil, and must not be newer than the snapshot at.
+// multiGetFromMemory looks up keys without waiting for the disk, using the direct view v where possible. The
+// view may be nil, and must not be newer than the given RocksDB snapshot.
 func (s *store) multiGetFromMemory(v *directView, at *C.arion_snapshot, keys [][]byte, p *engine.Page) error {
 	if v != nil && !dense(keys) {
 		err := s.multiGetDirectly(v, at, keys, p)

@@ -27,9 +27,10 @@ type demand struct {
 	written  uint64 // bytes written since the last tick
 }
 
-// allot returns an allotment for each demand, and reports whether any database is behind on merges. Databases
-// that are behind share the workers equally, except that one that has written more than the others gets a
-// larger share, so that idle databases do not slow it down.
+// allot divides the merge workers among the databases. It returns one allotment for each demand, and reports
+// whether any database is behind on merges. Databases that are behind normally share the workers equally. A
+// database that has written more than the others gets a larger share, so that idle databases do not slow it
+// down.
 func allot(demands []demand, workers int) (all []allotment, anyBehind bool) {
 	pools := map[uint64]lsm.Space{}
 	for _, d := range demands {

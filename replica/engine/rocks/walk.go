@@ -155,8 +155,9 @@ func spanAfter(p *engine.Page, lower, upper []byte, reverse bool, buf []byte) (n
 	return buf, upper, buf
 }
 
-// fill reads a page from the first piece that still has rows. It holds the snapshot's lock only during calls
-// into RocksDB, so that a slow c blocks nobody. Table files may therefore be closed at any time.
+// fill reads a page from the first remaining key range that still has rows. It holds the snapshot's lock only
+// during calls into RocksDB, so that a slow consumer does not block other goroutines. Table files may therefore
+// be closed at any time during the call.
 func (w *walk) fill(maxRows, maxBytes int, p *engine.Page, c engine.Consumer) error {
 	passed := 0 // dead entries skipped in pieces that had no rows
 	for p.WalkedRows() == 0 && (w.begun || len(w.pieces) > 0) {

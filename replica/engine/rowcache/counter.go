@@ -40,8 +40,8 @@ func (k *hashKey) known(nowMS uint64) known {
 	return known{}
 }
 
-// stillKnown reports whether the sections that were valid in was are still valid, which means that no write
-// to them has started.
+// stillKnown reports whether the sections that were valid in the given earlier state are still valid, which
+// means that no write to them has started since.
 func (k *hashKey) stillKnown(was known, nowMS uint64) bool {
 	k.shard.mu.Lock()
 	defer k.shard.mu.Unlock()
@@ -149,8 +149,8 @@ func (c *counter) Next(maxRows, maxBytes int, p *engine.Page) error {
 	return nil
 }
 
-// reach advances through the cached sections that start at or before the key stored. It returns the number of
-// live records in the sections that the iterator skips.
+// reach advances through the cached sections that start at or before the given stored key. It returns the number
+// of live records in the sections that the iterator skips.
 func (c *counter) reach(stored []byte) (skipped int) {
 	for ; c.reached < len(c.former) && bytes.Compare(c.former[c.reached].lower, stored) <= 0; c.reached++ {
 		if s := &c.former[c.reached]; len(c.stale) > 0 && c.stale[0] == c.reached {

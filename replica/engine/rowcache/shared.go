@@ -8,8 +8,8 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// shareFor is how long a snapshot is offered to further readers. It bounds how long an unused snapshot keeps flushed
-// memtables and compacted files alive.
+// shareFor is how long a snapshot remains available for other readers to share. An open snapshot prevents
+// flushed memtables and compacted files from being freed, so this period is short.
 const shareFor = 20 * time.Millisecond
 
 // snapshotKey is equal for two requests only if the same snapshot can serve both.
@@ -32,8 +32,8 @@ func (s *sharedSnapshot) release() {
 	}
 }
 
-// sharer lets readers use the same snapshot while nothing is written. A query takes a snapshot of every shard, so on
-// many shards this is a large part of its cost.
+// sharer lets readers use the same snapshot as long as nothing is written. A query needs a snapshot of every
+// shard, so with many shards, taking snapshots would be a large part of the query's cost.
 type sharer struct {
 	mu        sync.Mutex
 	offered   *sharedSnapshot // counts as one of its users; may be nil
@@ -66,7 +66,8 @@ func (h *sharer) acquire(e engine.Engine, key snapshotKey) (*sharedSnapshot, err
 	return s, nil
 }
 
-// offer makes s available for shareFor, unless a snapshot that is at least as recent is on offer.
+// offer makes s available to other readers for the duration shareFor. It does nothing if a snapshot that is at
+// least as recent is already available.
 func (h *sharer) offer(s *sharedSnapshot) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -85,7 +86,8 @@ func (h *sharer) offer(s *sharedSnapshot) {
 	})
 }
 
-// withdrawLocked releases the snapshot with the lock held, so that close cannot return while it is still open.
+// withdrawLocked releases the snapshot that is being offered to readers, if any. It does so under the lock, so
+// that sharer.close cannot return while the snapshot is still open.
 func (h *sharer) withdrawLocked() {
 	if h.offered != nil {
 		h.offered.release()

@@ -53,7 +53,8 @@ func decodeCount(b []byte) count {
 	return count{order.Uint64(b), order.Uint64(b[8:]), order.Uint64(b[16:])}
 }
 
-// A section is the rows of a hash key from the key lower up to the start of the next section.
+// A section is a range of consecutive rows of a hash key. It starts at section.lower, and ends where the next
+// section starts.
 type section struct {
 	lower []byte
 	rows  int
@@ -73,13 +74,13 @@ type tally struct {
 	written []uint64
 }
 
-// find returns the index of the section that contains the key stored, which must not precede the first
+// find returns the index of the section that contains the given stored key. The key must not precede the first
 // section.
 func (t *tally) find(stored []byte) int {
 	return sort.Search(len(t.sections), func(i int) bool { return bytes.Compare(t.sections[i].lower, stored) > 0 }) - 1
 }
 
-// mark records a write to the keys from first through last.
+// mark records that the write with the given sequence number changes keys in the range [first, last].
 func (t *tally) mark(first, last []byte, write uint64) {
 	for i := t.find(first); i < len(t.sections) && bytes.Compare(t.sections[i].lower, last) <= 0; i++ {
 		t.written[i] = max(t.written[i], write)
@@ -99,7 +100,8 @@ func (t *tally) stale(nowMS uint64) (sections []int, others uint64) {
 	return sections, others
 }
 
-// inherit copies from old the marks of the writes that t's view may not include.
+// inherit marks the sections of t as stale wherever the previous tally recorded a write that t's counts may not
+// include.
 func (t *tally) inherit(old *tally) {
 	for i, write := range old.written {
 		if write <= t.asOf {
@@ -114,7 +116,8 @@ func (t *tally) inherit(old *tally) {
 	}
 }
 
-// join merges adjacent sections, in place, as long as their combined size is at most rows.
+// join merges adjacent sections, in place, as long as the merged section has no more than the given number of
+// rows.
 func join(sections []section, rows int) []section {
 	joined := sections[:1]
 	for _, s := range sections[1:] {

@@ -92,7 +92,8 @@ func (r *runCursor) enter(depth, count int) {
 	}
 }
 
-// open loads the current node at depth-1, and enters its children. Every node has at least one child.
+// open loads the tree node that the cursor points to at depth-1, and positions the cursor among that node's
+// children. Every node has at least one child.
 func (r *runCursor) open(depth int) error {
 	switch parent := r.at[depth-1]; depth {
 	case amongPartitions:
@@ -122,8 +123,8 @@ func (r *runCursor) open(depth int) error {
 	return nil
 }
 
-// search positions the cursor, at the given depth, on the node where the entries change from less than key to
-// greater than or equal to key.
+// search positions the cursor, at the given depth of the tree, on the node that spans the boundary between the
+// keys less than the given key and all other keys.
 func (r *runCursor) search(depth int, key []byte) (err error) {
 	switch depth {
 	case amongPartitions:

@@ -116,8 +116,8 @@ func (w *Walk) Seek(v *View, r Range, memtables []Memtable) error {
 	return nil
 }
 
-// narrow returns the tables of a run that may contain keys in the range. It does not load the filter of the oldest
-// run, because that run almost always contains such keys.
+// narrow returns the tables of a run that may contain keys in the walk's range. It does not load the Bloom
+// filter of the oldest run, because that run almost always contains such keys.
 func (w *Walk) narrow(run []Member, oldest bool) ([]Member, error) {
 	run = run[sort.Search(len(run), func(i int) bool { return run[i].Largest >= string(w.Lower) }):]
 	run = run[:sort.Search(len(run), func(i int) bool { return run[i].Smallest >= string(w.Upper) })]
