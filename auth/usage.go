@@ -163,7 +163,7 @@ func (g *Guard) Unproven() map[Origin]int {
 func (g *Guard) OverQuota() uint64 { return g.usage.refused.Load() }
 
 // ErrQuota refuses a request that may succeed later.
-var ErrQuota = errors.New("the user's quota is used up, see `role list`")
+var ErrQuota = errors.New("the user's quota is exceeded; run `role list` to see the quotas")
 
 // Meter returns the meter that all connections of the caller's user share on this server, or nil if
 // no rate limit applies.

@@ -118,7 +118,7 @@ func (c *Config) validateTLS(p *Problems) {
 	if offset := c.TLS.AnonymousPortOffset; offset != 0 {
 		_, port := c.AnonymousListen()
 		p.check(port >= 1 && port <= 65535, "tls.anonymous_port_offset",
-			"%d added to the port of rpc.listen is not between 1 and 65535", offset)
+			"the port of rpc.listen plus the offset %d must be between 1 and 65535", offset)
 	}
 }
 

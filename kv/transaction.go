@@ -175,7 +175,7 @@ func (t *Transaction) Check() error {
 			return fmt.Errorf("%w: hash key %.64q of the transaction %s", ErrInvalid, p.HashKey, defect)
 		}
 		if seen[string(p.HashKey)] {
-			return fmt.Errorf("%w: hash key %.64q has two parts in the transaction", ErrInvalid, p.HashKey)
+			return fmt.Errorf("%w: hash key %.64q appears in more than one part of the transaction", ErrInvalid, p.HashKey)
 		}
 		if n := CountKind(p.Do, KindRemoveRange); n > MaxRanges {
 			return fmt.Errorf("%w: the transaction has %d range deletes on hash key %.64q, and the limit is %d", ErrTooLarge, n, p.HashKey, MaxRanges)

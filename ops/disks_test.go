@@ -49,7 +49,7 @@ func TestDoctorReportsSlotsThatNobodyServes(t *testing.T) {
 
 func TestOnlyWaitingCompactionsOfTheTableCount(t *testing.T) {
 	shards := []Shard{{Name: "1.0"}}
-	require.Empty(t, WaitingCompaction("no compaction waits for disk space", shards))
+	require.Empty(t, WaitingCompaction("no compaction is waiting for disk space", shards))
 	require.Empty(t, WaitingCompaction("11.0: full", shards))
 	require.Contains(t, WaitingCompaction("11.0: other\n1.0: full: very", shards),
 		"shard 1.0 is waiting for disk space and will retry automatically: full: very")

@@ -145,7 +145,7 @@ func (r *Role) change(c Change) {
 
 func (r *Role) validate() error {
 	if max(len(r.Privileges), len(r.From)) > maxOfUser {
-		return fmt.Errorf("a role can have at most %d privileges and as many networks", maxOfUser)
+		return fmt.Errorf("a role can have at most %d privileges, and the same limit applies to networks", maxOfUser)
 	}
 	for _, p := range r.Privileges {
 		if AerospikeRoles[p.Name] == 0 || p.Tables == "" || !validPattern(p.Tables) || !validPattern(p.Part) {

@@ -291,7 +291,7 @@ func (r *Rules) changeUser(c Change, number uint64) error {
 		return fmt.Errorf("the limit of %d users has been reached", MaxUsers)
 	}
 	if max(len(u.Grants), len(u.From), len(u.Tokens)) > maxOfUser {
-		return fmt.Errorf("a user can have at most %d grants, and as many networks and tokens", maxOfUser)
+		return fmt.Errorf("a user can have at most %d grants; the same limit applies to networks and tokens", maxOfUser)
 	}
 	return nil
 }

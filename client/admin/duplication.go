@@ -198,7 +198,7 @@ func (a *Admin) AddDuplication(ctx context.Context, d Duplication, there ...clie
 	}); err != nil {
 		return &Failure{Kind: ErrNotSending, What: "the duplication was added, but not all shards are sending yet",
 			Cause:  err,
-			Advice: "run dup ls to see why; do not let clients write to this table until its state is follows"}
+			Advice: "run dup ls to see why; do not let clients write to this table until its state is 'follows'"}
 	}
 	return nil
 }

@@ -365,7 +365,7 @@ func (h *handover) await(ctx context.Context, what string, done func(sum ops.Dup
 		reports, err := h.here.duplicationReports(ctx)
 		if errors.Is(err, client.ErrDenied) { // the servers' error does not name the missing right
 			err = &Failure{Kind: client.ErrDenied, Cause: err, Advice: "run grant USER viewer '*' to grant that right",
-				What: "the switch stopped: monitoring the shards requires the right list on this cluster"}
+				What: "the switch stopped: monitoring the shards requires the list right on this cluster"}
 		}
 		reports = slices.DeleteFunc(reports, func(r ops.Duplication) bool { return r.ID != h.to.ID })
 		sum := ops.SumDuplications(reports)[h.to.ID]

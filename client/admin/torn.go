@@ -63,7 +63,7 @@ func digestsOf(storedKeys []string) (digests [][]byte) {
 
 func cannotTellTorn(cause string) error {
 	return &Failure{Kind: ErrCannotTell, What: "cannot determine which transactions arrived completely", Why: cause,
-		Advice: "if the source cluster is still running, retry once dup ls on that cluster shows the state follows; " +
+		Advice: "if the source cluster is still running, retry once dup ls on that cluster shows the state 'follows'; " +
 			"otherwise check all records, or restore a backup"}
 }
 

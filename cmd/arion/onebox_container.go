@@ -74,7 +74,7 @@ func newOneboxHealth() *cobra.Command {
 			case wait < 0:
 				return usageError{errors.New("--wait must not be negative")}
 			case cmd.Root().Flags().NFlag() > 0 || cmd.Parent().Flags().NFlag() > 0:
-				return usageError{errors.New("health takes no flags before its name: use arion onebox health HOST:PORT")}
+				return usageError{errors.New("flags are not allowed before \"health\"; use arion onebox health HOST:PORT")}
 			}
 			if err := onebox.AwaitHealthy(untilSignal(), address, wait); err != nil {
 				return err

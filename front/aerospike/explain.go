@@ -53,7 +53,7 @@ func parseQueryText(fields aerospike.Fields) (flags byte, text []byte, err error
 	case fields.Get(aerospike.FieldFilter) != nil:
 		err = errors.New("a query cannot have both a text filter and a filter expression")
 	case flags != 0 && flags&textExplain == 0:
-		err = errors.New("only an explain request can require an index or make an index hint binding")
+		err = errors.New("only an explain request can require an index or enforce an index hint")
 	case flags != 0 && hint != nil && (len(hint) == 0 || len(hint) > maxIndexName):
 		err = errors.New("the index hint is not a valid index name")
 	}

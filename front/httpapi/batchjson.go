@@ -166,9 +166,9 @@ func (r *request) operationOf(j *operationJSON) (*operation, error) {
 	case hasValue != (o.kind == kv.KindPut):
 		return nil, errInvalid.because("a put requires a value or a document, and other operations do not accept one")
 	case (j.By != nil || j.Decimal) && o.kind != kv.KindAdd:
-		return nil, errInvalid.because("by and decimal are only valid for an increment")
+		return nil, errInvalid.because(`"by" and "decimal" are only valid for an increment`)
 	case (j.Create || j.Return) && o.kind != kv.KindPatch:
-		return nil, errInvalid.because("create and return are only valid for an update")
+		return nil, errInvalid.because(`"create" and "return" are only valid for an update`)
 	case j.TTL != nil && o.kind != kv.KindPut && o.kind != kv.KindAdd:
 		return nil, errInvalid.because("ttl is only valid for a put or an increment")
 	case j.TTL != nil && (*j.TTL < 1 || *j.TTL > gateway.MaxTTL):

@@ -81,7 +81,7 @@ func (r *feedRequest) serveOn(ctx context.Context, t *route.Description, serve f
 	for range tries {
 		if t.Settings.Model != setting.ModelRecords {
 			return errInvalid.because(
-				"the HTTP change feed only supports tables of the model records, and %q has a different model", r.table)
+				"the HTTP change feed only supports tables with the \"records\" data model, but %q uses another model", r.table)
 		}
 		attempt := *r
 		attempt.id = t.ID
@@ -124,7 +124,7 @@ func (r *feedRequest) parseFilter() error {
 	}
 	r.departures, err = r.params.flag("departures")
 	if r.departures && r.filter == nil {
-		return errInvalid.because("the departures parameter requires where")
+		return errInvalid.because("the \"departures\" parameter requires the \"where\" parameter")
 	}
 	return err
 }

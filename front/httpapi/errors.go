@@ -53,9 +53,9 @@ var (
 	errNotANumber  = failure{Status: http.StatusConflict, Code: "not_a_number",
 		Message: "the value is not an integer, or the sum does not fit in 64 bits"}
 	errCancelled = failure{Status: http.StatusConflict, Code: "cancelled",
-		Message: "this transaction id was cancelled by a request for its outcome; use a different id"}
+		Message: "this transaction id was cancelled because its outcome was queried first; use a different id"}
 	errPrecondition = failure{Status: http.StatusPreconditionFailed, Code: "precondition_failed",
-		Message: "a condition on a record's version does not hold"}
+		Message: "the record's version does not match the condition"}
 	errTooLarge       = failure{Status: http.StatusRequestEntityTooLarge, Code: "too_large"}
 	errEncoding       = failure{Status: http.StatusUnsupportedMediaType, Code: "unsupported_encoding"}
 	errThrottled      = failure{Status: http.StatusTooManyRequests, Code: "throttled"}

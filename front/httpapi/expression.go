@@ -41,7 +41,7 @@ func (e expression) split() (text string, args []any, _ error) {
 	case e.text == nil && e.args == nil:
 		return "", nil, nil
 	case e.text == nil || *e.text == "":
-		return "", nil, errInvalid.because("%s needs an expression; to use none, omit both it and its arguments", e.name)
+		return "", nil, errInvalid.because("%s requires an expression; provide one, or omit both the parameter and its arguments", e.name)
 	case e.args != nil && jsonv2.Unmarshal(*e.args, &values) != nil:
 		return "", nil, errInvalid.because(`the arguments of %s must be a JSON array, such as ["open", 100]`, e.name)
 	}
@@ -71,7 +71,7 @@ func (o *operation) takeExpressions(set, condition expression) error {
 	case err != nil:
 		return err
 	case (update != nil) != (o.kind == kv.KindPatch):
-		return errInvalid.because("an update requires set, and other operations do not accept it")
+		return errInvalid.because(`an update requires "set", and other operations do not accept it`)
 	case update != nil:
 		o.value = update
 		if !o.creates {

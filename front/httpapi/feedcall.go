@@ -81,7 +81,7 @@ func fromFeed(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, kv.ErrOutdated):
-		return errChangesLost.because("start again with a copy, or reset the group: %v", err)
+		return errChangesLost.because("cannot resume the change feed; restart from a full copy, or reset the group: %v", err)
 	case errors.Is(err, kv.ErrTimeout):
 		return errUnavailable.because("%v; retry the request", err)
 	}

@@ -71,7 +71,7 @@ func (s *selection) parseFlags(p params) error {
 
 func (s *selection) parseNumbers(p params) error {
 	if p.has("part") != p.has("parts") {
-		return errInvalid.because("part and parts must be specified together")
+		return errInvalid.because(`"part" and "parts" must be specified together`)
 	}
 	limit, limitErr := p.integer("limit", 0, 1, math.MaxInt32)
 	maxBytes, maxBytesErr := p.integer("max_bytes", 0, 1, gateway.MaxPageBytes)

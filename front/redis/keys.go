@@ -68,7 +68,8 @@ func (q *request) partly(failure string, done, unknown int64) string {
 		return failure
 	}
 	_, cause, _ := strings.Cut(failure, " ")
-	return fmt.Sprintf("PARTIAL the command was applied to %d of %d keys, and perhaps to %d more; of the others: %s", done, len(q.steps), unknown, cause)
+	return fmt.Sprintf("PARTIAL the command was applied to %d of %d keys, and possibly to %d more; the others failed: %s",
+		done, len(q.steps), unknown, cause)
 }
 
 var typeNames = [...]string{object.Absent: "none", object.String: "string", object.Fields: "hash"}

@@ -129,7 +129,7 @@ func (d *decoder) arguments(m *message) (err error) {
 		err = m.args.Read(context.Background(), d)
 	}
 	if err == nil && d.dialect.Framed && d.in.used < d.in.limit {
-		return errors.New("the frame is longer than its call")
+		return errors.New("the frame has extra bytes after the call")
 	}
 	return err
 }

@@ -145,7 +145,7 @@ func (c *call) page(s *gateway.Selection, r *store.Range) error {
 func narrow(s *gateway.Selection, r *store.Range) error {
 	switch {
 	case r.Stop != nil && len(r.Stop) == 0:
-		return gateway.Invalid.Because("stop is empty; leave it unset to read to the end")
+		return gateway.Invalid.Because("the range's stop key is empty; leave it unset to read to the end")
 	case len(r.Suffix) > 0 && len(r.Substring) > 0:
 		return gateway.Invalid.Because("specify only one of suffix and substring")
 	case len(r.Suffix) > 0:

@@ -77,7 +77,7 @@ func (c *call) multiRemove(a *store.StoreMultiRemoveArgs) error {
 
 func (c *call) checkAndSet(a *store.StoreCheckAndSetArgs) error {
 	if a.Check == nil || a.Item == nil {
-		return gateway.Invalid.Because("check or item is null or missing")
+		return gateway.Invalid.Because("the argument 'check' or 'item' is null or missing")
 	}
 	condition, checkErr := conditionOf(a.Check)
 	put, putErr := c.putOf(a.Item, a.Options)

@@ -39,13 +39,13 @@ import (
 var (
 	ErrClosed = errors.New("client closed")
 	ErrSilent = errors.New("server fell silent")
-	ErrOpen   = fmt.Errorf("%w: server is avoided after repeated failures", ErrNotSent)
+	ErrOpen   = fmt.Errorf("%w: server is temporarily skipped after repeated failures", ErrNotSent)
 	// ErrNotSent marks what surely did not leave this process.
 	ErrNotSent = errors.New("not sent")
 	// ErrBusy: as many requests wait as may.
-	ErrBusy = fmt.Errorf("%w: too many requests wait for the server", ErrNotSent)
+	ErrBusy = fmt.Errorf("%w: too many requests are waiting for the server", ErrNotSent)
 	// ErrSlow is why a request that would have been late was not sent; the connection goes on.
-	ErrSlow = errors.New("server answers more slowly than the time that is left")
+	ErrSlow = errors.New("server is too slow to reply before the request's deadline")
 	errIdle = errors.New("connection was idle")
 )
 

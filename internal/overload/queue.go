@@ -22,7 +22,7 @@ import (
 // Both errors wrap kv.ErrBusy, which means that the request had no effect.
 var (
 	// ErrOverloaded is returned for a request that is rejected on arrival.
-	ErrOverloaded = fmt.Errorf("%w: the table gets more requests than this server can answer in time", kv.ErrBusy)
+	ErrOverloaded = fmt.Errorf("%w: the table is receiving more requests than this server can handle", kv.ErrBusy)
 	// ErrLate is returned for a request that was queued for too long.
 	ErrLate = fmt.Errorf("%w: the deadline passed before the request could be run", kv.ErrBusy)
 )

@@ -208,7 +208,7 @@ func (h *Host) checkDir(s settings, found bool) error {
 			h.book.Lookup(s.Owner), h.o.Address)
 	case len(logs) > 0 && !wal.Holds(h.deployment().path(LogDir)):
 		return fmt.Errorf(
-			"raft log in %s belongs to a cluster whose name is not %q: set node.cluster to its previous value", dir, h.o.Cluster)
+			"raft log in %s belongs to a different cluster than %q: set node.cluster to its previous value", dir, h.o.Cluster)
 	}
 	return nil
 }

@@ -87,7 +87,7 @@ func TestAddressMayChange(t *testing.T) {
 	o = testOptions(t, dir, ports.Address(t))
 	o.Cluster = "other"
 	_, err = Open(o)
-	require.ErrorContains(t, err, `belongs to a cluster whose name is not "other"`)
+	require.ErrorContains(t, err, `belongs to a different cluster than "other"`)
 	require.Len(t, logFiles(t, dir), 1)
 }
 

@@ -167,6 +167,6 @@ func (c *Cache) await(ctx context.Context, e *entry, running <-chan struct{}, ho
 	err := ctx.Err()
 	timeout := errors.Is(err, context.DeadlineExceeded)
 	return Answer{e.IPs, &net.DNSError{
-		UnwrapErr: err, Err: "no answer from the name service", Name: host, IsTimeout: timeout, IsTemporary: timeout,
+		UnwrapErr: err, Err: "no response to the DNS lookup", Name: host, IsTimeout: timeout, IsTemporary: timeout,
 	}}
 }

@@ -146,7 +146,7 @@ func SetLevel(log *logrus.Logger, text string) error {
 	name := strings.TrimPrefix(strings.ToLower(text), "log_level_")
 	level, err := logrus.ParseLevel(name)
 	if err != nil || level < logrus.ErrorLevel {
-		return fmt.Errorf("want debug, info, warning or error")
+		return fmt.Errorf("the log level must be debug, info, warning or error")
 	}
 	log.SetLevel(level)
 	return nil

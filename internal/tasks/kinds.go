@@ -79,7 +79,7 @@ var (
 	}
 	ArchiveCheck = &Kind{
 		name: "archive-check", grace: 5 * time.Minute,
-		effect: "a gap in an archive would not be repaired",
+		effect: "change archives are not being checked for gaps and repaired",
 		advice: checkLocation,
 	}
 )

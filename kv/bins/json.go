@@ -32,7 +32,7 @@ var special = []string{"b64", "float", "geo", "hll", "list", "map"}
 const maxJSONDepth = 128
 
 // ErrJSON marks JSON that is no value.
-var ErrJSON = errors.New("no value of a bin")
+var ErrJSON = errors.New("invalid bin value")
 
 // AppendJSON appends the value of a bin as JSON. It never fails: a malformed or too deeply nested
 // value is written in the "b64" form with its particle type.
@@ -175,7 +175,7 @@ func ParseJSON(text []byte) (particle byte, data []byte, err error) {
 		return 0, nil, fmt.Errorf("%w: %w", ErrJSON, err)
 	}
 	if rest := bytes.TrimSpace(text[d.InputOffset():]); len(rest) > 0 {
-		return 0, nil, fmt.Errorf("%w: %.20q follows it; text needs quotes", ErrJSON, rest)
+		return 0, nil, fmt.Errorf("%w: unexpected %.20q after the value; strings must be quoted", ErrJSON, rest)
 	}
 	packed, err := packJSON(nil, v)
 	if err != nil {
@@ -201,7 +201,7 @@ func packJSON(dst []byte, v any) ([]byte, error) {
 		}
 		f, err := v.Float64()
 		if err != nil || !strings.ContainsAny(v.String(), ".eE") {
-			return nil, fmt.Errorf("%w: the number %s does not fit", ErrJSON, v)
+			return nil, fmt.Errorf("%w: the number %s is out of range", ErrJSON, v)
 		}
 		return appendFloat(dst, f), nil
 	case []any:
@@ -235,7 +235,7 @@ func packPairs(dst []byte, pairs []any) ([]byte, error) {
 	for _, p := range pairs {
 		pair, _ := p.([]any)
 		if len(pair) != 2 {
-			return nil, fmt.Errorf("%w: a map is a list of pairs", ErrJSON)
+			return nil, fmt.Errorf("%w: a map must be a list of [key,value] pairs", ErrJSON)
 		}
 		items = append(items, pair...)
 	}
@@ -252,7 +252,7 @@ func packTagged(dst []byte, tag string, v map[string]any) ([]byte, error) {
 		n, _ := v[member].(json.Number)
 		_, err := strconv.ParseUint(string(n), 10, 8)
 		if member != tag && (!hasOption || member != option || err != nil) {
-			return nil, fmt.Errorf(`%w: %q does not go with %q: %v; write a map with such keys as {"map":[[key,value],…]}`, ErrJSON, tag, member, v[member])
+			return nil, fmt.Errorf(`%w: %q cannot be combined with %q: %v; write a map with such keys as {"map":[[key,value],…]}`, ErrJSON, tag, member, v[member])
 		}
 	}
 	return packSpecial(dst, tag, v)
@@ -284,7 +284,7 @@ func packSpecial(dst []byte, name string, v map[string]any) ([]byte, error) {
 			return appendTyped(dst, particle, data), nil
 		}
 	}
-	return nil, fmt.Errorf("%w: %q with %v", ErrJSON, name, v[name])
+	return nil, fmt.Errorf("%w: %q cannot have the value %v", ErrJSON, name, v[name])
 }
 
 func byteOr(v any, otherwise byte) byte {

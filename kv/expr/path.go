@@ -163,7 +163,7 @@ func (p *path) check() error {
 	case len(p.steps) > MaxSteps:
 		return fmt.Errorf("a path can have at most %d steps", MaxSteps)
 	case p.root != rootValue && len(p.steps) > 0:
-		return errors.New("a key has no members or elements")
+		return errors.New("$hash_key and $sort_key cannot be followed by a member name or an index")
 	case slices.ContainsFunc(p.steps, func(s step) bool { return !utf8.ValidString(s.name) }):
 		return errors.New("a member name must be valid UTF-8")
 	}

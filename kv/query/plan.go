@@ -108,7 +108,7 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 	case q.Index != "" && !p.isPlain() && q.Where.NeedsMissing(c.index.Fields.Paths):
 		p.Answer.Obstacle = kv.Unanswerable
 		p.Answer.Reason = fmt.Sprintf(
-			"index %s contains only records with %s, which the filter excludes; allow a scan instead",
+			"index %s omits records without %s, but the filter needs those records; allow a scan instead",
 			q.Index, c.paths()[0])
 	case c.skip > 0 && len(c.Spans)*SizeOfSpan(q.Positions) > maxCursorBytes:
 		p.Answer.Obstacle = kv.Unanswerable

@@ -95,11 +95,11 @@ func refusalOf(q *kv.Select, a *kv.Selected) error {
 		}
 		return refuse(ErrNoIndex, "no index fits the filter: name a hash key, create an index, or allow a scan of the whole table")
 	case kv.IndexChanged:
-		return refuse(ErrNoIndex, "the index of the earlier pages has been dropped or replaced; restart the query")
+		return refuse(ErrNoIndex, "the index used for the earlier pages has been dropped or replaced; restart the query")
 	case kv.IndexNotReady:
 		return refuse(ErrIndexNotReady, "index %s is being built; `job list` shows the progress", a.Index)
 	case kv.TooMuchHidden:
-		return refuse(ErrHidden, "the time ran out among records outside the caller's parts of the table; "+
+		return refuse(ErrHidden, "the query timed out while skipping records that the caller may not read; "+
 			"name a hash key or narrow the filter")
 	}
 	return fmt.Errorf("%w: obstacle %d", kv.ErrWire, a.Obstacle)

@@ -268,14 +268,14 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 	tb.declared = append(tb.declared, x)
 	email := []string{"email"}
 	for says, q := range map[string]query.Query{
-		`sort key prefix, "t/"`:    {Where: "at = 1"},
-		"only records with email":  {Index: "email", Where: "not exists(email) and at = 1", OrderBy: email},
-		"add exists(email)":        {OrderBy: email},
-		"no single value":          {OrderBy: []string{"tags[*]"}},
-		"is not an aggregate":      {Aggregates: []string{"median(at)"}},
-		"count the groups":         {Aggregates: []string{"count(distinct at)"}},
-		"by the paths to group by": {GroupBy: email, OrderBy: []string{"at"}},
-		"cannot use a cursor":      {GroupBy: email, Cursor: "x"},
+		`sort key prefix, "t/"`:       {Where: "at = 1"},
+		"omits records without email": {Index: "email", Where: "not exists(email) and at = 1", OrderBy: email},
+		"add exists(email)":           {OrderBy: email},
+		"no single value":             {OrderBy: []string{"tags[*]"}},
+		"is not an aggregate":         {Aggregates: []string{"median(at)"}},
+		"count the groups":            {Aggregates: []string{"count(distinct at)"}},
+		"by the paths to group by":    {GroupBy: email, OrderBy: []string{"at"}},
+		"cannot use a cursor":         {GroupBy: email, Cursor: "x"},
 	} {
 		require.ErrorContains(t, tb.refusal(q), says)
 	}

@@ -66,12 +66,12 @@ func (d Duplication) ToPegasus() bool { return d.PegasusID != 0 }
 func (d Duplication) Supports(m Model) error {
 	switch {
 	case m == ModelOrdered:
-		return errors.New("tables of model ordered cannot be duplicated, because their versions, sequences and sessions " +
+		return errors.New("tables with the ordered model cannot be duplicated, because their versions, sequences and sessions " +
 			"are only valid in one cluster; use backups with " + ArchiveChanges + " to protect against the loss of a site")
 	case m == ModelBins && d.ToPegasus():
-		return errors.New("only tables of model records can be sent to Apache Pegasus")
+		return errors.New("only tables with the \"records\" data model can be duplicated to Apache Pegasus")
 	case m != ModelBins && len(d.Filter) > 0:
-		return errors.New("a duplication can only have a filter if the table is of model bins")
+		return errors.New("a duplication can only have a filter if the table uses the \"bins\" data model")
 	}
 	return nil
 }

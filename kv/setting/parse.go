@@ -119,7 +119,7 @@ var (
 // level accepts only -1 as the target level of a compaction, and stores nothing.
 func level(_ *Values, text string) error {
 	if text != "-1" {
-		return errors.New("the level is determined by the size of the data")
+		return errors.New("the compaction level cannot be chosen, because it depends on the data size")
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ func throttle(text string) (t Throttle, err error) {
 	for _, part := range strings.Split(text, ",") {
 		f := strings.Split(part, "*")
 		if len(f) != 3 {
-			return Throttle{}, fmt.Errorf("%q does not have three parts", part)
+			return Throttle{}, fmt.Errorf("%q must have three parts separated by *", part)
 		}
 		limit := map[string]*Limit{"delay": &t.Delay, "reject": &t.Reject}[f[1]]
 		switch {
@@ -195,7 +195,7 @@ func throttleOfReadBytes(text string) (Throttle, error) {
 	}
 	t, err := throttle(text)
 	if err == nil && t.Reject.PerSec == 0 {
-		return Throttle{}, errors.New("the list has no reject part")
+		return Throttle{}, errors.New("a reject rule (N*reject*MS) is required")
 	}
 	return t, err
 }

@@ -54,7 +54,7 @@ func TestWordsMeanTheirConstants(t *testing.T) {
 func TestWhichModelsCanBeDuplicated(t *testing.T) {
 	toArion, toPegasus := Duplication{}, Duplication{PegasusID: 1}
 	require.NoError(t, errors.Join(toArion.Supports(ModelRecords), toArion.Supports(ModelBins), toPegasus.Supports(ModelRecords)))
-	require.ErrorContains(t, toPegasus.Supports(ModelBins), "only tables of model records")
+	require.ErrorContains(t, toPegasus.Supports(ModelBins), `only tables with the "records" data model`)
 	require.ErrorContains(t, toArion.Supports(ModelOrdered), ArchiveChanges, "it names the alternative")
 	require.Error(t, toPegasus.Supports(ModelOrdered))
 }

@@ -65,7 +65,7 @@ func source(text string) (s Source, err error) {
 	}
 	parts := strings.SplitN(text, " ", 4)
 	if len(parts) != 4 {
-		return s, errors.New("not URL, backup, moment and table")
+		return s, errors.New("expected four fields: URL, backup, time and table")
 	}
 	s = Source{URL: unescapeBlanks(parts[0]), Backup: unescapeBlanks(parts[1]), Table: parts[3], SkipBad: parts[2] == skipBad}
 	if s.SkipBad {

@@ -56,7 +56,7 @@ func TestWrittenSettingsAreChecked(t *testing.T) {
 		{DuplicateTo, many(1, dup+`,"no_copy":true`), "no_copy requires"},
 		{BulkLoadName, `{"state":"loading"}`, "with an id"},
 		{BulkLoadName, `{"id":1,"state":"new"}`, "and a state"},
-		{RestoredFrom, "/d 7 t", "not URL"},
+		{RestoredFrom, "/d 7 t", "expected four fields"},
 		{RestoredFrom, "/d 7 noon t", "invalid syntax"},
 	} {
 		require.ErrorContains(t, Check(c[0], c[1]), c[2])

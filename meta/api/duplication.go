@@ -66,7 +66,7 @@ func checkFiltersKept(t *catalog.Table, text string) error {
 	after, _ := setting.ParseDuplications(text) // the caller validates it
 	for _, d := range before {
 		if len(d.Filter) > 0 && slices.ContainsFunc(after, func(o setting.Duplication) bool { return o.ID == d.ID && o.Name == "" }) {
-			return fmt.Errorf("the duplication %q would lose its name and filter: change it with a program of this release", d.Name)
+			return fmt.Errorf("the duplication %q would lose its name and filter: use a shell or client of this release to change it", d.Name)
 		}
 	}
 	return nil

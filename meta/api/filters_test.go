@@ -21,6 +21,6 @@ func TestFilterIsNeverSilentlyIgnored(t *testing.T) {
 	require.NoError(t, check(9, "bins", filtered))
 	require.NoError(t, check(9, "bins", list(`,"name":"eu"`)))
 	require.ErrorContains(t, check(8, "bins", filtered), "release level 9")
-	require.ErrorContains(t, check(9, "records", filtered), "model bins")
+	require.ErrorContains(t, check(9, "records", filtered), `"bins" data model`)
 	require.ErrorContains(t, check(9, "bins", list(`,"paused":true`)), "would lose its name and filter")
 }

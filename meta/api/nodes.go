@@ -136,7 +136,8 @@ func (s *Service) Unmounted(addr string, old *catalog.Node) string {
 func (s *Service) ReplaceNode(ctx context.Context, state *catalog.State, n *catalog.Node) (*catalog.Node, error) {
 	old := s.Predecessor(state, n)
 	if old == nil {
-		return nil, fault.Errorf(fault.WrongState, "%s is not waiting for the disk of another node", n.RPCAddress)
+		return nil, fault.Errorf(fault.WrongState,
+			"%s is not waiting for a missing disk after a restart with an empty directory", n.RPCAddress)
 	}
 	return old, s.apply(ctx, &catalog.NoteAway{NodeID: old.ID, UnixSec: 1})
 }

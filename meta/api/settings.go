@@ -145,7 +145,7 @@ func checkForModel(state *catalog.State, model, k, value string) error {
 	case (k == setting.KeyOrderName || k == setting.PythonShardsName) && model != "ordered":
 		return errors.New(k + " is only for tables with the ordered model; add --model ordered")
 	case (k == setting.RedisDatabase || k == setting.RecordIndexesName || detail) && model != "" && model != "records":
-		return fmt.Errorf("%s is only for tables with the records model, but this table has the %s model", k, model)
+		return fmt.Errorf("the setting %s requires the \"records\" data model, but this table's data model is %s", k, model)
 	case !featureOfSetting[k].In(state.Settings.ReleaseLevel):
 		return fmt.Errorf("%s needs release level %d: "+upgradeAdvice, k, featureOfSetting[k].Level())
 	case k == setting.RecordIndexesName && state.Settings.ReleaseLevel < levelOfIndexes(value):

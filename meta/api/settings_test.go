@@ -29,7 +29,7 @@ func TestModelsThatAreDuplicated(t *testing.T) {
 	require.NoError(t, check("", toPegasus))
 	require.NoError(t, check("bins", toArion))
 	require.NoError(t, check("ordered", ""))
-	require.ErrorContains(t, check("bins", toPegasus), "model records")
+	require.ErrorContains(t, check("bins", toPegasus), `"records" data model`)
 	require.ErrorContains(t, check("ordered", toArion), "sessions")
 }
 

@@ -28,7 +28,7 @@ func describeSwap(state *catalog.State, c *catalog.SwapTables) ops.Swap {
 		n.plans(state, t.Name)
 	}
 	n.add("grants stay with the table names, and apply to the records that each name has after the swap")
-	n.add("neither table is the source of a duplication; a duplication into either name continues into that name's " +
+	n.add("neither table is the source of a duplication; a duplication into either name continues and writes to that name's " +
 		"new records")
 	return ops.Swap{Names: c.Names, IDs: c.IDs, Token: tokenOf(c), Notes: n}
 }
@@ -56,7 +56,7 @@ func (n *swapNotes) settings(a, b *catalog.Table) {
 func (n *swapNotes) clients(a, b *catalog.Table) {
 	switch model := a.Envs[setting.ModelName]; {
 	case model == "ordered":
-		n.add("sessions and notifications do not move: restart the clients that use them, and Oxia's clients for Python")
+		n.add("sessions and notifications do not move: restart the clients that use them, and all Oxia Python clients")
 	case model == "bins":
 		n.add("an Aerospike transaction that is open during the swap may commit only its later writes: stop such clients first")
 	case a.PartitionCount != b.PartitionCount:

@@ -22,7 +22,7 @@ func (c *SkipEntry) apply(s *State) Result {
 	p := s.Shard(c.TableID, c.Shard)
 	switch {
 	case p == nil || c.Index <= 0:
-		return refuse(fault.NotFound, "no entry %d of shard %d.%d", c.Index, c.TableID, c.Shard)
+		return refuse(fault.NotFound, "log entry %d of shard %d.%d does not exist", c.Index, c.TableID, c.Shard)
 	case slices.Contains(p.Skip, c.Index):
 		return Result{TableID: c.TableID}
 	case len(p.Skip) >= maxSkips:

@@ -212,7 +212,7 @@ func (c *SpawnChild) apply(s *State) Result {
 		nodes = append(nodes, rep.NodeID)
 	}
 	if voters := parent.voters(); 2*len(nodes) <= voters {
-		return refuse(fault.NoMajority, "only %d of %d replicas have a base for the child shard, which is not a majority",
+		return refuse(fault.NoMajority, "only %d of %d replicas have a checkpoint for the child shard, which is not a majority",
 			len(nodes), voters)
 	}
 	t = s.editTable(t.ID)

@@ -153,7 +153,7 @@ func (c *CreateTable) onExisting(t *Table) Result {
 		return refuse(fault.TableExists, "table %q exists", t.Name)
 	}
 	if !c.describes(t) {
-		return refuse(fault.Invalid, "table %q exists with other options", t.Name)
+		return refuse(fault.Invalid, "table %q already exists with different options", t.Name)
 	}
 	return Result{TableID: t.ID}
 }

@@ -34,7 +34,7 @@ func TestOperations(t *testing.T) {
 		{command: "node.drain 10.0.0.9:9001", refuses: "no node has the address or id"},
 		{command: "node.drain", refuses: "wrong arguments"},
 		{command: "node.forget 10.0.0.3:9001", refuses: "is alive: stop it first"},
-		{command: "node.replace 10.0.0.3:9001", refuses: "is not waiting for the disk"},
+		{command: "node.replace 10.0.0.3:9001", refuses: "is not waiting for a missing disk"},
 		{command: "node.refused", says: "no replica server is refused"},
 		{command: "setting replica_repair_delay 2h", says: "2h", then: []catalog.Command{&catalog.SetOption{Name: "replica_repair_delay", Value: int64(2 * time.Hour)}}},
 		{command: "setting replica_repair_delay soon", refuses: "soon"},

@@ -24,7 +24,7 @@ const Forwarded = "_FWD"
 
 var (
 	// ErrUnanswered is returned if a request may have reached the leader but no reply was received.
-	ErrUnanswered = fmt.Errorf("the leading meta server did not answer: %w", api.ErrOutcomeUnknown)
+	ErrUnanswered = fmt.Errorf("the meta leader did not respond: %w", api.ErrOutcomeUnknown)
 	// ErrUnreachable is wrapped by the error that is returned if a leader is known but the request could not be
 	// delivered to it.
 	ErrUnreachable = errors.New("cannot be reached from here")

@@ -35,7 +35,7 @@ func (d *describer) nodes(c catalog.Command) {
 	case *catalog.SetMeta:
 		d.note(kindNode, d.state.Meta(c.ReplicaID).Address, "meta server is now %s", c.State)
 	case *catalog.ReplaceCatalog:
-		d.warn(kindNode, "cluster", "the catalog was completed from what replica servers know")
+		d.warn(kindNode, "cluster", "metadata from the replica servers was merged into the catalog")
 	}
 }
 
@@ -86,11 +86,11 @@ func (d *describer) reason(c *catalog.AddReplica) string {
 	case from == nil:
 		return c.Why.String()
 	case c.Why != catalog.ForRepair:
-		return fmt.Sprintf("%s: away from %s", c.Why, from.RPCAddress)
+		return fmt.Sprintf("%s: moving the replica off %s", c.Why, from.RPCAddress)
 	case from.State == catalog.NodeReplaced:
 		return fmt.Sprintf("repair: %s came back without its disk", from.RPCAddress)
 	case from.AwaySinceUnixSec != 0:
-		return fmt.Sprintf("repair: %s has been away for %s", from.RPCAddress, d.absence(from))
+		return fmt.Sprintf("repair: %s has been down for %s", from.RPCAddress, d.absence(from))
 	default:
 		return fmt.Sprintf("repair: the replica on %s is lost or damaged", from.RPCAddress)
 	}

@@ -50,7 +50,7 @@ func TestTimeline(t *testing.T) {
 		{set("to", "s3://key:secret@bucket"), "users to set to [hidden] (was not set)"},
 		{set("long", strings.Repeat("€", 99)), "users long set to " + strings.Repeat("€", 33) + "… (was not set)"},
 		{&catalog.NoteAway{NodeID: 1, UnixSec: 700}, "a stopped answering"},
-		{&catalog.AddReplica{TableID: 1, NodeID: 2, Replaces: 1, Why: catalog.ForRepair}, "users shard users.0: copying a replica to b (repair: a has been away for 5m0s)"},
+		{&catalog.AddReplica{TableID: 1, NodeID: 2, Replaces: 1, Why: catalog.ForRepair}, "users shard users.0: copying a replica to b (repair: a has been down for 5m0s)"},
 		{&catalog.PromoteReplica{TableID: 1, ReplicaID: 2}, "users shard users.0: the replica on b has caught up"},
 		{leads(2, 2), "b took over from a as leader of users.0"},
 		{&catalog.RemoveReplica{TableID: 1, ReplicaID: 1}, "users shard users.0: removed the replica on a"},
@@ -100,11 +100,11 @@ func eventsOf(t *testing.T, s *catalog.State, c catalog.Command) []catalog.Event
 func TestWhyAReplicaIsCopied(t *testing.T) {
 	s := stateAfter(t, &catalog.RegisterNode{Node: catalog.Node{ID: 9, RPCAddress: "b"}})
 	for want, c := range map[string]catalog.AddReplica{
-		"the shard has too few":        {Why: catalog.ForRepair},
-		"on a is lost or damaged":      {Why: catalog.ForRepair, Replaces: 1},
-		"b came back without its disk": {Why: catalog.ForRepair, Replaces: 2},
-		"drain: away from a":           {Why: catalog.ForDrain, Replaces: 1},
-		"(operator)":                   {Why: catalog.ForOperator},
+		"the shard has too few":           {Why: catalog.ForRepair},
+		"on a is lost or damaged":         {Why: catalog.ForRepair, Replaces: 1},
+		"b came back without its disk":    {Why: catalog.ForRepair, Replaces: 2},
+		"drain: moving the replica off a": {Why: catalog.ForDrain, Replaces: 1},
+		"(operator)":                      {Why: catalog.ForOperator},
 	} {
 		c.TableID, c.NodeID = 1, 3
 		require.Contains(t, eventsOf(t, s, &c)[0].Text, want)

@@ -67,7 +67,7 @@ func judgePosition(state *catalog.State, node int64, p catalog.Position) *nodeRe
 	case catalog.Followed:
 		return nil
 	case catalog.TooOld:
-		return &nodeRefusal{text: "the node was offline for so long that it is no longer possible to verify that this " +
+		return &nodeRefusal{text: "the node was offline for too long, so the meta servers cannot verify that this " +
 			"is the catalog that it last followed"}
 	case catalog.Ahead:
 		return &nodeRefusal{fmt.Sprintf("this catalog is an older copy: the node has seen version %d, but this catalog "+

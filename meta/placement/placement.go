@@ -67,7 +67,7 @@ func Table(nodes []Node, shards, replicas int, leaderZones ...string) ([][]int64
 		return nil, fmt.Errorf("cannot place %d shards with %d replicas", shards, replicas)
 	}
 	if len(nodes) < replicas {
-		return nil, fmt.Errorf("%w: %d for %d replicas", ErrNotEnoughNodes, len(nodes), replicas)
+		return nil, fmt.Errorf("%w: %d available, but %d replicas are needed", ErrNotEnoughNodes, len(nodes), replicas)
 	}
 	p := newPlanner(nodes)
 	for _, c := range p.nodes {

@@ -37,7 +37,7 @@ const (
 )
 
 // ErrNotLeader means that another meta server leads, or none. Nothing was changed.
-var ErrNotLeader = errors.New("this meta server does not lead")
+var ErrNotLeader = errors.New("this meta server is not the leader")
 
 // Options of Open.
 type Options struct {

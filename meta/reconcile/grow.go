@@ -36,13 +36,13 @@ func outgrown(t *catalog.Table, shard int32, w track.View, in Input) (at uint32,
 	at = p.Slots.From + (p.Slots.To-p.Slots.From)/2
 	switch k := in.Knobs; {
 	case k.tooLarge(w.SizeBytes):
-		why = fmt.Sprintf("%d MB are more than shard_size", w.SizeBytes>>20)
+		why = fmt.Sprintf("its size of %d MB exceeds shard_size", w.SizeBytes>>20)
 	case w.BusySlot <= p.Slots.From || w.BusySlot >= p.Slots.To:
 		return 0, ""
 	case in.Overworked[shardID{t.ID, shard}]:
-		at, why = w.BusySlot, "its requests keep its node short of processors, while another node is idle"
+		at, why = w.BusySlot, "its requests overload its node's CPUs, while another node is idle"
 	case k.ShardWrites > 0 && in.Busy != nil && in.Busy(t.ID, shard) >= busyFor:
-		at, why = w.BusySlot, fmt.Sprintf("%d writes a second reach shard_writes", w.Writes)
+		at, why = w.BusySlot, fmt.Sprintf("its rate of %d writes per second has reached shard_writes", w.Writes)
 	default:
 		return 0, ""
 	}

@@ -194,7 +194,7 @@ func (a *Applier) Apply(storage Storage, e command.Entry, index uint64, batch *e
 		a.run.reset()
 		a.ended = false
 	case a.ended:
-		return nil, fmt.Errorf("apply %v: entry %d joins a run that has ended", a.Identity, index)
+		return nil, fmt.Errorf("apply %v: cannot add entry %d to a batch that is already closed", a.Identity, index)
 	}
 	if !a.txns.loaded {
 		if err := a.LoadTransactions(storage); err != nil {

@@ -49,8 +49,8 @@ const (
 // later by endChanges.
 func (o *op) change(c *change) {
 	if invariant.On {
-		o.assert(c.cause == unseen || o.state.Slots.Owns(c.key), "a record of another shard is changed")
-		o.assert(c.header.Index <= o.version || c.cause == unseen, "a record gets a version that is yet to come")
+		o.assert(c.cause == unseen || o.state.Slots.Owns(c.key), "attempt to change a record that belongs to another shard")
+		o.assert(c.header.Index <= o.version || c.cause == unseen, "a record's version is higher than the current version")
 	}
 	if !c.counted && c.cause != unseen {
 		o.counts.Degrade(setcount.Drifted)

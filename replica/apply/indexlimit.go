@@ -29,7 +29,7 @@ const maxWriteIndexBytes = 40 << 20
 const tooManyEntries = "index entries"
 
 var errTooManyEntries = fmt.Errorf("%w: the records of the write have more than %d MB of index entries; "+
-	"change fewer at once", kv.ErrTooLarge, maxWriteIndexBytes>>20)
+	"change fewer records per request", kv.ErrTooLarge, maxWriteIndexBytes>>20)
 
 // refuseForEntries rejects the current write because it would change too many index entries.
 func (o *op) refuseForEntries() {

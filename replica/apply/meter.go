@@ -43,7 +43,7 @@ func (o *op) checkCeiling(kind command.Kind) error {
 	}
 	ceiling := max(o.allowance, command.MinAllowance)*3/2*o.copies() + o.meter.indivisible
 	if staged := stagedBytes(o.batch) - o.meter.before; staged > ceiling {
-		return fmt.Errorf("invariant violated: the entry stages %d bytes, and its ceiling is %d", staged, ceiling)
+		return fmt.Errorf("invariant violated: the log entry wrote %d bytes, exceeding its limit of %d", staged, ceiling)
 	}
 	return nil
 }

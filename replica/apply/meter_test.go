@@ -156,5 +156,5 @@ func TestMeterNoticesAnEntryAboveTheCeiling(t *testing.T) {
 	o.meter.before = stagedBytes(o.batch) - ceiling
 	require.NoError(t, o.checkCeiling(command.KindWrites))
 	o.batch.Delete([]byte("k"))
-	require.ErrorContains(t, o.checkCeiling(command.KindWrites), "ceiling")
+	require.ErrorContains(t, o.checkCeiling(command.KindWrites), "exceeding its limit")
 }

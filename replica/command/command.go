@@ -55,7 +55,7 @@ const (
 var (
 	// ErrVersion marks an entry of a newer binary. The replica must not apply
 	// it, nor anything after it.
-	ErrVersion = errors.New("entry of an unknown version")
+	ErrVersion = errors.New("unknown log entry version")
 	// ErrCorrupt marks bytes that no Append function made.
 	ErrCorrupt = errors.New("corrupt entry")
 )

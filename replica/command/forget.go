@@ -26,7 +26,7 @@ func (f Forget) AppendTo(dst []byte) []byte {
 // DecodeForget reads the payload of a Forget. Errors wrap ErrCorrupt.
 func DecodeForget(b []byte) (Forget, error) {
 	if len(b) != forgetLen {
-		return Forget{}, fmt.Errorf("%w: forget of %d bytes", ErrCorrupt, len(b))
+		return Forget{}, fmt.Errorf("%w: Forget command has an invalid size of %d bytes", ErrCorrupt, len(b))
 	}
 	return Forget{Version: binary.BigEndian.Uint64(b), Bytes: binary.BigEndian.Uint64(b[8:])}, nil
 }

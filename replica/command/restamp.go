@@ -32,7 +32,7 @@ func (r Restamp) AppendTo(dst []byte) []byte {
 // DecodeRestamp decodes the payload of a Restamp. The returned keys alias b. Errors wrap ErrCorrupt.
 func DecodeRestamp(b []byte) (Restamp, error) {
 	if len(b) < 16 {
-		return Restamp{}, fmt.Errorf("%w: restamp of %d bytes", ErrCorrupt, len(b))
+		return Restamp{}, fmt.Errorf("%w: Restamp command is too short (%d bytes)", ErrCorrupt, len(b))
 	}
 	r := Restamp{AfterMS: binary.BigEndian.Uint64(b), ToMS: binary.BigEndian.Uint64(b[8:])}
 	for b = b[16:]; len(b) >= sizeLen; {

@@ -24,7 +24,7 @@ func (s Sent) AppendTo(dst []byte) []byte {
 // DecodeSent reads the payload of a Sent, which aliases b. Errors wrap ErrCorrupt.
 func DecodeSent(b []byte) (Sent, error) {
 	if len(b) < 8 {
-		return Sent{}, fmt.Errorf("%w: sent of %d bytes", ErrCorrupt, len(b))
+		return Sent{}, fmt.Errorf("%w: Sent command is too short (%d bytes)", ErrCorrupt, len(b))
 	}
 	return Sent{Duplication: binary.BigEndian.Uint64(b), Cursor: b[8:]}, nil
 }

@@ -32,7 +32,7 @@ func (s Split) AppendTo(dst []byte) []byte {
 // DecodeSplit reads the payload of a split. Errors wrap ErrCorrupt.
 func DecodeSplit(b []byte) (Split, error) {
 	if len(b) != splitLen {
-		return Split{}, fmt.Errorf("%w: split of %d bytes", ErrCorrupt, len(b))
+		return Split{}, fmt.Errorf("%w: Split command has an invalid size of %d bytes", ErrCorrupt, len(b))
 	}
 	s := Split{At: binary.BigEndian.Uint32(b), Attempt: int32(binary.BigEndian.Uint32(b[4:]))}
 	if s.At < 1 || s.At >= key.SlotCount || s.Attempt < 1 {

@@ -72,7 +72,7 @@ func (p Pass) AppendTo(dst []byte) []byte {
 // DecodePass reads a pass, which aliases b. Errors wrap ErrCorrupt.
 func DecodePass(b []byte) (Pass, error) {
 	if len(b) < passLen || b[12] > 1 {
-		return Pass{}, fmt.Errorf("%w: pass of %d bytes", ErrCorrupt, len(b))
+		return Pass{}, fmt.Errorf("%w: invalid sweep pass (%d bytes)", ErrCorrupt, len(b))
 	}
 	return Pass{
 		Rules: binary.BigEndian.Uint64(b), Began: binary.BigEndian.Uint32(b[8:]), Done: b[12] == 1, From: b[passLen:],

@@ -44,7 +44,7 @@ func (c *Console) setClocksBack(args []string) (string, error) {
 		if err := setClockBack(r); err != nil {
 			return fmt.Sprintf("%s: %v", r.Name(), err)
 		}
-		return fmt.Sprintf("%s was %v ahead and is set back", r.Name(), ahead)
+		return fmt.Sprintf("%s: its clock was %v ahead and has been set back", r.Name(), ahead)
 	})
 }
 
@@ -63,7 +63,7 @@ func (c *Console) eachClockAhead(args []string, visit func(*host.Replica, time.D
 		}
 	}
 	if len(lines) == 0 {
-		return "no shard led here has a clock that is ahead", nil
+		return "no shard that this server leads has a clock that is ahead", nil
 	}
 	return strings.Join(lines, "\n"), nil
 }

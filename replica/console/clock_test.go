@@ -53,8 +53,8 @@ func TestClocksAreSetBackOnlyWhereAsked(t *testing.T) {
 	_, err := s.showClocks([]string{"all", "yes"})
 	require.ErrorContains(t, err, "replica.set-clock-back", "a viewer may run this one")
 	require.Regexp(t, `^1\.0 is 4[78]h\w+ ahead\n1\.1 is 4[78]h\w+ ahead$`, say(s.showClocks))
-	require.Regexp(t, `^1\.1 was \w+ ahead and is set back$`, say(s.setClocksBack, "1.1", "yes"))
-	require.Regexp(t, `^1\.0 was \w+ ahead and is set back$`, say(s.setClocksBack, "all", "yes"))
+	require.Regexp(t, `^1\.1: its clock was \w+ ahead and has been set back$`, say(s.setClocksBack, "1.1", "yes"))
+	require.Regexp(t, `^1\.0: its clock was \w+ ahead and has been set back$`, say(s.setClocksBack, "all", "yes"))
 	require.Contains(t, say(s.showClocks), "no shard")
 	require.EqualValues(t, 1, sums(t, s)[0].Records, "what had expired does not come back")
 }

@@ -47,7 +47,7 @@ func (c *Console) waitingCompactions([]string) (string, error) {
 		}
 	})
 	if len(lines) == 0 {
-		return "no compaction waits for disk space", nil
+		return "no compaction is waiting for disk space", nil
 	}
 	slices.Sort(lines)
 	return strings.Join(lines, "\n"), nil

@@ -12,7 +12,7 @@ import (
 
 // errNoIDs wraps kv.ErrBusy so that the sender retries. Senders use write IDs only after the cluster is
 // finalized, so this server will learn of the new release level shortly.
-var errNoIDs = fmt.Errorf("%w: this server has not yet learnt that the cluster is finalized", kv.ErrBusy)
+var errNoIDs = fmt.Errorf("%w: this server has not yet been notified that the upgrade is finalized", kv.ErrBusy)
 
 // NowMS converts now, a result of time.Now, to cluster time in Unix milliseconds.
 func (g *Gate) NowMS(now time.Time) uint64 { return g.host.Clock().UnixMS(now) }

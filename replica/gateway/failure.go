@@ -56,8 +56,8 @@ func (f Failure) Unwrap() error { return f.Code }
 
 // Failures that are returned from several places.
 var (
-	ErrNoMemory  = Unavailable.Because("the server's memory for requests is in use; try again")
-	ErrOutOfTime = Unavailable.Because("the request ran out of time before this step, which was not carried out")
+	ErrNoMemory  = Unavailable.Because("the server has no memory available for more requests; try again")
+	ErrOutOfTime = Unavailable.Because("the request timed out before this step, so the step was not executed")
 	ErrReplaced  = TableReplaced.Because(
 		"the table has been swapped, renamed or dropped, and another table has taken its place; restart the operation")
 )

@@ -8,7 +8,7 @@ import (
 )
 
 // ErrStarting is returned to clients while auth.Guard.Starting is true.
-var ErrStarting = Unavailable.Because("the server is starting and does not know the users yet; try again")
+var ErrStarting = Unavailable.Because("the server is starting and has not loaded the user accounts yet; try again")
 
 // LogIn authenticates a client, and writes failed attempts to the audit log. proof has the format of an HTTP
 // Authorization header. The guard must be enabled.

@@ -40,9 +40,9 @@ func (h *Host) judge() {
 		h.unfit = unfit
 		h.o.SetUnfit(unfit)
 		if unfit {
-			h.log.WithError(reason).Error("this node is unfit to lead; other nodes take over as leaders where they can")
+			h.log.WithError(reason).Error("this node is too unhealthy to lead shards; leadership moves to other nodes where possible")
 		} else {
-			h.log.Info("this node is fit to lead again")
+			h.log.Info("this node is healthy again and can lead shards")
 		}
 	}
 	for _, r := range h.serving.Load().replicas {

@@ -58,7 +58,7 @@ func (h *Host) Move(table, index int32, from, to string) (arrived bool, _ error)
 	}
 	if bytes := storage.DirBytes(m.dir()); !target.Fits(bytes) {
 		return false,
-			fmt.Errorf("disk %s has no room for %d MB: a move must leave twice replica.disk_low_water free", to, bytes>>20)
+			fmt.Errorf("disk %s has no room for %d MB: a move must leave free space of at least 2 x replica.disk_low_water", to, bytes>>20)
 	}
 	if !m.slot.moveTo.CompareAndSwap(nil, target) {
 		return false, fmt.Errorf("the replica of %v is being moved to another disk", id)

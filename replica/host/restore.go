@@ -35,7 +35,7 @@ func (h *Host) restore(s *slot) error {
 	t := h.tables[a.TableID]
 	h.mu.Unlock()
 	if t == nil || t.Settings.Source == (setting.Source{}) {
-		return errors.New("the backup from which the table is restored is not known yet")
+		return errors.New("cannot restore the table: its source backup is not known yet")
 	}
 	if exists(shard.RestoreDir(dir)) { // only now, since without its source the replica would open with nothing replayed
 		return nil

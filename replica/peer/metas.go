@@ -104,7 +104,7 @@ func (p *Peers) askMetas(name string, arg frame.Message, reply metaReply) error 
 // succeeds and the check function, which inspects the reply, returns nil. A call that timed out may still have
 // taken effect, so the request can be executed more than once.
 func (p *Peers) CallMetas(name string, arg, reply frame.Message, check func() error) error {
-	failures := []string{"no meta server answers"}
+	failures := []string{"no meta server responded"}
 	first, metas := int(p.answering.Load()), p.metas()
 	for i := range metas {
 		at := (first + i) % len(metas)

@@ -235,7 +235,7 @@ func (a *attempt) lockAtOnce(ctx context.Context, shares []*share) (kv.Verdict, 
 		// perhaps the results only exceeded this share's portion of the limit
 		case v.Fault == object.TooMuch && !a.pipeline:
 			a.uneven = true
-			failure = &again{fmt.Errorf("%w: the results did not fit", kv.ErrBusy)}
+			failure = &again{fmt.Errorf("%w: the results exceeded the size limit", kv.ErrBusy)}
 		case errors.As(err, &retry):
 			failure = err
 		case err != nil || v.Status != kv.OK:

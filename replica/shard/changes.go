@@ -172,7 +172,7 @@ func (p *Shard) readChanges(at feed.Position, maxBytes int, d detail) (Changes, 
 	switch {
 	case k.from == 0:
 		return Changes{},
-			fmt.Errorf("%w: the table keeps no changes; enable its change feed with the setting changes.keep", kv.ErrDenied)
+			fmt.Errorf("%w: the table's change feed is disabled; enable it with the setting changes.keep", kv.ErrDenied)
 	case at == feed.Position{}:
 		return Changes{At: now, UntilMS: clock}, nil
 	case at.History != now.History:

@@ -36,7 +36,7 @@ const (
 )
 
 var errGaveWay = errors.New(
-	"the digest pinned too many files that compactions have replaced, and will be retried later")
+	"the replica comparison kept too many obsolete files on disk, and will be retried later")
 
 // comparison is what a replica knows of the last marker.
 type comparison struct {

@@ -20,8 +20,8 @@ import (
 const holdLimit = 5 * time.Second
 
 var (
-	errHeld     = fmt.Errorf("%w: commits are held for another backup", kv.ErrBusy)
-	errHoldLost = errors.New("the hold on commits was interrupted: it timed out, or the leader changed")
+	errHeld     = fmt.Errorf("%w: commits are already paused by another backup", kv.ErrBusy)
+	errHoldLost = errors.New("the backup's pause of commits ended early: it timed out, or the leader changed")
 )
 
 // commitHold delays the writes that commit transactions.

@@ -133,7 +133,7 @@ func (c *copier) copyContent(out io.Writer, in io.Reader, rate *jobs.Pacer) erro
 		case rate != nil && !rate.Wait(n, c.ctx.Done()), c.ctx.Err() != nil:
 			return c.ctx.Err()
 		case c.disk.Low():
-			return fmt.Errorf("%w: a move must leave twice replica.disk_low_water free", engine.ErrNoSpace)
+			return fmt.Errorf("%w: a move must leave free space of at least 2 x replica.disk_low_water", engine.ErrNoSpace)
 		}
 		if _, err := out.Write(c.buf[:n]); err != nil {
 			return err

@@ -92,7 +92,7 @@ func (d *Disk) Trouble() error {
 	if !d.Full() {
 		return nil
 	}
-	return fmt.Errorf("disk of %s nearly full, %d bytes available", d.dir, d.available.Load())
+	return fmt.Errorf("the disk that holds %s is nearly full, %d bytes available", d.dir, d.available.Load())
 }
 
 // Space returns the total size and the available space of the file system, in bytes.

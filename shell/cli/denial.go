@@ -46,7 +46,7 @@ func missingRight(op, table string) string {
 	case need.Want == 0:
 		return "you lack a right that this command needs"
 	case op == "update": // updates either an ordered table's records or the fields of a record
-		return "this needs the right write on " + where + ", and an update of fields needs read as well"
+		return "this command needs the write right on " + where + ", and updating fields also needs the read right"
 	case len(rights) == 1:
 		return "you lack the right " + rights[0] + " on " + where
 	default:

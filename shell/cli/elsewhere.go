@@ -90,7 +90,7 @@ var Elsewhere = []struct{ Words, Here, Reason string }{
 	{Words: "recover",
 		Reason: "the meta servers replicate the catalog in their own raft group; shard recover rebuilds individual " +
 			"shards, and arion meta recover rebuilds the meta servers' group"},
-	{Words: "partition_split", Reason: "table double has finished when it returns, so there is nothing to query or pause"},
+	{Words: "partition_split", Reason: "table double is synchronous, so there is nothing to query or pause"},
 	{Words: "local_partition_split", Reason: "shard split splits a shard while it stays online"},
 	{Words: "nodes_balancer", Reason: "cluster level lively enables balancing; cluster plan shows what would move"},
 	{Words: "nodes_migrator", Reason: "node drain moves everything off a node"},

@@ -264,7 +264,7 @@ func (c *Run) DecodeArgs(to ...*[]byte) (err error) {
 func Seconds(name, text string) (time.Duration, error) {
 	d, ok := duration.TTL(text)
 	if !ok {
-		return 0, Usagef(fmt.Sprintf("%s is %q; give seconds, or a form such as 90s, 15m, 2h, 7d, 4w", name, text))
+		return 0, Usagef(fmt.Sprintf("%s is %q; give seconds, or a duration such as 90s, 15m, 2h, 7d or 4w", name, text))
 	}
 	return d, nil
 }
@@ -314,7 +314,7 @@ func (c *Run) FlagBool(name string) (bool, error) {
 	text := c.FlagText(name)
 	value, err := strconv.ParseBool(text)
 	if err != nil {
-		return false, Usagef(fmt.Sprintf("--%s is %q, neither true nor false", name, text))
+		return false, Usagef(fmt.Sprintf("--%s is %q, but must be true or false", name, text))
 	}
 	return value, nil
 }
@@ -360,7 +360,7 @@ func IsNumber(arg string) bool {
 func (c *Run) TableArgument(n int) (string, error) {
 	table := c.Optional(n, c.TableInUse())
 	if table == "" {
-		return "", Usagef("no table is in use; choose one: use <table>, or name one")
+		return "", Usagef("no table is in use; choose one: use <table>, or pass a table name as an argument")
 	}
 	return table, nil
 }

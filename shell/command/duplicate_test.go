@@ -171,7 +171,7 @@ func TestDupAdd(t *testing.T) {
 			"dup add temp --certs /etc" + to:     "not a path",
 			"dup add temp --certs ../keys" + to:  "not a path",
 			"dup add locks" + to:                 "cannot be duplicated",
-			"dup add sets --pegasus_id 2" + to:   "model records",
+			"dup add sets --pegasus_id 2" + to:   "data model can be duplicated",
 			"dup add sets" + to:                  "a different protocol",
 		})
 		require.Zero(t, s.far.Count(frame.RPCCreateApp))

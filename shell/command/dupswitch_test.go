@@ -94,7 +94,7 @@ func TestSwitchNamesTheRightThatItLacks(t *testing.T) {
 	onTwoSites(t, "instead of waiting", func(t *testing.T, s *twoSites) {
 		s.readyToSwitch()
 		s.refuse(frame.RPCListNodes, "ERR_ACL_DENY")
-		require.Contains(t, s.ends(ExitRefused, "dup switch temp"), "requires the right list")
+		require.Contains(t, s.ends(ExitRefused, "dup switch temp"), "requires the list right")
 		require.False(t, s.standsBy(s.here))
 	})
 }

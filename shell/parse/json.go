@@ -113,7 +113,7 @@ func (s *scanner) measureJSON(start int) (end int, _ error) {
 }
 
 func (s *scanner) invalidJSON(at int, cause string) error {
-	text := fmt.Sprintf("not valid JSON: %s; if other text is meant, put it in single quotes", cause)
+	text := fmt.Sprintf("not valid JSON: %s; to pass it as plain text, put it in single quotes", cause)
 	return &SyntaxError{At: min(at, len(s.text)-1), Text: text}
 }
 
@@ -157,7 +157,7 @@ func (s *scanner) expandJSON(end int) (string, error) {
 			return "", err
 		}
 		if !utf8.Valid(value) {
-			return "", &SyntaxError{At: start, Text: "this variable is not UTF-8, so JSON cannot hold it"}
+			return "", &SyntaxError{At: start, Text: "this variable is not valid UTF-8, so it cannot be used in JSON"}
 		}
 		var quoted bytes.Buffer
 		encoder := json.NewEncoder(&quoted)

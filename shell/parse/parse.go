@@ -274,7 +274,7 @@ func (s *scanner) escape(out []byte) ([]byte, error) {
 	case 'u':
 		n, err := s.hexDigits(start, 4)
 		if !utf8.ValidRune(rune(n)) {
-			return nil, &SyntaxError{At: start, Text: "a surrogate is not a character; write the character itself, or its bytes as \\xHH"}
+			return nil, &SyntaxError{At: start, Text: "surrogate code points are not allowed; write the character itself, or its bytes as \\xHH"}
 		}
 		return utf8.AppendRune(out, rune(n)), err
 	default:

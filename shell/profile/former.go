@@ -14,7 +14,7 @@ type FormerTLS struct {
 }
 
 // ErrFormerTLS means that a profile uses TLS settings that are no longer supported.
-var ErrFormerTLS = errors.New("it asks for TLS by --tls_ca, --tls_cert or --tls_key, which are not supported any more")
+var ErrFormerTLS = errors.New("it was saved with --tls_ca, --tls_cert or --tls_key, which are no longer supported")
 
 // Check returns an error that wraps ErrFormerTLS if p has only obsolete TLS settings, so that a connection
 // would be less secure than p specifies.

@@ -78,7 +78,7 @@ func (s Store) load() (*file, error) {
 		return nil, fmt.Errorf("profiles in %s: %w", s.Path, err)
 	}
 	if f.Format != fileFormat {
-		return nil, fmt.Errorf("profiles in %s: format %d is unknown", s.Path, f.Format)
+		return nil, fmt.Errorf("profiles in %s: unsupported file format version %d", s.Path, f.Format)
 	}
 	if f.Profiles == nil { // the file says null
 		f.Profiles = map[string]*Profile{}

@@ -186,7 +186,7 @@ func (l *lines) next() (string, error) {
 	l.number, l.end = l.number+1, line.End
 	if err == nil {
 		if err = l.in.Check(line.Text); err != nil {
-			err = fmt.Errorf("%w; --encoding names another encoding, or raw to keep the bytes", err)
+			err = fmt.Errorf("%w; set the encoding with --encoding, or use --encoding raw to keep the bytes", err)
 		}
 	}
 	if l.broken = err != nil; l.broken {
@@ -232,7 +232,7 @@ func (l *lines) continued(text string, quoted bool) (string, error) {
 		}
 		more, err := l.next()
 		if errors.Is(err, io.EOF) {
-			return string(all), &parse.SyntaxError{At: len(all), Text: "a quote is open at the end"}
+			return string(all), &parse.SyntaxError{At: len(all), Text: "unclosed quote at the end of the script"}
 		}
 		if err != nil {
 			return text, err

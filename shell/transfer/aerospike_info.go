@@ -72,7 +72,7 @@ func (c *AerospikeCluster) ask(ctx context.Context, p aerospikePeer, command str
 	defer b.Close()
 	answer, err := b.Info(ctx, command)
 	if lower := strings.ToLower(answer); strings.HasPrefix(lower, "error:") || strings.HasPrefix(lower, "error=") || strings.HasPrefix(lower, "fail:") {
-		return "", fmt.Errorf("%s answers %q with %s", p.address, command, answer)
+		return "", fmt.Errorf("%s rejected the info command %q: %s", p.address, command, answer)
 	}
 	return answer, err
 }

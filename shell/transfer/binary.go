@@ -87,10 +87,10 @@ func newBinaryReader(r io.Reader) (*binaryReader, error) {
 	b := &binaryReader{in: bufio.NewReaderSize(r, 1<<20)}
 	var head [len(binaryMagic) + 2]byte
 	if _, err := io.ReadFull(b.in, head[:]); err != nil || string(head[:len(binaryMagic)]) != binaryMagic {
-		return nil, errors.New("this is not a binary export of Arion")
+		return nil, errors.New("the file is not an Arion binary export")
 	}
 	if v := binary.LittleEndian.Uint16(head[len(binaryMagic):]); v != binaryVersion {
-		return nil, fmt.Errorf("version %d of the binary form is unknown", v)
+		return nil, fmt.Errorf("unsupported binary export version %d", v)
 	}
 	b.offset = int64(len(head))
 	return b, nil
@@ -110,7 +110,7 @@ func (r *binaryReader) ReadByte() (byte, error) {
 	return c, err
 }
 
-var errCut = errors.New("the file was cut off: there is no end mark")
+var errCut = errors.New("the file was cut off: the end marker is missing")
 
 func (r *binaryReader) Next() (Record, error) {
 	r.sum = 0
@@ -123,7 +123,7 @@ func (r *binaryReader) Next() (Record, error) {
 	case mark == markEnd:
 		return Record{}, r.end()
 	case mark != markRecord:
-		return Record{}, r.damaged(fmt.Errorf("mark %d is unknown", mark))
+		return Record{}, r.damaged(fmt.Errorf("unknown record marker %d", mark))
 	}
 	return r.record()
 }

@@ -199,16 +199,16 @@ func (h *header) lacks(m *mapper) error {
 		if h.has(w) {
 			continue
 		}
-		advice := w.flag + " names the one to take"
+		advice := w.flag + " selects the column"
 		switch {
 		case m.adviceOnCommas(h.text) != "":
 			advice += m.adviceOnCommas(h.text)
 		case len(h.cells) < 2:
-			advice += ", --delimiter what separates the columns, and --encoding the encoding"
+			advice += ", --delimiter sets the separator, and --encoding sets the encoding"
 		case w == m.value && m.Model == setting.ModelRecords:
-			advice += ", and --spread or --document take all"
+			advice += ", and --spread or --document imports all columns"
 		case w == m.value:
-			advice += ", and --document takes all"
+			advice += ", and --document imports all columns"
 		}
 		if len(m.ColumnNames) == 0 {
 			advice += "; " + adviceOnNoHeader

@@ -162,7 +162,7 @@ func TestFilesWithoutAHeader(t *testing.T) {
 		{"years are names", "id,2019,2020\na,1,2\n", byID, "a/2019=1 | a/2020=2", ""},
 		{"as pandas numbers them", "0,1\n5,6\n", key("0"), "5/1=6", ""},
 		{"a header on request", "1,Ada\n2,Bob\n", with(key("1"), func(o *Options) { o.Header = true }), "2/Ada=Bob", ""},
-		{"the advice", "1,Ada\n", byID, `refused: there is no column "id" among "1", "Ada"; --hash_key_column names the one to take; ` + adviceOnNoHeader, ""},
+		{"the advice", "1,Ada\n", byID, `refused: there is no column "id" among "1", "Ada"; --hash_key_column selects the column; ` + adviceOnNoHeader, ""},
 		{"given names", "\n1;\"A\nda\"\n2;Bob\n3\n", named, "1/name=A\nda | 2/name=Bob | " +
 			"line 5: it has 1 cell, and --column_names has 2 names; --allow_short_rows reads missing last cells as empty", ""},
 		{"an empty last cell", "1,\n2,Bob\n", named, "1/name= | 2/name=Bob", ""},
@@ -172,7 +172,7 @@ func TestFilesWithoutAHeader(t *testing.T) {
 		{"a key alone", "u1,,\n", with(byID, func(o *Options) { o.ColumnNames = []string{"id", "x", "y"} }), "u1/x= | u1/y=", ""},
 		{"a key with NULLs", "Ada,,\n", Options{HashKey: "id", Document: true, ColumnNames: []string{"id", "x", "y"}, Null: new("")}, `Ada/={"id":"Ada","x":null,"y":null}`, ""},
 		{"a replaced header", "a,b\n1,Ada\n", with(named, func(o *Options) { o.Header = true }), "1/name=Ada", ""},
-		{"an empty file", "", named, "refused: the file is empty; --format csv accepts that", ""},
+		{"an empty file", "", named, "refused: the file is empty; use --format csv to allow an empty file", ""},
 		{"only blank lines", "\n \n", Options{HeaderLine: 1}, "refused: the file is empty…", ""},
 		{"not for JSON", `{"id":1}`, named, "refused: --column_names and --null are for CSV…", ""},
 	})

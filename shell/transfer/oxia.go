@@ -184,7 +184,7 @@ func (o *Oxia) assign(shards []*wire.ShardAssignment) error {
 	for _, a := range shards {
 		hashes := cmp.Or(a.GetInt32HashRange(), &wire.Int32HashRange{MaxHashInclusive: math.MaxUint32})
 		if hashes.MinHashInclusive > hashes.MaxHashInclusive { // placeIn would search for ever
-			return fmt.Errorf("shard %d has no hashes", a.Shard)
+			return fmt.Errorf("shard %d has an empty hash range", a.Shard)
 		}
 		if partition(hashes.MinHashInclusive) != partition(hashes.MaxHashInclusive) {
 			return errors.New("its shards differ in size: create the table with one partition")

@@ -257,5 +257,5 @@ func TestShardWithoutHashesIsRefused(t *testing.T) {
 	source, o := startOxiaCopy(t)
 	hashes := source.assignment.Assignments[0].GetInt32HashRange()
 	hashes.MinHashInclusive, hashes.MaxHashInclusive = 2, 1
-	require.ErrorContains(t, o.Run(t.Context(), false), "no hashes")
+	require.ErrorContains(t, o.Run(t.Context(), false), "empty hash range")
 }

@@ -132,9 +132,9 @@ func (o *Options) check() error {
 	case o.KeyPrefix != "" && o.HashKey != "":
 		return errors.New("--generate_keys cannot be combined with a flag that names the key column")
 	case o.Literal && o.Escapes:
-		return errors.New("--escapes and --no_escapes exclude each other")
+		return errors.New("--escapes and --no_escapes cannot be combined")
 	case o.Set != "" && o.SetColumn != "":
-		return errors.New("--set and --set_column exclude each other")
+		return errors.New("--set and --set_column cannot be combined")
 	case o.KeyType != "" && o.KeyType != "string" && o.KeyType != "int":
 		return fmt.Errorf("--key_type is %q; give string or int", o.KeyType)
 	case o.DateOrder != "" && o.DateOrder != "dmy" && o.DateOrder != "mdy":
@@ -187,7 +187,7 @@ func NewReader(f Format, r io.Reader, o Options) (Reader, error) {
 		if err := o.refuseCellFlags("JSON"); err != nil {
 			_, readErr := text.Piece()
 			if errors.Is(readErr, io.EOF) {
-				return nil, errors.New("the file is empty; --format csv accepts that")
+				return nil, errors.New("the file is empty; use --format csv to allow an empty file")
 			}
 			return nil, err
 		}

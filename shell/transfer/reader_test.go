@@ -95,7 +95,7 @@ func TestNothingIsDroppedOrReinterpretedInSilence(t *testing.T) {
 		{"blanks in cells", "sku,a\nk , 1\n", bySKU, "k /a= 1", "a key begins or ends with a blank"},
 		{"two delimiters fit", "sku,a;sku\n1,2;3\n", bySKU,
 			"refused: line 1: both ',' and ';' could separate the columns; choose one with --delimiter…", ""},
-		{"an unusual delimiter", "sku:a\nk:1\n", bySKU, `refused: there is no column "sku" among "sku:a"; --hash_key_column names the one to take, --delimiter…`, ""},
+		{"an unusual delimiter", "sku:a\nk:1\n", bySKU, `refused: there is no column "sku" among "sku:a"; --hash_key_column selects the column, --delimiter…`, ""},
 		{"Windows-1252", "sku,a\nk,cr\xe8me\n", bySKU, "k/a=crème", "line 2 is not UTF-8, so the file was read as Windows-1252"},
 		{"another encoding", "sku,a\nk,\xcc\xee\xeb\xee\xea\xee\n", bySKU, "line 2: it is not valid UTF-8; --encoding…", ""},
 		{"raw bytes", "sku,a\nk,\xe8\n", Options{HashKey: "sku", Spread: true, Encoding: "raw"}, "k/a=\xe8", ""},

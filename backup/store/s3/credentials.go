@@ -98,7 +98,7 @@ func (c *keyChain) RetrieveWithCredContext(cc *credentials.CredContext) (credent
 		if kept, ok := s.unexpired(); ok && err != nil {
 			found, value = s, kept
 			retryAt = time.Now().Add(min(credentialRetryDelay, time.Until(kept.Expiration)))
-			failures = append(failures, fmt.Sprintf("renewing them failed: %v", err))
+			failures = append(failures, fmt.Sprintf("failed to renew the credentials: %v", err))
 			break
 		}
 		_, file := s.Provider.(*credentials.FileAWSCredentials)

@@ -101,10 +101,10 @@ func (o *Options) Validate() error {
 	check(o.Dir != "", "--dir is required")
 	check(o.Metas == 1 || o.Metas == 3 || o.Metas == 5, "--metas must be 1, 3 or 5, not %d", o.Metas)
 	check(o.Replicas >= 1 && o.Replicas <= maxReplicas, "--replicas must be between 1 and %d, not %d", maxReplicas, o.Replicas)
-	check(validRange(o.MetaPort, o.Metas), "--meta-port %d: %d consecutive ports starting there are not all valid",
+	check(validRange(o.MetaPort, o.Metas), "--meta-port %d: the %d consecutive ports must be between 1025 and 65535",
 		o.MetaPort, o.Metas)
 	check(validRange(o.ReplicaPort, o.Replicas),
-		"--replica-port %d: %d consecutive ports starting there are not all valid", o.ReplicaPort, o.Replicas)
+		"--replica-port %d: the %d consecutive ports must be between 1025 and 65535", o.ReplicaPort, o.Replicas)
 	seen := make(map[string]bool)
 	for _, t := range o.Tables {
 		check(!seen[t.Name], "--table %s is given twice", t.Name)

@@ -115,7 +115,7 @@ func (s *Server) editSetting(who *auth.Caller, table, key string, edit settingEd
 			return err
 		}
 	}
-	return fmt.Errorf("%s of the namespace kept being changed concurrently; try again", key)
+	return fmt.Errorf("cannot update the namespace setting %s because of concurrent changes; try again", key)
 }
 
 // tryEdit makes one attempt at a compare-and-set. It returns false and no error if the setting changed

@@ -140,7 +140,7 @@ func awaitDrain(ctx context.Context, cluster *admin.Admin, addr string) (string,
 		}
 		select {
 		case <-ctx.Done():
-			return "", fmt.Errorf("the node is still needed (%s): %w", status, ctx.Err())
+			return "", fmt.Errorf("the node cannot be stopped safely yet (%s): %w", status, ctx.Err())
 		case <-time.After(drainPoll):
 		}
 	}

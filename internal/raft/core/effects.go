@@ -9,7 +9,7 @@ import (
 
 // Errors of requests, and errors that stop a replica. They are documented in package raft.
 var (
-	ErrNotLeader = errors.New("this replica does not lead")
+	ErrNotLeader = errors.New("this replica is not the leader")
 	ErrBusy      = errors.New("too many requests are waiting for raft")
 	ErrTooLarge  = errors.New("the command is too large for a log entry")
 	ErrRejected  = errors.New("the request conflicts with the current membership")

@@ -15,7 +15,7 @@ import (
 // store the others and then fail on them after every restart.
 
 // ErrInvalid is wrapped by the error for any message that a correct peer would never send.
-var ErrInvalid = errors.New("no correct peer sends this")
+var ErrInvalid = errors.New("invalid raft message")
 
 func invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrInvalid, fmt.Sprintf(format, args...))

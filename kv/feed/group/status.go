@@ -60,7 +60,7 @@ type WorkerStatus struct {
 // Failures returns the workers' failure messages, each prefixed with the worker's name.
 func (s *Status) Failures() (all []string) {
 	if s.LeftWith != "" {
-		all = append(all, "a worker that has left: "+s.LeftWith)
+		all = append(all, "a former worker: "+s.LeftWith)
 	}
 	for _, w := range s.Workers {
 		if w.Failure != "" {
@@ -102,7 +102,7 @@ func Describe(stored map[string][]byte, oldest []Range, env Env) (all []Status, 
 // message contains keys.
 func shownFailure(failure string, mayRead bool) string {
 	if failure != "" && !mayRead {
-		return "processing a change fails; the details are only shown to users who may read the table"
+		return "failed to process a change; the details are only shown to users who may read the table"
 	}
 	return failure
 }

@@ -67,7 +67,7 @@ func prepare(dir string, mustExist bool) error {
 		return err
 	}
 	if len(tablesIn(dir)) > 0 {
-		return fmt.Errorf("%w: tables without a CURRENT file", engine.ErrCorruption)
+		return fmt.Errorf("%w: the directory has SST files but no CURRENT file", engine.ErrCorruption)
 	}
 	if mustExist {
 		return engine.ErrNotExist

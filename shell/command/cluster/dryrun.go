@@ -61,7 +61,7 @@ func (d dryRun) isRefused(ctx context.Context, a *admin.Admin) bool {
 
 func (d dryRun) replace(p *cli.Plan, named admin.Server, all []admin.Server) error {
 	if !slices.ContainsFunc(all, func(s admin.Server) bool { return s.Addr == named.Addr && s.ID != named.ID && s.State == "replaced" }) {
-		return d.WouldFail(named.Addr+" is not waiting for the disk of another node",
+		return d.WouldFail(named.Addr+" is not waiting for a missing disk after a restart with an empty directory",
 			"run doctor to list the servers that started with an empty disk")
 	}
 	p.Unchecked = "whether the previous node has already been removed"

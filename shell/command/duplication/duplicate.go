@@ -232,7 +232,7 @@ func runMoveDup(ctx context.Context, c *cli.Run) error {
 			return cli.Usagef(cli.Quoted(addr) + " is not an address such as 10.0.1.1:34601")
 		}
 	}
-	return onDuplication(ctx, c, "use "+c.Text(1)+" as the new addresses for sending",
+	return onDuplication(ctx, c, "use "+c.Text(1)+" as the new addresses for the duplication that sends",
 		func(ctx context.Context, a *admin.Admin, d admin.Duplication) error {
 			return a.MoveDuplication(ctx, d, metas)
 		})

@@ -106,7 +106,7 @@ func readChangeQuery(c *cli.Run, where string) (client.Query, error) {
 		return q, cli.Usagef("--limit is 0; to change all matching records, omit the flag")
 	}
 	if len(c.Args) > 0 && c.Flags.Changed("table") && c.Text(0) != c.TableInUse() {
-		return q, cli.Usagef("--table and the argument name different tables; specify only one")
+		return q, cli.Usagef("--table and the table argument refer to different tables; specify only one")
 	}
 	return q, cmp.Or(hashErr, prefixErr, cursorErr, c.RefuseEmpty("index"))
 }

@@ -23,7 +23,7 @@ func BoundFlags(f *pflag.FlagSet) {
 }
 
 // ErrTwoEnds is the usage error for a range that is given both --to and --below.
-var ErrTwoEnds = cli.Usagef("--to and --below exclude each other; --to includes its key, and --below does not")
+var ErrTwoEnds = cli.Usagef("--to and --below cannot be combined; --to includes its key, and --below does not")
 
 // HasBounds reports whether any of the flags added by BoundFlags is set.
 func HasBounds(c *cli.Run) bool {

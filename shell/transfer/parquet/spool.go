@@ -205,7 +205,7 @@ func (c *spooledColumn) beginValues(values *io.SectionReader) error {
 	case isIndexed(encoding):
 		width, err := c.data.ReadByte()
 		if err != nil || width > 32 {
-			return corrupt("the indexes of a page are too wide")
+			return corrupt("a page has an invalid bit width for dictionary indexes")
 		}
 		c.indexes = &runs{in: c.data, width: int(width)}
 	case encoding == format.DeltaLengthByteArray:

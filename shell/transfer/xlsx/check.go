@@ -233,7 +233,7 @@ func (s *sheetCheck) checkStyle(cell *xml.StartElement) error {
 		}
 		style := cmp.Or(strings.TrimSpace(a.Value), "0")
 		if _, err := strconv.Atoi(style); err != nil {
-			return corrupt(fmt.Sprintf("the cell %s has the style %.20q", s.cellName(), style))
+			return corrupt(fmt.Sprintf("the cell %s has an invalid style %.20q", s.cellName(), style))
 		}
 		s.needsRewrite = s.needsRewrite || style != a.Value
 	}

@@ -256,7 +256,7 @@ func TestBrokenWorkbooksAreRefused(t *testing.T) {
 		"row 2: the workbook is corrupt":          workbook(t, "", map[string]string{sheetPart: strings.TrimSuffix(sheetOf(header+row(2, `<v>1</v>`)), "</row></sheetData></worksheet>")}),
 		"the next row is out of order":            workbook(t, header+row(3, `<v>1</v>`)+row(2, `<v>1</v>`), nil),
 		"the text of the cell B2 is missing":      workbook(t, header+row(2, `t="s"><v>4</v>`), nil),
-		`the cell B2 has the style "x"`:           workbook(t, header+row(2, `s="x"><v>4</v>`), nil),
+		`the cell B2 has an invalid style "x"`:    workbook(t, header+row(2, `s="x"><v>4</v>`), nil),
 		"nested deeper than the limit":            workbook(t, header+row(2, strings.Repeat("<a>", 100)), nil),
 		"a ratio of 200":                          workbook(t, strings.Repeat(" ", maxUnitBytes+1), nil),
 		"larger than the limit of 8 MiB and":      workbook(t, "", map[string]string{"xl/styles.xml": "<a>" + strings.Repeat("<b/>", maxUnitElements+1) + "</a>"}),
