@@ -49,7 +49,8 @@ func checkCreation(ctx context.Context, c *cli.Run, p *cli.Plan, name string, o 
 }
 
 // onlyAsGiven returns o with the existing table's partition and replica counts in place of any count that the
-// user did not specify. If the table is nil, o is returned unchanged.
+// user did not specify. The partition count is copied only if the data models match. If the table is nil, o is
+// returned unchanged.
 func onlyAsGiven(c *cli.Run, o admin.CreateOptions, existing *admin.Table) admin.CreateOptions {
 	if existing != nil && !c.Flags.Changed("partition_count") && existing.Model() == cmp.Or(o.Envs[setting.ModelName], cli.ModelRecords) {
 		o.Partitions = existing.Partitions
