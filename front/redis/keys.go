@@ -68,7 +68,7 @@ func (q *request) partly(failure string, done, unknown int64) string {
 		return failure
 	}
 	_, cause, _ := strings.Cut(failure, " ")
-	return fmt.Sprintf("PARTIAL the command was applied to %d of %d keys, and possibly to %d more; the others failed: %s",
+	return fmt.Sprintf("PARTIAL the command was applied to %d of %d keys, and possibly to %d more; cause: %s",
 		done, len(q.steps), unknown, cause)
 }
 

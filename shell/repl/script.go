@@ -232,7 +232,7 @@ func (l *lines) continued(text string, quoted bool) (string, error) {
 		}
 		more, err := l.next()
 		if errors.Is(err, io.EOF) {
-			return string(all), &parse.SyntaxError{At: len(all), Text: "unclosed quote at the end of the script"}
+			return string(all), &parse.SyntaxError{At: len(all), Text: "the script ends inside a quote or a continued line"}
 		}
 		if err != nil {
 			return text, err
