@@ -15,9 +15,9 @@ import (
 	"github.com/arionkv/arion/internal/mux"
 )
 
-// adminCall runs an administrative call, which accesses no records, within the meta timeout. Drain waits for
-// the call. If the call may change something, it counts as a write of the Deferred on whose behalf it is
-// made.
+// adminCall runs an administrative call, which accesses no records, and applies the timeout for meta server
+// calls. Drain waits for the call. If the call is made on behalf of a Deferred and may change something, the
+// Deferred is considered to have made a write.
 func (c *Client) adminCall(ctx context.Context, rpc string, arg Message, call func(context.Context) error) error {
 	ctx, cancel := c.metaContext(ctx)
 	defer cancel()

@@ -110,8 +110,8 @@ func writeInBackground[T any](ctx context.Context, t *Table, f func(context.Cont
 	return admitted[T](ctx, t.c).start(ctx, true, f)
 }
 
-// admitted waits until the client can accept another call, and returns a spawned that has not been started
-// yet.
+// admitted waits until the client can accept another call. It then returns the state for a new asynchronous
+// function, which has not been started yet.
 func admitted[T any](ctx context.Context, c *Client) *spawned[T] {
 	s := new(spawned[T])
 	s.d.chain.exec = c.exec

@@ -17,9 +17,9 @@ func cancelAll(root canceler, cause error) {
 	walk(root, func(ch *chain) { ch.cancelled = !ch.settledLocked() }, func(leaf canceler) { leaf.cancel(cause) })
 }
 
-// walk traverses root and everything that root is waiting for. It calls visitLocked once for each chain, with
-// the chain's lock held, and calls leaf for every other source, with no locks held. It is iterative, because
-// chains can be arbitrarily long.
+// walk traverses the root argument and everything that the root is waiting for. It calls visitLocked once for
+// each chain, with the chain's lock held. For every other source of a result, it calls the leaf callback with no
+// locks held. The traversal is iterative rather than recursive, because chains can be arbitrarily long.
 func walk(root canceler, visitLocked func(*chain), leaf func(canceler)) {
 	visited := map[*chain]bool{}
 	for todo := []canceler{root}; len(todo) > 0; todo = todo[1:] {

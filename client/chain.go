@@ -160,7 +160,8 @@ func (ch *chain) joinLocked(c *Client) {
 }
 
 // inherit merges the call state of another chain (its owner, context and writes) into ch. It returns the
-// unfinished work that the other chain started but no longer waits for.
+// operations that the other chain started and that are still running, although the other chain no longer waits
+// for them.
 func (ch *chain) inherit(from *chain) []*gatheredWork {
 	from.mu.Lock()
 	owner, ctx := from.owner, from.ctx
@@ -191,9 +192,9 @@ func (ch *chain) lockIfUnfired() bool {
 	return true
 }
 
-// fireAndUnlock records the chain's first result and releases the lock. If the chain has callbacks, it is
-// offered to the executor. If the executor declines, fireAndUnlock returns the chain, and the caller must run
-// it.
+// fireAndUnlock records the chain's first result and releases the lock. If the chain has callbacks,
+// fireAndUnlock asks the executor to run them. If the executor declines, fireAndUnlock returns the chain, and
+// the caller must run the chain itself.
 func (ch *chain) fireAndUnlock(err error) (ready *chain) {
 	ch.fired, ch.busy = true, ch.first.deferred != nil
 	ch.arriveLocked(err)
@@ -303,8 +304,8 @@ func (ch *chain) catchPanic(err *error) {
 	}
 }
 
-// follow makes ch wait for the inner chain, and cancels the inner chain if ch is cancelled. Like enqueue, it
-// returns either nil or a chain that the caller must run.
+// follow makes ch wait for the result of the inner chain. Cancelling ch also cancels the inner chain. Like
+// enqueue, follow returns either nil or a chain that the caller must run.
 func (ch *chain) follow(inner *chain, back callback) (ready *chain) {
 	ch.mu.Lock()
 	ch.source, ch.starting = inner, false

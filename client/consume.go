@@ -130,9 +130,9 @@ func (w *worker) leaseLeft() time.Duration {
 	return time.Until(w.leaseEnd)
 }
 
-// claim asks the consumer group which slots the worker should process next. If the group does not exist, claim
-// creates it, but only until the worker's first successful claim. A running worker therefore never silently
-// recreates a deleted group.
+// claim asks the consumer group which slots the worker should process next. If the group does not exist and the
+// worker has never made a successful claim, the group is created. A worker that is already running therefore
+// never silently recreates a deleted group.
 func (w *worker) claim(ctx context.Context) error {
 	r, err := w.report(ctx, group.Claim)
 	if errors.Is(err, ErrGroupNotFound) && w.epoch == 0 {
@@ -224,17 +224,21 @@ func (w *worker) follow(reading, owning context.Context) error {
 	}
 }
 
-// commitWipe commits the progress after a wipe or a drop, and reports whether it succeeded. Later changes
-// must not be handled before then. An uncommitted wipe can be redelivered for different slot ranges and with
-// different IDs, and would undo later changes that the handler then skips as duplicates.
+// commitWipe commits the worker's progress after it has handled a wipe (a bulk deletion) or a drop, and reports
+// whether the commit succeeded.
+//
+// The worker must not handle later changes before this commit. An uncommitted wipe can be delivered again, for
+// different slot ranges and with different IDs. The repeated wipe would undo the later changes, and the handler
+// would not reapply those changes because it would skip them as duplicates.
 func (w *worker) commitWipe(ctx context.Context) bool {
 	// not cancelled, so that it cannot arrive after the next claim
 	r, err := w.report(context.WithoutCancel(ctx), group.Commit)
 	return err == nil && !r.Fenced
 }
 
-// reads returns the slot ranges and positions from which to read the worker's share. It uses a short timeout,
-// so that one slow shard does not delay the others.
+// reads returns the slot ranges that the worker must read, each with its feed position. Together they cover the
+// slots that are assigned to the worker. The method uses a short timeout, so that one slow shard does not delay
+// the others.
 func (w *worker) reads(ctx context.Context) []followed {
 	ctx, cancel := context.WithTimeout(ctx, group.Heartbeat)
 	defer cancel()

@@ -11,9 +11,11 @@ import (
 	"github.com/arionkv/arion/client/internal/timeouts"
 )
 
-// A doubt marks an error whose outcome is unknown only because a gathering has members that are still running
-// and may yet write. Errbacks receive the error immediately, with an unknown outcome. Wait and Result clear
-// the unknown outcome if the members turn out to have only read.
+// A doubt marks an error's outcome as provisionally unknown. It is used when a Deferred that waits for several
+// other Deferreds (a gathering) has delivered its result while some of them are still running and may yet write.
+//
+// Error callbacks receive the error immediately, with an unknown outcome. Wait and Result remove the mark if the
+// remaining Deferreds finish without writing.
 type doubt struct {
 	original, marked error // the error without and with the unknown outcome
 	class            Class // the class of the original error
@@ -23,14 +25,15 @@ type doubt struct {
 	until time.Time // the latest time until which Wait delays
 }
 
-// longestDelay limits how long Wait delays an error to find out whether running members write. A limit is
-// needed because the members may themselves be waiting for the program to see the error. It is long enough
-// for two calls that each take the default timeout.
+// longestDelay limits how long Wait delays returning an error in order to find out whether operations that are
+// still running will write; see the doubt type. A limit is needed because those operations may themselves be
+// waiting for the program to see the error. The limit is long enough for two calls that each take the default
+// timeout.
 const longestDelay = 10 * time.Second
 
-// inDoubt marks err as having an unknown outcome, like afterWrites. The mark is provisional (see doubt), because
-// the given work is still running and may never write. Any provisional marks that err already has are extended
-// to cover this work too.
+// inDoubt marks err as having an unknown outcome, as afterWrites does. Here the mark is provisional (see the
+// doubt type), because the given operations are still running and may finish without writing. If err already has
+// provisional marks, those marks now also depend on the given operations.
 func inDoubt(err error, work []*gatheredWork) error {
 	if isInterruption(err) && !IsUnknownOutcome(err) {
 		d := &doubt{original: err, until: time.Now().Add(longestDelay)}
@@ -135,8 +138,8 @@ func (e *Error) cleared() *Error {
 	return &own
 }
 
-// clearedError replaces an application error that wraps client errors whose unknown outcome has since been
-// cleared.
+// clearedError replaces an application's error that wraps client errors. It is used when those client errors
+// were provisionally marked as having an unknown outcome, and the mark has since been removed.
 type clearedError struct{ wrapper error }
 
 func (e *clearedError) Error() string {

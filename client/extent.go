@@ -8,8 +8,8 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// firstExtent records which parts of the table the user could read on the first page of a read across hash
-// keys. It holds nil until that page arrives.
+// firstExtent is used by a paged read that spans hash keys. It records which parts of the table the user was
+// allowed to read when the first page was served. Its value is nil until that page arrives.
 type firstExtent = atomic.Pointer[acl.Extent]
 
 // forNewRead returns a pinned handle for a new read across hash keys. Later pages of the read are checked
@@ -21,8 +21,8 @@ func (t *Table) forNewRead() *Table {
 	return &reader
 }
 
-// forResumedRead is like forNewRead, for a read that resumes from a cursor. A cursor does not record the
-// user's rights, so the read reuses the extent of the handle's previous read.
+// forResumedRead is like forNewRead, for a read that resumes from a cursor. A cursor does not record the user's
+// rights. The pages are therefore checked against the rights that were recorded for the handle's previous read.
 func (t *Table) forResumedRead() *Table {
 	if t.extent != nil {
 		return t

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// A gathering is the source of a chain that waits for several other chains, which are called its members.
+// A gathering supplies the result of a callback chain that waits for several other chains. Those other chains
+// are called the members of the gathering.
 type gathering struct {
 	chain   *chain
 	members []*chain
@@ -18,8 +19,8 @@ type gathering struct {
 // instead.
 func (*gathering) cancel(error) {}
 
-// collect records that a member has delivered its result. The member may have gatherings of its own whose
-// members are still running, and those are tracked too.
+// collect records that one of the chains that g waits for has delivered its result. That chain may have started
+// other chains that are still running, in which case g tracks those chains too.
 func (g *gathering) collect(member *chain) {
 	for _, nested := range g.chain.inherit(member) {
 		g.work.running.Add(1)
@@ -39,8 +40,9 @@ func (g *gathering) survey() survey {
 	return s
 }
 
-// leaveMembersRunning is called when the gathering delivers its result before all members have finished. It
-// ensures that the chain's later errors take into account any writes that the unfinished members may make.
+// leaveMembersRunning is called when g delivers its result before all the chains that it waits for have
+// finished. The unfinished chains may still write. The method records this on the chain that receives g's
+// result, so that later errors of that chain take the possible writes into account.
 func (g *gathering) leaveMembersRunning(err error) {
 	s := g.survey()
 	if !s.wrote && !s.mayStart {
@@ -55,8 +57,8 @@ func (g *gathering) leaveMembersRunning(err error) {
 	g.chain.trackRunningLocked(g.work)
 }
 
-// gatheredWork tracks the members that were still running when a gathering fired, so that later steps can
-// determine whether they wrote anything.
+// gatheredWork tracks the chains that were still running when the gathering that waited for them delivered its
+// result. Later callbacks use it to determine whether those chains wrote anything.
 type gatheredWork struct {
 	running  atomic.Int64
 	wrote    atomic.Bool               // set before running is decremented
@@ -69,8 +71,9 @@ type gatheredWork struct {
 // the chain assumes that they write.
 const maxLeftRunning = 128
 
-// surveyInterval is how often Wait polls the running members. Polling is needed because they may keep running
-// long after their first write, or after starting their last step.
+// surveyInterval is how often Wait polls the unfinished chains of a gathering to find out whether they write.
+// The answer is known as soon as a chain makes its first write or starts its last step. Without polling, Wait
+// would learn the answer only when the chains finish, which may be much later.
 const surveyInterval = 100 * time.Millisecond
 
 func (w *gatheredWork) mayWrite() bool {
@@ -94,8 +97,9 @@ func (w *gatheredWork) whenKnown(f func()) {
 	})
 }
 
-// await waits until it is known whether the members write, or until limit. If ctx and the members' contexts
-// are all done, the members' errors are about to arrive, so await waits up to callbackGrace for them.
+// await blocks until it is known whether the unfinished chains that w tracks write anything, or until the given
+// time limit. If ctx and the contexts of all those chains are done, the chains are about to fail. In that case
+// await waits up to callbackGrace for their errors.
 func (w *gatheredWork) await(ctx context.Context, limit time.Time) {
 	done, inGrace := ctx.Done(), false
 	for g := w.awaited.Load(); g != nil; g = w.awaited.Load() {

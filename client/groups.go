@@ -96,8 +96,9 @@ func (t *Table) startOfFeed(ctx context.Context, start GroupStart) (group.Ranges
 	return group.RangesFrom(start, func(slot uint32) (group.Range, error) { return t.shardAt(ctx, slot, start == StartOldest) })
 }
 
-// shardAt returns the current or the oldest feed position for the range from slot to the end of the shard
-// that contains slot.
+// shardAt returns a slot range together with a change feed position. The range starts at the given slot and ends
+// where that slot's shard ends. The position is the oldest available one if the Boolean argument is true, and
+// the current one otherwise.
 func (t *Table) shardAt(ctx context.Context, slot uint32, oldest bool) (group.Range, error) {
 	r, err := t.changes(ctx, changesCall{at: followed{Slots: key.Slots{From: slot, To: key.SlotCount}}, oldest: oldest})
 	return followed{Slots: key.Slots{From: slot, To: r.end}, At: r.at, until: r.until}.asRange(), err

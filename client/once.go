@@ -71,9 +71,9 @@ func (c *pendingCall) outwaitsLocked(refusal code.Code, now wheel.Time) bool {
 var errIDTooOld = &code.Error{Code: code.Timeout,
 	Hint: "the servers can no longer determine whether the write was applied"}
 
-// untimelyAndUnlock handles a write ID that was rejected because its timestamp does not fit the shard's
-// clock. body contains the shard's time. The write is retried with a corrected clock, unless it may already
-// have been applied.
+// untimelyAndUnlock handles a write that was rejected because the timestamp in its write ID disagrees with the
+// shard's clock. The reply body contains the shard's time. The write is retried with a corrected clock, unless
+// it may already have been applied.
 func (c *pendingCall) untimelyAndUnlock(body []byte) {
 	var nowMS base.Int64
 	if c.maybe || wire.Decode(body, &nowMS) != nil {

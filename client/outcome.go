@@ -14,8 +14,8 @@ import (
 // errors so that they describe the outcome of the whole operation, both for operations that consist of
 // several requests and for chains of Deferreds.
 
-// amended returns a copy of err that has been modified by change. An error that does not come from this
-// package is wrapped first.
+// amended copies err, applies the given function to the copy, and returns the copy. An error that does not come
+// from this package is wrapped in an *Error first.
 func amended(err error, change func(*Error)) error {
 	var own Error
 	switch e := err.(type) { //nolint:errorlint // a wrapper must not get lost
@@ -115,8 +115,8 @@ func (ch *chain) errorOfWhole(err error) error {
 	return err
 }
 
-// errorOfCallback is like errorOfWhole, for an error that a callback returned. The application's error is
-// left unchanged unless it is retryable or its outcome is in doubt.
+// errorOfCallback is like errorOfWhole, but handles an error that an application's callback returned. The error
+// is returned unchanged, unless it is retryable or is provisionally marked as having an unknown outcome.
 func (ch *chain) errorOfCallback(err error) error {
 	if IsRetryable(err) || len(doubtsOf(err)) > 0 {
 		return ch.errorOfWhole(err)
@@ -145,8 +145,8 @@ type survey struct {
 // isWorthWaiting reports whether waiting longer could establish that the chain writes nothing.
 func (s *survey) isWorthWaiting() bool { return !s.counted && !s.awaitsProgram }
 
-// surveyOf examines a chain or a gathering. waiter is the Done channel of the waiting caller's context, or
-// nil.
+// surveyOf returns a snapshot of the state of a chain or a gathering, including everything that it is waiting
+// for. The channel argument is the Done channel of the waiting caller's context, or nil.
 func surveyOf(root canceler, waiter <-chan struct{}) (s survey) {
 	now := time.Now()
 	walk(root, func(ch *chain) {
@@ -205,8 +205,8 @@ func endOf(ctx context.Context, now time.Time) (_ time.Time, ended bool) {
 // waiting for many Deferreds in turn.
 const callbackGrace = 50 * time.Millisecond
 
-// lockOrExplain determines the error of a Wait whose context is done. If the chain settles after all, it
-// returns nil with the lock held, and the caller must call unlock.
+// lockOrExplain returns the error that Wait should report when its context is done. If the chain's final result
+// still arrives in time, lockOrExplain instead returns nil with the lock held, and the caller must call unlock.
 func (ch *chain) lockOrExplain(ctx context.Context) error {
 	_ = context.Cause(ctx) // blocks until the cancellation has propagated to the contexts derived from ctx
 	s := surveyOf(ch, ctx.Done())

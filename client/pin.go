@@ -117,8 +117,9 @@ func (p *pin) claim(c *pendingCall, number int64) bool {
 	return true
 }
 
-// release ends the call's claim, if it has one. A write that may have been applied settles the pin, as a
-// reply would.
+// release unregisters a call that pin.claim registered, and does nothing for any other call. If the call is a
+// write that may have been applied, release binds the pin permanently to the table to which the write was sent,
+// as a reply from the server would.
 func (p *pin) release(c *pendingCall) {
 	if !c.claimed {
 		return
@@ -132,8 +133,9 @@ func (p *pin) release(c *pendingCall) {
 	c.claimed = false
 }
 
-// holdBackAndUnlock handles a call whose pin does not allow the table in the cached routing. It delays the
-// call, refreshes the routing once, or fails the call with ErrTableReplaced.
+// holdBackAndUnlock handles a call on a pinned handle that cannot be sent, because the handle is pinned to a
+// different table than the cached routing describes. Depending on the state of the pin, it delays the call,
+// refreshes the routing once, or fails the call with ErrTableReplaced.
 func (c *pendingCall) holdBackAndUnlock(snap *route.Snapshot, now wheel.Time) {
 	settled := c.t.pin.number.Load()
 	switch {

@@ -24,7 +24,8 @@ func (s *Scanner) fitsMultiGet() bool {
 	return !s.o.Expiry && s.o.SortKeys.isRange() && s.bounds.Filter.isRange()
 }
 
-// fetchReverse fetches the next page of a reverse scan. It runs on its own goroutine, and owns s.at.
+// fetchReverse fetches the next page of a reverse scan. It runs on its own goroutine, and has exclusive access
+// to the scan position s.at.
 func (s *pegasusSource) fetchReverse() {
 	rows, below, err := s.readReverse()
 	if err != nil {

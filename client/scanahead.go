@@ -47,9 +47,10 @@ var hashKeyOfSlot = sync.OnceValue(func() *[key.SlotCount][4]byte {
 	return keys
 })
 
-// beginSegments starts prefetching the rest of the current shard in segments. It is called after a page that did
-// not reach the end of the shard, and its argument is the first slot of that page. It applies only to unfiltered
-// scans across hash keys that use the default page size and have prefetching enabled.
+// beginSegments starts prefetching the rest of the current shard, divided into key ranges called segments. It is
+// called after a page that did not reach the end of the shard, and its argument is the first slot of that page.
+// It does nothing unless the scan spans hash keys, has no filter, uses the default page size and has prefetching
+// enabled.
 func (s *pegasusSource) beginSegments(began uint16) {
 	unfiltered := s.o.HashKeys.matcher().Trivial() && s.o.SortKeys.matcher().Trivial()
 	if s.ordered || s.o.NoPrefetch || s.o.PageSize > 0 || !unfiltered || s.t.c.pegasus.Load() {
@@ -100,8 +101,8 @@ func (s *pegasusSource) requestSegment(from place, stop []byte) *segment {
 	return seg
 }
 
-// fetchSegment delivers the first pending segment as the next page. It runs on its own goroutine, and owns
-// s.at.
+// fetchSegment waits for the oldest prefetch request and delivers its records as the next page. It runs on its
+// own goroutine, and has exclusive access to the scan position s.at.
 func (s *pegasusSource) fetchSegment() {
 	a := &s.ahead
 	stop := a.segments[0].stop

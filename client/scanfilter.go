@@ -103,7 +103,8 @@ func (s *Scanner) asked() ScanOptions {
 	return o
 }
 
-// passing applies the filters that a page's request could not include, and returns the rows that match.
+// passing returns the rows that match the scanner's filters. The client evaluates these filters because the
+// request for a page cannot include all of them.
 func (s *Scanner) passing(rows []Row) []Row {
 	hashKeys, sortKeys := s.o.HashKeys.matcher(), s.o.SortKeys.matcher()
 	ofRange := s.bounds.Filter.matcher()

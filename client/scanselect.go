@@ -32,7 +32,8 @@ func (s *selectSource) filterIsTooNew() bool {
 	return s.where != nil && snap != nil && levelOf(snap) < s.where.Level()
 }
 
-// fetchSelected fetches the next page. It runs on its own goroutine, and owns s.at.
+// fetchSelected fetches the next page. It runs on its own goroutine, and has exclusive access to the scan
+// position s.at.
 func (s *selectSource) fetchSelected() {
 	rows, err := s.readSelected()
 	switch {

@@ -10,8 +10,9 @@ import (
 	"github.com/arionkv/arion/client/internal/limit"
 )
 
-// A task is the context of a function or a batch whose result is a Deferred. Calls made with this context use
-// it to report their client and their writes to that Deferred.
+// A task is the context.Context of an asynchronous function or batch whose result is a Deferred. Each call that
+// is made with this context uses the task to tell the Deferred which client made the call, and whether the call
+// wrote anything.
 type task struct {
 	context.Context
 	stop   context.CancelCauseFunc
@@ -113,9 +114,9 @@ func (t *task) countWrites(n int64) {
 	}
 }
 
-// maxSlotHold is the maximum time for which an asynchronous function that has not made a call yet counts towards
-// the concurrency limit in task.admit. The timeout is needed because a function may never make a call, or may
-// wait for a function that is started later.
+// maxSlotHold limits how long an asynchronous function counts towards the concurrency limit in task.admit.
+// Normally a function counts until it makes its first call. The timeout is needed because a function may never
+// make a call, or may wait for another function that is started later.
 const maxSlotHold = 100 * time.Millisecond
 
 // admit blocks until c can accept another call, as a single call would. The limit on calls in flight does not

@@ -45,8 +45,8 @@ func (t *Table) Transact(ctx context.Context, f func(tx *Tx) error) error {
 	}
 }
 
-// wasReplaced reports whether err means that this pinned handle's table no longer has its name, and that
-// nothing was written.
+// wasReplaced reports whether err means that nothing was written because the table's name now refers to a
+// different table than the one to which t is pinned.
 func (t *Table) wasReplaced(err error) bool {
 	now := t.route.Current()
 	return errors.Is(err, ErrTableReplaced) && !IsUnknownOutcome(err) && now != nil && now.Number != t.pin.number.Load()
@@ -209,9 +209,9 @@ func (tx *Tx) compute(hashKey []byte, m Mutation) {
 // unless the function returns an error of its own. A nil err has no effect.
 func (tx *Tx) Abort(err error) { tx.err = cmp.Or(tx.err, err) }
 
-// finish completes one run of the transaction function, given the error that the function returned. If a record
-// that the run read has since changed, the conflict result identifies that record. Otherwise the returned error
-// is the final result of Transact.
+// finish completes one run of the transaction function, given the error that the function returned. If the
+// function read a record that has changed since then, the first result identifies that record. Otherwise the
+// returned error is the final result of Transact.
 func (tx *Tx) finish(ctx context.Context, result error) (conflict *ConditionError, _ error) {
 	if tx.err != nil {
 		return nil, cmp.Or(result, tx.err)

@@ -5,8 +5,8 @@ import "fmt"
 // handles maps each table model to the API that serves it, for error messages.
 var handles = map[string]string{"records": "the methods of Table", "ordered": "Table.Ordered", "bins": "Table.Bins"}
 
-// wrongModel returns an error if a table's data model ("has") differs from the model that a call requires
-// ("wants"). It returns nil if the table's model is unknown.
+// wrongModel returns an error if a call requires a different data model than the table has. The first argument
+// is the table's model, and the second is the required model. It returns nil if the table's model is unknown.
 func wrongModel(has, wants string) error {
 	if has == wants || handles[has] == "" {
 		return nil

@@ -64,7 +64,8 @@ func blameURL(err error, store string) error {
 	return err
 }
 
-// orDash formats a name=value argument of a text command, writing zero as "-" for unset.
+// orDash formats a name=value argument of a text command. If n is zero, the value is written as "-", which means
+// that the argument is not set.
 func orDash[T int | int64](name string, n T) string {
 	if n == 0 {
 		return name + "=-"
@@ -94,8 +95,8 @@ func (a *Admin) WaitBackup(ctx context.Context, planName, id string) (BackupResu
 var errNoBackup = failure(ErrJobFailed, "the backup was cancelled")
 
 // lastBackup returns the result of the named plan's last backup, or an error if that backup failed. It returns
-// errNoBackup if the plan no longer exists or has no result. If id is not empty, it also returns errNoBackup if
-// the last backup has a different ID.
+// errNoBackup if the plan no longer exists or has no result. If a backup ID is given, lastBackup also returns
+// errNoBackup when the last backup has a different ID.
 func (a *Admin) lastBackup(ctx context.Context, name, id string) (BackupResult, error) {
 	plans, err := a.BackupPlans(ctx)
 	switch i := slices.IndexFunc(plans, func(p BackupPlan) bool { return p.Name == name && (id == "" || p.Last.ID == id) }); {

@@ -16,19 +16,22 @@ import (
 	"github.com/arionkv/arion/internal/patience"
 )
 
-// ProbeTimeout is the timeout for a request to a server whose reply is optional, so that a dead server does
-// not delay the results from the others. For slow servers, raise Options.Timeout. The probe timeout then
-// grows to a fifth of Options.Timeout, but to no more than 15 s or a fifth of the context's remaining time.
+// ProbeTimeout is the timeout for a request to a server whose reply is optional. It keeps a dead server from
+// delaying the results from the other servers.
+//
+// If the servers are slow, raise Options.Timeout. The probe timeout then grows to a fifth of Options.Timeout.
+// This growth is limited to 15 s, and to a fifth of the time that remains in the context.
 const ProbeTimeout = 2 * time.Second
 
 func (a *Admin) probeTimeout(ctx context.Context) time.Duration {
 	return patience.For(ctx, a.timeout(), ProbeTimeout)
 }
 
-// despiteSilence retries a read-only call while its server is unresponsive, for up to twice probeTimeout. The
-// retries are needed because the client closes an unresponsive connection within two seconds, regardless of the
-// timeout, in order to find a shard's new leader quickly. Giving up so early does not help a request that only
-// one particular server can answer.
+// despiteSilence retries a read-only call while its server is unresponsive, for up to twice probeTimeout.
+//
+// The client closes an unresponsive connection within two seconds, regardless of the timeout, so that it can
+// find a shard's new leader quickly. That is too early for a request that no other server can serve, so such a
+// request needs these retries.
 func (a *Admin) despiteSilence(ctx context.Context, call func() error) error {
 	if _, ok := ctx.Deadline(); !ok {
 		return call() // the client's default timeout applies, and would restart with each attempt
@@ -53,7 +56,8 @@ func isSilence(err error) bool {
 	return ok && failure.Timeout() || errors.Is(err, mux.ErrSilent)
 }
 
-// inParallel calls ask for all servers concurrently, and returns the results in the order of servers.
+// inParallel calls the given function concurrently for each server. It returns the results in the same order as
+// the servers.
 func inParallel[S, R any](servers []S, ask func(S) R) []R {
 	results := make([]R, len(servers))
 	var calls sync.WaitGroup

@@ -40,8 +40,8 @@ type Duplication struct {
 	planned, found bool
 }
 
-// within returns the current state of duplication d, as recorded in the settings of table t. It fails if t does
-// not have the destination of d.
+// The "within" method looks up duplication d in the settings of table t, and returns the duplication's current
+// state. It fails if the table does not have the duplication's destination.
 func (d Duplication) within(t Table) (Duplication, error) {
 	all, err := duplicationsOf(&t)
 	i := slices.IndexFunc(all, func(to Destination) bool { return to.ID == d.To.ID })
@@ -70,8 +70,8 @@ func (a *Admin) changeDuplication(ctx context.Context, d Duplication, to ...Dest
 	return a.setDuplications(ctx, &d.Table, d.stored(to...))
 }
 
-// stored returns the table's list of destinations, in which d.To is replaced by the given destination. If none
-// is given, d.To is omitted from the list.
+// stored returns the list of destinations to store in the table's settings. In that list, the given destination
+// replaces d.To. If no destination is given, d.To is omitted.
 func (d Duplication) stored(to ...Destination) []Destination {
 	return slices.Insert(slices.Clone(d.others), d.at, to...)
 }
@@ -214,10 +214,10 @@ func (a *Admin) openOther(ctx context.Context, metas []string, options []client.
 	return other, err
 }
 
-// ensureDestinationTable ensures that the destination cluster has a table with the same model. A new table
-// gets the source
-// table's settings, except those that are specific to this site, and no more replicas than the destination
-// has nodes. On Apache Pegasus, the table must already exist.
+// ensureDestinationTable ensures that the destination cluster has a table with the same data model as the source
+// table. If the table must be created, it gets the source table's settings, except for the settings that are
+// specific to the source cluster. Its replica count is limited to the number of nodes in the destination
+// cluster. If the destination is Apache Pegasus, the table must already exist.
 func (a *Admin) ensureDestinationTable(ctx context.Context, d Duplication, options []client.Option) error {
 	other, err := a.openOther(ctx, d.To.Metas, options)
 	if err != nil {
@@ -379,9 +379,9 @@ func (a *Admin) duplicationReports(ctx context.Context) ([]ops.Duplication, erro
 	return gather[ops.Duplication](ctx, a, "replica.duplications", nil)
 }
 
-// withPresentMetas returns copies of this cluster's destinations, extended with any meta servers that the
-// sending shards report having discovered. The copies are only for finding and connecting to a destination,
-// and must not be written back.
+// withPresentMetas returns copies of the given duplication destinations with extended lists of meta servers. The
+// added addresses are those that the sending shards have discovered in the destination cluster. The copies are
+// only for finding and connecting to a destination, and must not be written back to the table's settings.
 func (a *Admin) withPresentMetas(ctx context.Context, all []Destination) []Destination {
 	if len(all) == 0 {
 		return nil

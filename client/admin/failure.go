@@ -94,9 +94,9 @@ func misuse(what, advice string) error {
 	return &Failure{Kind: client.ErrInvalidArgument, What: what, Advice: advice}
 }
 
-// unfinished converts an error that occurred after the operation had already changed something into an
-// ErrUnfinished. Returned as it is, a timeout or a busy error would imply that nothing was applied. Errors
-// that report a definite outcome, and nil, are returned unchanged.
+// unfinished wraps an error that occurred after the operation had already changed something, so that the error
+// matches ErrUnfinished. Without the wrapper, a timeout or a busy error would imply that nothing was applied. If
+// err is nil or reports a definite outcome, it is returned unchanged.
 func unfinished(err error, what, advice string) error {
 	if isCanceled(err) || errors.Is(err, client.ErrClosed) { // the caller caused this, so it is not a Failure
 		return fmt.Errorf("%w: %w", failure(ErrUnfinished, "%s", what), err)

@@ -97,7 +97,8 @@ func (a *Admin) Job(ctx context.Context, kind, object string) (*Job, error) {
 // original.
 type jobRun struct{ id string }
 
-// matches reports whether id equals the first ID that was passed to it.
+// matches reports whether the given job ID is the ID that r recorded. If r has not recorded an ID yet, it
+// records this ID.
 func (r *jobRun) matches(id string) bool {
 	r.id = cmp.Or(r.id, id)
 	return r.id == id
@@ -227,9 +228,9 @@ func (a *Admin) WaitJob(ctx context.Context, kind, object string) error {
 	return a.awaitIndexes(ctx, kind, object)
 }
 
-// outcome checks the result of a job that is not running. The last argument is true if the caller saw the job
-// running earlier. A missing table is an error; a table disappears, for example, if its restore is abandoned
-// during the wait.
+// outcome returns nil if a job that is not running has succeeded, and an error otherwise. The Boolean argument
+// is true if the caller saw the job running earlier. It is an error if the job's table is missing, which
+// happens, for example, if a restore is abandoned during the wait.
 func (a *Admin) outcome(ctx context.Context, kind, object string, ran bool) error {
 	switch {
 	case kind == JobBackup:

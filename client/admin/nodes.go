@@ -120,8 +120,8 @@ func (a *Admin) WaitDrained(ctx context.Context, node string) (status string, er
 	}
 }
 
-// stillNeeded reports whether another node has just stopped, so that a shard needs the given node for its quorum
-// even though the node's leaders have been moved away.
+// stillNeeded reports whether a shard needs the given node for its quorum because another node has just stopped.
+// This can happen even after all leaders have been moved off the given node.
 func (a *Admin) stillNeeded(ctx context.Context, node string) bool {
 	if !a.nodeHasEnded(ctx) {
 		return false

@@ -49,8 +49,9 @@ func (a *Admin) say(format string, args ...any) {
 	}
 }
 
-// lastingRefusal is how long polls must keep being denied before the caller is assumed to lack a right. A
-// server that has just started denies all requests until it has received the access rules.
+// lastingRefusal is how long a polling loop tolerates continuous "access denied" errors before it concludes that
+// the caller lacks a right. The delay is needed because a server that has just started denies all requests until
+// it has received the access rules.
 const lastingRefusal = 5 * time.Second
 
 // until polls a condition until it is true, for at most conditionWait. Each poll calls the function done, with

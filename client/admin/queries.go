@@ -45,9 +45,9 @@ type querySurvey struct {
 	omitted []ops.Unexamined
 }
 
-// surveyQueries collects query statistics from the nodes. It runs concurrently with Doctor's two snapshots,
-// and its timeout is as long as both of theirs together. A node that is too busy with an expensive query to
-// respond to a snapshot can therefore still report that query, and an unresponsive node adds no delay.
+// surveyQueries collects query statistics from the nodes. It runs while Doctor takes its two snapshots, and its
+// timeout is the sum of the two snapshots' timeouts. If an expensive query makes a node too slow for a snapshot,
+// the node therefore still has time to report that query. An unresponsive node adds no delay.
 func (a *Admin) surveyQueries(ctx context.Context) querySurvey {
 	var omitted omissions
 	nodes, err := a.ListNodes(ctx)

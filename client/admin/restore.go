@@ -190,10 +190,12 @@ func leavesUnknown(err error) bool {
 	return err != nil
 }
 
-// preview checks each selected table and determines the point in time to which it is restored. A restore of all
-// tables omits a table that had been dropped by then. If two tables have the same name, it omits the older
-// table. The returned text shows how far each table's changes are archived and when records were deleted in
-// bulk.
+// preview checks each selected table and determines the point in time to which the table will be restored. When
+// all tables are being restored, preview omits any table that had been dropped by that time. If two tables have
+// the same name, it omits the older table.
+//
+// The returned text shows, for each table, the time up to which changes are archived and the times at which
+// records were deleted in bulk.
 func (r *restore) preview(ctx context.Context) (details string, _ error) {
 	picks := r.picks
 	r.picks = nil
@@ -243,9 +245,11 @@ func (r *restore) check(ctx context.Context, p *pick) (dropped bool, err error) 
 	return false, r.reachLatest(ctx, p)
 }
 
-// dropped reports whether a point-in-time restore of all tables must omit a table because it had been dropped
-// by then. The drop time in the archive takes precedence, because --dry-run uses it to suggest the time just
-// before the drop.
+// dropped reports whether a point-in-time restore of all tables must omit a table, because the table had been
+// dropped by the time being restored.
+//
+// A drop can be recorded both in the change archive and in the store's list of tables. The archive's drop time
+// takes precedence, because --dry-run uses that time when it suggests restoring to just before the drop.
 func (r *restore) dropped(p *pick) bool {
 	if !r.All || !r.timed() {
 		return false

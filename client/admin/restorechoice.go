@@ -36,9 +36,12 @@ func (r *restore) asOf() int64 { return cmp.Or(r.untilMS, math.MaxInt64) }
 
 func (r *restore) wants(t plan.TableSummary) bool { return r.All || t.Name == r.Table }
 
-// eachBackup calls visit for the backup with the given id or, if id is empty, for each backup that finished
-// no later than --until. It goes from newest to oldest, and stops when visit returns false. A damaged backup
-// is an error rather than being skipped, so that older data is never restored without the user's knowledge.
+// eachBackup passes backups to the visit callback, newest first, until the callback returns false. If a backup
+// ID is given, only that backup is visited. Otherwise every backup that finished no later than the --until time
+// is visited.
+//
+// eachBackup returns an error for a damaged backup instead of skipping it, so that older data is never restored
+// without the user's knowledge.
 func (r *restore) eachBackup(all []plan.Summary, id string, visit func(*plan.Summary) (more bool)) error {
 	for _, b := range slices.Backward(all) {
 		if b.Trouble != "" {
@@ -71,8 +74,8 @@ func numbered(number int64) func(plan.TableSummary) bool {
 	return func(t plan.TableSummary) bool { return t.Number == number }
 }
 
-// choose returns the backup with the given id or, if id is empty, the newest backup that contains a table
-// with the requested name.
+// choose returns the backup with the given ID. If the ID is empty, it returns the newest backup that contains a
+// table with the requested name.
 func (r *restore) choose(all []plan.Summary, id string) (*plan.Summary, error) {
 	found, err := r.newest(all, id, r.wants)
 	if err != nil || found.backup != nil {

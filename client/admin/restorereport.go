@@ -53,8 +53,8 @@ func (p *pick) reached() string {
 	return p.name + ": as in " + from
 }
 
-// account adds notes on how the restored table will differ from the original's later state. It returns an
-// error if the table cannot be restored to the requested time.
+// account adds notes for the user that describe how the restored table will differ from the latest state of the
+// original table. It returns an error if the table cannot be restored to the requested time.
 func (r *restore) account(p *pick) error {
 	if p.preview.Duplicated {
 		r.note("the duplications of %s are not restored; run dup add to set them up again", p.name)

@@ -17,10 +17,12 @@ import (
 // Need records that a shard, or the meta servers' group, cannot commit writes without a particular server.
 type Need = ops.Need
 
-// CheckStop lists the raft groups that would lose their quorum of up-to-date replicas if the replica or meta
-// server at addr were stopped now. If addr is empty, it checks each running server individually. If the list
-// is empty, the server can be stopped without an outage. Needs that are marked Always cannot be resolved by
-// waiting, and are listed last. At most 200 shards are listed.
+// CheckStop lists the raft groups that would lose their quorum of up-to-date replicas if the replica server or
+// meta server at addr were stopped now. If addr is empty, it checks each running server individually. An empty
+// list means that the server can be stopped without an outage.
+//
+// An entry whose Always field is set cannot be resolved by waiting. Such entries are listed last. At most 200
+// shards are listed.
 func (a *Admin) CheckStop(ctx context.Context, addr string) (needs []Need, err error) {
 	metas := a.VotingMetas(ctx)
 	if addr == "" || slices.Contains(metas, addr) {
@@ -45,8 +47,9 @@ func (a *Admin) CheckStop(ctx context.Context, addr string) (needs []Need, err e
 // an election and the few seconds in which a new leader collects reports.
 const unresponsiveTimeout = 20 * time.Second
 
-// WaitCanStop waits until CheckStop returns only needs that waiting cannot resolve, and returns those needs.
-// If ctx is done first, the error describes what is still preventing the server from stopping.
+// WaitCanStop waits until no raft group temporarily depends on the server at addr for its quorum; see CheckStop.
+// It returns the remaining entries of CheckStop, which waiting cannot resolve. If ctx is done first, the error
+// describes what still prevents the server from stopping.
 func (a *Admin) WaitCanStop(ctx context.Context, addr string) (lasting []Need, err error) {
 	var waitsFor string
 	for answered := time.Now(); ; {

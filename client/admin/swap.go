@@ -94,8 +94,8 @@ func (a *Admin) lostIndexNotes(ctx context.Context, table, successor string) (no
 }
 
 // incomingNotes returns a warning if a table is the destination of a duplication. The catalog does not record
-// incoming duplications, so it queries the shards. A table that is being swapped out because it is broken may
-// not respond, and that must not prevent the swap.
+// incoming duplications, so incomingNotes queries the table's shards. If the shards do not respond, the result
+// is also only a warning, because it must remain possible to swap out a broken table.
 func (a *Admin) incomingNotes(ctx context.Context, table string) []string {
 	const effect = "the source cluster will copy its table over the new records without deleting any extra ones, so " +
 		"the two tables will differ; run dup rm on the source cluster to stop the duplication"

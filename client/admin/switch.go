@@ -43,8 +43,8 @@ type SwitchOptions struct {
 // Check returns an error if the options are invalid.
 func (o SwitchOptions) Check() error { return checkCerts(o.Certs) }
 
-// CheckSwitch returns an error if something prevents the local table from becoming the standby of its
-// destination.
+// CheckSwitch returns an error if something prevents a switchover, in which the destination table takes over and
+// the local table becomes its standby.
 func (d Duplication) CheckSwitch() error {
 	t := d.Table
 	if d.To.Paused {
@@ -264,8 +264,9 @@ func olderThanRestored(there, here *Table) bool {
 	return here.Envs[setting.RestoredFrom] != "" && there.Created.Before(here.Created)
 }
 
-// checkRestored rejects a switchover that would undo a restore. If the destination table is already
-// duplicated back to this one, there is nothing left to undo.
+// checkRestored rejects a switchover that would undo a restore of the local table. The check passes if the
+// destination table is already duplicated back to the local table, because the switchover then has nothing left
+// to undo.
 func (h *handover) checkRestored(ctx context.Context) error {
 	if h.from.Envs[setting.RestoredFrom] == "" || h.KeepLaterWrites {
 		return nil

@@ -12,10 +12,12 @@ import (
 // may also have its own writes, deletes and wipes, which a reverse duplication would copy to this cluster. A
 // switchover therefore compares the two tables before it sets up a reverse duplication.
 
-// proveEqual compares the two tables after all changes have been sent, unless the destination is already
-// duplicated back to this cluster. If the tables differ or cannot be read, it re-enables the writes that this
-// run denied. If writes were already denied before this run, they stay denied, because clients may be writing
-// to the other cluster.
+// proveEqual compares the local table with the destination table after all changes have been sent. It skips the
+// comparison if the destination table is already duplicated back to this cluster.
+//
+// If the tables differ or cannot be read, proveEqual allows writes to the local table again. The exception is a
+// table that already denied writes before this switchover attempt. Such a table keeps denying writes, because
+// clients may be writing to the other cluster.
 func (h *handover) proveEqual(ctx context.Context, deniedBefore bool) error {
 	if h.to.ToPegasus() || h.KeepLaterWrites {
 		return nil
@@ -83,8 +85,9 @@ func (h *handover) allowWrites(ctx context.Context) error {
 	return err
 }
 
-// confirmDenial sets the deny rule again after a switchover has finished. Until that is done, the user who
-// ran the switchover can remove the rule despite meta.protect_controls.
+// confirmDenial sets the rule that denies writes to the local table a second time, after a switchover has
+// finished. Until the rule is set again, the user who ran the switchover can remove it even if
+// meta.protect_controls is enabled.
 func (h *handover) confirmDenial(ctx context.Context) error {
 	if who, err := h.here.WhoAmI(ctx); err == nil && !who.Checked {
 		return nil

@@ -8,9 +8,9 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// findRouteIDs fills in the IDs by which clients address the tables. It lists the tables with a direct call
-// to one meta server. Such a call is not marked as coming from Arion's client, so the server returns the IDs
-// that it gives to Pegasus tools.
+// findRouteIDs sets each table's RouteID, which is the ID that clients use to address the table. It requests the
+// list of tables directly from one meta server. A direct request is not marked as coming from Arion's client, so
+// the server replies with the same IDs that Pegasus tools receive.
 func (a *Admin) findRouteIDs(ctx context.Context, tables []ops.Table) error {
 	request := &wire.ConfigurationListAppsRequest{Status: wire.AppStatus_AS_AVAILABLE}
 	reply := wire.NewConfigurationListAppsResponse()

@@ -83,7 +83,7 @@ func (a *Admin) DropUser(ctx context.Context, user string) error {
 	return a.ChangeAccess(ctx, AccessChange{Do: acl.DoDropUser, User: user})
 }
 
-// Identity describes the user as whom the cluster has authenticated the caller.
+// Identity is the caller's authenticated identity, as determined by the cluster.
 type Identity struct {
 	User    string `json:"user"`
 	Checked bool   `json:"asked"` // whether the cluster enforces access control

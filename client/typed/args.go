@@ -16,8 +16,8 @@ import (
 // parameter. A parameter that is compared with or assigned to such a field must be converted to the field's
 // form. Otherwise a filter would match nothing, and an update would corrupt the field.
 
-// argsFor wraps the parameters of an expression so that each is encoded like the field of V that it is used
-// with.
+// argsFor wraps the values for an expression's placeholders. Each value is then encoded in the same way as the
+// field of V with which the expression uses it.
 func argsFor[V any](given []any) []any {
 	convert := func(members []string, arg any) any { return inFormOfField(reflect.TypeFor[V](), members, arg) }
 	args := make([]any, len(given))

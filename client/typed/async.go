@@ -43,7 +43,7 @@ func (t *Table[V]) DelAsync(ctx context.Context, hashKey, sortKey string) *clien
 	return t.raw.DelAsync(ctx, []byte(hashKey), []byte(sortKey))
 }
 
-// UpdateAsync is the asynchronous version of Update. change runs on its own goroutine.
+// UpdateAsync is the asynchronous version of Update. The change callback runs on its own goroutine.
 func (t *Table[V]) UpdateAsync(
 	ctx context.Context, hashKey, sortKey string, change func(old V, found bool) (V, error),
 ) *client.Deferred[V] {
@@ -111,8 +111,8 @@ func AggregateAsync[R, V any](ctx context.Context, t *Table[V], q Query) *client
 	return client.Then(t.raw.AggregateAsync(ctx, a.query), a.decode)
 }
 
-// rejected returns a failed Deferred for a call with invalid arguments. Unlike with client.Fail, the table's
-// client reports the error as unhandled if it is never read.
+// rejected returns a failed Deferred for a call with invalid arguments. If the program never reads the result,
+// the table's client reports the error as unhandled. A Deferred from client.Fail would not be reported.
 func rejected[T any](ctx context.Context, t *client.Table, err error) *client.Deferred[T] {
 	return client.AsyncOn(ctx, t.Client(), func(context.Context) (zero T, _ error) { return zero, err })
 }

@@ -113,8 +113,9 @@ func (c *Copy) Run(ctx context.Context, t Table) (Result, error) {
 	return result, errors.Join(err, c.save())
 }
 
-// checkPlanned fails unless the name still refers to the planned source table and, if an earlier run started
-// the copy, to that run's target table.
+// checkPlanned returns an error if the table's name in the source cluster no longer refers to the table that
+// Plan found. If an earlier run started the copy, checkPlanned also verifies that the name in the target cluster
+// still refers to the table that the earlier run created.
 func (c *Copy) checkPlanned(ctx context.Context, t Table) error {
 	if err := checkIdentity(ctx, c.From, t.Name, identityOf(t.Source)); err != nil {
 		return fmt.Errorf("source cluster: %w", err)

@@ -16,7 +16,8 @@ import (
 // default size limit.
 var whileCopying = map[string]string{setting.MaxValueSize: strconv.Itoa(setting.LargestValue)}
 
-// notCopied maps name prefixes of valid settings that are not copied to the reason for omitting them.
+// notCopied lists the settings that are valid but are not copied. Each key is a prefix of setting names, and its
+// value is the reason for omitting those settings.
 var notCopied = map[string]string{
 	"replica.deny_client_request": "the new table must accept client requests",
 	"manual_compact.once.":        "it requested a compaction of the source table",

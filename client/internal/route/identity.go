@@ -30,7 +30,7 @@ import (
 // A cluster "has" an address if it has responded on that address, or if it lists the address among its meta
 // servers and no other cluster has responded there.
 
-// claim is the information about its cluster that a server reported most recently.
+// A claim holds the latest information that a server reported about the cluster to which it belongs.
 type claim struct {
 	cluster  int64
 	metas    []string
@@ -168,9 +168,9 @@ func (m *Metas) followSuccessor(nodesAnswer bool) {
 	m.joinAndUnlock(best.cluster)
 }
 
-// rivalLocked returns the cluster, other than the current cluster, that was reported at the most configured
-// addresses. It also returns the number of those addresses. In a tie, the cluster whose address is listed first
-// wins.
+// rivalLocked finds the cluster that the most configured meta server addresses lead to, ignoring the client's
+// current cluster. It returns that cluster and the number of those addresses. In a tie, it chooses the cluster
+// whose address is listed first.
 func (m *Metas) rivalLocked() (best claim, most int) {
 	given := m.addrs[:m.given]
 	for _, addr := range given {

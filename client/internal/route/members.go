@@ -100,9 +100,10 @@ func (m *Metas) Learn(ctx context.Context) []string {
 	return members
 }
 
-// adopt updates the set of meta servers. It adds the addresses in the members slice, and removes previously
-// discovered addresses that are missing from the second slice, which is the cluster's current list. The last
-// argument is true if no server in the old set responded. In that case, later calls try members[0] first.
+// adopt updates the set of meta servers. It adds the addresses in the first argument. The second argument is the
+// cluster's current list of meta servers; previously discovered addresses that are not in this list are removed.
+// The Boolean argument is true if no server in the old set responded. In that case, later calls try members[0]
+// first.
 func (m *Metas) adopt(members, named []string, lost bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -53,8 +53,9 @@ func (p *pacer) refreshed(now time.Time, same bool) {
 	p.wait = retry.Jitter(p.gap)
 }
 
-// suspect records that a leader has failed. If that leader had not already failed during this outage, the
-// backoff restarts, so that a long outage of one server does not delay the failover from another.
+// suspect records that a leader has failed. If this is the leader's first failure during the current outage,
+// suspect resets the backoff and returns true. A long outage of one server therefore does not delay the failover
+// when a second server fails.
 func (p *pacer) suspect(now time.Time, leader *mux.Node) (restarted bool) {
 	if now.Sub(p.last) > outageResetTime {
 		p.endOutage()
