@@ -84,9 +84,9 @@ type countedReplica struct {
 	leads bool
 }
 
-// count returns the statistics of all local replicas of a table. It prefers a census that started after the
-// given time, which is when the client sent its request. If no such census finishes within the given duration of
-// that time, count uses the previous census.
+// count returns the statistics of all local replicas of a table, which are collected by a scan called a census.
+// The time argument is when the client sent its request, and count prefers a census that started after that
+// time. If no such census finishes by asked.Add(wait), count uses the previous census.
 func (f *Front) count(table int32, asked time.Time, wait time.Duration) ([]countedReplica, error) {
 	value, held := f.censusOf(table), f.held(table)
 	last := value.Last()

@@ -94,9 +94,9 @@ type candidate struct {
 	lookup *ael.Condition
 }
 
-// candidatesFor returns the indexes that can serve a query on a set, in the order of the query's conditions.
-// It skips expression indexes that are not marked Revised, because they may compute different values from the
-// filter.
+// candidatesFor returns the indexes that can serve a query on a set, in the order of the query's conditions. It
+// skips an expression index whose Revised field is false. Such an index evaluates its expression under older
+// rules, so its values may differ from the values that the filter computes.
 func candidatesFor(program *ael.Program, set string, indexes []setting.Index) (all []candidate) {
 	for i := range program.Conditions {
 		wanted := program.Conditions[i].Index

@@ -43,7 +43,8 @@ var (
 	errEndedElsewhere = errors.New("the job was stopped by another server")
 )
 
-// savedJob is the JSON form of a share of a job. It is stored on disk and sent to deputies.
+// savedJob is the JSON form of the part of a background job that one node runs. It is stored on disk, and is
+// sent to the nodes that take over if that node fails.
 type savedJob struct {
 	Format  int
 	Owner   int64
@@ -93,8 +94,9 @@ func (f *Front) restoreJob(text []byte) (*job, error) {
 	return j, nil
 }
 
-// succession returns the nodes that may run a share, in takeover order: first the owner, then its deputies.
-// The deputies are the next nodes in the plan that store the namespace.
+// succession returns the nodes that may run the given node's part of a job, in takeover order. The given node
+// comes first. Its backups, called deputies, follow; they are the next nodes in the plan that store the
+// namespace.
 func (p plan) succession(owner int64) []int64 {
 	nodes := []int64{owner}
 	at := slices.IndexFunc(p, func(s share) bool { return s.NodeID == owner })
@@ -142,9 +144,9 @@ func (s *session) becomeDeputy(_ *view, q *question) string {
 	return "ok"
 }
 
-// standBy waits while another node runs a share of the job, by polling the nodes that precede this node in the
-// takeover order. It returns the share's final state if one of those nodes finishes the share, or shareLost if
-// this node must take over.
+// standBy waits while another node runs a part of the job for which this node is a backup. It polls the nodes
+// that precede this node in the takeover order. If one of those nodes finishes the part, standBy returns the
+// part's final state. If this node must take over, it returns shareLost.
 func (j *job) standBy() string {
 	nodes := j.plan.succession(j.deputyOf)
 	nodes = nodes[:max(slices.Index(nodes, j.worker.front.o.NodeID), 1)]
@@ -171,13 +173,15 @@ func (j *job) awaitTable() {
 	}
 }
 
-// conclude records the end of the job in every shard of this share of the job, and returns the share's result.
-// The argument is the error that stopped the writes, or nil if they completed. The job must not be reported as
-// done before this step. Otherwise a node could resume the job later and apply it to records that clients have
-// written in the meantime.
+// conclude finishes this node's part of a background job, and returns the result of that part. It writes an end
+// marker, which contains the job's outcome, to every shard that the part covers. The argument is the error that
+// stopped the job's writes, or nil if they completed.
 //
-// Every node records the end in the same shard first, and adopts the earliest outcome stored in that shard, so
-// all nodes agree on the result.
+// The job must not be reported as done before the markers are written. Otherwise a node could resume the job
+// later, and apply it to records that clients have written in the meantime.
+//
+// Every node that runs this part writes its first marker to the same shard, and adopts the earliest outcome
+// stored there. All of these nodes therefore agree on the result.
 func (j *job) conclude(cause error) error {
 	end := kv.JobFailed
 	switch {
@@ -206,9 +210,10 @@ func (j *job) conclude(cause error) error {
 	return cause
 }
 
-// endShards records the given outcome of the job in every shard of the share. It returns the effective outcome,
-// which is different if another node recorded an outcome first. Each shard's reply includes the end of its
-// partition range, so shards created by a split are not missed.
+// endShards records the given outcome of the job in every shard that this node's part of the job covers. It
+// returns the outcome that took effect, which differs from the argument if another node recorded an outcome
+// first. Each shard's reply states where the shard's partition range ends, so shards created by a split are not
+// missed.
 func (j *job) endShards(end uint8) (uint8, error) {
 	worker := &session{front: j.worker.front, who: auth.Server, ofJob: true}
 	next, began := 0, time.Now()

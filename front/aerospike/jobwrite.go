@@ -52,8 +52,8 @@ func appendTargets(dst []target, records []aerospike.Message) []target {
 	return dst
 }
 
-// writeAll applies the job to the records of the share, in key order. If the scan is interrupted, for example
-// by a leader change, it resumes after the last completed page.
+// writeAll applies the job, in key order, to the records for which this node is responsible. If the scan is
+// interrupted, for example by a leader change, it resumes after the last completed page.
 func (j *job) writeAll() error {
 	j.worker.interpreters = new(udf.Pool)
 	defer j.worker.interpreters.Close()
@@ -113,7 +113,8 @@ func (j *job) readAndWrite() error {
 	return j.take(slices.CompactFunc(found, func(a, b target) bool { return a.stored == b.stored }), search)
 }
 
-// partitionsLeft returns the share's remaining partitions, starting with the partition that contains j.last.
+// partitionsLeft returns the partitions that this node still has to process for the job, starting with the
+// partition that contains j.last.
 func (j *job) partitionsLeft() []byte {
 	left := slices.Clone(j.plan.slotsOf(j.owner()))
 	for i := range left {
@@ -144,8 +145,9 @@ func (j *job) take(targets []target, search *bins.Search) error {
 	return nil
 }
 
-// rounds splits the targets into groups that contain at most one record per lane, as assigned by kv.JobLane.
-// Records in the same lane keep their order across the groups.
+// rounds splits the target records into groups. kv.JobLane assigns each record to a bucket, called a lane, based
+// on the record's digest. A group contains at most one record from each lane. Records in the same lane keep
+// their order across the groups.
 func rounds(targets []target) (all [][]target) {
 	var taken [kv.JobLanes]int
 	for _, t := range targets {

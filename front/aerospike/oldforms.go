@@ -150,8 +150,9 @@ func readsOfBinList(list []byte) (reads []bins.Op, code uint8) {
 	return reads, aerospike.OK
 }
 
-// setToExpect returns the set that record r must belong to for the read to succeed. Older clients omit the
-// set from the rows of a batch. Such a read matches the record in any set that the caller is allowed to read.
+// setToExpect returns the name of the Aerospike set that record r must belong to for the read to succeed. Older
+// clients omit the set name from the rows of a batch. A read without a set name accepts the record in any set
+// that the caller is allowed to read.
 func (c *command) setToExpect(r *kv.Record) []byte {
 	if len(c.set) > 0 {
 		return c.set

@@ -40,8 +40,8 @@ type skipped struct {
 	limit   int    // see nextLimit
 }
 
-// nextLimit returns the maximum number of records that the next read spanning several cursors may examine. The
-// limit doubles with each read, up to maxSkips.
+// nextLimit returns the maximum number of records that the scan's next read may examine. It applies to a read
+// that covers the cursors of several partitions. The limit doubles with each such read, up to maxSkips.
 func (s *skipped) nextLimit() int {
 	s.limit = min(max(2*s.limit, firstSkips), maxSkips)
 	return s.limit
@@ -90,8 +90,9 @@ func (q *query) nextCursor() uint32 {
 	return q.cursors.firstResumed(key.Slots{From: uint32(slot) + 1, To: q.part.To})
 }
 
-// unseen is the filter (kv.Range.Where) of a scan. It skips a record at or before its partition's cursor, and
-// counts the cost in q.skipped. For any other record, it returns the result of q.wants.
+// unseen is the record filter (kv.Range.Where) of a scan. If a record is at or before the cursor of its
+// partition, the client has already received it. In that case unseen returns false, and adds the cost of
+// skipping the record to q.skipped. For any other record, it returns the result of q.wants.
 func (q *query) unseen(stored []byte, rec *kv.Record) bool {
 	slot := binary.BigEndian.Uint16(stored)
 	if after, _ := q.cursors.get(slot); bytes.Compare(stored, after) > 0 {

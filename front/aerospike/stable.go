@@ -118,9 +118,9 @@ func (s *session) allReplicas(v *view, namespace string) (all []inventory.Held, 
 	return all, nil
 }
 
-// completeness returns an error unless every slot of every table has exactly one leader, and every shard has
-// a full set of up-to-date replicas. goals maps each raft group to the log index that its replicas must have
-// applied. If a group has no goal yet, completeness sets it to the leader's applied index.
+// completeness returns an error unless every slot of every table has exactly one leader, and every shard has a
+// full set of up-to-date replicas. The map argument holds, for each raft group, the log index that the group's
+// replicas must have applied. If a group is not in the map yet, completeness adds the leader's applied index.
 func completeness(all []inventory.Held, goals map[int64]uint64) error {
 	led, copies := map[int32][]key.Slots{}, map[int64]int{}
 	for _, r := range all {

@@ -53,8 +53,8 @@ func (s *session) compileText(text []byte, use ael.Use) (*ael.Program, error) {
 	return program, err
 }
 
-// compiler returns a function that compiles the AEL text embedded in an expression. If the text makes up the
-// entire expression, it is compiled for the given ael.Use.
+// compiler returns a function that compiles the AEL text embedded in an expression. The argument specifies what
+// the expression is used for, and applies only if the text makes up the entire expression.
 func (s *session) compiler(whole ael.Use) bins.SourceCompiler {
 	return func(text []byte, role bins.SourceRole) ([]byte, error) {
 		uses := [...]ael.Use{

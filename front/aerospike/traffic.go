@@ -156,8 +156,8 @@ func (t *tally) writeCounters(b *strings.Builder) {
 	}
 }
 
-// window returns the latencies recorded since the sample that an earlier call took, and the time elapsed
-// since that sample.
+// window returns the latency counts of a recent period, and the length of that period. The period starts at a
+// sample of the counters that an earlier call saved, and ends at the given time.
 func (t *tally) window(now time.Time) (since latencySample, span time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -13,8 +13,9 @@ import (
 // The request and the reply of RPC_ARION_SELECT are both blobs, in the format that docs/formats/select.md
 // describes.
 
-// decodeSelect decodes a select before the request enters the gate, because its admission stage and the
-// required rights depend on the contents.
+// decodeSelect decodes a select request before the request is passed to the gate. Decoding must come first,
+// because the request's contents determine which rights it requires and how rate limits treat it (see
+// gate.Stage).
 func (c *nativeRequest) decodeSelect(r *gate.Request) {
 	var arg base.Blob
 	c.malformed = c.Request.Decode(&arg)

@@ -50,9 +50,9 @@ func RegisterTransactions(m *rpc.Mux, router *route.Router) {
 	}))
 }
 
-// decodeTransaction decodes and validates a client's transaction. The result aliases b. Fields that only
-// servers may set are rejected: Blind would reduce the rights that a part requires, and Pipeline would raise
-// the size limit.
+// decodeTransaction decodes and validates a client's transaction. The result shares memory with b. It rejects
+// the fields that only servers may set: the Blind field would reduce the rights that a part of the transaction
+// requires, and the Pipeline field would raise the size limit.
 func decodeTransaction(b []byte) (kv.Transaction, error) {
 	t, err := kv.DecodeTransaction(b)
 	if err != nil {

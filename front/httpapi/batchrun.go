@@ -136,8 +136,9 @@ func (b *batchRun) pay(bytes int) bool {
 	return b.owed == 0
 }
 
-// finish records the result of operation i and marks the next operation on the same record as ready. If i is
-// a write whose error blocks later operations (see blockedBy), those operations fail instead.
+// finish records the result of operation i, and marks the next operation on the same record as ready to run. If
+// operation i is a failed write, its error may prevent the later operations on the record from running (see
+// blockedBy). In that case finish marks those operations as failed.
 func (b *batchRun) finish(i int, err error) {
 	b.errs[i] = err
 	for later := b.next[i]; later != 0; later = b.next[later] {

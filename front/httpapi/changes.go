@@ -74,8 +74,8 @@ func onFeed(serve feedMethod, params ...string) endpoint {
 	}}
 }
 
-// serveOn serves the request from table t. If the table's name turns out to refer to a different table by
-// now, it restarts the request on that table.
+// serveOn serves the request from table t. If the table's name has been reassigned to a different table in the
+// meantime, serveOn restarts the request on the new table.
 func (r *feedRequest) serveOn(ctx context.Context, t *route.Description, serve feedMethod) error {
 	const tries = 3
 	for range tries {
@@ -152,8 +152,8 @@ func (r *feedRequest) startOfFeed(ctx context.Context) (group.Ranges, error) {
 	})
 }
 
-// shardAt returns the starting position of a new consumer for the range from slot to the end of the shard
-// that contains it.
+// shardAt returns a slot range together with the feed position at which a new consumer starts. The range begins
+// at the given slot and ends where that slot's shard ends.
 func (r *feedRequest) shardAt(ctx context.Context, slot uint32) (group.Range, error) {
 	page, err := r.fetch(ctx, &group.Range{Slots: key.Slots{From: slot, To: key.SlotCount}})
 	return group.Range{Slots: page.Slots, At: page.At}, err
@@ -235,11 +235,12 @@ func (r *feedRequest) full() bool { return len(r.changes) >= r.limit || r.bytes 
 
 var errAnswerFull = errors.New("the answer is full")
 
-// take adds as many changes from page as fit in the response, and advances the cursor past them.
+// take adds as many changes from the given page as fit in the response, and advances the cursor past them.
 //
-// A consumer group worker receives no changes after a wipe until it has committed the wipe. Before that
-// commit, the wipe could be redelivered in different parts with different IDs. It would then undo later
-// changes, which the worker would skip as already processed.
+// For a worker in a consumer group, the response ends after a wipe (a bulk deletion), and later changes are sent
+// only once the worker has committed the wipe. An uncommitted wipe could be delivered again, in different parts
+// and with different IDs. The repeated wipe would undo the later changes, and the worker would not reapply those
+// changes because it has already processed them.
 func (r *feedRequest) take(at group.Range, page *changefeed.Changes) error {
 	at.Slots = page.Slots
 	afterWipe := false
@@ -279,8 +280,8 @@ func (r *feedRequest) take(at group.Range, page *changefeed.Changes) error {
 	return err
 }
 
-// add appends change c to the response. The change is restricted to the given slots, excluding any slots whose
-// cursor position is already past c.
+// add appends change c to the response. It reports the change only for those of the given slots in which the
+// consumer's cursor has not passed the change yet.
 func (r *feedRequest) add(c *feed.Change, within key.Slots, at feed.Position, place int) error {
 	if r.full() {
 		return errAnswerFull

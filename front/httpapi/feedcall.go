@@ -112,7 +112,8 @@ func (h *Handler) answerFeedCall(question []byte) []byte {
 	return slices.Concat(encoded, []byte("\n"), page)
 }
 
-// replacedError aborts an attempt at a request because the table name now refers to a different table.
+// replacedError means that the table's name now refers to a different table. It aborts the current attempt to
+// serve a request.
 type replacedError struct{ by *route.Description }
 
 func (replacedError) Error() string { return "the name now refers to a different table" }

@@ -24,8 +24,9 @@ func (r *feedRequest) coordinate(ctx context.Context, do group.Action, ranges gr
 	return a.Reply, err
 }
 
-// claim commits the cursor's positions, and replaces the cursor with the worker's current share of the feed.
-// If the group does not exist and the worker sent no cursor, claim creates the group.
+// claim commits the positions in the worker's cursor. It then replaces the cursor with the slot ranges that are
+// currently assigned to the worker. If the consumer group does not exist and the worker sent no cursor, claim
+// creates the group.
 func (r *feedRequest) claim(ctx context.Context) (fenced bool, _ error) {
 	reply, err := r.coordinate(ctx, group.Claim, r.cursor.Ranges)
 	if reply.Missing && r.cursor.Epoch == 0 {
@@ -108,9 +109,9 @@ func (r *feedRequest) noContent(err error) error {
 	return err
 }
 
-// workerPace reduces the response size for a worker that lost its share while it was still processing a
-// response. Without it, two slow workers could keep taking over each other's shares, and neither would ever
-// commit.
+// workerPace reduces the response size for a consumer group worker that is too slow: its slots were reassigned
+// while it was still processing a response. With full-size responses, two slow workers could keep taking over
+// each other's slots, and neither would ever commit.
 type workerPace struct {
 	Limit int `json:"limit,omitempty"` // 0 means the limit that the worker requested
 	// Changes and AnsweredMS are the number of changes in the last response and the time it was sent. Both are

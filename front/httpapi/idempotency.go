@@ -95,19 +95,19 @@ func (r *request) writeID(hashKey []byte, index, place int) kv.WriteID {
 	return id
 }
 
-// recordID derives a write ID from the request's idempotency key. The ID is scoped to the record or range
-// that target identifies within hashKey.
+// recordID derives a write ID from the request's idempotency key. The ID is specific to one record or range
+// under the given hash key. The variadic arguments identify that record or range.
 func (r *request) recordID(hashKey []byte, target ...string) kv.WriteID {
 	return kv.NamedID(fmt.Sprintf("%s %s %s", unicode15.Quote(hashKey), quotedList(target), r.key), r.fingerprint)
 }
 
-// soleWriteID returns the write ID for a request that makes a single write. The idempotency key is scoped to
-// the record or range that target identifies, so that a service can reuse its own caller's key for several
-// writes.
+// soleWriteID returns the write ID for a request that makes a single write. The ID is specific to the record or
+// range that the variadic arguments identify. A service can therefore use one idempotency key, received from its
+// own caller, for writes to several records.
 //
-// Below release.RecordKeys, the key is scoped to the hash key instead. A request may be retried across the
-// change of release level. Around that time, if an outcome is already stored under the ID of the other scope,
-// that ID is used.
+// At release levels below release.RecordKeys, the ID is specific to the hash key instead. A request may be sent
+// before the release level changes and retried afterwards. Around the time of the change, soleWriteID therefore
+// also computes the other form of the ID, and returns that form if an outcome is already stored under it.
 func (r *request) soleWriteID(ctx context.Context, hashKey []byte, target ...string) (kv.WriteID, error) {
 	id := r.writeID(hashKey, 0, 0)
 	if !id.Named() || len(hashKey) == 0 { // with an empty hash key, the sort key determines where the outcome is stored
@@ -127,8 +127,8 @@ func (r *request) soleWriteID(ctx context.Context, hashKey []byte, target ...str
 	return id, err
 }
 
-// isUsed reports whether an outcome is already stored under a named write ID. It finds out by sending an
-// empty write with that ID, which stores nothing.
+// isUsed reports whether an outcome is already stored under a write ID that was derived from an idempotency key.
+// It tests this by sending an empty write with that ID. The empty write stores nothing.
 func (r *request) isUsed(ctx context.Context, hashKey []byte, id kv.WriteID) (bool, error) {
 	id.Fingerprint = ^id.Fingerprint | 1
 	c := route.Call{Op: load.Txn, Needs: acl.Write, Stage: gate.Free, Write: &kv.Txn{HashKey: hashKey}, ID: id}

@@ -42,8 +42,9 @@ func (r *request) reserveMemory(ctx context.Context) error {
 	return r.awaitMemory(ctx, func() bool { return r.hold(answerReserve, answerReserve) })
 }
 
-// awaitMemory calls take until it succeeds or the request times out. It polls instead of queueing, because in
-// a queue small requests would be stuck behind a large one.
+// awaitMemory retries the given function, which tries to reserve memory, until the function succeeds or the
+// request times out. It polls instead of queueing, because in a queue small requests would be stuck behind a
+// large one.
 func (r *request) awaitMemory(ctx context.Context, take func() bool) error {
 	backoff := retry.Backoff{Min: time.Millisecond, Max: 50 * time.Millisecond}
 	for !take() {
@@ -54,8 +55,8 @@ func (r *request) awaitMemory(ctx context.Context, take func() bool) error {
 	return nil
 }
 
-// hold tries to reserve the given number of bytes without waiting, and reports whether it succeeded. The second
-// argument is how many of those bytes are available for the response.
+// hold tries to reserve the given number of bytes of memory without waiting, and reports whether it succeeded.
+// The second argument specifies how many of the reserved bytes may be used for the response.
 func (r *request) hold(bytes, spare int64) bool {
 	if !r.memory.TryAcquire(bytes) {
 		return false

@@ -87,8 +87,9 @@ func (f form) appendRecord(s *stream, b []byte, record *query.Record, keysOnly b
 	return append(b, '}')
 }
 
-// appendMember appends a key or a value as a JSON member, as text or in base64. opening is the JSON text up
-// to the end of the member's name, without the closing quote.
+// appendMember appends a record's key or value to b as a JSON member, either as text or in base64. The string
+// argument is the JSON text that precedes the content, up to the end of the member's name but without the
+// closing quote.
 func (f form) appendMember(b []byte, opening string, content []byte) []byte {
 	b = append(b, opening...)
 	if !f.base64 && utf8.Valid(content) {

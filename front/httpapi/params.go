@@ -81,8 +81,9 @@ func (p params) refuseEmpty(names []string) error {
 // riskyFlags are the Boolean parameters that make a write affect more records when they are true.
 var riskyFlags = []string{"all", "create"}
 
-// refuseEmptyFlags rejects "all=" and "create=", which is how shells and HTTP libraries send an unset variable.
-// A bare "all" means true. Parsed parameters do not preserve that difference, so this reads the raw query.
+// refuseEmptyFlags rejects a query string that contains "all=" or "create=" with an empty value, because shells
+// and HTTP libraries send an unset variable in that form. In contrast, "all" without an equals sign is valid and
+// means true. The two forms look the same after parsing, so the function examines the raw query string.
 func refuseEmptyFlags(query string) error {
 	for pair := range strings.SplitSeq(query, "&") {
 		escaped, empty := strings.CutSuffix(pair, "=")

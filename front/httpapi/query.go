@@ -9,7 +9,8 @@ import (
 	"github.com/arionkv/arion/replica/gateway"
 )
 
-// selects returns an endpoint that parses the request's selection and passes it to serve.
+// selects returns an endpoint for requests that cover multiple records. The endpoint parses the parameters that
+// select the records, and passes the result to the given handler.
 func selects(serve func(*request, context.Context, *selection) error, params ...[]string) endpoint {
 	return takes(func(r *request, ctx context.Context) error {
 		s, err := r.selection()

@@ -9,8 +9,8 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// onOneTable calls work and ensures that all of its calls go to the same table, even if tables are swapped
-// meanwhile; see gateway.Request.OnOneTable.
+// onOneTable runs the given function, and ensures that all calls made by the function go to the same table, even
+// if tables are swapped in the meantime; see gateway.Request.OnOneTable.
 func (r *request) onOneTable(ctx context.Context, work func(*route.Description) error) error {
 	shared := r.shared()
 	return fromGateway(shared.OnOneTable(ctx, r.params["cursor"] != "", func(t *route.Description) error {
@@ -19,14 +19,14 @@ func (r *request) onOneTable(ctx context.Context, work func(*route.Description) 
 	}))
 }
 
-// administers returns an endpoint for creating, listing or dropping tables or indexes. The caller must have
-// the rights in needs.
+// administers returns an endpoint for creating, listing or dropping tables or indexes. The endpoint requires the
+// client to have the given rights.
 func administers(needs acl.Rights, params ...string) endpoint {
 	return takes(func(r *request, ctx context.Context) error { return r.administer(ctx, needs) }, params)
 }
 
-// checkRights verifies that the caller has the rights in needs. The meta servers also check rights, but they
-// see this server's address instead of the caller's, so the check must be made here first.
+// checkRights verifies that the client has the given rights. The meta servers also check rights, but they see
+// this server's address instead of the client's, so the check must be made here first.
 func (r *request) checkRights(needs acl.Rights) error {
 	guard := r.gate.Guard()
 	if r.table == "" && guard.MayAnywhere(r.who, needs) {

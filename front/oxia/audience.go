@@ -41,9 +41,9 @@ func audienceOf(ctx context.Context) audience {
 // accepts a connection, and keeps using it until the connection closes.
 type servers []string
 
-// serversOf returns the address of a partition's leader. If the client accepts a list of addresses, the other
-// replicas follow. The client then does not depend on any single follower, and fails over by itself when a
-// server stops.
+// serversOf returns the addresses that a client should use for a partition, starting with the leader. If the
+// client accepts a list of addresses, the addresses of the other replicas are appended. Such a client does not
+// depend on any single follower, and fails over by itself when a server stops.
 func (a audience) serversOf(n namespace, partition int) servers {
 	all := append(servers{n.leaders[partition]}, n.others[partition]...)
 	if !a.noRetry || all.scheme() == "" {

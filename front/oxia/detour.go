@@ -33,7 +33,8 @@ func namesOneServer(authority, self string) bool {
 	return host != "" && host == own || host == "localhost"
 }
 
-// detour tracks the follower through which one client reaches the shards that this server leads.
+// A detour routes one client's calls through a follower for the shards that this server leads. It tracks which
+// follower is in use.
 type detour struct {
 	*service
 	// followers returns the addresses of a shard's followers, as the followers advertise them. The meta
@@ -68,8 +69,9 @@ func (d *detour) apply(ctx context.Context, n namespace, a *assignment) {
 	}
 }
 
-// begin chooses the first follower that is serving. A cached probe result may predate a failure, so it is
-// confirmed with a ping. The follower that has just failed is skipped once, because it may be frozen.
+// begin chooses the first of the given followers that is serving requests. A cached probe result may predate a
+// failure, so begin confirms the result with a ping. If a follower has just failed, this call skips it, because
+// it may be frozen; the next call considers it again.
 func (d *detour) begin(ctx context.Context, followers []string) {
 	for _, address := range followers {
 		if address != d.avoid && d.probes.of(ctx, address) == serving && d.ping(ctx, address) == serving {
@@ -101,9 +103,9 @@ func (d *detour) lost() <-chan struct{} {
 	return d.via.lost
 }
 
-// awaitLoss blocks until the server at address has died, is frozen or is about to stop. Heartbeats get stuck
-// in a frozen server, so in that case sessions are extended by the time that their clients need to detect the
-// problem.
+// awaitLoss blocks until the server at the given address has died, is frozen or is about to stop. A frozen
+// server blocks the session heartbeats that clients send through it. In that case awaitLoss extends the sessions
+// by the time that their clients need to detect the problem.
 func (s *service) awaitLoss(ctx context.Context, address string) {
 	for s.pause(ctx, pingPause) {
 		switch s.ping(ctx, address) {

@@ -24,9 +24,9 @@ func (s shardID) sibling(partition int32) shardID {
 	return shardOf(s.table(), partition).in(s.generation())
 }
 
-// nameOf returns the name of a shard's table, according to this server. It returns an error from package kv
-// if a client uses a shard ID from before a table swap. The generation is not checked for the server's
-// internal calls, whose IDs have none.
+// nameOf returns the name of a shard's table, according to this server. It returns an error from package kv if a
+// client uses a shard ID from before a table swap, which it detects by the generation number in the ID. The
+// server's internal calls are exempt from this check, because their shard IDs have no generation number.
 func (s *service) nameOf(ctx context.Context, shard shardID) (string, error) {
 	var n namespace
 	var err error

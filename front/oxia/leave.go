@@ -57,7 +57,8 @@ type probes struct {
 	last map[string]*cached.Value[condition] // by address
 }
 
-// of returns the state of the server at address. It returns serving if ctx is done before the probe finishes.
+// The "of" method returns the state of the server at the given address. If ctx is done before the probe
+// finishes, the server is reported as serving.
 func (p *probes) of(ctx context.Context, address string) condition {
 	p.mu.Lock()
 	last := p.last[address]

@@ -48,8 +48,8 @@ type location struct {
 // of returns the partition to which the Go, Java and Node clients route key k.
 func (p parts) of(k string) *reader { return p.at(uint32(xxh3.HashString(k))) }
 
-// ofPython returns the partition to which the Python client routes key k when it is shown the real
-// partitions.
+// ofPython returns the partition to which Oxia's Python client would route key k if the server listed the
+// table's real partitions as its shards.
 func (p parts) ofPython(k string) *reader { return p.at(uint32(xxhash.Sum64String(k))) }
 
 func (p parts) at(hash uint32) *reader { return p[key.PartitionAt(uint16(hash>>16), int32(len(p)))] }
@@ -108,9 +108,10 @@ func (p parts) locate(k string) (location, error) {
 	}
 }
 
-// mayBeRolledBack reports whether the current record at a location may still be rolled back. This is possible if
-// the record supersedes another record, and was created so recently that its writer may not have checked for
-// duplicates yet; see parts.confirm.
+// mayBeRolledBack reports whether the current record for a key may still be deleted by the writer that created
+// it. A writer checks for a duplicate of the key after creating a record, and deletes its own record if it finds
+// one; see parts.confirm. The result is true if an older duplicate exists and the current record is so new that
+// this check may not have happened yet.
 func (p parts) mayBeRolledBack(at location) bool {
 	return at.superseded != nil && at.current.version.CreatedTimestamp+uint64(settleTime.Milliseconds()) > p[0].clock.UnixMS(time.Now())
 }
@@ -191,9 +192,9 @@ func (p parts) nearest(g *wire.GetRequest) (*wire.GetResponse, error) {
 	return found, nil
 }
 
-// wantsLargest reports whether the result with the larger key, out of a and b, is the better match for request
-// g. If both records have exactly the requested secondary key, the record that sorts first is preferred; see
-// reader.getByIndex.
+// wantsLargest decides how to choose between two results, a and b, for request g. It returns true if the result
+// with the larger key is the better match. If both records have exactly the requested secondary key, the record
+// that sorts first is preferred; see reader.getByIndex.
 func wantsLargest(g *wire.GetRequest, a, b *wire.GetResponse) bool {
 	matches := g.SecondaryIndexName != nil && a.GetSecondaryIndexKey() == g.Key && b.GetSecondaryIndexKey() == g.Key
 	return g.ComparisonType == wire.KeyComparisonType_LOWER || g.ComparisonType == wire.KeyComparisonType_FLOOR && !matches

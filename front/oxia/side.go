@@ -68,10 +68,14 @@ func (s *service) writeSide(ctx context.Context, q *wire.WriteRequest) (*wire.Wr
 	return out, nil
 }
 
-// deleteKeyedRange handles a range deletion that is sent to the keyed shard. A deletion without a partition
-// key has just been applied by the side shards, so there is nothing left to do. Any other deletion has a
-// partition key that the client does not send. The records in the range might belong to different partition
-// keys, so the deletion is rejected unless the range is empty.
+// deleteKeyedRange handles a range deletion that the Python client sends to the keyed shard, which is the shard
+// that owns all key hashes. There are two cases.
+//
+// If the deletion has no partition key, the client has just sent it to the side shards too. They have applied
+// it, so there is nothing left to do.
+//
+// Otherwise the deletion has a partition key, but the client does not send that key. The records in the range
+// might belong to other partition keys, so the deletion is rejected unless the range is empty.
 func (p parts) deleteKeyedRange(d *wire.DeleteRangeRequest) error {
 	if connectionOf(p[0].ctx).swept.take(p[len(p)-1].shard, d) || d.EndExclusive == "" {
 		return nil
@@ -144,8 +148,8 @@ func (s *sweptRanges) add(shard shardID, d *wire.DeleteRangeRequest) {
 	s.all = append(s.all, sweptRange{idOfRange(shard, d), time.Now()})
 }
 
-// take reports whether the range was added for this shard within the last sweptLife, and removes the entry if
-// so.
+// take reports whether a deletion of the same range was recorded for the given shard less than sweptLife ago. If
+// so, it removes that entry.
 func (s *sweptRanges) take(shard shardID, d *wire.DeleteRangeRequest) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -22,8 +22,9 @@ import (
 // maxRetryPause is the maximum random delay before retrying a write that conflicted with another write.
 const maxRetryPause = 20 * time.Millisecond
 
-// writeWhole executes the operations of a write request to a whole shard, one at a time. It is not atomic:
-// after an error, the earlier operations remain applied, and the outcome is reported as unknown.
+// writeWhole serves a write request to a virtual shard that represents all partitions of a namespace. It
+// executes the operations one at a time, so the request is not atomic. After an error, the earlier operations
+// remain applied, and the outcome is reported as unknown.
 func (s *service) writeWhole(ctx context.Context, q *wire.WriteRequest) (_ *wire.WriteResponse, err error) {
 	shard := shardID(*q.Shard)
 	p, err := s.parts(ctx, shard)
@@ -97,9 +98,11 @@ func (p parts) put(put *wire.PutRequest) (out *wire.PutResponse, err error) {
 }
 
 // tryPut makes one attempt at a put, and returns nil, nil on a conflict. It overwrites an existing record in
-// whichever partition stores it. A new record is always created in the partition given by the "own" argument,
-// even if the key was just deleted from another partition. Otherwise a client that did not find the record could
-// create a duplicate in the "own" partition.
+// whichever partition stores that record.
+//
+// A new record is always created in the partition given as the second argument, even if the key was just deleted
+// from another partition. If the record were created elsewhere, a client that did not find it could create a
+// duplicate in the given partition.
 func (p parts) tryPut(put *wire.PutRequest, own *reader) (*wire.PutResponse, error) {
 	at, err := p.locateForWrite(put.Key, put.ExpectedVersionId)
 	if err != nil {

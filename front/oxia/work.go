@@ -50,8 +50,9 @@ func workOf(ctx context.Context) *work {
 	return w
 }
 
-// step sends one request of the call by calling send with the appropriate admission stage. Later writes wait
-// for the first write and fail if it failed, so that a rejected call has no effect.
+// step sends one of the requests that make up a client call. It passes the callback a gate.Stage, which
+// determines how rate limits treat the request. Every write after the call's first write waits for that first
+// write, and fails if the first write failed. A rejected call therefore has no effect.
 func (w *work) step(write bool, send func(gate.Stage) error) error {
 	switch {
 	case w == nil:

@@ -46,8 +46,8 @@ func (d *departure) note(req *rpc.Request, now time.Time) {
 }
 
 // triggerRouteRefresh handles a request that was rejected because leadership has moved. If it is time for the
-// client to refresh its routes, triggerRouteRefresh replies with the error that makes the client do so, and
-// returns true. A scan is interrupted in this way only if the server is stopping. The scan keeps its position,
+// client to refresh its routes, triggerRouteRefresh replies with ERR_OBJECT_NOT_FOUND, which causes the refresh,
+// and returns true. A scan request gets this error only if the server is stopping. The scan keeps its position,
 // so the client can retry the request.
 func (c *recordRequest) triggerRouteRefresh(refusal error) bool {
 	d := &c.records.departure

@@ -24,9 +24,10 @@ import (
 // spans several shards because the partition count has since been doubled. Arion's own client does not need
 // relaying.
 
-// relayScan relays a get_scanner or scan request in the background, and returns true if it has taken over the
-// request. Otherwise the caller must reply. refusal is the gate's error, or nil if the shard does not have
-// the scan's context. relayScan does not block.
+// relayScan tries to serve a get_scanner or scan request in the background, by reading from the shard's current
+// leader. It does not block. It returns true if it has taken over the request; otherwise the caller must reply.
+// The argument is the error with which the gate rejected the request, or nil if the shard does not have the
+// scan's context.
 func (c *recordRequest) relayScan(refusal error) bool {
 	if !c.kind.scan || c.kind.onward || c.Reroutes || refusal != nil && !gate.Elsewhere(refusal) {
 		return false
@@ -48,8 +49,8 @@ func (c *recordRequest) relayScan(refusal error) bool {
 	return true
 }
 
-// detach runs task in a new goroutine on a copy of the request, because c itself is released when its pass
-// through the gate ends.
+// detach runs the given function in a new goroutine, and passes it a copy of the request. The copy is needed
+// because c is released as soon as the gate has finished processing it.
 func (c *recordRequest) detach(task func(*recordRequest)) {
 	next := c.records.newCall(c.Request, c.kind)
 	go func() {
@@ -112,8 +113,9 @@ func (c *recordRequest) cursorAsked(t *route.Addressed) (kv.Resume, *kv.Range) {
 	return 0, nil
 }
 
-// pages iterates over the pages of q, advancing q past each page. Each page is read by the leader of the
-// shard that contains its first key. stage is the admission stage of the first page.
+// pages returns an iterator over the pages of range q, and advances q past each page. Each page is read by the
+// leader of the shard that contains the page's first key. The stage argument determines how rate limits treat
+// the first page.
 func (c *recordRequest) pages(t *route.Addressed, q *kv.Range, stage gate.Stage) iter.Seq2[kv.Rows, error] {
 	return q.Pages(func() (kv.Rows, error) {
 		rows, err := c.readPage(t, q, stage)

@@ -31,8 +31,8 @@ const (
 	gatherTime = 5 * time.Second
 )
 
-// nothing returns an empty range query. A read of the empty hash key uses it to pass the gate's checks before
-// the records are gathered.
+// The "nothing" function returns a query for an empty range. A read of the empty hash key first sends this query
+// through the gate, so that the gate's checks run before the records are collected from all shards.
 func nothing() kv.Query { return &kv.Range{} }
 
 // asksUnhashed reports whether the request is a multi_get for the empty hash key. It returns false if the

@@ -102,8 +102,8 @@ const (
 	contendedPipeline         // waits for its keys, and may be merged into a convoy
 )
 
-// transact is like run, but applies all units of the batch atomically in one transaction. On error, the units
-// are left unchanged.
+// transact is like batch.run, but applies the operations on all of the batch's keys atomically, in one
+// transaction. On error, the batch's units are left unchanged.
 func (b *batch) transact(p purpose) error {
 	resultBytes, err := b.transactOn(b.units, p)
 	if resultBytes > idleBuffer {

@@ -31,9 +31,11 @@ const (
 	unitCost = 1 << 10
 )
 
-// A batch is a set of commands that run concurrently, grouped into one unit per key. The router does not
-// order concurrent calls, so a command joins a batch only if the client cannot observe any reordering, or if
-// the table allows it; see admits. A batch can also run as a transaction (see atomic.go).
+// A batch is a set of commands that run concurrently. The operations on each key are grouped into one unit. A
+// batch can also run as a transaction (see atomic.go).
+//
+// The router does not preserve the order of concurrent calls. A command is therefore added to a batch only if
+// the client cannot observe any reordering, or if the table's settings allow reordering; see batch.admits.
 type batch struct {
 	s        *session
 	requests []*request
@@ -310,8 +312,9 @@ func (b *batch) answer() {
 // used up the connection's memory budget.
 func (b *batch) run() { b.runWith((*batch).runAtOnce) }
 
-// runGroups passes the units to runSome in groups of at most maxInFlight. When there is no memory left for
-// results, the remaining units fail.
+// runGroups divides the units (the batch's operations, one unit per key) into groups of at most maxInFlight, and
+// executes each group with the given function. Once there is no memory left for results, the remaining units
+// fail.
 func (b *batch) runGroups(all []*unit, runSome func(*batch, []*unit) (resultBytes int)) {
 	resultBytes, exhausted := 0, false
 	for units := range slices.Chunk(all, maxInFlight) {

@@ -56,8 +56,8 @@ func (cs *convoys) transact(s *session, t *kv.Transaction) ([]kv.PartResult, err
 }
 
 // runInConvoy queues transaction p and blocks until p has an outcome. If p reaches the front of the queue,
-// runInConvoy merges the waiting transactions into a convoy, and passes the convoy to the given function for
-// execution.
+// runInConvoy merges the waiting transactions into a single transaction, called a convoy, and executes it with
+// the given function.
 func (cs *convoys) runInConvoy(class string, p *convoyMember, run func(*convoy) ([]kv.PartResult, error)) {
 	err := cs.serve(p, queueNames(class, p.parts), func(q *queue[*convoyMember]) int {
 		if time.Now().After(p.deadline) {

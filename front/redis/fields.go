@@ -144,9 +144,9 @@ var (
 	hSetExOptions = map[string]object.Flags{"keepttl": object.KeepExpiry, "fnx": object.IfAbsent, "fxx": object.IfPresent}
 )
 
-// parse parses the FIELDS clause, the expiry options, and the flag options that the table map lists. The size
-// parameter is the number of arguments per field. The last parameter names the flag that cannot be combined with
-// an expiry, and is used in an error message.
+// parse parses the FIELDS clause, the expiry options, and the flag options that are listed in the given map. The
+// size parameter is the number of arguments per field. The last parameter is the name of the flag that cannot be
+// combined with an expiry, for use in an error message.
 func (o *fieldOptions) parse(q *request, args [][]byte, size int, table map[string]object.Flags, untimed string) (err string) {
 	for err == "" && len(args) > 0 {
 		flag, known := option(table, args[0])

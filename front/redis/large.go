@@ -60,17 +60,17 @@ func concurrently(n int, call func(i int)) {
 	relay.Raise()
 }
 
-// mayLockFor reports whether ops, if they target a large hash, should run as a transaction instead of as a
-// kv.Edit. Below release.LazySteps, operations that change the key's expiry should not, because the
-// transaction would rewrite every field.
+// mayLockFor reports whether the given operations should run as a transaction instead of as a kv.Edit if their
+// key is a large hash. At release levels below release.LazySteps, it returns false for operations that change
+// the key's expiry, because the transaction would rewrite every field.
 func (s *session) mayLockFor(ops []byte) bool {
 	traits, _ := object.Check(ops)
 	return traits.Writes && s.front.o.Router.Transacts() && (!traits.Expires || release.LazySteps.In(s.front.o.Gate.ReleaseLevel()))
 }
 
-// runLockingLarge is like runAtOnce, but runs each unit on a large hash in its own transaction, as long as
-// there is memory for the results. A unit that exceeds the transaction limits falls back to a kv.Edit, which
-// has higher limits.
+// runLockingLarge is like runAtOnce, but uses a separate transaction for each key that is a large hash. Once
+// there is no memory left for results, the operations on the remaining large hashes fail. If the operations on a
+// key exceed the transaction limits, they run as a kv.Edit instead, which has higher limits.
 func (b *batch) runLockingLarge(units []*unit) (resultBytes int) {
 	if !b.findLarge(slices.DeleteFunc(slices.Clone(units), func(u *unit) bool { return !b.s.mayLockFor(u.ops) })) {
 		return b.runAtOnce(units)

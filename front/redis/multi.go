@@ -242,8 +242,8 @@ func (s *session) execAsBatch(txn *transaction) {
 	}
 }
 
-// runGuarded runs the batch for an EXEC. guard checks the watched keys. If runGuarded returns nil, each
-// command has its own result.
+// runGuarded runs the batch for an EXEC. The argument is the request that checks whether the watched keys have
+// changed. If runGuarded returns nil, each command has its own result.
 func (b *batch) runGuarded(guard *request) error {
 	if len(b.units) <= 1 {
 		if err := b.runOnOneKey(len(guard.steps) > 0); err != nil {
@@ -280,9 +280,10 @@ func readsValues(q *request) bool {
 	return q.op == swaps
 }
 
-// purposeOnOneKey selects the contention handling for a single-key transaction that is used instead of a
-// kv.Edit. Such a transaction locks its key if its results are large, so it is normally merged with other
-// transactions on that key; see convoys. It runs alone if a throttle or a quota has to count it individually.
+// purposeOnOneKey chooses how a single-key transaction handles lock contention when the transaction is used
+// instead of a kv.Edit. Such a transaction locks its key if its results are large. To reduce contention, it is
+// normally merged with other transactions on the same key; see the convoys type. It is not merged if a throttle
+// or a quota has to count it individually.
 func (s *session) purposeOnOneKey() purpose {
 	if s.limited() {
 		return alone

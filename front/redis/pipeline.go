@@ -46,8 +46,9 @@ type pipeline struct {
 	contended    int // remaining pipelines out of contendedRounds
 }
 
-// submit adds a command that is not inside MULTI. pipelined reports whether another command has already
-// arrived after it. args must not be modified until finish has been called.
+// submit adds a command that is not inside MULTI to the batch. The Boolean argument is true if another command
+// has already arrived after this command. The caller must not modify the command's arguments until batch.finish
+// has been called.
 func (b *batch) submit(c *command, args [][]byte, pipelined bool) {
 	q, p := b.plan(c, args), &b.pipeline
 	if len(p.requests) > 0 && (!p.hasRoom(q) || !b.mayShare(q)) {
@@ -104,9 +105,9 @@ func (q *request) joinsWith(before *request) bool {
 		slices.Equal(q.steps[0].key, before.steps[0].key) && !q.session.keepsOldValues()
 }
 
-// mayShare reports whether q can be part of a pipeline's transaction. A read qualifies only if it is cheap,
-// because every replica executes it. It does not qualify if a quota, or a table setting that restricts reads,
-// has to count it individually.
+// mayShare reports whether q can run in one transaction with the other commands of a pipeline. A read qualifies
+// only if it is cheap, because every replica executes the transaction's reads. A read does not qualify if it has
+// to be counted individually, either for a quota or for a table setting that restricts reads.
 func (b *batch) mayShare(q *request) bool {
 	t, err := b.s.selectedTable()
 	switch {
@@ -249,8 +250,8 @@ func (b *batch) runOneByOne(requests []*request) {
 }
 
 // placeWithoutStoring is like batch.place, but uses a transaction for a write command that returns a value. An
-// ordinary write would store the returned value in case of a retry. A transaction avoids storing a large value,
-// and still needs only one log entry for a small value.
+// ordinary write would persist the returned value, so that a retry can get the same reply. A transaction does
+// not persist a large returned value. If the value is small, the transaction still needs only one log entry.
 func (b *batch) placeWithoutStoring(q *request) {
 	if q.writes() && readsValues(q) && b.s.mayLockFor(q.ops) {
 		b.finishUnits()

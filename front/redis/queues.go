@@ -7,10 +7,12 @@ import (
 	"github.com/arionkv/arion/internal/panics"
 )
 
-// queues combines work from connections that would otherwise contend for the same keys. The first member of a
-// queue executes its own work together with the work of some of the members after it, and then hands over to
-// the next remaining member. A connection is in at most one queue at a time, which limits their total length.
-// The zero value is ready to use.
+// queues combines work from connections that would otherwise contend for the same keys. The connection at the
+// head of a queue executes its own work together with the work of some of the connections behind it. The first
+// connection whose work is not done yet then becomes the head.
+//
+// A connection is in at most one queue at a time, which limits the total length of the queues. The zero value is
+// ready to use.
 type queues[T any] struct {
 	mu     sync.Mutex
 	byName map[queueName]*queue[T] // never contains an empty queue

@@ -16,8 +16,9 @@ import (
 // is not true happened after all of those, so it is still in order. Only the reads after it have to be
 // repeated.
 
-// wholeRounds is the number of initial rounds that send all remaining reads. Each later round sends twice as
-// many reads as the previous round answered, which limits the wasted work when most keys are being written.
+// wholeRounds applies to pipelined reads, which are sent concurrently in rounds until all have a reply. It is
+// the number of initial rounds that send all remaining reads. Each later round sends only twice as many reads as
+// the previous round completed. This limits the wasted work when most keys are being written.
 const wholeRounds = 3
 
 // holdRead tries to add q to the reads that wait until the batch's units have finished. It reports whether q
@@ -58,10 +59,12 @@ func (b *batch) finishReads() {
 	b.reads = emptied(b.reads)
 }
 
-// readRound sends the reads concurrently, and replies to the longest prefix whose results are known to be
-// consistent with running the reads in order. Concurrency alone can make a read fail, for example if the reads
-// together run out of memory. An error is therefore returned to the client only after the failed read has been
-// retried alone.
+// readRound sends the given reads concurrently. It then writes their replies in order, for as long as the
+// results are known to be the same as if the reads had run one after another. It returns the number of replies
+// written.
+//
+// Concurrency alone can make a read fail, for example if the reads together run out of memory. An error is
+// therefore returned to the client only after the failed read has been retried alone.
 func (b *batch) readRound(requests []*request) (answered int, failed bool) {
 	defer b.clear()
 	for _, q := range requests[len(b.units):] {

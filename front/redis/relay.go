@@ -16,18 +16,17 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// Each server has its own queue for the scripts on a key. If several servers ran scripts on the same key,
-// their queues would take turns holding its lock, at a cost of several round trips each. A script with a
-// single key is therefore relayed to the server that leads that key, where it shares one read and one write
-// with all other scripts on the key.
+// Each server has its own queue for the scripts on a key. If several servers ran scripts on the same key, their
+// queues would take turns holding the key's lock, at a cost of several round trips each. A script with a single
+// key is therefore relayed to the leader of the key's shard. There it shares one read and one write with all
+// other scripts on the key.
 //
-// Relaying is only an optimisation: a server that is no longer the leader runs the script like any other
-// server. The script's reply is stored with the write as a rider (see kv.Riders), so the sender can retrieve
-// it even if the leader dies.
+// Relaying is only an optimisation: a server that is no longer the leader runs the script like any other server.
+// The script's reply is stored together with the write (see kv.Riders), so the sender can retrieve the reply
+// even if the leader dies.
 //
-// request: an array of RESP: identity │ client's address │ database │ "true" for RESP3 │ id │ table's id │ the
-// words of an EVAL
-//
+//	request: a RESP array: identity │ client's address │ database │ "true" for RESP3 │ id │ table's id │
+//	         the words of an EVAL
 //	reply:   the reply for the client, or nothing if the script has not run
 const (
 	runScriptTopic = "redis run script"

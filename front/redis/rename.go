@@ -13,8 +13,8 @@ import (
 // This file implements commands such as RENAME and COPY, whose writes to one key depend on another key. Like
 // scripts, they run on views.
 
-// A composer runs a command on views of its keys. It either writes the reply or returns an error. A
-// replyError affects only this command, whose changes are rolled back.
+// A composer runs a command on views, which are local copies of the command's keys. It either writes the reply
+// or returns an error. If the error is a replyError, only this command fails, and its changes are rolled back.
 type composer func(s *session, vs views, args [][]byte, w *resp.Writer) error
 
 func composeRename(_ *session, vs views, args [][]byte, w *resp.Writer) error {

@@ -183,8 +183,8 @@ type hashParts struct {
 	maxBytes int
 }
 
-// appendPart appends to ops the operations that write the next part of the hash. It also sets the key's
-// expiry, subject to condition.
+// appendPart appends the operations that write the next part of the hash to the given buffer. If the key has an
+// expiry, it also appends an operation that sets the expiry, with the given condition flags.
 func (h *hashParts) appendPart(ops []byte, condition object.Flags) []byte {
 	var args [][]byte
 	for size := 0; len(h.left) > 0; {

@@ -83,7 +83,8 @@ func parseCursor(arg []byte) (uint64, bool) {
 	return cursor, err == nil
 }
 
-// stageAt returns the admission stage for a scan call: new if cursor is 0, and resumed otherwise.
+// stageAt returns the gate.Stage that determines how rate limits treat a scan call. A call with cursor 0 is new
+// work, and any other call resumes earlier work.
 func stageAt(cursor uint64) gate.Stage {
 	if cursor == 0 {
 		return gate.Fresh
@@ -176,8 +177,9 @@ type listedKey struct {
 	expire uint32 // see kv.Record
 }
 
-// pages scans the keys starting at slot and calls visit for each, in pages of about count() keys. After each
-// page it yields the slot at which to continue, or an error reply.
+// pages scans the keys from the given slot onwards, and passes each key to the visit callback. The count
+// callback returns the approximate number of keys for the next page. After each page, the iterator yields either
+// the slot at which to continue or an error reply.
 func (s *session) pages(slot uint64, count func() int, visit func(listedKey)) iter.Seq2[uint64, string] {
 	return func(yield func(next uint64, err string) bool) {
 		if slot >= key.SlotCount {

@@ -149,8 +149,8 @@ func (c *scriptCache) find(ctx context.Context, digest string) *script.Script {
 	return nil
 }
 
-// addFetched compiles a script's source that was fetched from another server. It caches the script only if
-// askedAfter is still the most recent flush.
+// addFetched compiles a script whose source was fetched from another server. The second argument is the most
+// recent SCRIPT FLUSH at the time of the fetch. The script is cached only if there has been no flush since then.
 func (c *scriptCache) addFetched(source []byte, askedAfter scriptFlush) *script.Script {
 	s, err := c.compile(source)
 	if err != nil {

@@ -192,8 +192,8 @@ func (s *session) executeAll() (err error) {
 	return err
 }
 
-// keep moves rest, the start of an incomplete command, to the front of the input buffer. It releases a large
-// buffer that is no longer needed.
+// keep moves the given bytes, which are the start of an incomplete command, to the front of the input buffer. It
+// releases a large buffer that is no longer needed.
 func (s *session) keep(rest []byte) {
 	switch {
 	case len(rest) == len(s.in):
@@ -312,7 +312,7 @@ func (s *session) setDeadline() {
 	_ = s.nc.SetReadDeadline(at) // fails only on a closed connection
 }
 
-// execute runs a command or adds it to the batch. pipelined reports whether more input has already arrived
+// execute runs a command or adds it to the batch. The Boolean argument is true if more input has already arrived
 // after the command.
 func (s *session) execute(args [][]byte, pipelined bool) {
 	c := findCommand(args[0])

@@ -1,8 +1,8 @@
 package redis
 
-// spares holds requests and units for reuse. A connection returns its spares to the front's pool while it
-// waits for commands. Idle connections therefore hold none, and thousands of busy connections share a few,
-// which stay in the CPU cache.
+// spares holds request and unit objects for reuse. A connection returns these objects to the front's pool while
+// it waits for commands, so an idle connection holds none. Thousands of busy connections can then share a small
+// number of objects, which stay in the CPU cache.
 type spares struct {
 	requests []*request
 	units    []*unit

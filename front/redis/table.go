@@ -89,8 +89,9 @@ func servePinTable(s *session, args [][]byte) {
 	s.out.OK()
 }
 
-// onOneTable runs command with the session's table pinned, and returns its error reply or "". If the command
-// fails with errReplaced, it is retried on the new table, unless the table was already pinned.
+// onOneTable runs the given function with the session pinned to its current table, and returns the function's
+// error reply or "". If the function fails with errReplaced, it is retried on the new table. There is no retry
+// if the session was already pinned before the call.
 func (s *session) onOneTable(command func() (failure string)) (failure string) {
 	if s.pinned != 0 {
 		return command()

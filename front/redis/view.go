@@ -31,9 +31,9 @@ type namedRecord struct {
 	object.Record
 }
 
-// maxViewWork is the limit for view.work. It applies both to each job and to the total of all jobs that are
-// committed together. It ensures that the leader stays within object.MaxWork and object.MaxResults when it
-// applies the views' recorded operations.
+// maxViewWork limits view.work, the estimated work that the leader needs to apply the changes made to local
+// copies of keys. The limit applies both to each job and to the total of all jobs that are committed together.
+// It ensures that the leader stays within object.MaxWork and object.MaxResults.
 const maxViewWork = 16 << 20
 
 var errViewWork = limitError(fmt.Sprintf("the command writes or deletes more than %d MB", maxViewWork>>20))

@@ -81,11 +81,12 @@ func failureIn(results object.Results, wrote bool) error {
 	return nil
 }
 
-// readViews reads a copy of each of the job's keys. The keys are not read from a common snapshot. The memory
-// for the copies is held until the session's batch is cleared.
+// readViews reads a local copy of each of the job's keys. The keys are not read from a common snapshot. The
+// memory for the copies stays reserved until the session's batch is cleared.
 //
-// A script can use a key that is too large to copy only while the key is locked. If locked is false,
-// readViews then returns errConflict, which makes the caller retry with locks.
+// The argument is true if the keys are locked. If a key is too large to copy, a script can use the key only
+// while it is locked. For such a key without a lock, readViews returns errConflict, which makes the caller retry
+// with locks.
 func (j *job) readViews(locked bool) (views, error) {
 	vs, errs := make(views, len(j.keys)), make([]error, len(j.keys))
 	if j.oversized == nil {
@@ -196,8 +197,9 @@ func (s *session) addFields(v *view, copied *object.Copy, fields [][2][]byte, ke
 // planViews reads a job's views and applies its commands to them. locked reports whether the keys are locked.
 type planViews func(locked bool) (views, error)
 
-// commit calls plan and writes the resulting changes, provided that none of the keys has changed since it was
-// read. Otherwise it returns errConflict.
+// commit calls the given function, which reads a job's keys and applies the job's commands to local copies. It
+// then writes the resulting changes. If any key has changed since it was read, commit writes nothing and returns
+// errConflict.
 func (s *session) commit(plan planViews) error {
 	vs, err := plan(false)
 	switch {
@@ -221,8 +223,8 @@ func (s *session) commit(plan planViews) error {
 	return err
 }
 
-// commitLocked is like commit, but first waits for locks on the keys. plan may be called more than once. A
-// conflict is still possible, because locks do not prevent expiry or FLUSHDB.
+// commitLocked is like commit, but first waits for locks on the keys. The given function may be called more than
+// once. A conflict is still possible, because locks do not prevent expiry or FLUSHDB.
 func (s *session) commitLocked(ctx context.Context, keys [][]byte, plan planViews) error {
 	var failure error
 	v, err := s.front.o.Router.TransactLocked(ctx, s.asClient(), keys, func() ([]kv.Part, error) {
@@ -252,8 +254,9 @@ func (vs views) parts() []kv.Part {
 	return parts
 }
 
-// committed returns the error of a transaction that committed views: err if it is not nil, and otherwise the
-// first failure in results.
+// committed returns the overall error of a transaction that wrote the changes made to views. If err is not nil,
+// it returns err. Otherwise it returns the error of the first failed operation in the results, or nil if none
+// failed.
 func committed(results []kv.PartResult, err error) error {
 	for i := 0; i < len(results) && err == nil; i++ {
 		err = failureIn(results[i].Results, true)

@@ -11,10 +11,10 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 )
 
-// Concurrent jobs on the same keys would keep invalidating each other's reads. They therefore wait in a
-// queue. The job at the head runs all queued jobs on the same views, and commits them in one write. If
-// another writer has changed a key in the meantime, the head retries with the keys locked, so that all
-// writers take turns.
+// Concurrent jobs (scripts and commands such as RENAME) on the same keys would keep invalidating each other's
+// reads, so they wait in a queue. The first job in the queue runs all queued jobs on the same local copies of
+// the keys, and commits their changes in one write. If another writer has changed a key in the meantime, the
+// first job retries with the keys locked, so that all writers take turns.
 const (
 	// A group of jobs is closed after groupTime or groupReplyBytes, so that its first jobs are not delayed for
 	// too long.

@@ -61,8 +61,8 @@ type decoder struct {
 	refusal error        // error for a call that is invalid but can still be read to its end
 }
 
-// next reads the next call, which may be at most limit bytes long. inStep is false if the start of the
-// following call cannot be found, so that the connection must be closed.
+// next reads the next call, whose size in bytes must not exceed the given limit. The Boolean result is false if
+// the start of the following call cannot be found. The connection must then be closed.
 func (d *decoder) next(limit int) (m message, inStep bool) {
 	if d.TProtocol == nil {
 		d.TProtocol = d.dialect.Protocol(&d.in)

@@ -20,9 +20,9 @@ const (
 
 // memory tracks one call's use of the front's memory budget. It implements gateway.Memory.
 //
-// A reply holds its memory until all earlier replies on the connection have been sent. To avoid deadlock,
-// only a connection's oldest call may wait for memory, and the memory held by later calls is not counted
-// against it.
+// A reply keeps its memory until all earlier replies on the connection have been sent. Two rules prevent a
+// deadlock. Only the oldest call on a connection may wait for memory. In addition, the memory of the
+// connection's later calls is ignored when deciding whether the oldest call may proceed.
 type memory struct {
 	session  *session
 	stranger bool
@@ -57,7 +57,8 @@ func (m *memory) Reserve(bytes int) bool {
 	return m.reserveLocked(m.reserved + int64(bytes))
 }
 
-// reserveInAll is like Reserve, but bytes is the total size of the reply, including any earlier reservations.
+// reserveInAll is like Reserve, but its argument is the total size of the reply, including any memory that was
+// reserved earlier.
 func (m *memory) reserveInAll(bytes int) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -90,9 +91,10 @@ func (m *memory) ReserveAnew(ctx context.Context, bytes int64) error {
 	return m.await(ctx, min(bytes, m.session.o.MaxBytes/2))
 }
 
-// reserveOrAwaitTurn is called before a write in a batch whose reply may need up to the given number of
-// bytes. The reply cannot be rejected once the write is applied. If memory is low, the call therefore waits
-// until it is the oldest, so that its connection holds only one such reply at a time.
+// reserveOrAwaitTurn tries to reserve the given number of bytes for the reply to a write in a batch. It is
+// called before the write, because the reply cannot be rejected once the write has been applied. If memory is
+// low, it instead waits until this call is the oldest on its connection. The connection then has only one such
+// reply in memory at a time.
 func (m *memory) reserveOrAwaitTurn(bytes int) {
 	if m.session.budget.Tight() || !m.Reserve(bytes) {
 		<-m.oldest

@@ -178,8 +178,8 @@ func ttlOf(r *kv.Record, nowSec uint32) *int64 {
 	return nil
 }
 
-// present returns an empty slice if value is nil. Thrift would otherwise send an empty value as an unset
-// field.
+// present returns its argument, but replaces nil with an empty slice. Thrift would otherwise send an empty value
+// as an unset field.
 func present(value []byte) []byte {
 	if value == nil {
 		return []byte{}

@@ -181,9 +181,9 @@ func listedOf(in typeSet, kind, get, remove int) *selector {
 	return &selector{kind: kind, get: get, remove: remove, in: in, multiple: true, enumerates: true}
 }
 
-// An axis groups the selectors that are written with the same opening bracket. The key and value axes support
-// enumerations (listed). The rank axes and the map index axis support relative ranges. The list index axis
-// supports neither.
+// An axis groups the path selectors that are written with the same opening bracket. Every axis can select one
+// element or a range. The key and value axes can also select an explicit list of elements. The rank axes and the
+// map index axis can also select a relative range. The list index axis supports neither addition.
 type axis struct{ one, between, listed, relative *selector }
 
 var (

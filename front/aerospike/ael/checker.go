@@ -148,7 +148,8 @@ func settle(n node, typ *typeVar) *typeVar {
 	return typ
 }
 
-// bin type-checks a reference to a bin. The bin's type must be inferable only if its value is read (isRead).
+// bin type-checks a reference to a bin. If isRead is true, the expression reads the bin's value, and type
+// inference must therefore determine a single type for the bin.
 func (c *checker) bin(n *bin, isRead bool) *typeVar {
 	c.outsideBody(n, "bins")
 	shared := c.bins[n.name]

@@ -13,8 +13,8 @@ func (p *path) name() string {
 	return p.call.name
 }
 
-// fansOut reports whether the step can select multiple elements or filter out its input, instead of leading
-// to exactly one element.
+// fansOut reports whether the path step can produce a number of elements other than one. This is true of a step
+// that selects multiple elements, and of a filter step, which may discard its input.
 func (s *step) fansOut() bool { return s.multiple || s.selector == narrowing }
 
 func (c *checker) path(p *path) *typeVar {

@@ -165,9 +165,9 @@ func (f *finder) equal(index bins.Index, value constant) {
 	}
 }
 
-// presence handles a term that is true only if the last step of a path selects at least one element. If n is
-// a path that ends in the given method, presence adds the corresponding condition for an index on the list or
-// map.
+// presence derives an index condition from a filter term that is true only if the last step of a path selects at
+// least one element. The condition applies to an index on the list or map from which that step selects. Nothing
+// is added unless n is a path that ends in the given method.
 func (f *finder) presence(n node, method string) {
 	p, ok := n.(*path)
 	if !ok || p.name() != method || p.selects || len(p.steps) == 0 || p.last().inverted {
@@ -212,7 +212,8 @@ func sources(n node) (indexes []bins.Index) {
 	return append(indexes, bins.Index{Expression: string(emit(n).bytes())})
 }
 
-// context returns the bin and the context path of an index on the value that steps select. ok is false if no
+// context describes an index on the value that the given path steps select from the root node. It sets the
+// index's bin name and its context, which is the encoded path into the bin. The Boolean result is false if no
 // such index can exist.
 func context(root node, steps []*step) (index bins.Index, ok bool) {
 	b, ok := root.(*bin)

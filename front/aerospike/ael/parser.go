@@ -39,7 +39,7 @@ func (p *parser) advance() token {
 	return t
 }
 
-// nameBefore reports whether the next token is a name and the token after it is symbol.
+// nameBefore reports whether the next two tokens are a name followed by the given symbol.
 func (p *parser) nameBefore(symbol string) bool {
 	return p.token.kind == nameToken && p.peek().is(symbol)
 }

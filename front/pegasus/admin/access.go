@@ -38,8 +38,8 @@ func (s *front) denial() code.Code {
 	return code.ACLDeny
 }
 
-// refusal returns an error if who is not allowed to make request q. A request that names several tables, such
-// as a rename, requires the right on each of them. The resulting catalog change may require further rights;
+// refusal returns an error if the caller is not allowed to make request q. A request that names several tables,
+// such as a rename, requires the right on each table. The resulting catalog change may require further rights;
 // see meta/rights.
 func (s *front) refusal(who *auth.Caller, need needs.Need, q any) error {
 	if !s.Guard.Restricts(who) {
@@ -104,9 +104,9 @@ func tablesOf(state *catalog.State, q any) []string {
 	return []string{""}
 }
 
-// hideTables removes the tables that who is not allowed to list from a table listing. Other replies are left
-// unchanged. Filtering the list instead of rejecting the request lets a user with rights on only a few tables
-// use tools that start by listing all tables.
+// hideTables filters a reply that lists tables, removing the tables that the caller is not allowed to list.
+// Other replies are left unchanged. Some tools start by listing all tables. Because the list is filtered instead
+// of the request being rejected, a user who has rights on only a few tables can still use those tools.
 func (s *front) hideTables(who *auth.Caller, r any) {
 	if list, ok := r.(*admin.ConfigurationListAppsResponse); ok && s.Guard.On() {
 		list.Infos = slices.DeleteFunc(list.Infos, func(t *admin.AppInfo) bool { return s.Guard.May(who, acl.List, t.AppName) != nil })

@@ -13,10 +13,13 @@ import (
 // address if the host has no IPv4 address.
 func (s *front) packed(text string) *base.RPCAddress { return new(base.RPCAddressOf(s.IPv4(text))) }
 
-// readsHostPorts reports whether q shows that the client understands host_port fields. Older Go clients,
-// which admin-cli and pegic are built on, cannot decode those fields and never set success_if_exist. The
-// current Go client sets success_if_exist, and fails if the fields are missing. The Java client also sets it
-// and cannot decode the fields, but can be recognised because it sends version 1 of the header.
+// readsHostPorts reports whether request q shows that the client can decode host_port fields in a reply. It
+// tells clients apart by the success_if_exist option and the header version:
+//
+//   - The current Go client sets success_if_exist. It fails if the host_port fields are missing.
+//   - Older Go clients, which admin-cli and pegic are built on, never set the option. They cannot decode the
+//     fields.
+//   - The Java client sets the option but cannot decode the fields. It is recognised by its version 1 header.
 func readsHostPorts(proto frame.Proto, q frame.Message) bool {
 	create, ok := q.(*admin.ConfigurationCreateAppRequest)
 	return ok && proto == frame.ProtoTHFT0 && create.Options != nil && create.Options.SuccessIfExist

@@ -14,7 +14,8 @@ import (
 //
 // Handlers work only with the original ID. accept translates the IDs in requests and replies.
 
-// takeOwnIDs replaces the table IDs in a request with the tables' original IDs.
+// takeOwnIDs translates the table IDs in a request. A table can have several IDs, and each is replaced with the
+// ID that the table was originally given.
 func takeOwnIDs(state func() *catalog.State, q frame.Message) {
 	for _, id := range idsAsked(q) {
 		*id = api.OwnID(state(), *id)

@@ -75,9 +75,9 @@ func (s *front) querySplit(_ context.Context, state *catalog.State, q *admin.Que
 	return notSplitting(state, q.AppName)
 }
 
-// diagnose lists the shards that have no leader, identified by their first partition, together with their
-// missing voters. Raft elects a leader automatically as soon as a majority is back, so the reply asks for no
-// operator action unless that is known to be impossible.
+// diagnose lists the shards that have no leader, together with their missing voters. Each shard is identified by
+// its first partition. Raft elects a leader automatically as soon as a majority of the replicas is back. The
+// reply therefore asks the operator to act only if an automatic election is known to be impossible.
 func (s *front) diagnose(_ context.Context, state *catalog.State, q *admin.DddDiagnoseRequest, r *admin.DddDiagnoseResponse) error {
 	troubles, _ := s.Troubles(state) // empty on a new meta leader until the nodes have reported to it
 	for _, trouble := range troubles {

@@ -43,7 +43,8 @@ func (s *front) propose(ctx context.Context, state *catalog.State, q *admin.Conf
 	return s.MoveShard(ctx, state, t, index, p.Move)
 }
 
-// errProposal has no hint, since the reply has no field for one.
+// errProposal is the error for an invalid balancer proposal. It has no message, because the reply has no field
+// for a message.
 var errProposal = &fault.Error{Code: fault.Invalid}
 
 // proposal is the net effect of a list of Pegasus balancer actions on a shard.

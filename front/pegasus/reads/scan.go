@@ -21,8 +21,8 @@ func from(k []byte, inclusive bool) []byte {
 	return append(k[:len(k):len(k)], 0)
 }
 
-// UpTo returns the exclusive upper bound of a range that ends at k. inclusive specifies whether the range
-// includes k.
+// UpTo returns the exclusive upper bound of a range that ends at key k. The Boolean argument specifies whether
+// the range includes k.
 func UpTo(k []byte, inclusive bool) []byte { return from(k, !inclusive) }
 
 // filterOf converts a Pegasus filter to a kv.Filter. It returns false if the filter type is unknown.
