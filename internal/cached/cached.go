@@ -54,9 +54,9 @@ func (c *Value[T]) Fresh(ctx context.Context, maxAge time.Duration) (value T, er
 	return c.value, nil
 }
 
-// Recent implements stale-while-revalidate, so that a slow server does not delay requests. It returns the
-// cached value, and starts a background fetch if the value is older than maxAge. It blocks only if there is
-// no value yet, or if the last fetch succeeded and is older than idleAge.
+// Recent implements stale-while-revalidate, so that a slow server does not delay requests. It returns the cached
+// value, and starts a background fetch if the value is older than maxAge. Recent waits for a fetch in only two
+// cases: no value is cached yet, or the last fetch succeeded but ended more than idleAge ago.
 func (c *Value[T]) Recent(ctx context.Context, maxAge time.Duration) (T, error) {
 	c.mu.Lock()
 	age := time.Since(c.ended)

@@ -100,9 +100,10 @@ func Read(home string) (*Layout, error) {
 	return l, nil
 }
 
-// Open loads the layout when a node starts, and adds any listed disks that are not yet recorded. Each disk has
-// the form "DIR" or "TAG:DIR". If the node's own directory was its only disk so far and is not listed, that
-// directory is marked as removed.
+// Open loads the disk layout when a node starts. The "listed" argument contains the configured disks, each in
+// the form "DIR" or "TAG:DIR". Open adds any of these disks that the layout does not contain yet. If the node
+// has so far used only its own directory, and a non-empty list omits that directory, Open marks the directory as
+// a removed disk.
 func Open(home string, node identity.ID, listed []string) (*Layout, error) {
 	l, err := Read(home)
 	if err != nil {

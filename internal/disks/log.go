@@ -11,12 +11,12 @@ import (
 	"github.com/arionkv/arion/internal/identity"
 )
 
-// PlaceLog makes the node's raft directory a symbolic link to the raft directory in logDir. It creates no link
-// if logDir is empty. Because of the link, all paths are independent of where the log is stored, including the
-// paths that the log itself records.
+// PlaceLog creates a symbolic link from the node's raft directory to the raft directory in logDir. It creates no
+// link if logDir is "". The link keeps all paths the same wherever the log is stored, including the paths that
+// are recorded inside the log.
 //
-// The used argument is true if the node has run before. In that case the log must already exist, and PlaceLog
-// never moves it.
+// The "used" argument is true if the node has run before. In that case the log must already exist, and PlaceLog
+// never moves the log.
 func PlaceLog(home, logDir string, used bool) error {
 	target, err := logTarget(home, logDir, used)
 	if err != nil || target == "" {

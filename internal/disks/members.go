@@ -214,7 +214,8 @@ func (l *Layout) labelled(dir string) (label, error) {
 	return b, errors.Join(writeJSON(filepath.Join(dir, labelFile), b), durable.SyncDir(filepath.Dir(dir)))
 }
 
-// Remove marks a disk as removed. If lost is set, it also deletes the disk's replicas from the layout.
+// Remove marks the disk with the given tag as removed. If the "lost" argument is true, Remove also deletes the
+// layout's entries for the replicas on that disk.
 func (l *Layout) Remove(tag string, lost bool) error {
 	return l.edit(func(r *record) error {
 		i := slices.IndexFunc(r.Disks, func(d Disk) bool { return d.Tag == tag })

@@ -10,8 +10,9 @@ const Bits = 6
 // value.
 const cycle = 1<<Bits - 1
 
-// Of returns a table's generation number, given the table's original id (own) and the id of its latest route.
-// The result is 0 until the table's first swap.
+// Of returns a table's generation number. The first argument is the table's original id, and the second is the
+// id under which clients are currently routed to the table. The result is 0 until the table is first swapped
+// with another table.
 func Of(own, route int32) int32 {
 	if route == own {
 		return 0

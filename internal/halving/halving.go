@@ -4,8 +4,9 @@ package halving
 
 import "errors"
 
-// Write passes all items to write, in order. Whenever a call fails with tooLarge, Write halves the batch size
-// and retries. It returns the number of items that were written successfully.
+// Write passes all items, in order, to the given callback, starting with a single batch. Whenever the callback
+// returns the error given as tooLarge, Write halves the batch size and retries. It returns the number of items
+// that were written successfully.
 func Write[T any](items []T, tooLarge error, write func([]T) error) (written int, _ error) {
 	size := len(items)
 	for written < len(items) {

@@ -4,8 +4,9 @@ package invariant
 
 import "fmt"
 
-// On is true if the build has the tag "invariants", or if a linker flag has set the variable "linked". The
-// Makefile uses the linker flag, because the tag forces Go to recompile most of the server.
+// On is true if invariant checks are enabled. There are two ways to enable them: the build tag "invariants", or
+// a linker flag that sets the variable named "linked". The Makefile uses the linker flag, because the tag forces
+// Go to recompile most of the server.
 var On = tagged || linked != ""
 
 var linked string

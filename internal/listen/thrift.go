@@ -24,8 +24,8 @@ func IsThrift(first []byte) bool {
 	return dialect.BeginsConnection(first[0]) && !IsTLS(first)
 }
 
-// thriftRefusal encodes advice as the reply to a Thrift client's first call. It returns nil if the client
-// does not use Thrift.
+// thriftRefusal builds a reply that rejects a Thrift client's first call, with the given advice as the error
+// message. It returns nil if the client does not use Thrift.
 func thriftRefusal(nc net.Conn, first []byte, advice string) []byte {
 	if !IsThrift(first) || nc.SetDeadline(time.Now().Add(drainTimeout)) != nil {
 		return nil

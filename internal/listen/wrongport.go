@@ -28,9 +28,9 @@ const (
 // that Go and OpenSSL report that the server does not use TLS.
 const noTLSAnswer = "HTTP/1.0 400 Bad Request\r\n\r\nThis server has no certificate, so it does not use TLS.\n"
 
-// misdirected handles a connection whose first bytes match no front on this port. It returns advice for the
-// log, and the same advice encoded in the client's protocol. Both are empty if the protocol is not
-// recognised.
+// misdirected handles a connection whose first bytes match none of the protocols that this port serves. It
+// returns a message for the server's log that explains the client's mistake and, where possible, a reply that
+// carries the same message in the client's protocol. Both results are empty if the protocol is not recognised.
 func misdirected(nc net.Conn, first []byte) (advice string, answer []byte) {
 	const remedy = " clients: connect to the RPC port of a replica server, 34801 by default"
 	switch {

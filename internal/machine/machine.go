@@ -15,8 +15,9 @@ import (
 // derives it from the CPU affinity and the cgroup's CPU quota (v1 or v2).
 var processors = withinQuota(min(runtime.GOMAXPROCS(0), runtime.NumCPU()), os.DirFS("/"), os.Getenv("GOMAXPROCS"))
 
-// withinQuota limits count by the CPU quotas of the parent cgroups, such as a systemd slice, which Go does
-// not read. It rounds in the same way as Go does for the process's own cgroup.
+// withinQuota reduces a CPU count to fit the CPU quotas of the process's parent cgroups, such as a systemd
+// slice. The Go runtime ignores those quotas, and reads only the quota of the process's own cgroup. withinQuota
+// rounds a quota in the same way as the runtime does.
 func withinQuota(count int, root fs.FS, gomaxprocs string) int {
 	if gomaxprocs != "" {
 		return count
@@ -24,8 +25,8 @@ func withinQuota(count int, root fs.FS, gomaxprocs string) int {
 	return int(min(float64(count), max(math.Ceil(cpuQuota(root)), 2)))
 }
 
-// Processors returns the number of CPUs that were available to the process at startup. A CPU quota is rounded
-// up, to a minimum of two if the machine has at least two CPUs.
+// Processors returns the number of CPUs that were available to the process at startup. A fractional CPU quota is
+// rounded up. A quota never reduces the result below two.
 func Processors() int { return processors }
 
 // Throttled reports whether the process is limited to less CPU time than the CPUs it can run on could

@@ -25,8 +25,9 @@ type distance struct {
 	next atomic.Int64 // time of the next measurement, on the timer wheel's clock
 }
 
-// Nearest picks a random server among those with about the shortest round-trip time. If no server is known to
-// respond, it returns leader, which may be nil. It never blocks.
+// Nearest picks one of the closest servers at random. A server qualifies if its round-trip time is close to the
+// shortest one measured. If no server is known to respond, Nearest returns the leader argument, which may be
+// nil. Nearest never blocks.
 func Nearest(leader *Node, followers []*Node) *Node {
 	nodes := append(append(make([]*Node, 0, 8), followers...), leader)
 	var shortest time.Duration

@@ -16,8 +16,8 @@ import (
 // resolves on their own machines. The client may be unable to use that address, for example if it is a
 // loopback address or belongs to another network. In that case the pool dials the host name instead.
 
-// loopbackCheckTimeout is the timeout of the DNS lookup that checks whether a listed loopback address really
-// refers to this machine.
+// loopbackCheckTimeout is the timeout for the DNS lookup in Node.isRemote. That lookup checks whether a server
+// for which the client was given a loopback address really runs on this machine.
 const loopbackCheckTimeout = 250 * time.Millisecond
 
 var errRenamed = errors.New("the address now belongs to another server")
@@ -63,9 +63,10 @@ func (n *Node) dial(ctx context.Context) (net.Conn, string, error) {
 	return nc, addr, err
 }
 
-// isRemote reports whether the node is listed under a loopback address, although this machine resolves the
-// node's name to a different address. The loopback address must not be tried in that case, because this machine
-// may run another server of the cluster on the same port.
+// isRemote reports whether the node appears to run on another machine even though its address is a loopback
+// address. That is the case if this machine resolves the node's host name to a different address. The loopback
+// address must then not be dialled, because another server of the cluster may be listening on the same port on
+// this machine.
 func (n *Node) isRemote(ctx context.Context, name string) bool {
 	listed, _ := netip.ParseAddrPort(n.addr)
 	host, _, _ := net.SplitHostPort(name)

@@ -166,7 +166,8 @@ type flows struct {
 	lastName Flow
 }
 
-// join adds the request of sink to its flow. ok is false if the request would miss its deadline.
+// join adds a request, represented by its Sink, to the flow that the request belongs to. The ok result is false
+// if the request would miss its deadline.
 func (fs *flows) join(sink Sink, now wheel.Time) (_ place, ok bool) {
 	s, ok := sink.(FlowSink)
 	if !ok {

@@ -45,8 +45,9 @@ func (c *Conn) askIdentity(nc net.Conn) {
 	}
 }
 
-// askAgainLocked repeats the identity request to a server that had not joined a cluster. Other requests are
-// not held back, because such a server has no tables, and operators must be able to reach it.
+// askAgainLocked asks the server for its cluster id again, because the server had not joined a cluster when it
+// was last asked. Other requests do not wait for the reply: such a server has no tables, and operators must be
+// able to reach it.
 func (c *Conn) askAgainLocked(now wheel.Time) {
 	c.identity = askingAgain
 	c.expectLocked(now)

@@ -41,11 +41,13 @@ type Transit struct {
 	rejected, delay, limit time.Duration
 }
 
-// Deadline returns the time at which the sender of a request, read at now, stops waiting. sentMS is the
-// sender's timestamp; only its low 31 bits are used.
+// Deadline returns the time at which the sender of a request will stop waiting for the reply. The "now" argument
+// is the time at which the server read the request. The sentMS argument is the sender's timestamp, of which only
+// the low 31 bits are used.
 //
-// If there is a standing backlog, a request that has already used half of its timeout gets an expired
-// deadline. Rejecting such requests keeps the backlog short enough for the others to be answered in time.
+// If the connection has a persistent backlog and the request has already used half of its timeout, the returned
+// deadline has already expired. Rejecting such requests keeps the backlog short enough for the other requests to
+// be answered in time.
 func (t *Transit) Deadline(sentMS uint32, timeout, now time.Duration) time.Duration {
 	t.advance(sentMS, now)
 	delay, limit := now-t.sent, timeout/2+resolution
@@ -76,9 +78,10 @@ func (t *Transit) advance(sentMS uint32, now time.Duration) {
 	t.slow = now-t.sent > standingDelay
 }
 
-// senderPaused reports whether a request's excessive delay is an artefact of the sender's clock having
-// stopped, as in a suspended virtual machine, which makes all later requests appear delayed. A real backlog
-// either grows, or shrinks when requests are rejected. If the delay does neither, the estimate is reset.
+// senderPaused reports whether a request only appears to be late because the sender's clock was stopped for a
+// while, as in a suspended virtual machine. After such a pause, all requests appear to have the same constant
+// delay. The delay of a real backlog is not constant: it grows, or it shrinks when requests are rejected. If the
+// delay stays constant, senderPaused resets the estimated send time and returns true.
 func (t *Transit) senderPaused(delay, limit, now time.Duration) bool {
 	if t.limit != 0 && now-t.rejected < steadyFor {
 		return false

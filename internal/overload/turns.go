@@ -2,9 +2,9 @@ package overload
 
 import "time"
 
-// Turn is the quantum of Turns: the cost that one table may dequeue per round. A larger item is dequeued
-// whole, and its table then skips rounds until the excess is paid off. When cost is measured in bytes, Turn
-// is about the size of one socket write.
+// Turn is the total cost of the items that a Turns queue dequeues for one table in one round. An item that costs
+// more than this is not split. Instead, its table skips later rounds to make up for the excess. When cost is
+// measured in bytes, Turn is about the size of one socket write.
 const Turn = 64 << 10
 
 // Turns is a queue that serves tables fairly by the cost of their items (deficit round robin). The items of

@@ -32,8 +32,9 @@ type Window struct {
 	extra    atomic.Int64 // window size minus minWindow
 }
 
-// Room returns the maximum size of the next entry, and whether the window has space left. A shard with no
-// entries in flight proposes even if the window is full, so that its progress never depends on another shard.
+// Room returns the maximum size of the next log entry, and reports whether the window has space left. A shard
+// that has no entries in flight may propose an entry even if the window is full, so that one shard never has to
+// wait for another.
 func (w *Window) Room() (entryBytes int, open bool) {
 	free := minWindow + w.extra.Load() - w.inFlight.Load()
 	return int(min(max(free, minEntry), maxEntry)), free > 0

@@ -58,7 +58,8 @@ func Contain(where string, fail func()) {
 	}
 }
 
-// AsError wraps work in a function that returns ErrInternal if work panics.
+// AsError returns a wrapper around the given function. If the function panics, the wrapper reports the panic and
+// returns ErrInternal.
 func AsError(where string, work func() error) func() error {
 	return func() (err error) {
 		defer Contain(where, func() { err = ErrInternal })

@@ -68,9 +68,9 @@ func (g *Group) applyQueued() {
 	}
 }
 
-// nextTasks dequeues the first task. If that task applies commands, nextTasks dequeues the whole run of
-// consecutive tasks that apply commands, and collects their commands in g.commands. A count of 0 means that the
-// worker must exit.
+// nextTasks removes the next tasks from the queue, and returns the first of them and their number. Consecutive
+// tasks that apply commands are removed together, and their commands are collected in g.commands. Any other task
+// is removed on its own. If the count is 0, the queue is empty and the worker must exit.
 func (g *Group) nextTasks() (first task, count int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -102,8 +102,8 @@ func (g *Group) apply(t task) error {
 	return nil
 }
 
-// makeCheckpoint creates a checkpoint. It runs between other tasks, so the core's position matches exactly
-// what the state machine has applied.
+// makeCheckpoint creates a checkpoint of the state machine. No commands are applied while it runs, so the log
+// position that the core reports matches the checkpoint exactly.
 func (g *Group) makeCheckpoint(t task) {
 	c := checkpoint{snapshot: inspect(g, (*core.Core).Position)}
 	c.err = guarded(func() (err error) {

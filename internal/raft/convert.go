@@ -190,8 +190,9 @@ func sizeOf(path string) (int64, error) {
 	return info.Size(), nil
 }
 
-// finishConversion performs step 3 of the conversion. All retained files are durable in their new locations
-// before anything is deleted.
+// finishConversion performs the third step of converting a raft directory: it moves the snapshot files that are
+// still needed to their new locations, and deletes the remaining legacy files. Nothing is deleted until the
+// moves are durable.
 func finishConversion(dir string, s settings, files []formerFile) (err error) {
 	defer func() {
 		if err != nil {
@@ -224,8 +225,9 @@ func finishConversion(dir string, s settings, files []formerFile) (err error) {
 	return writeSettings(dir, s)
 }
 
-// installFormer loads snapshot s into m from a legacy snapshot file when a replica starts, if such a file
-// exists and m does not have the data yet. It then deletes the file.
+// installFormer runs when a replica starts, and handles a snapshot file that an earlier release wrote for
+// snapshot s. If the file exists and state machine m does not have its data yet, installFormer loads the data
+// into the state machine. It then deletes the file.
 func (h *Host) installFormer(id proto.ID, s proto.Snapshot, m Machine) error {
 	path := h.deployment().indexedFile(id, s.Index, snapfile.FormerExt)
 	if size, err := sizeOf(path); size == 0 {

@@ -75,8 +75,9 @@ type peerLinks struct {
 	silentAt atomic.Pointer[time.Time]
 }
 
-// add queues a message on behalf of a table, and records in b that the link must be flushed. The message is
-// dropped if the destination's address is not known yet.
+// add queues a message for sending, and adds the message's link to the links that batch b must flush. The table
+// argument identifies the table whose group sends the message. The message is dropped if the destination's
+// address is not known yet.
 func (ls *links) add(b *batch, table uint64, e *core.Envelope) {
 	peer := ls.to(e.Target)
 	if peer == nil {
@@ -115,8 +116,8 @@ func (ls *links) to(target Target) *peerLinks {
 	return peer
 }
 
-// greeted records whether a peer that has connected to this host sends receipts. It reports whether the
-// peer's address is known.
+// greeted is called when a peer has connected to this host. It records whether the peer sends receipts, which
+// acknowledge the bytes received on a connection. It returns true if this host knows the peer's address.
 func (ls *links) greeted(from Target, receipts bool) bool {
 	peer := ls.to(from)
 	if peer != nil {
@@ -125,9 +126,10 @@ func (ls *links) greeted(from Target, receipts bool) bool {
 	return peer != nil
 }
 
-// delivering reports whether entries are in flight to a peer and the peer is still acknowledging bytes. It
-// returns false shortly after a timeout, because a connection that always stalls at its first large message
-// still acknowledges a few bytes after each redial.
+// delivering reports whether log entries are in flight to a peer and the peer is still acknowledging the bytes
+// that it receives. For a short time after a connection to the peer has timed out, the result is always false.
+// Otherwise a faulty connection that stalls at every large message would appear to work, because a few bytes are
+// acknowledged after each reconnect.
 func (ls *links) delivering(target Target) bool {
 	peer := ls.to(target)
 	if peer == nil {
@@ -140,8 +142,9 @@ func (ls *links) delivering(target Target) bool {
 	return c != nil && c.life.Err() == nil && c.confirms() && c.owed() && c.silence.Load() < linkTimeoutRounds/2
 }
 
-// suspect is called when a connection to the peer has timed out. The peer may no longer be at its address, so
-// suspect also closes the idle connections, which would otherwise each have to time out when next used.
+// suspect records that a connection to the peer has timed out. The peer may have moved to another address, so
+// suspect also closes all idle connections to the peer. Otherwise each of those connections would have to time
+// out separately when it is next used.
 func (p *peerLinks) suspect() {
 	p.silentAt.Store(new(time.Now()))
 	for i := range p.lane {
@@ -182,8 +185,8 @@ type link struct {
 	spare []byte
 }
 
-// add queues m, unless the queue is full. It returns true if the caller may still have to add the link to b's
-// flush list.
+// add queues message m, or drops it if the queue is full. Batch b keeps a list of links to flush. The result is
+// true if the message was queued and this link may not be on that list yet.
 func (l *link) add(table uint64, m *proto.Message, b *batch) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -286,7 +289,8 @@ func (l *link) writeQueued() {
 	}
 }
 
-// take removes and returns the queued frames. If there are none, it returns nil and the worker must exit.
+// take removes the queued frames and returns them. If there are none, it returns nil, and the goroutine that
+// writes to the link must exit.
 func (l *link) take() (buf []byte, torn bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -66,9 +66,9 @@ func (g *Group) beginSending(e *core.Envelope, state checkpoint) (_ *sending, en
 // followers.
 const roomInterval = 500 * time.Millisecond
 
-// backlogRoom limits the log entries that a host retains for followers that are catching up. Their total size
-// may not exceed the free disk space beyond the reserve, so they use at most half of the space that would
-// otherwise be free.
+// backlogRoom limits the disk space that a host uses to retain log entries for followers that are catching up.
+// The retained entries must not be larger than the remaining free space, excluding the disk's reserve. They
+// therefore use at most half of the space that would be free without them.
 type backlogRoom struct {
 	cramped   atomic.Bool
 	looking   atomic.Bool

@@ -35,9 +35,9 @@ type Proposer interface {
 	Propose(cmd []byte, done func(result any, err error)) error
 }
 
-// rounds is the part of the saver that batches proposals. In a round, the leaders of several groups propose just
-// before one log write. The struct decides whether to use rounds, and holds the leaders that have joined the
-// next round.
+// rounds is the part of the saver that batches proposals. In a round, the leaders of several raft groups submit
+// their proposals together, just before a log write, so that they share that write. The struct decides whether
+// proposals should currently be batched in this way, and lists the leaders that are waiting for the next round.
 type rounds struct {
 	active atomic.Bool
 	joined chan joiner
@@ -61,9 +61,9 @@ type joiner struct {
 // InRounds reports whether small commands should currently be proposed through JoinRound.
 func (g *Group) InRounds() bool { return g.host.saver.rounds.active.Load() }
 
-// JoinRound arranges for propose to be called once: before the next log write, or within two ticks if the log
-// is stalled. It returns false if the round is full. propose must not block, and its Proposer is valid only
-// until it returns.
+// JoinRound adds the group to the next batch of proposals, which is called a round. The callback is called once,
+// just before the next log write, or within two ticks if the log is stalled. JoinRound returns false if the
+// round is full. The callback must not block, and must not use its Proposer argument after returning.
 func (g *Group) JoinRound(propose func(Proposer)) bool {
 	select {
 	case g.host.saver.rounds.joined <- joiner{g, propose}:
@@ -107,8 +107,9 @@ func (r *rounds) gather(b *batch) {
 	r.proposer = roundProposer{}
 }
 
-// yield gives the CPU to threads and goroutines that have received commands or entries. A round therefore
-// collects more work when the CPUs are busy, and is not delayed when they are idle.
+// yield lets other threads and goroutines run, so that they can submit the commands and entries that they have
+// received. When the CPUs are busy, the next log write therefore includes more work. When the CPUs are idle,
+// yield causes no delay.
 func (r *rounds) yield() {
 	if !r.simulated {
 		yieldThread()
@@ -116,8 +117,8 @@ func (r *rounds) yield() {
 	runtime.Gosched()
 }
 
-// dissolve disables rounds while the log is stalled. The waiting leaders then propose directly, which starts
-// their timeouts.
+// dissolve turns off the batching of proposals into rounds while the log is stalled. The leaders that were
+// waiting for a round submit their proposals immediately, so that the timeouts of those proposals start to run.
 func (r *rounds) dissolve() {
 	r.active.Store(false)
 	r.each(func(j joiner) { j.propose(j.group) })

@@ -9,7 +9,8 @@ import (
 // Large batches give a single table the best throughput. While several tables are writing, batches are kept
 // small instead, because a lightly loaded table has to wait for the batch in progress.
 
-// sharingWindow is how long a host is considered shared after two different tables have written.
+// sharingWindow is how long a host counts as being used by several tables after it has received writes for two
+// different tables.
 const sharingWindow = time.Second
 
 // sharing tracks whether more than one table has written recently.
@@ -28,8 +29,8 @@ func (s *sharing) note(table uint64) {
 	}
 }
 
-// age runs at each tick. It sets s.lately if different tables have written within sharingWindow, and resets
-// s.switched.
+// age runs at each tick. It sets s.lately to true if more than one table has been written to within the last
+// sharingWindow, and to false otherwise. It also clears s.switched.
 func (s *sharing) age(now time.Time) {
 	if s.switched.Load() {
 		s.switchedAt = now

@@ -7,9 +7,10 @@ import (
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// A disk on which every sync is slow delays every write of its leaders, even though no single delay is long
-// enough to count as a stall. A busy disk is slow occasionally, or when values are large, whereas a degraded
-// disk is never fast.
+// These constants define when a disk is reported as slow. If every sync on a disk is slow, all writes to the
+// shards that the host leads are delayed, even though no single delay is long enough to count as a stall. The
+// thresholds distinguish such a degraded disk, which is never fast, from a busy disk, which is slow only
+// occasionally or for large values.
 const (
 	// slowSave is the duration from which a log write counts as slow. It is far above the sync time of a
 	// spinning disk under load.

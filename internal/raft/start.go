@@ -164,8 +164,8 @@ func (g *Group) finishInstall(s proto.Snapshot) error {
 	return nil
 }
 
-// begin starts delivering events to the core. replayed is closed once all entries up to the core's current
-// commit index have been applied.
+// begin starts delivering events to core c. The given channel is closed once the state machine has applied all
+// entries that were committed at the time of the call.
 func (g *Group) begin(c *core.Core, replayed chan struct{}) error {
 	g.mu.Lock()
 	stopped := g.stopped

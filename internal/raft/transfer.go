@@ -245,9 +245,10 @@ type reception struct {
 	cancel func()
 }
 
-// beginReceiving accepts a snapshot if the replica needs it and no other snapshot is being received. A new
-// offer implies that any transfer in progress from the same or an earlier leader has been abandoned, for
-// example after a power failure. That transfer is therefore cancelled, so that the next offer succeeds.
+// beginReceiving accepts an offered snapshot if the replica needs it and is not already receiving another
+// snapshot. If an older transfer from the same or an earlier leader is still in progress, the new offer shows
+// that its sender has abandoned it, for example after a power failure. beginReceiving then rejects the offer but
+// cancels the older transfer, so that the leader's next offer succeeds.
 func (g *Group) beginReceiving(from Target, m *proto.Message, s proto.Snapshot, cancel func()) error {
 	err := ErrStopped
 	g.do(func(c *core.Core) {

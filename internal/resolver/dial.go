@@ -20,9 +20,10 @@ const (
 	verifyInterval = time.Second
 )
 
-// Prompt is like Lookup, for a caller that is about to connect and can fall back on the last known addresses.
-// These addresses may have been reassigned, so Prompt waits up to promptAnswer for DNS to confirm them. If
-// the previous lookup took longer than that, it does not wait at all.
+// Prompt is like Lookup, but returns quickly if the host's addresses are already cached. It is meant for a
+// caller that is about to connect. The cached addresses may now belong to other machines, so Prompt gives DNS a
+// short time (promptAnswer) to confirm them. If the previous lookup took longer than that, Prompt returns the
+// cached addresses without waiting.
 func (c *Cache) Prompt(ctx context.Context, network, host string) Answer {
 	e, state := c.refresh(query{network, host}, 0, failureTTL)
 	if len(state.IPs) > 0 {
@@ -37,9 +38,9 @@ func (c *Cache) Prompt(ctx context.Context, network, host string) Answer {
 	return c.await(ctx, e, state.running, host)
 }
 
-// Dial is like net.Dialer.DialContext, but resolves the host with Prompt and tries its addresses with Race. The
-// argument named first is the index of the address to start with. If DNS has not confirmed the addresses, the
-// connection is closed as soon as a later lookup no longer returns the connected address.
+// Dial is like net.Dialer.DialContext, but uses Cache.Prompt to resolve the host and Race to try the host's
+// addresses. The last argument is the index of the address to try first. Dial may use a cached address that DNS
+// has not confirmed. If a later lookup shows that the host no longer has that address, the connection is closed.
 func (c *Cache) Dial(ctx context.Context, network, address string, first uint) (net.Conn, error) {
 	var dialer net.Dialer
 	host, port, err := net.SplitHostPort(address)

@@ -32,9 +32,9 @@ const (
 	classes
 )
 
-// lanesPerClass is the maximum number of connections per class to one server. A call uses the first
-// connection that has capacity. It therefore waits in the server's queues, which isolate tables and can
-// estimate the wait, rather than in the client.
+// lanesPerClass is the maximum number of connections to one server for each Class of calls. A call uses the
+// first connection that has spare capacity, so that calls queue in the server rather than in the client. The
+// server's queues are preferable because they isolate tables from each other and can estimate the waiting time.
 const lanesPerClass = 16
 
 // Receiver receives the results of an Exchange. Its methods must not block.
@@ -180,8 +180,8 @@ func (s *exchangeSink) Wake(now wheel.Time) {
 	}
 }
 
-// expire cancels the pending call and returns its error if the deadline has passed or the Receiver abandons
-// it. Otherwise it returns nil.
+// expire cancels the pending call if its deadline has passed or the Receiver no longer wants the reply. It
+// returns the error for the cancelled call, or nil if no call was cancelled.
 func (e *Exchange) expire(now wheel.Time) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -101,9 +101,10 @@ func (c *charset) from(in io.Reader, name string, e encoding.Encoding) io.Reader
 
 var replacement = []byte(string(utf8.RuneError))
 
-// convert completes the conversion of a line or part of a line. A file of unknown encoding is treated as
-// UTF-8 from its first valid non-ASCII UTF-8 character onwards. Before that, text that looks like a Western
-// European language is decoded as Windows-1252.
+// convert performs the last step of converting a line, or part of a line, to UTF-8. If the file's encoding is
+// unknown, convert guesses it. Once the file has contained a valid non-ASCII UTF-8 character, the rest of the
+// file is treated as UTF-8. Until then, text that looks like a Western European language is decoded as
+// Windows-1252.
 func (c *charset) convert(text []byte, line int64) []byte {
 	switch {
 	case c.transcoded && bytes.Contains(text, replacement): // decoders substitute U+FFFD for invalid input

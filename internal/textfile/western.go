@@ -52,8 +52,9 @@ func isWestern(text []byte, strict bool) bool {
 	return true
 }
 
-// hasUTF8 reports whether text contains a non-ASCII UTF-8 character. It ignores sequences that Windows-1252
-// forms by accident from the last letter of a word and a closing mark, as in „Gruß“.
+// hasUTF8 reports whether the text contains a non-ASCII UTF-8 character. In Windows-1252, the last letter of a
+// word and a following punctuation mark can happen to form a valid UTF-8 sequence, as in „Gruß“. hasUTF8 ignores
+// such sequences.
 func hasUTF8(text []byte) bool {
 	const lastLatinLead, punctuationLead = 0xc5, 0xe2
 	for i, b := range text {

@@ -51,8 +51,9 @@ func Open(dir string, configured []string) *List {
 	return l
 }
 
-// Addresses returns the addresses to try, in order: the members, the hints, and the configured addresses. The
-// caller owns the slice.
+// Addresses returns the meta server addresses in the order in which they should be tried: first the members that
+// a meta leader last reported, then the addresses passed to Hint, and finally the configured addresses. The
+// caller may modify the slice.
 func (l *List) Addresses() (all []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -22,8 +22,8 @@ import (
 const maxServers = 16
 
 // Serve handles RPC_ARION_METAS, using the given callback to build the reply. As with routing requests, the
-// caller must have at least one right on some table. A request may also ask for the names of tables by id. These
-// ids are passed to the callback only if the caller is a server.
+// sender must have at least one permission on at least one table. A request may also contain table ids, to ask
+// for the names of those tables. The ids are passed to the callback only if the sender is a server.
 func Serve(req *rpc.Request, guard *auth.Guard, known func(tables []int32) *arion.MetasResponse) {
 	q := arion.NewMetasRequest()
 	if !req.DecodeOrFail(q) {

@@ -78,8 +78,9 @@ func (c *Core) replay(stored Stored) error {
 	return nil
 }
 
-// root hides the first log entry of a group whose initial data is not in its log (see Config.Rooted). A member
-// with an empty log then receives a snapshot, which includes that data, instead of log entries.
+// root makes the first log entry unavailable for replication if the group started with data that is not in its
+// log (see Config.Rooted). A member with an empty log can then catch up only from a snapshot, which includes
+// that initial data.
 func (c *Core) root() {
 	if c.cfg.Rooted && c.log.base.index == 0 && c.applied.Index > 0 {
 		c.log.compact(1)

@@ -123,15 +123,17 @@ func (c *Core) noteAcknowledged(m *proto.Message) {
 	}
 }
 
-// SnapshotBegun notifies the core of the index and size of the snapshot that is being sent for m.
+// SnapshotBegun notifies the core that the caller has started to send a snapshot with the given log index and
+// size. The argument m is the message with which the core requested the transfer.
 func (c *Core) SnapshotBegun(m *proto.Message, index, bytes uint64) {
 	if p := c.peer(m.To); p != nil && c.leads() && m.Term == c.state.Term {
 		p.needs, p.snapshotBytes = index, bytes
 	}
 }
 
-// SnapshotLacksRoom notifies the core that the receiver rejected the snapshot for m because its disk is full.
-// The caller must still call SnapshotSent.
+// SnapshotLacksRoom notifies the core that a follower has rejected a snapshot because the follower's disk is
+// full. The argument m is the message with which the core requested the transfer. The caller must still call
+// SnapshotSent.
 func (c *Core) SnapshotLacksRoom(m *proto.Message) {
 	if p := c.peer(m.To); p != nil && c.leads() && m.Term == c.state.Term {
 		p.snapshotEnded(false) // no need to retain entries for the follower in the meantime

@@ -42,8 +42,8 @@ func (c *Core) saveSynced() uint64 {
 	return c.saveCount + uint64(len(c.saves))
 }
 
-// revealsUnsyncedCommit reports whether m would reveal the commit of a membership change before that commit is
-// durable on this replica.
+// revealsUnsyncedCommit reports whether message m would inform a peer that a membership change is committed
+// before this replica has synced the new commit index to disk.
 func (c *Core) revealsUnsyncedCommit(m *proto.Message) bool {
 	return c.saveCount < c.syncedAfter && m.Commit >= c.unsynced
 }
@@ -59,9 +59,10 @@ func (c *Core) leaving() bool {
 	return err == nil && term == c.newestAt.term && accepted
 }
 
-// handsOverFor reports whether m is the acknowledgement that would let this leader commit its own removal
-// from a group of two voters. If so, the leader drops m and instead orders the sender to take over. A leaving
-// leader accepts no proposals, so only an acknowledgement of its entire log can commit the removal.
+// handsOverFor keeps the leader of a two-voter group from committing its own removal. It reports whether message
+// m is the acknowledgement that would commit the removal. If so, the message must be dropped, and handsOverFor
+// asks the other voter to take over as the leader. A leader that is being removed accepts no further proposals,
+// so only an acknowledgement of its entire log can commit the removal.
 func (c *Core) handsOverFor(m *proto.Message) bool {
 	if m.Kind != proto.MsgAppendReply || !c.leads() || !c.leaving() {
 		return false

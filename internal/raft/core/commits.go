@@ -32,9 +32,9 @@ func (c *Core) holdCommit(m *proto.Message) bool {
 	return false
 }
 
-// mayOmitCommit reports whether an append may carry the commit index that was last sent to its receiver,
-// instead of the current one. That index must cover every membership change in the log, because a follower
-// that receives a change must know that the previous change is committed.
+// mayOmitCommit reports whether the append message m may repeat the commit index that follower p last received,
+// instead of carrying the current commit index. This is allowed only if the older index covers every membership
+// change in the log, because a follower that receives a change must know that the previous change is committed.
 func (c *Core) mayOmitCommit(p *peer, m *proto.Message) bool {
 	small := len(m.Entries) == 1 && len(m.Entries[0].Cmd) <= maxQuietBytes
 	toldLater := p.holds() && min(p.held.Commit, p.held.Index) == m.Commit

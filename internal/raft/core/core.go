@@ -190,8 +190,9 @@ func (c *Core) Step(now Conditions, from proto.Target, m *proto.Message) error {
 	return nil
 }
 
-// Tick advances the replica's clock by Config.Tick. pulse is set on every HeartbeatTicks-th tick of the host,
-// so that the pulses of all its groups are sent together.
+// Tick advances the replica's clock by Config.Tick. An idle leader sends messages called pulses instead of
+// heartbeats. The host sets the pulse argument once every HeartbeatTicks ticks, for all its groups at the same
+// time, so that their pulses are sent together.
 func (c *Core) Tick(now Conditions, pulse bool) {
 	c.now = now
 	c.commitStall.tick(c.state.Commit, c.log.last)
@@ -237,8 +238,8 @@ func (c *Core) Silence(now time.Time, replicaID uint64) (_ time.Duration, fit bo
 // indefinitely.
 const spaceElections = 10
 
-// FollowersSpace returns the worst disk space level among the followers that have replied within
-// spaceElections election timeouts.
+// FollowersSpace returns the most severe shortage of disk space that any follower has reported. It ignores a
+// follower that has not replied for several election timeouts (see spaceElections).
 func (c *Core) FollowersSpace() (worst proto.Space) {
 	since := c.now.Time.Add(-c.ticks(spaceElections * c.cfg.ElectionTicks))
 	for i := range c.peers {
@@ -249,8 +250,9 @@ func (c *Core) FollowersSpace() (worst proto.Space) {
 	return worst
 }
 
-// MajoritySpace returns the best disk space level that a quorum has. The leader counts towards the quorum at
-// every level, and a follower counts if it has that level or a better one.
+// MajoritySpace returns the best disk space level for which a majority of the voters is at that level or a
+// better one. The leader always counts towards the majority, regardless of its own disk space. A follower counts
+// only if it has replied recently.
 func (c *Core) MajoritySpace() proto.Space {
 	for space := range proto.SpaceSpent {
 		votes := 1

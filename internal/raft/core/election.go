@@ -108,9 +108,10 @@ func (c *Core) tickFollower() {
 	c.advance()
 }
 
-// standBackTicks returns how many ticks a replica waits before it campaigns if it is unfit, that is, should lead
-// only as a last resort. The election may depend on the vote or the campaign of a peer with longer timeouts, so
-// the wait is extended based on the lease durations that the peers have reported.
+// standBackTicks returns the number of ticks for which an unfit replica waits before it starts an election. A
+// replica is unfit if it should become the leader only as a last resort. Peers may have longer timeouts, and so
+// may be slower to vote or to campaign. The wait is therefore extended if a peer has reported a longer lease
+// duration than this replica's.
 func (c *Core) standBackTicks() int {
 	var longer time.Duration
 	for i := range c.peers {

@@ -88,8 +88,9 @@ func (c *Core) ownLease() time.Duration {
 
 func (c *Core) promise() { c.promiseFor(PromiseOf(c.cfg.Tick, c.cfg.ElectionTicks)) }
 
-// promiseFormerRelease promises not to vote for DefaultPromise if the heartbeat m comes from a leader of an
-// earlier release.
+// promiseFormerRelease handles a heartbeat m from a leader that runs an earlier release. In that case, this
+// replica promises not to vote for another leader until DefaultPromise has elapsed. Other heartbeats are
+// ignored.
 func (c *Core) promiseFormerRelease(m *proto.Message) {
 	if m.HeartbeatInterval() == 0 {
 		c.promiseFor(DefaultPromise)
@@ -117,9 +118,10 @@ func (c *Core) noteConfirmation(m *proto.Message) {
 	}
 }
 
-// supportedLease returns the longest lease that a majority supports. The majority consists of this leader and
-// the followers that replied to the most recent heartbeat rounds, and the result is the shortest of their lease
-// durations. It is 0 if any of these replicas did not report a duration.
+// supportedLease returns the longest lease duration that a majority of the voters has agreed to. It forms a
+// majority from this leader and the followers that replied to the most recent heartbeats, and returns the
+// shortest lease duration among those replicas. The result is 0 if any of those replicas did not report a
+// duration.
 func (c *Core) supportedLease() time.Duration {
 	others := make([]confirmation, 0, 8)
 	for i := range c.peers {
@@ -168,9 +170,10 @@ func (c *Core) ReadIndex(now Conditions, token any) {
 	}
 }
 
-// RenewLease starts a heartbeat round to extend the lease, if the replica is the leader and is not idle (see
-// Asleep). The used argument is true if there have been reads, which keep the group from becoming idle.
-// RenewLease reports whether rounds take so long that one renewal per tick is not enough.
+// RenewLease starts a round of heartbeats to extend the lease. It does nothing if the replica is not the leader
+// or the group is idle (see Asleep). The "used" argument is true if there have been reads, in which case the
+// group does not count as idle. The result is true if the followers take so long to reply that the lease must be
+// renewed more than once per tick.
 func (c *Core) RenewLease(now Conditions, used bool) (far bool) {
 	c.now = now
 	if !c.leads() || c.state.Term <= c.barred || c.asleep && !used || len(c.waiting) >= maxRenewals {
@@ -191,7 +194,7 @@ func (c *Core) beginRead(r read) {
 	c.advance()
 }
 
-// readsWait reports whether any pending round is for a real read rather than a lease renewal.
+// readsWait reports whether any read is waiting to complete. Pending lease renewals do not count as reads.
 func (c *Core) readsWait() bool {
 	return slices.ContainsFunc(c.waiting, func(r read) bool { return !r.renews })
 }
@@ -229,7 +232,9 @@ func (c *Core) confirmReads(states []raft.ReadState) {
 	c.finishReads()
 }
 
-// finishReads answers the confirmed reads whose entries are applied, and grants the lease.
+// finishReads completes each read for which a majority has confirmed this replica's leadership and the state
+// machine has applied the required entries. It also starts or extends the lease on the basis of those
+// confirmations.
 func (c *Core) finishReads() {
 	for c.confirmed > 0 && c.waiting[0].index <= c.applied.Index {
 		r := c.waiting[0]

@@ -77,8 +77,9 @@ func (c *Core) track(token any, propose func() error) error {
 	return nil
 }
 
-// finishProposals answers the proposals whose outcome is known. An entry never changes its index, so a
-// proposal whose index was taken by an entry of another term definitely had no effect.
+// finishProposals emits an Answer for each proposal whose outcome is now known. If a proposal's log index now
+// holds an entry from another term, the proposal definitely had no effect, because an entry never moves to a
+// different index.
 func (c *Core) finishProposals(rejected []uint64) {
 	c.proposed = slices.DeleteFunc(c.proposed, func(p proposal) bool {
 		switch term, err := c.log.Term(p.index); {

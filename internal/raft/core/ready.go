@@ -81,8 +81,8 @@ func (c *Core) observe(ready *raft.Ready) {
 	}
 }
 
-// store converts the library's append request to a Save. A change of only the commit index does not justify a
-// write, so it is saved with the next Save or at the next tick.
+// store converts the raft library's request to append to the log into a Save effect. If only the commit index
+// has changed, no Save is emitted. The new commit index is then written with the next Save or at the next tick.
 func (c *Core) store(m *raftpb.Message) {
 	before := c.state
 	if m.Term != nil {
@@ -108,8 +108,8 @@ func (c *Core) store(m *raftpb.Message) {
 	c.syncCommit(before.Commit)
 }
 
-// checkSave asserts raft's invariants for a log write: for the transition between the two states, and for the
-// entries being saved.
+// checkSave asserts that a log write satisfies raft's invariants. It checks the change from the previous raft
+// state to the new state, and the entries that are being saved.
 func checkSave(cfg Config, before, now proto.State, entries []proto.Entry) {
 	check := func(holds bool, what string) {
 		if !holds {

@@ -28,7 +28,8 @@ func (c *Core) Asleep() bool { return c.asleep }
 
 func (c *Core) wake() { c.asleep, c.quiet = false, 0 }
 
-// wakeFor wakes the replica, unless m is a message that idle groups also exchange.
+// wakeFor takes the replica out of the idle state when message m arrives. Heartbeat replies and pre-vote
+// requests are exceptions, because they also occur while a group is idle.
 func (c *Core) wakeFor(m *proto.Message) {
 	if m.Kind != proto.MsgHeartbeatReply && m.Kind != proto.MsgPreVote {
 		c.wake()

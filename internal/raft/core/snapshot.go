@@ -90,7 +90,8 @@ func (c *Core) offerSnapshot(m proto.Message, index uint64) {
 	}
 }
 
-// SnapshotSent notifies the core whether the receiver installed the snapshot that was sent for m.
+// SnapshotSent notifies the core that a snapshot transfer has ended, and whether the follower has installed the
+// snapshot. The argument m is the message with which the core requested the transfer.
 func (c *Core) SnapshotSent(m *proto.Message, installed bool) {
 	p := c.peer(m.To)
 	if p == nil || !c.leads() || m.Term != c.state.Term {

@@ -134,8 +134,8 @@ func (c *Core) overtaker() (best uint64) {
 	return best
 }
 
-// abstain marks the replica as unfit for a while, so that it neither wins the next election nor has
-// leadership transferred back to it.
+// abstain temporarily marks the replica as unfit to be the leader. This keeps the replica from winning the next
+// election, and keeps the next leader from transferring leadership back to this replica.
 func (c *Core) abstain(reason string) {
 	now := c.now.Time
 	if now.Before(c.abstainUntil) && c.abstainedIn == c.state.Term {

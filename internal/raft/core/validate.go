@@ -67,8 +67,9 @@ func (s *streak) lasted(d time.Duration, now time.Time) bool {
 // keeps sending entries that the replica cannot decode.
 func (c *Core) follows() bool { return !c.unreadable.lasted(rejectTime, c.now.Time) }
 
-// LogShort reports whether this replica has lost entries that it had acknowledged to the leader, through a
-// power failure between two syncs or the loss of a file. That leader will never resend them.
+// LogShort reports whether this replica has lost log entries after acknowledging them to the leader. This can
+// happen if the power fails between two syncs, or if a file is lost. The same leader will never resend those
+// entries.
 func (c *Core) LogShort() bool { return c.short.last.Sub(c.short.first) >= shortTime }
 
 // validate checks that a message is well formed, and consistent with what this replica has sent and

@@ -101,9 +101,10 @@ func decodeFormat1Change(data []byte) (c Change, err error) {
 
 // DecodeFormat1Snapshot decodes a snapshot record of format 1.
 //
-// The record of an in-memory state machine does not store the index of its last command, so DataIndex is set
-// to Index. Such a record is recognised by its state machine type. A received record has no type, and is
-// recognised by its non-zero file size, which the streamed snapshots of shards did not have.
+// For an in-memory state machine, the record does not store the index of the last command, so DataIndex is set
+// to Index. A locally created record states the type of its state machine, but a record received from another
+// replica does not. A received record is attributed to an in-memory state machine if its file size is not zero,
+// because the snapshots of shards were streamed and had no file size.
 func DecodeFormat1Snapshot(data []byte) (Snapshot, error) {
 	const unknownMachine, memoryMachine = 0, 1
 	var s Snapshot
