@@ -11,10 +11,10 @@ import (
 // catchUpPoll is the interval at which a newly started meta server polls the leader for its applied index.
 const catchUpPoll = 50 * time.Millisecond
 
-// catchUp reports a newly started server as not ready until it has reached the applied index that the leader
-// reported after the start. Otherwise a rolling restart would stop the next server while this one is too far
-// behind to help commit entries. A server without a leader is not ready anyway, so this adds no delay to a
-// cold start.
+// catchUp keeps a newly started meta server from reporting itself as ready until it has caught up. It asks the
+// leader for its applied index once, and waits until this server has reached that index. Otherwise a rolling
+// restart could stop the next server while this server is too far behind to help commit entries. The wait does
+// not delay a cold start, because a server without a leader is not ready anyway.
 func (s *Server) catchUp(ctx context.Context) {
 	goal := int64(-1)
 	for ctx.Err() == nil {

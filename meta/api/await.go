@@ -9,8 +9,9 @@ import (
 	"github.com/arionkv/arion/meta/reconcile"
 )
 
-// notifyTimeout limits how long a table change waits for the nodes to acknowledge it. The nodes are notified
-// immediately and also sync every second, so a stuck node should not delay the operator any longer.
+// notifyTimeout is the maximum time to wait for the nodes to acknowledge a change to a table. It is short
+// because healthy nodes are notified immediately and also sync every second. A longer timeout would only let a
+// stuck node delay the operator.
 const notifyTimeout = 2 * time.Second
 
 // awaitNodes waits up to notifyTimeout for a table's live nodes to receive a change that was just committed,

@@ -103,10 +103,10 @@ func MillisOf(id string) int64 {
 // maxIDLead is how far the time in a backup's id may be ahead of the clock.
 const maxIDLead = time.Minute
 
-// unusedSecond returns the timestamp for the id of a backup that starts now. Ids have a resolution of one
-// second, and the scheduler and the replica servers identify a backup only by its id. To keep ids unique, the
-// timestamp is made later than two earlier ids: the id of the plan's last backup, and the id of the most
-// recently cancelled backup, whose plan has been deleted.
+// unusedSecond returns the timestamp to use in the id of a backup that starts now. Ids must be unique, because
+// the scheduler and the replica servers identify a backup only by its id, but they have a resolution of only one
+// second. If necessary, the timestamp is therefore advanced past the ids of two earlier backups: the plan's last
+// backup (lastID), and the most recently cancelled backup, whose plan no longer exists.
 func (s *Service) unusedSecond(lastID string) time.Time {
 	now := s.Now()
 	next := time.UnixMilli(max(MillisOf(lastID), s.cancelledMS.Load())).Add(time.Second)
@@ -267,7 +267,7 @@ func (s *Service) Attempts(ctx context.Context, p plan.Plan) (all []Attempt, err
 	return all, nil
 }
 
-// MadeBy reports whether the backup id belongs to the plan called name.
+// MadeBy reports whether the backup with the given id was made by the plan with the given name.
 func MadeBy(id, name string) bool {
 	return id == plan.Plan{Name: name}.ID(time.UnixMilli(MillisOf(id)))
 }

@@ -129,7 +129,8 @@ func (s *Service) ControlLoad(ctx context.Context, state *catalog.State, name st
 	}
 }
 
-// controlled returns l after applying order, or an error if the order is not allowed in l's current state.
+// controlled applies an operator's command (pause, resume or cancel) to bulk load l, and returns the updated
+// load. It returns an error if the command is not allowed in the load's current state.
 func controlled(l setting.BulkLoad, order LoadOrder) (setting.BulkLoad, error) {
 	switch {
 	case !l.Running():

@@ -21,7 +21,8 @@ import (
 // changeCall is the call name in the audit records that the leader writes for table changes.
 const changeCall = "table change"
 
-// commitTableCommand is commitInTurn for a command that does not depend on the state.
+// commitTableCommand checks, commits and audits command c by calling commitInTurn. Use it for a command that can
+// be built without reading the current catalog.
 func (s *Service) commitTableCommand(ctx context.Context, c catalog.Command) (catalog.Result, error) {
 	return s.commitInTurn(ctx, func(*catalog.State) (catalog.Command, error) { return c, nil })
 }
@@ -60,10 +61,12 @@ func (s *Service) commitInTurn(ctx context.Context, decide decision) (r catalog.
 	return r, err
 }
 
-// settle ensures that this server's state includes the outcome of the previous commitInTurn. A command with an
-// unknown outcome may still be applied later, but never after a subsequent log entry, so settle commits a no-op.
-// If the outcome of the no-op is also unknown, settle returns the no-op's error, because the caller may be
-// retrying the original command, whose outcome is still unknown.
+// settle ensures that this server's catalog reflects the outcome of the previous call to commitInTurn. If that
+// call ended with an unknown outcome, its command may still be applied. A command cannot be applied after a
+// later log entry, so settle removes the uncertainty by committing a no-op.
+//
+// If the outcome of the no-op is also unknown, settle returns that error unchanged. The caller may be retrying
+// the original command, and must be informed that the outcome is still unknown.
 func (s *Service) settle(ctx context.Context) error {
 	if !s.Group.IsLeader() {
 		return ErrNotLeader

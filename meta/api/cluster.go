@@ -28,8 +28,8 @@ func (s *Service) SetClusterSetting(ctx context.Context, name, value string) err
 	return s.apply(ctx, c)
 }
 
-// BalancePlan returns the moves that the balancer would make at the meta level lively. The plan is not
-// stored; the reconciler computes its own, a few moves at a time.
+// BalancePlan returns the moves that the balancer would make if the meta level were "lively". The plan is not
+// stored or executed; the reconciler computes its own plan, a few moves at a time.
 func (s *Service) BalancePlan(state *catalog.State) (replicas, leaders []placement.Move) {
 	return reconcile.Balance(state, s.Tracker)
 }

@@ -75,9 +75,10 @@ func (s *Service) make(ctx context.Context, c *catalog.CreateTable) (id int32, e
 	return r.TableID, err
 }
 
-// skippedTableIDs returns the offset above which this cluster's table ids start. Oneboxes behind forwarded ports
-// all advertise the same addresses, so a client may reach the wrong onebox. If each onebox uses different ids,
-// the wrong onebox has no table with the requested id and rejects the call.
+// skippedTableIDs returns the number of table ids that this cluster skips before it assigns its first id. All
+// oneboxes that are reached through forwarded ports advertise the same addresses, so a client may connect to the
+// wrong onebox. If each onebox uses a different range of ids, the wrong onebox does not know the requested table
+// id and rejects the call.
 func (s *Service) skippedTableIDs() int32 {
 	if !s.DistinctTableIDs {
 		return 0
@@ -155,9 +156,10 @@ func (s *Service) shardsFor(state *catalog.State, c *catalog.CreateTable) int {
 // replica, which is wasted if the table stays small.
 const maxFirstShards = 64
 
-// candidates returns the nodes that can take new replicas, with their current load. The first replica of each
-// shard is the preferred leader and is counted as the leader, so that tables without elected leaders count
-// too. A node that is waiting for its old disk is excluded.
+// candidates returns the nodes that can take new replicas, with their current replica and leader counts. A
+// shard's first replica is its preferred leader, and is counted as the leader even if no election has taken
+// place yet. A node is excluded if it was restarted with an empty directory and is waiting for its old disk to
+// return.
 func (s *Service) candidates(state *catalog.State) []placement.Node {
 	held, leads := roomOfDropped(state), map[int64]int{}
 	for _, t := range state.Tables() {

@@ -14,13 +14,15 @@ import (
 // existing records.
 const triggerAge = 300
 
-// noteDefaultTTL adds the setting CompactOnceTTL to cmd where needed. As in Pegasus, requesting a one-off
-// manual compaction of a table with a default TTL also applies that TTL to records that have none. Any other
-// change of the default TTL cancels this request, so that setting a default again later does not revive it.
+// noteDefaultTTL extends a settings update so that it also sets or clears CompactOnceTTL, where needed. That
+// setting requests that the table's default TTL be applied to existing records without a TTL. As in Pegasus, the
+// request is made when an operator starts a one-off manual compaction of a table that has a default TTL. Any
+// other change of the default TTL cancels the request, so that the request does not take effect again if a
+// default TTL is set later.
 //
-// The request is a separate setting because a trigger time may be left over from a release without this
-// behaviour, and its operator did not intend old records to expire. Setting the same trigger time again does
-// not count as a new request.
+// The compaction's trigger time cannot serve as the request. The trigger time may have been set under a release
+// without this behaviour, by an operator who did not want old records to expire. Setting the same trigger time
+// again does not count as a new request.
 func noteDefaultTTL(state *catalog.State, t *catalog.Table, cmd *catalog.UpdateEnvs, nowUnixSec int64) {
 	ordered := t.Envs[setting.CompactOnceTTL] != ""
 	if cmd.Were != nil && len(cmd.Were) != len(cmd.Keys) {

@@ -58,9 +58,9 @@ func (s *Service) AddDuplication(ctx context.Context, state *catalog.State, t *c
 	return d, true, s.SetDuplications(ctx, state, t, append(all, d))
 }
 
-// checkFiltersKept rejects a new list of duplications in which a filtered duplication has lost its name.
-// Programs of earlier releases write the list back without names and filters, which would send records that
-// the filter is meant to exclude.
+// checkFiltersKept returns an error if a new list of duplications omits the name of an existing duplication that
+// has a filter. Tools of earlier releases drop all names and filters when they rewrite the list. Without its
+// filter, the duplication would send records that are meant to be excluded.
 func checkFiltersKept(t *catalog.Table, text string) error {
 	before, _ := Duplications(t)                // an unreadable list may be replaced
 	after, _ := setting.ParseDuplications(text) // the caller validates it

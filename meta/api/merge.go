@@ -27,12 +27,13 @@ const (
 	mergeTries = 5
 )
 
-// MergeCatalog restores lost catalog entries from the replica servers at addrs, which were offline when the
-// catalog was rebuilt. If addrs is empty, it uses the servers that are being refused because the catalog lacks
-// their data. The call is a dry run unless the "really" argument is true.
+// MergeCatalog restores catalog entries that were lost because some replica servers were offline when the
+// catalog was rebuilt. It reads the entries from the replica servers at the given addresses. If no address is
+// given, it reads from every server that the meta servers currently reject for holding data that is unknown to
+// the catalog. The call is a dry run unless the "really" argument is true.
 //
-// It returns one line per change; the result is empty only if there is no server to merge from. Reading the
-// servers' logs can take up to mergeTimeout, so ctx should not be a request's context.
+// The result has one line per change, and is empty only if there is no server to read from. Reading the servers'
+// logs can take as long as mergeTimeout, so do not pass the context of a request.
 func (s *Service) MergeCatalog(ctx context.Context, state *catalog.State, addrs []string, really bool) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, mergeTimeout)
 	defer cancel()
@@ -84,9 +85,9 @@ func (s *Service) serversToMerge() []string {
 	return out
 }
 
-// mergeOnce merges the given replica servers' holdings into the current catalog. It commits the result only if
-// the "really" argument is true. The error is fault.CatalogChanged if another command was committed in the
-// meantime.
+// mergeOnce makes one attempt to merge the replica servers' reports of their stored data into the current
+// catalog. It commits the result only if the "really" argument is true. The error is fault.CatalogChanged if
+// another command was committed in the meantime.
 func (s *Service) mergeOnce(ctx context.Context, from []*arion.HoldingsResponse, really bool) (report []string, err error) {
 	state, err := s.State(ctx)
 	if err != nil {

@@ -58,8 +58,8 @@ type MetaServer struct {
 	Role string
 }
 
-// MetaGroup lists the meta servers. Removed servers stay in the list, because operators wait for that state
-// to appear.
+// MetaGroup lists the meta servers. The list includes removed servers, because an operator who removes a server
+// waits until the list shows it as removed.
 func (s *Service) MetaGroup(ctx context.Context, state *catalog.State) (all []MetaServer) {
 	leader, _ := s.Group.Leader()
 	idle := s.metaProblems(ctx, state)

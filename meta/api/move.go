@@ -50,8 +50,8 @@ func (s *Service) changeMembers(ctx context.Context, state *catalog.State, t *ca
 	return s.apply(ctx, &catalog.RetireReplica{TableID: t.ID, Shard: index, ReplicaID: m.From.ID})
 }
 
-// successor returns the first follower that is settled and has caught up, or the zero Replica if there is
-// none.
+// successor chooses a follower to take over as the shard's leader. It returns the first voting follower that
+// has caught up and is not leaving the shard, or the zero Replica if there is none.
 func successor(v track.View) catalog.Replica {
 	for _, r := range v.Replicas {
 		if r.Settled() && r.CaughtUp && r.ID != v.Leader.ID {
@@ -61,9 +61,9 @@ func successor(v track.View) catalog.Replica {
 	return catalog.Replica{}
 }
 
-// transfer asks the node of the shard's leader to transfer leadership to the given replica. The catalog is
-// not involved, so this works at any meta level. At the level lively, the balancer may undo the transfer
-// after its pause.
+// transfer asks the node that leads the shard to transfer leadership to the given replica. The catalog is not
+// changed, so this works at any meta level. If the meta level is "lively", the balancer may later move the
+// leadership back, once its pause after a manual move has ended.
 func (s *Service) transfer(ctx context.Context, state *catalog.State, t *catalog.Table, index int32, to catalog.Replica) error {
 	leader := s.Tracker.Shard(t, index).Leader
 	from := state.Node(leader.NodeID)

@@ -11,7 +11,8 @@ import (
 // table could be dropped or renamed and another table could take its name. The id is therefore checked again
 // inside commitInTurn.
 
-// CheckID returns an error unless t, which may be nil, is the table with that id. The id 0 matches anything.
+// CheckID returns an error if table t is nil or does not have the given id. If the id is 0, the check is
+// skipped.
 func CheckID(t *catalog.Table, id int32) error {
 	if id != 0 && (t == nil || !t.KnownAs(id)) {
 		return fault.Errorf(fault.NoTable, "table %d no longer has this name", id)

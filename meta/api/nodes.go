@@ -86,8 +86,9 @@ func (s *Service) SetNodeState(ctx context.Context, n *catalog.Node, to catalog.
 	return s.apply(ctx, &catalog.SetNodeState{NodeID: n.ID, State: to})
 }
 
-// Stuck returns the number of items that should move off a node but have no possible target. For a relieved
-// node (one drained only of its leaders) these are leaders; for any other node they are replicas.
+// Stuck returns the number of replicas that should be moved off a node but cannot be placed on any other node.
+// If the node is being drained only of its leaders (catalog.NodeRelieved), Stuck counts leaders instead of
+// replicas.
 func Stuck(n reconcile.NodeStatus) int {
 	if n.State == catalog.NodeRelieved {
 		return n.StuckLeaders
@@ -121,8 +122,9 @@ func (s *Service) Predecessor(state *catalog.State, n *catalog.Node) *catalog.No
 	return reconcile.Predecessor(state, n, s.Knobs.With(state), s.Now().Unix())
 }
 
-// Unmounted returns the message for a server that started with an empty directory, although the previous node at
-// its address (old) holds replicas. The usual cause is an unmounted disk.
+// Unmounted returns the message to show for a server that has started with an empty directory at the address of
+// an earlier node that still has replicas assigned. The "old" argument is that earlier node. The usual cause is
+// an unmounted disk.
 func (s *Service) Unmounted(addr string, old *catalog.Node) string {
 	return fmt.Sprintf("it started with an empty directory, but the previous node at this address, %016x, holds "+
 		"replicas: is its disk mounted? If the disk is lost, run `node replace %s` to rebuild the replicas here now; "+
@@ -130,9 +132,9 @@ func (s *Service) Unmounted(addr string, old *catalog.Node) string {
 		s.Knobs.With(s.Group.State()).RepairDelay)
 }
 
-// ReplaceNode gives up on the disk of the node that previously had n's address, so that n stops waiting for that
-// disk to return. It backdates the start of the previous node's absence to 1970, so that any repair delay has
-// expired, and returns the previous node.
+// ReplaceNode declares a missing disk to be lost. Node n has started with an empty directory at the address of
+// an earlier node, and is waiting for the earlier node's disk to return. To end the wait, ReplaceNode records
+// the earlier node as absent since 1970, so that any repair delay has expired. It returns the earlier node.
 func (s *Service) ReplaceNode(ctx context.Context, state *catalog.State, n *catalog.Node) (*catalog.Node, error) {
 	old := s.Predecessor(state, n)
 	if old == nil {

@@ -67,8 +67,9 @@ func (s *Service) RecoverShards(ctx context.Context, state *catalog.State, match
 	return all, nil
 }
 
-// answering returns the nodes that the tracker considers dead but that respond to a direct call or are
-// reachable from other nodes. Their replicas must not be removed.
+// answering finds the nodes that are still running although the tracker considers them dead. A node counts as
+// running if it responds to a direct call or other nodes can reach it. The result is true for the id of each
+// such node. The replicas on these nodes must not be removed.
 func (s *Service) answering(ctx context.Context, state *catalog.State) map[int64]bool {
 	dead := slices.DeleteFunc(s.Servers(state), func(n Server) bool { return n.Alive })
 	out, cutOff := map[int64]bool{}, s.Tracker.Network(state).CutOff
@@ -138,10 +139,12 @@ func (s *Service) reform(ctx context.Context, state *catalog.State, t *catalog.T
 	return "is being rebuilt from " + from, nil
 }
 
-// survivor chooses the most up-to-date replica from which to rebuild a shard. Replicas in directories that were
-// restored from an old copy are candidates too, but do not count towards a majority. The copies result describes
-// those replicas for the operator. A damaged replica that is still running is the last resort. An error explains
-// why the shard must not be rebuilt now.
+// survivor chooses the most up-to-date replica from which to rebuild a shard. It returns an error if the shard
+// must not be rebuilt now.
+//
+// An outdated replica, whose directory was restored from an old copy, may be chosen but does not count towards a
+// majority. The second result describes each outdated replica for the operator. A replica that is damaged but
+// still running is chosen only as a last resort.
 func (s *Service) survivor(state *catalog.State, v track.View, answering map[int64]bool) (best track.Replica, copies []string, err error) {
 	there, voters := 0, 0
 	for _, r := range v.Replicas {

@@ -233,9 +233,10 @@ func (s *Service) restoreModules(ctx context.Context, r *Restore) error {
 	return nil
 }
 
-// RestoreUsers reports which users and roles of a backup are missing from this cluster, and which have names
-// that are already taken. If the add argument is true, it creates the missing users and roles. Existing users
-// and roles are never changed, so a right that was revoked from them is not granted again.
+// RestoreUsers compares the users and roles in a backup with this cluster's users and roles. It reports which of
+// them are missing from the cluster, and which names already exist. If the "add" argument is true, it also
+// creates the missing users and roles. Existing users and roles are never changed, so a permission that was
+// revoked after the backup stays revoked.
 func (s *Service) RestoreUsers(ctx context.Context, state *catalog.State, url, id string, add bool) (plan.Users, error) {
 	m, _, err := s.manifest(ctx, url, id)
 	if err != nil {

@@ -66,9 +66,10 @@ func plannedReplicas(state *catalog.State) map[int64]int {
 	return held
 }
 
-// roomOfDropped returns how much of each node's shard limit is used by dropped tables. Their shards stay
-// open, so that repairs and drains keep them intact for a recall. They count half, because they serve no
-// requests and an idle shard needs less than half the resources.
+// roomOfDropped returns, for each node, how much of its shard limit is used by dropped tables. The shards of a
+// dropped table stay open, so that repairs and drains preserve their data in case the table is recalled. Each
+// replica of such a shard counts as half a replica, because it serves no requests and so needs less than half of
+// the usual resources.
 func roomOfDropped(state *catalog.State) map[int64]int {
 	room := map[int64]int{}
 	for _, t := range state.Tables() {

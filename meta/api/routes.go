@@ -37,8 +37,8 @@ func (s *Service) AwaitRoutes(ctx context.Context, state *catalog.State, name st
 	return t, nil
 }
 
-// Demanded returns the ids of the tables for which clients have recently requested routes. It includes a table
-// only if one of the given replicas belongs to it and is not open yet.
+// Demanded returns the ids of the tables that clients are waiting for. A table is included if a client has
+// recently requested its routes, and the given reports show one of its replicas as not yet open.
 func (s *Service) Demanded(replicas []*arion.ReplicaReport, now time.Time) []int32 {
 	return s.demand.among(replicas, now)
 }

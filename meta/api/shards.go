@@ -81,8 +81,8 @@ func FindShard(state *catalog.State, name string) (*catalog.Table, int32, error)
 	return nil, 0, fault.Errorf(fault.NotFound, "%q is not a shard: specify TABLE.SHARD as shown by shard.list", name)
 }
 
-// SplitShard records a request to split a shard at the given slot, and returns the chosen slot. Slot 0 selects
-// the middle of the shard. The reconciler performs the split later.
+// SplitShard records a request to split a shard at the given slot, and returns the slot at which the shard will
+// be split. Passing slot 0 selects the middle of the shard's range. The reconciler performs the split later.
 func (s *Service) SplitShard(ctx context.Context, t *catalog.Table, index int32, at uint16) (uint16, error) {
 	r, err := s.commitTableCommand(ctx, &catalog.SplitShard{TableID: t.ID, Shard: index, At: int32(at)})
 	return uint16(r.Value), err

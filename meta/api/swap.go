@@ -113,7 +113,7 @@ func swapCommand(state *catalog.State, names [2]string, token string) (*catalog.
 	return c, swappable(b, a)
 }
 
-// swappable returns an error if the other table cannot take over the name of t.
+// swappable returns an error if table t cannot give its name to the other table in a swap.
 func swappable(t, other *catalog.Table) error {
 	const again = "remove the duplication with `dup rm`, swap the tables, and then duplicate into an empty table"
 	for _, s := range setting.All {
@@ -136,9 +136,9 @@ func swappable(t, other *catalog.Table) error {
 	return nil
 }
 
-// unconfirmed returns the addresses of the nodes that may still be serving one of the tables with an outdated
-// version. A node that appears dead may only be cut off from the meta servers, so it is included until its
-// shards have live leaders.
+// unconfirmed returns the addresses of the nodes that have not confirmed a swap, and so may still be serving one
+// of the two tables as it was before the swap. A node that appears dead may merely be unable to reach the meta
+// servers. Such a node is therefore included until each of its shards has a leader on a live node.
 func (s *Service) unconfirmed(state *catalog.State, tables [2]int32) (addresses []string) {
 	for _, id := range tables {
 		t := state.Table(id)

@@ -76,12 +76,14 @@ func tableByText(state *catalog.State, text string) *catalog.Table {
 	return nil
 }
 
-// DropTable drops a table, which can be recalled for reserveSec seconds or, if that is not positive, for
-// meta.drop_reserve. Unless id is 0, the named table must have this id.
+// DropTable drops a table. The table can be recalled for reserveSec seconds afterwards. If reserveSec is not
+// positive, the setting meta.drop_reserve is used instead. If the id argument is not 0, the named table must
+// have that id.
 //
-// Some clients resend a request to the other meta servers after one second, and the duplicate would fail with
-// "no such table". Concurrent drops of the same name therefore share one result. A request that finds a table
-// with that name after the shared drop was committed is not a duplicate, and is executed separately.
+// Some clients resend a request to the other meta servers after one second, and the duplicate request would fail
+// with "no such table". Concurrent requests to drop the same name therefore share one result. However, if a
+// request arrives after the drop was committed and a table with that name exists again, the request is not a
+// duplicate and is executed separately.
 func (s *Service) DropTable(ctx context.Context, name string, id int32, reserveSec int64, ifExists bool) error {
 	if reserveSec <= 0 {
 		reserveSec = int64(s.Reserve.Seconds())

@@ -12,10 +12,12 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// keepWhole adds the options that keep transactions atomic to the source of a restore, and returns the updated
-// source. It does so only if the release level supports these options and the backup was made by Arion. The name
-// argument identifies the new table. If that table is already being restored, a repeated request must produce
-// the same source, even though the archive has grown in the meantime.
+// keepWhole adds options to a restore's source so that each transaction is restored either completely or not at
+// all. It returns the updated source. The options are added only if the cluster's release level supports them
+// and the backup was made by Arion.
+//
+// The name argument is the name of the new table. If that table is already being restored, keepWhole reuses its
+// options, so that a repeated request yields the same source even though the archive has grown.
 func keepWhole(state *catalog.State, t *backup.Table, reach plan.Reach, from setting.Source, name string) setting.Source {
 	from.Whole = len(t.Shards) > 0 && release.WholeRestores.In(state.Settings.ReleaseLevel)
 	if from.Whole {

@@ -22,8 +22,9 @@ import (
 // of the same cut cannot be taken later, so if one shard fails, the backup of the table starts again. Files
 // that were already uploaded are not sent again.
 
-// needsCut reports whether t must be backed up from a consistent cut. That is the case if the table can have
-// transactions and the release level supports restoring them atomically.
+// needsCut reports whether the shards of table t must be backed up from checkpoints that are consistent with
+// each other. That is necessary if the table can have transactions and the cluster's release level supports
+// restoring transactions atomically.
 func needsCut(state *catalog.State, t *backup.Table) bool {
 	return release.WholeRestores.In(state.Settings.ReleaseLevel) && t.HasTransactions()
 }
@@ -179,8 +180,9 @@ func (c *cut) askLeader(ctx context.Context, number int32, step string, answer *
 	return json.Unmarshal(resp.Manifest, answer)
 }
 
-// failed counts err as a failure of the node being copied, unless the attempt was already cancelled. It
-// returns err with the node's address added.
+// failed records a failure of the node from which the shard is being copied, and returns err with the node's
+// address added. The failure is not counted against the node if ctx is already done. If err is nil, failed
+// returns nil.
 func (p *cutPart) failed(ctx context.Context, err error) error {
 	if err == nil {
 		return nil

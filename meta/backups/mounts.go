@@ -40,8 +40,9 @@ type usedDirs struct {
 	seen   *catalog.State // the last state whose plans were added
 }
 
-// usedDirsIn returns the directories that have held backups, after adding those of the plans in state. Plans
-// can be replaced or cancelled at any time, so every meta server calls this regularly.
+// usedDirsIn returns the directories that are known to have contained backups. It first updates that list from
+// the backup plans in the given catalog state. A plan can be replaced or cancelled at any time, so every meta
+// server calls this method regularly.
 func (k *Scheduler) usedDirsIn(state *catalog.State) []string {
 	u := &k.usedDirs
 	u.mu.Lock()
@@ -97,8 +98,10 @@ func (u *usedDirs) write(home string) error {
 
 var errMarkGone = fmt.Errorf("has held backups before, but its file %q is missing", store.Mark)
 
-// checkUnmarked checks whether a store without a marker file may be used as a new location. It fails if the
-// store is a directory that has held backups before, unless the startOver file exists.
+// checkUnmarked checks whether a store that has no marker file may be used as a new backup location. It returns
+// an error if the store is a directory that has contained backups before, because the directory is then probably
+// not mounted. An operator can override the check by creating the file whose name is given by the constant
+// startOver.
 func (k *Scheduler) checkUnmarked(ctx context.Context, state *catalog.State, at store.Store) error {
 	dir := store.Directory(at)
 	if !slices.Contains(k.usedDirsIn(state), dir) {

@@ -41,9 +41,10 @@ const (
 // watchers maps the URL of each backup location to its watcher. Only Run uses it.
 type watchers map[string]*watcher
 
-// watch starts a goroutine for each new backup location. A location that is no longer in use is still watched
-// until this server loses leadership, because later restores must be able to see in the location's catalog that
-// the use has ended. Failures at such a location are only logged.
+// watch starts a goroutine for each new backup location. The goroutine keeps the catalog file at that location
+// up to date. It continues after the cluster has stopped using the location, until this server loses leadership,
+// because the file must also record for later restores that backups and archiving have stopped. Failures at an
+// unused location are only logged.
 func (k *Scheduler) watch(ctx context.Context, running watchers, inUse *tasks.Set, work *sync.WaitGroup) {
 	defer inUse.Prune()
 	if !k.o.Group.IsLeader() {
@@ -157,8 +158,9 @@ func (w *watcher) record(ctx context.Context, state *catalog.State) (err error) 
 	return backup.WriteCatalog(ctx, w.at, state.Settings.ClusterID, w.stored)
 }
 
-// update refreshes c, the catalog of the backup location at url, and reports whether c has changed. It adds only
-// the tables that are backed up or archived at that location, unless the "everything" argument is true.
+// update refreshes c, the catalog of the backup location at the given URL, and reports whether it changed
+// anything. Normally a table is added to c only if the table is backed up or archived at that location. If the
+// "everything" argument is true, all available tables are added.
 func (k *Scheduler) update(c *plan.Catalog, state *catalog.State, url string, everything bool) bool {
 	same := map[string]bool{"": false}
 	here := func(other string) bool {

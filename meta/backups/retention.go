@@ -80,7 +80,8 @@ func (r *retention) collectGarbage(ctx context.Context, name string, task *tasks
 	})
 }
 
-// follow calls work whenever the result of version changes, and retries it until it succeeds.
+// follow polls the named backup plan until ctx is done. Whenever the "version" callback returns a new value for
+// the plan, follow calls the "work" callback, and retries that call until it succeeds.
 func (r *retention) follow(
 	ctx context.Context, name string, task *tasks.Task, version func(plan.Plan) int64, work func(plan.Plan) error,
 ) {

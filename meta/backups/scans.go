@@ -102,8 +102,8 @@ func (k *Scheduler) ScanArchive(ctx context.Context, at store.Store, url, id str
 	}
 }
 
-// collect reports whether the scan r has finished with a result for untilMS. If so, it marks the result as
-// delivered, so that the next request starts a new scan.
+// collect reports whether scan r has finished and was started with the same time limit, untilMS. If so, collect
+// marks the scan's result as delivered, so that the next request starts a new scan.
 func (s *scans) collect(r *scan, untilMS uint64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

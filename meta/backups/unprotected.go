@@ -130,8 +130,8 @@ var (
 	errUnread    = errors.New("the backup location cannot be read")
 )
 
-// unread wraps err in errUnread if it is a failure to access the store, as opposed to damaged or missing
-// data.
+// unread wraps err in errUnread if err means that the store could not be accessed. An error that indicates
+// damaged or missing data is returned unchanged.
 func unread(err error) error {
 	if err == nil || backup.IsDamage(err) {
 		return err

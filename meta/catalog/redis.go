@@ -6,8 +6,8 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// redisRival returns the live table, other than self, that uses the Redis database number given in envs. It
-// returns nil if there is none.
+// redisRival returns a live table that already uses the Redis database number in the given settings, or nil if
+// there is none. The "self" argument is the id of a table to ignore.
 func (s *State) redisRival(envs map[string]string, self int32) *Table {
 	number := envs[setting.RedisDatabase]
 	if number == "" || !release.RedisDatabases.In(s.Settings.ReleaseLevel) {

@@ -49,8 +49,8 @@ func audited(q *admin.Command) string {
 	return q.Cmd
 }
 
-// auditedOutcome returns the outcome that the audit log records for a command's reply. It recognises a denial
-// by the leader in the reply text.
+// auditedOutcome converts a command's reply to the outcome that the audit log records. If the reply says that
+// the leader denied the command, the result is acl.ErrRefused.
 func auditedOutcome(answer string) error {
 	if _, err := remotecmd.Unwrap(answer); err != nil && fault.Parse(err.Error()).Code == fault.Denied {
 		return acl.ErrRefused
@@ -74,7 +74,7 @@ func tablesOf(q *admin.Command) []string {
 	return []string{""}
 }
 
-// commandRefusal returns an error if who may not run q.
+// commandRefusal returns an error if the given caller is not allowed to run command q.
 func (s *Server) commandRefusal(who *auth.Caller, q *admin.Command) error {
 	if q.Cmd == metacmd.HidesContents.Name && s.Guard.MayAnywhere(who, acl.Read) {
 		return nil // the console also sends this for users with rights on only some tables

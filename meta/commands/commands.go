@@ -135,7 +135,7 @@ func (s *Server) acceptForwarded(req *rpc.Request) {
 	})
 }
 
-// serve returns the function that runs c on this server and stores its result in text.
+// serve returns a function that runs command c on this server and stores the command's reply in *text.
 func (s *Server) serve(c *command, args []string, f form, text *string) func(context.Context, *catalog.State) error {
 	return func(ctx context.Context, state *catalog.State) (err error) {
 		if len(args) < c.Min || len(args) > c.Max {

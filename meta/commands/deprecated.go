@@ -11,8 +11,8 @@ import (
 	"github.com/arionkv/arion/meta/api"
 )
 
-// recoverPartition serves partition.recover, the former name of shard.recover. Its argument names a
-// partition, so it is replaced by the shard that stores that partition.
+// recoverPartition serves partition.recover, the former name of shard.recover. If the command's argument names a
+// partition, recoverPartition recovers the shard that stores that partition.
 func recoverPartition(ctx context.Context, r request) (string, error) {
 	name := r.args[0]
 	if _, err := api.FindTable(r.state, name); name == "all" || err == nil {

@@ -44,10 +44,12 @@ type Call struct {
 	NewReply func() frame.Message
 }
 
-// OnLeader executes c locally if this server is the leader, and forwards c to the leader otherwise. It retries
-// until a leader has replied, ctx is done, or the sender's timeout expires (see WithPatience). The error comes
-// from c.Serve, or is ErrUnanswered, or has the code fault.Unavailable. The lost result is true if an earlier
-// attempt of a repeatable call got no reply, and may therefore have been executed.
+// OnLeader executes call c locally if this server is the leader, and otherwise forwards the call to the leader.
+// It retries until a leader has replied, ctx is done, or the sender's timeout expires (see WithPatience).
+//
+// The returned error is one of the following: the error from c.Serve, ErrUnanswered, or an error with the code
+// fault.Unavailable. The boolean result is true if the call is repeatable and an earlier attempt got no reply.
+// That earlier attempt may have been executed.
 func (d *Dispatcher) OnLeader(ctx context.Context, c Call) (lost bool, err error) {
 	awaited, cancel := withSenderDeadline(ctx)
 	defer cancel()
@@ -128,9 +130,9 @@ func (d *Dispatcher) Here(ctx context.Context, serve func(context.Context, *cata
 	return serve(ctx, state)
 }
 
-// ServeForwarded serves a request that another meta server's OnLeader has forwarded. reply converts the error
-// from serve into the reply. The frame error Busy means that the request was not executed, and makes the
-// sender look up the leader again.
+// ServeForwarded serves a request that another meta server has forwarded with OnLeader. It runs the "serve"
+// callback, and passes the resulting error to the "reply" callback, which builds the reply. If the request
+// cannot be executed here, it fails with code.Busy, which makes the sender look up the leader again.
 func (d *Dispatcher) ServeForwarded(req *rpc.Request, timeout time.Duration, serve func(context.Context, *catalog.State) error, reply func(error) frame.Message) {
 	e := EnvelopeOf(req) // trusted, because only servers may call this RPC
 	origin := Origin{d.callerIn(e), e.Actor}

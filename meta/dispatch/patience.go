@@ -9,13 +9,13 @@ import (
 
 type senderDeadlineKey struct{}
 
-// WithPatience records in ctx how long the sender of a request waits for the reply. OnLeader starts no
-// further attempt after that time, because the sender may already have retried on another server and sent a
-// later request, which a delayed attempt would undo.
+// WithPatience returns a context that records when the sender of a request will stop waiting for the reply.
+// OnLeader starts no further attempt after that time. By then the sender may have retried on another server and
+// sent a newer request, and a late attempt could undo the effect of that newer request.
 //
-// It does not set a deadline, so a request that the leader has started is not interrupted between two of its
-// steps. Only the timeouts of Arion's own client are trusted: Pegasus's Go client sends its timeout modulo
-// 4.3 seconds.
+// WithPatience does not set a deadline on the context, so a request that the leader has started is not
+// interrupted between two steps. It uses the request's timeout only if the sender is Arion's own client, because
+// Pegasus's Go client sends its timeout modulo 4.3 seconds.
 func WithPatience(ctx context.Context, h *frame.Header) context.Context {
 	if !h.Reroutes || h.TimeoutMS <= 0 {
 		return ctx

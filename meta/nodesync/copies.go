@@ -34,8 +34,9 @@ type copies struct {
 	after   map[int64]time.Time // per node, the earliest time for its next copy
 }
 
-// copyDue reports whether node is one of the holders and may be sent a copy now. The holders are
-// chosen again every copyPause, and sooner if there are too few or the number of nodes has changed.
+// copyDue reports whether a copy of the catalog may be sent to the given node now. Only a few chosen nodes keep
+// copies. These nodes are chosen again at intervals of copyPause, or sooner if too few were found or the
+// cluster's node count has changed.
 func (s *Server) copyDue(state *catalog.State, node int64) bool {
 	c, now := &s.copies, s.Now()
 	c.mu.Lock()
@@ -58,10 +59,12 @@ func (c *copies) pause(node int64, n int, now time.Time) {
 	c.after[node] = now.Add(max(copyPause, time.Duration(n)*time.Second/copyRate))
 }
 
-// copyFor adds a snapshot of the catalog to the SYNC reply r if the node is a holder and its copy is out of
-// date. The snapshot is encoded for each reply, so the pause applies even if it turns out to be too large to
-// send. Call copyFor only for a node that judge has accepted: a refused node may hold the last copy of a
-// newer catalog.
+// copyFor adds a snapshot of the catalog to the SYNC reply r if the node was chosen to keep a copy and its copy
+// is out of date. Encoding a snapshot is expensive, so the node's next copy is postponed even if this snapshot
+// turns out to be too large to send.
+//
+// Call copyFor only after Server.judge has accepted the node. A rejected node may have the only remaining copy
+// of a newer catalog, which must not be overwritten.
 func (s *Server) copyFor(state *catalog.State, q *arion.SyncRequest, r *arion.SyncResponse) {
 	if q.CatalogCopy >= int64(state.Edited) || !s.copyDue(state, q.Node.NodeID) {
 		return

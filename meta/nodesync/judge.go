@@ -59,9 +59,12 @@ func (s *Server) judge(state *catalog.State, q *arion.SyncRequest) *nodeRefusal 
 	return nil
 }
 
-// judgePosition converts a node's catalog.Standing into a refusal, or nil if the node is accepted. A node
-// whose position is merely too old to verify does not block the creation of tables, since that is no evidence
-// of a lost catalog.
+// judgePosition checks whether p, the last catalog version that a node has applied, is part of this catalog's
+// history. It returns nil if so, and otherwise the reason for rejecting the node.
+//
+// If the node has seen changes that this catalog lacks, the rejection also blocks the creation of tables. If the
+// node's version is merely too old to verify, tables can still be created, because nothing suggests that the
+// catalog has lost changes.
 func judgePosition(state *catalog.State, node int64, p catalog.Position) *nodeRefusal {
 	switch state.JudgeNode(node, p) {
 	case catalog.Followed:
@@ -88,8 +91,9 @@ func known(state *catalog.State, r *arion.ReplicaReport) bool {
 	return purged
 }
 
-// refuse records a refusal in the tracker, for node.refused and awaitFirstSyncs, and returns the
-// error for the node. The reports that match this catalog are still used for routing.
+// refuse rejects a node's SYNC request and returns the error to send to the node. It records the rejection in
+// the tracker, where the node.refused command and awaitFirstSyncs read it. The node's reports are still used for
+// routing if they describe replicas that this catalog knows.
 func (s *Server) refuse(state *catalog.State, q *arion.SyncRequest, d *nodeRefusal) error {
 	held := q.Replicas
 	q.Replicas = reconcile.Ours(state, held)
@@ -99,10 +103,10 @@ func (s *Server) refuse(state *catalog.State, q *arion.SyncRequest, d *nodeRefus
 	return code.Errorf(code.InconsistentState, "%s", d.text)
 }
 
-// endStaleEra starts a new era of the catalog's history if a node reports a higher catalog version than this
-// leader has, within the same era. That happens when a machine is resumed from a memory snapshot. Without a new
-// era, the catalog would eventually reach the node's version again with different contents, and the node would
-// be accepted.
+// endStaleEra handles a node that reports a higher catalog version than this leader has, within the same era (a
+// period of the catalog's history). That happens when a machine is resumed from a memory snapshot. endStaleEra
+// then starts a new era. Otherwise the catalog would eventually reach the node's version number with different
+// contents, and the node would wrongly be accepted.
 func (s *Server) endStaleEra(ctx context.Context, state *catalog.State, q *arion.SyncRequest) {
 	p, now := q.GetObeyed(), state.Position()
 	if p != nil && p.Era == now.Era && uint64(p.Version) > now.Version {

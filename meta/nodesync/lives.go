@@ -25,12 +25,13 @@ type duplicateNodeError struct{ error }
 
 func (e duplicateNodeError) Unwrap() error { return e.error }
 
-// registered ensures that the catalog records the node's current life, that is, this run of the server. If the
-// node's directory never reached the log position that the node last reported, the directory is an older copy.
-// The node may then stay in the cluster, but its replicas are marked as outdated.
+// registered ensures that the catalog records the current run of the node's server process, which is called a
+// life. It also detects a node whose directory was restored from an older copy: such a directory lacks the log
+// position that the node last reported. The node may stay in the cluster, but its replicas are marked as
+// outdated.
 //
-// registered returns the catalog state that the caller should use from then on. It makes no RPC and no proposal
-// in the usual case, in which the life is already recorded and the node's log has not gone backwards.
+// The caller should use the returned catalog state from then on. Usually the run is already recorded and the
+// node's log has not gone backwards, in which case no RPC or raft proposal is needed.
 func (s *Server) registered(ctx context.Context, state *catalog.State, q *arion.SyncRequest, cert string) (*catalog.State, error) {
 	n, old := s.registration(q), state.Node(q.Node.NodeID)
 	if err := s.bindCert(ctx, state, &n, cert); err != nil {
@@ -68,8 +69,8 @@ func (s *Server) registered(ctx context.Context, state *catalog.State, q *arion.
 	return state, nil
 }
 
-// registration builds the catalog entry for the sender of a SYNC. The certificate is added by bindCert, and
-// the state by the catalog.
+// registration builds the catalog entry for the node that sent a SYNC request. It leaves two fields unset:
+// bindCert fills in the certificate name, and the catalog fills in the node's state.
 func (s *Server) registration(q *arion.SyncRequest) catalog.Node {
 	e := q.Node
 	return catalog.Node{
@@ -95,10 +96,12 @@ func (s *Server) heard(n *catalog.Node) identity.Position {
 	return n.Position
 }
 
-// soleLife checks for a second process with the same node id by calling the node's registered address. If a
-// different process responds there, that process keeps the id and the sender of q gets a duplicateNodeError.
-// Otherwise soleLife returns the sender's log position. It takes the position from the reply to its own call
-// where possible, so that a delayed SYNC is not mistaken for a rollback.
+// soleLife checks that only one process is using a node id, by calling the address that is registered for the
+// node. If the process at that address is not the sender of request q, that process keeps the id, and soleLife
+// returns a duplicateNodeError.
+//
+// Otherwise soleLife returns the sender's log position. If the sender responded to the call, the position in
+// that response is taken into account, so that a delayed SYNC request is not mistaken for a rollback of the log.
 func (s *Server) soleLife(ctx context.Context, old *catalog.Node, q *arion.SyncRequest) (end uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, identityProbeTimeout)
 	defer cancel()

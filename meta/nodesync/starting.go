@@ -8,13 +8,12 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// catchingUp returns the reason why a newly started node should not report itself as ready yet, or "" if it
-// is ready.
+// catchingUp returns the reason why a newly started node should not report itself as ready yet, or "" if the
+// node is ready.
 //
-// The node waits only for things that will happen without other servers being started. Shards without a
-// leader are ignored, since otherwise no node could become ready first during a cold start. Replicas that are
-// being added or have failed are ignored too: the shard does not rely on a new replica yet, and will replace
-// a failed one.
+// Readiness must not depend on other servers being started, or no node could be the first to become ready in a
+// cold start. Shards without a leader are therefore ignored. A replica that is still being added is ignored too,
+// because its shard does not rely on it yet. So is a failed replica, which will be replaced.
 func (s *Server) catchingUp(state *catalog.State, nodeID int64) string {
 	tables := state.TablesOn(nodeID)
 	if len(tables) > 0 && !s.Tracker.Informed(state.Nodes()) {

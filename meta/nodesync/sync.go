@@ -107,8 +107,9 @@ func syncRefusal(c code.Code) *arion.SyncResponse {
 		Replicas: []*arion.ReplicaAssignment{}, Nodes: []*arion.NodeEndpoint{}}
 }
 
-// syncFailure turns an error into a SYNC reply, which never carries assignments. A follower names
-// the leader. Expelled is set only for a second process with a running node's id.
+// syncFailure converts an error to a SYNC reply without any assignments. If this server is a follower, the reply
+// contains the leader's address. The reply's Expelled field is set only if the sender is using the node id of
+// another running process.
 func (s *Server) syncFailure(err error) *arion.SyncResponse {
 	r := syncRefusal(code.Timeout)
 	if errors.Is(err, api.ErrNotLeader) {

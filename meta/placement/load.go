@@ -50,8 +50,9 @@ func (b *balancer) setThresholds() {
 // load is moved off it.
 func (b *balancer) bears(n *member, load float64) bool { return load == 0 || n.with(load) <= b.low }
 
-// relieve calls pass for each overloaded node, busiest first, until pass finds a move. It reports whether a
-// move was found.
+// relieve looks for a move that takes load off an overloaded node. It calls the given function for each
+// overloaded node, busiest first, until the function returns true to indicate that it has planned a move. The
+// result is true if a move was planned.
 func (b *balancer) relieve(pass func(from *member) bool) bool {
 	for _, from := range b.sortBy((*member).utilisation) {
 		if from.utilisation() <= b.high {
@@ -98,9 +99,11 @@ func (b *balancer) passLeader(from *member) bool {
 	return best.shard != nil
 }
 
-// passReplica plans the replica move that reduces the node's load the most, provided that the node is short
-// of CPU. If a leader's own replica has to stay in its zone, a follower is moved to the idle node instead,
-// and leadership is transferred to that follower.
+// passReplica plans the replica move that reduces the given node's load the most, and reports whether it found
+// one. It does nothing unless the node is short of CPU.
+//
+// A leader's replica may have to stay in its zone. In that case, the plan moves one of the shard's followers to
+// a less busy node, and then transfers leadership to that follower.
 func (b *balancer) passReplica(from *member) bool {
 	if !from.Strained {
 		return false

@@ -15,8 +15,9 @@ const (
 // in reports whether the node is in one of the zones. An empty list matches every node.
 func (n *Node) in(zones []string) bool { return len(zones) == 0 || slices.Contains(zones, n.Zone) }
 
-// Rank rates the node as a host for a leader that prefers leaderZones; lower is better, and 0 is best.
-// Leadership goes to the replica whose node has the lowest rank, regardless of load.
+// Rank rates how suitable the node is for leading a shard whose preferred zones are leaderZones. A lower rank is
+// better, and 0 is the best. A shard should be led by the replica on the node with the lowest rank, regardless
+// of load.
 func (n *Node) Rank(leaderZones []string, inService bool) (rank int) {
 	if !inService {
 		return rankOutOfService
@@ -32,8 +33,9 @@ func (n *Node) Rank(leaderZones []string, inService bool) (rank int) {
 
 func (n *member) rank(q *Shard) int { return n.Rank(q.LeaderZones, n.mayLead) }
 
-// Evacuation plans up to limit leader transfers to nodes of a lower rank, and no other moves. It takes the
-// leader counts from each node's Leaders field, so p only has to contain the affected shards.
+// Evacuation plans leader transfers to nodes that have a better (lower) Rank than the current leader's node. It
+// plans no other moves, and at most the given number of transfers. Leader counts are read from each node's
+// Leaders field, so the Picture only has to contain the affected shards.
 func Evacuation(p Picture, limit int) []Move {
 	b := newBalancer(p)
 	for _, n := range p.Nodes {

@@ -24,9 +24,9 @@ func (n *Node) weigh(bytes int64) float64 {
 // size.
 func (n *Node) fill() float64 { return float64(n.Replicas) + n.weigh(n.Bytes) }
 
-// evens reports whether, after moving a replica of the given size, the target node would still be clearly
-// emptier than the source node was before. Otherwise the two nodes would only swap roles, and balancing would
-// never end.
+// evens reports whether moving a replica of the given size would improve the balance between two nodes. After
+// the move, the target node must be clearly less full than the source node was before the move. Without this
+// condition, the balancer could move replicas back and forth forever.
 func evens(from, to *member, bytes int64) bool {
 	added := 1 + to.weigh(bytes)
 	return to.fill()+added+max(added/2, sizeNoise*from.weigh(from.Bytes)) <= from.fill()

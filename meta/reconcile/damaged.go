@@ -23,8 +23,9 @@ import (
 // StillNeeded. B is replaced before replica a is added only if no node can be expected to host replica a. In
 // that case, waiting would leave L as the only healthy copy.
 
-// repairDamaged plans the next repair step for a shard that has too few healthy replicas to simply remove
-// victim, the replica that needs replacing.
+// repairDamaged plans the next step in replacing a bad replica, which is passed as the "victim" argument. It
+// handles the case in which that replica cannot simply be removed, because the shard has too few healthy
+// replicas.
 func (p *Plan) repairDamaged(cluster *clusterState, q *shardView, victim track.Replica, in Input) {
 	if q.allDamaged() || !slices.ContainsFunc(q.Replicas, func(r track.Replica) bool { return r.Error != "" }) {
 		return
@@ -86,8 +87,9 @@ func (cluster *clusterState) hasSpareNode(q *shardView) bool {
 	return false
 }
 
-// canRetire reports whether the healthy replicas keep a quorum without r. Even a damaged follower holds a
-// second copy of the log, so the removal of the last follower is left to repairDamaged.
+// canRetire reports whether replica r can be removed while the healthy replicas keep a quorum. It returns false
+// if r is the last follower, is damaged, and belongs to a table with more than two replicas. Even a damaged
+// follower stores a second copy of the log, so repairDamaged decides when to remove it.
 func (q *shardView) canRetire(r track.Replica) bool {
 	needed := r.Error != "" && q.isLastFollower(r) && q.table.ReplicaCount > 2
 	return !needed && q.Group().CanRemove(r.ID)
@@ -97,8 +99,9 @@ func (q *shardView) isLastFollower(r track.Replica) bool {
 	return q.Member(r.ID) != nil && len(q.Group().Voters) == 2
 }
 
-// canRemoveBesideDamaged reports whether r has failed or is lost, the leader is healthy, and the shard could
-// keep committing without r if the votes of damaged followers are counted.
+// canRemoveBesideDamaged reports whether replica r can be removed from a shard that also has damaged followers.
+// Three conditions must be met: r has failed or is lost, the leader is healthy, and the remaining replicas can
+// still commit writes. Damaged followers that still vote count towards the quorum.
 func (q *shardView) canRemoveBesideDamaged(r track.Replica) bool {
 	leader := q.replica(q.Leader.ID)
 	broken := r.State == arion.ReplicaState_FAILED || r.State == arion.ReplicaState_LOST

@@ -8,16 +8,17 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// StillNeeded reports whether a node must keep the data of a removed replica that it has closed. That data
-// may be the last readable copy of some records, until the shard has all its replicas again and none of them
-// reports an error.
+// StillNeeded reports whether a node must keep the data of a replica that has been closed and removed from its
+// shard. The data may be the last readable copy of some records. It is therefore kept until the shard has its
+// full number of replicas again and none of them reports an error.
 //
-// A node without room for a second copy may be the only possible host for the replacement. Such a node keeps
-// the data only while the shard has no leader or a damaged leader.
+// There is an exception for a node that has no room for both the old data and a new replica, because that node
+// may be the only possible host for the replacement. Such a node keeps the data only while the shard has no
+// leader or its leader is damaged.
 //
-// A recovery may have created a new raft group from a damaged survivor. The other replicas of the former
-// group are therefore kept until the survivor has been copied, and as long as any replica reports an error.
-// See also AwaitsCheck.
+// A recovery creates a new raft group from one surviving replica, which may be damaged. The other replicas of
+// the former group are therefore kept until the surviving replica has been copied and no replica reports an
+// error. See also AwaitsCheck.
 func StillNeeded(s *catalog.State, v View, nodeID int64, r *arion.ReplicaReport) bool {
 	p := s.Shard(r.TableID, r.Shard)
 	if r.State != arion.ReplicaState_KEPT || p == nil {

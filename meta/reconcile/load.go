@@ -30,9 +30,9 @@ const (
 	idleBelow = 0.4
 )
 
-// weigh sets the load of q from its measured rates. The rates are unreliable just after a split or a leader
-// change, so q then keeps its previous load, which is taken from the given earlier views. Each half of a split
-// shard gets half of the previous load.
+// weigh estimates the load of shard q from its measured request rates. The rates are unreliable just after a
+// split or a leader change. In those cases weigh reuses the shard's previous load, which it finds in the
+// "before" argument. After a split, each of the two shards gets half of the previous load.
 func (q *shardView) weigh(before []shardView, nowUnixSec int64) {
 	reads, writes := q.Work.Reads.Seconds(), q.Work.Writes.Seconds()
 	shared := q.Work.FollowerReads.Seconds() / float64(max(1, len(q.Replicas)-1))
@@ -90,9 +90,10 @@ type strain struct {
 	promised map[int64]time.Time // when each idle node was reserved for half of a split shard
 }
 
-// overworked is called at each review and returns the shards to split now. Each has been a bottleneck for
-// busyFor, and has an idle node reserved to which one half can move. A split costs writes and cannot be
-// undone, so no shard is split without such a node.
+// overworked returns the shards that should be split now because of their load. It is called at intervals of
+// reviewEvery. A shard qualifies if it has been its node's bottleneck for the duration busyFor, and an idle node
+// could be reserved to take one half of the shard. The idle node is required because a split causes extra writes
+// and cannot be undone.
 func (s *strain) overworked(cluster *clusterState, now time.Time) map[shardID]bool {
 	before, split := s.lasted, map[shardID]bool{}
 	s.lasted = map[shardID]time.Duration{}

@@ -95,7 +95,8 @@ func (p *pace) pauseUntil(t time.Time) {
 
 func (p *pace) paused(now time.Time) bool { return now.Before(p.until) }
 
-// review reports whether a review is due, and if so records it as done.
+// review reports whether the interval reviewEvery has elapsed since it last returned true. If so, it starts the
+// next interval.
 func (p *pace) review(now time.Time) bool {
 	if now.Sub(p.reviewed) < reviewEvery {
 		return false

@@ -33,8 +33,8 @@ const (
 	completeVerdictTTL = 24 * time.Hour
 )
 
-// source identifies the leader of a shard in one term. That leader's data is verified before the data of another
-// replica is removed.
+// source identifies a shard leader whose data must be verified before the data of another replica of the shard
+// may be deleted. It refers to the leader in one specific raft term.
 type source struct {
 	shardID
 	term    int64
@@ -63,8 +63,8 @@ func (e extent) limit() time.Duration {
 	return 5 * time.Minute
 }
 
-// sourceVerified reports whether the shard's leader has passed verification. If there is no result yet, it
-// adds the verification to the plan.
+// sourceVerified reports whether the leader of shard q has shown that its data is readable. If that check has no
+// result yet, sourceVerified adds the check to the plan and returns false.
 func (p *Plan) sourceVerified(cluster *clusterState, q *shardView, failed int64, in Input, e extent) bool {
 	leader := source{shardID{q.table.ID, q.index}, q.Term, cluster.state.AddressOf(q.Leader.NodeID), e, failed}
 	readable, asked := in.Verified[leader]

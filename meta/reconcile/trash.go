@@ -101,8 +101,8 @@ func (l *Loop) askTrash(ctx context.Context, address string, args ...string) str
 	return peer.Command(ctx, l.o.Caller, address, ops.TrashCommand, args...)
 }
 
-// successorsVerified makes the successors of a trashed replica read all their data, and reports whether they all
-// succeeded.
+// successorsVerified checks that r, a replica in a node's trash, is no longer needed. It makes the current
+// replicas that store r's records read all their data, and reports whether every read succeeded.
 func (l *Loop) successorsVerified(ctx context.Context, r ops.TrashedReplica) bool {
 	before := l.successors(r)
 	if before == nil || !l.proofs.begin(r.Name, l.o.Now()) {

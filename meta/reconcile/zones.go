@@ -115,8 +115,9 @@ func Indispensable(s *catalog.State) map[string]int {
 	return shards
 }
 
-// destinations returns the nodes of the replicas that the given predicate accepts. It excludes replicas that
-// are leaving, or that are being replaced by another accepted replica.
+// destinations returns the nodes on which a shard's replicas will be once the moves in progress have finished.
+// Only replicas for which the given predicate returns true are considered. Among those, it skips each replica
+// that is leaving or is being replaced by another of them.
 func destinations(p *catalog.Shard, counts func(catalog.Replica) bool) []int64 {
 	nodes := make([]int64, 0, len(p.Replicas))
 	for _, r := range p.Replicas {

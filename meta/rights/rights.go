@@ -77,9 +77,9 @@ func (c *Change) demand(want acl.Rights, table, why string) error {
 	return nil
 }
 
-// checkControl authorises a change of a setting that protects a table's records. It compares the values that
-// apply to the same records before and after the change. A swap therefore weakens the protection if it moves the
-// records to a table name that lacks the setting.
+// checkControl authorises a change to a setting that protects a table's records. It compares the protection of
+// the records before and after the change, even if the table's name changes. For example, a table swap weakens
+// the protection if the records end up under a table name that does not have the setting.
 func (c *Change) checkControl(s *setting.Setting) error {
 	if !c.ProtectControls || !s.Weakened(c.FormerSettings(), c.After.Envs) {
 		return nil
@@ -91,9 +91,9 @@ func (c *Change) checkControl(s *setting.Setting) error {
 	return c.demand(acl.Control, cluster, why)
 }
 
-// checkExport authorises a change of an archive or duplication setting. It compares the values that apply to the
-// same table name before and after the change. An archive stays with the table name in a swap, so a swap neither
-// starts nor stops an archive.
+// checkExport authorises a change to an archive or duplication setting. It compares the setting's value for the
+// same table name before and after the change. When two tables are swapped, each archive remains attached to the
+// table name, so a swap does not count as starting or stopping an archive.
 func (c *Change) checkExport(s *setting.Setting) error {
 	before := c.FormerSettings()
 	if namesake := c.State.TableNamed(c.After.Name); namesake != nil && s.OnSwap() == setting.WithName {
@@ -113,7 +113,8 @@ func (c *Change) checkExport(s *setting.Setting) error {
 	return nil
 }
 
-// The rights required to start sending records out of the cluster, and to stop or endanger such an export.
+// The rights required for exports, which are archives and duplications that send records out of the cluster.
+// Starting an export requires toExport. Stopping an export, or putting it at risk, requires toEndExport.
 const (
 	toExport    = acl.Read | acl.Control
 	toEndExport = acl.Control

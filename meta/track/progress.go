@@ -84,9 +84,9 @@ func (p *progress) add(m mark) {
 	p.marks = append(p.marks, m)
 }
 
-// due returns the index that a follower must have reached by now to count as caught up. The receiver p is the
-// history of the follower's leader, and the opened argument is the time at which the follower was opened. If the
-// history is shorter than ops.MaxLag, the result is the first known index.
+// due returns the log index that a follower must have reached by now to count as caught up. It must be called on
+// the history of the shard's leader. The "opened" argument is the time at which the follower's replica was
+// opened. If the history covers less time than ops.MaxLag, due returns the earliest index in the history.
 func (p *progress) due(now, opened time.Time) (index int64) {
 	for i, m := range p.marks {
 		if i == 0 || now.Sub(m.at) >= ops.MaxLag || m.after.Before(opened) {
@@ -108,8 +108,9 @@ func (p *progress) rate(now time.Time) float64 {
 	return float64(last.index-first.index) / max(last.at.Sub(first.at), time.Second).Seconds()
 }
 
-// recheckLocked marks as stale the tables in which a follower may have fallen behind even though no report
-// has changed.
+// recheckLocked marks recently written tables as stale, so that their state is evaluated again. This is needed
+// because a follower can come to count as lagging merely through the passage of time, without any change in the
+// reports.
 func (t *Tracker) recheckLocked() {
 	now := t.now()
 	if now.Sub(t.rechecked) < recheckEvery {
@@ -162,8 +163,9 @@ func (n *node) progressOf(key replicaKey) progress {
 	return progress{}
 }
 
-// Group returns the voters of the shard, for checking whether the shard can spare one of them. It uses raft's
-// membership if known, since the catalog records a change only afterwards.
+// Group returns the shard's voters, so that the caller can check whether the shard would keep its quorum without
+// one of them. It uses the membership that raft reports, if available, because the catalog records a membership
+// change only after raft has made it.
 func (v *View) Group() ops.Group {
 	var g ops.Group
 	for _, m := range v.Members {

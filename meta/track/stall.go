@@ -11,8 +11,9 @@ import (
 // leader ever reports a long stall, although the shard completes no write. The stalls of successive leaders
 // are therefore combined, for as long as the shard's applied index does not advance.
 
-// stallMemory is how long a stall that one replica has reported still counts as part of the shard's stall. It is
-// long enough for every voter to take a turn as the leader.
+// stallMemory is how long a replica's report that it cannot commit is remembered when computing how long the
+// shard has been stalled. Leadership may change during a stall, so the period is long enough for every voter to
+// have been the leader once.
 const stallMemory = 4 * ops.MaxLag
 
 // stall is the period during which a replica has reported being unable to commit at one applied index.
