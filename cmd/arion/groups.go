@@ -16,8 +16,8 @@ const (
 	pegasusGroup = "Pegasus shell commands (their aliases, such as ls and create, also work)"
 )
 
-// ownGroups maps a help heading to the commands that are listed under it on the command line, but not in the
-// shell's help.
+// ownGroups maps a help heading to additional commands. The command-line help lists these commands under that
+// heading, whereas the interactive shell's help does not.
 var ownGroups = map[string][]string{
 	startGroup:   {"onebox", "shell"},
 	pegasusGroup: {"balance", "propose", "ddd_diagnose", "detect_hotkey", "flush_log", "server_info", "server_stat"},

@@ -32,8 +32,8 @@ arion help TOPIC lists commands, and arion help COMMAND explains one:
 	)
 }
 
-// ownPage returns the help page for the topic given in words. found is false for topics that the shell
-// handles.
+// ownPage returns the help page for a topic, which is given as a list of words. The found result is false if the
+// topic must be passed on to the shell's help.
 func ownPage(root *cobra.Command, words []string) (page string, found bool) {
 	switch strings.ToLower(strings.Join(words, " ")) {
 	case "":

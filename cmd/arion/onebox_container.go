@@ -16,10 +16,12 @@ import (
 	"github.com/arionkv/arion/cmd/arion/onebox"
 )
 
-// oneboxFallbacks lists the environment variables and --container defaults for onebox flags that are not given
-// on the command line. The variables exist because CI systems can often pass variables, but not arguments, to a
-// service container. The container image does not set the variables, because that would also open a onebox to
-// the network when it is started with a custom command.
+// oneboxFallbacks lists where a onebox flag gets its value if the command line omits the flag: from an
+// environment variable, or from a default that applies with --container.
+//
+// The variables exist because CI systems can often pass variables, but not arguments, to a service container.
+// The container image itself does not set the variables. If it did, a onebox that is started in the image with a
+// custom command would also be exposed to the network.
 var oneboxFallbacks = []struct{ flag, variable, inContainer string }{
 	{"dir", "", "/data"},
 	{"listen", "ARION_ONEBOX_LISTEN", "0.0.0.0"},

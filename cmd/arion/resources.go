@@ -25,8 +25,8 @@ const (
 // including this one. scripts/cluster.sh sets it.
 const neighboursEnv = "ARION_SERVERS_PER_MACHINE"
 
-// resources returns the processors and memory available to this process. ofMachine is the percentage of the
-// machine's memory to use if there is no cgroup limit.
+// resources returns the processors and memory available to this process. If the process has no cgroup memory
+// limit, the ofMachine argument specifies what percentage of the machine's memory may be used.
 func resources(ofMachine config.Size) (config.Resources, error) {
 	servers := 1
 	if text := os.Getenv(neighboursEnv); text != "" {

@@ -18,8 +18,8 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// verifyDatabase checks the parts of a database that iterating over its records does not read: the remaining
-// blocks and the shard's metadata.
+// verifyDatabase verifies all blocks of a database, and loads the shard's metadata. A scan of the records is not
+// enough, because it reads only some of the blocks and none of the metadata.
 func verifyDatabase(dir string, made key.Slots) error {
 	db, err := rocks.OpenReadOnly(dir)
 	if err != nil {

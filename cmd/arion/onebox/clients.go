@@ -106,8 +106,8 @@ func (o *Options) guide(tables []admin.Table) string {
 // maxListedNames limits the number of names listed, so that each kind of client fits on one line.
 const maxListedNames = 4
 
-// named formats a noun and a list of names, such as "tables a, b". If the list is empty, the result suggests the
-// given shell command, which creates such an object.
+// named formats a noun and a list of names, such as "tables a, b". If the list is empty, the result says so and
+// suggests a shell command that creates the first item. The caller supplies that command.
 func named(noun string, names []string, command string) string {
 	switch {
 	case len(names) == 0:

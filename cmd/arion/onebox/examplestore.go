@@ -16,9 +16,10 @@ import (
 // a script.
 var exampleStore = Table{Name: "user-profile", PrimaryKey: "firstname"}
 
-// givesWay reports whether an existing table should be replaced by the table that a create request asks for.
-// Only an empty, unmodified exampleStore is replaced, and only if nothing else prevents the request from
-// succeeding.
+// givesWay reports whether an existing table should be replaced by the new table that a client asks to create.
+// Only the built-in example table (exampleStore) can be replaced, and only while it is empty and has its
+// original settings. The example table is kept if it already satisfies a create-if-not-exists request, or if the
+// request would fail anyway because it asks for too many replicas.
 func (b *box) givesWay(ctx context.Context, existing *catalog.Table, wanted api.TableSpec) bool {
 	if existing.Name != exampleStore.Name || !maps.Equal(existing.Envs, exampleStore.envs(b.options.Replicas)) {
 		return false

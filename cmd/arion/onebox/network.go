@@ -49,7 +49,7 @@ func (o *Options) advertisedMetas() (list []string) {
 	return list
 }
 
-// on returns the server's client address with its host replaced by host.
+// on returns an address that consists of the given host and the port on which server n accepts clients.
 func (n node) on(host string) string {
 	_, port, _ := net.SplitHostPort(n.addr) // cannot fail: addr comes from JoinHostPort
 	return net.JoinHostPort(host, port)

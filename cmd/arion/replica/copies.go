@@ -18,8 +18,8 @@ var corruptKeptCopy = prometheus.NewDesc("arion_replica_kept_copy_corrupt",
 	"1 for each closed, kept replica in which this server has found corrupt data since it started.",
 	[]string{"directory"}, nil)
 
-// copyCollector exports one time series for each replica directory that may contain records which are missing
-// from the shard.
+// copyCollector exports metrics about leftover replica directories. Such a directory may contain records that
+// the shard's current replicas lack. There is one time series per directory.
 type copyCollector struct {
 	desc *prometheus.Desc
 	dirs func() []string

@@ -12,9 +12,9 @@ import (
 	"github.com/arionkv/arion/replica/storage"
 )
 
-// registerGauges registers node-wide metrics, which alerts and the doctor command use. They are computed on
-// each scrape. Lag metrics report the worst shard, because that shard limits how far a restore or a
-// switchover can go.
+// registerGauges registers the node-wide metrics that alerts and the doctor command use. The metrics are
+// computed on each scrape. Each lag metric reports the shard that lags the most, because a restore or a
+// switchover is limited by that shard.
 func (s *Server) registerGauges(reg prometheus.Registerer) error {
 	gauge := func(name, help string, value func() float64) error {
 		return reg.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "arion_replica_" + name, Help: help}, value))

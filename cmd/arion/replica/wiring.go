@@ -24,9 +24,9 @@ import (
 	"github.com/arionkv/arion/replica/storage"
 )
 
-// The size of the apply.Known cache is replica.block_cache divided by knownShare. This memory is in addition
-// to the block cache, and is allocated only once a table has a change feed. With a 256 MB block cache, it
-// holds a million keys.
+// knownShare determines the size of the apply.Known cache, which is the setting replica.block_cache divided by
+// this number. The apply.Known cache uses memory in addition to the block cache, and is not allocated until a
+// table has a change feed. With a 256 MB block cache, it has room for a million keys.
 const knownShare = 16
 
 // openTimeout limits how long opening a replica waits for the shard's previous replica on this node to close.

@@ -14,10 +14,10 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
-// hookFile is a marker in the node's directory that exists while the stop hook may have left the node
-// drained. That happens if the meta servers stop before the hook has resumed the node, or if the hook is
-// killed. The catalog does not record who drained a node, so this file is the only way to distinguish the
-// hook's drain from an operator's.
+// hookFile is the name of a marker file in the node's directory. The stop hook drains the node, and normally
+// cancels the drain afterwards. The node stays drained if the meta servers stop first, or if the hook is killed.
+// The file exists whenever the hook's drain may still be in effect. The catalog does not record who drained a
+// node, so the file is the only way to distinguish the hook's drain from an operator's drain.
 const hookFile = "drained-by-hook"
 
 const resumeRetry = time.Second
