@@ -42,7 +42,8 @@ type Disk struct {
 // refusingMetric is 1 while a node rejects writes to some or all of its replicas for lack of disk space.
 const refusingMetric = "arion_replica_disk_full"
 
-// closed reports whether the replica r, on the same node, was closed because this disk failed.
+// closed reports whether replica r was closed because this disk failed. The replica must be on the same node as
+// the disk.
 func (disk *Disk) closed(r *arion.ReplicaReport) bool {
 	return disk.State == DiskFailed && strings.Contains(r.Error, "disk "+disk.Tag+" has failed")
 }

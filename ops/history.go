@@ -102,7 +102,8 @@ type Columns struct {
 	Count       int
 }
 
-// ColumnsOf divides the given number of minutes before now into columns, in the same way as NewHeat.
+// ColumnsOf returns the time axis for a chart that ends at the current time and covers the given number of
+// minutes. It chooses the same columns as NewHeat.
 func ColumnsOf(now, minutes int64) Columns {
 	h := NewHeat("", now, minutes, 1)
 	return Columns{First: h.First, Step: h.Step, Count: len(h.Reads[0])}
@@ -144,10 +145,12 @@ type Point struct {
 	Missing []string `json:"missing"`
 }
 
-// Points aggregates a condensed history over all nodes. Columns for which no node has a sample are omitted. The
-// keys of the expected map are the nodes that should have a sample in each column, and the values indicate
-// whether the nodes are alive. A live node is not reported as missing from the last column, because the node may
-// not have recorded a sample for that column yet.
+// Points sums the samples of all nodes into one Point per chart column. The history must come from Condensed. A
+// column is omitted if no node has a sample for it.
+//
+// The "expected" argument lists the nodes that should have a sample in each column, and maps each node to
+// whether it is alive. A live node is not reported as missing from the last column, because it may not have
+// recorded that sample yet.
 func (h History) Points(c Columns, expected map[string]bool) []Point {
 	points := []Point{}
 	nodes := slices.Concat(slices.Collect(maps.Keys(h)), slices.Collect(maps.Keys(expected)))

@@ -15,8 +15,8 @@ import (
 // replica.
 const UseCopyCommand = "replica.use-copy"
 
-// keptCopies reports the retained data of removed replicas whose shards have no healthy replica from which to
-// copy a replacement.
+// keptCopies reports each shard that has no healthy replica to repair from, but for which a node has kept the
+// data of a removed replica.
 func (d *doctor) keptCopies() {
 	noneWorks := d.withoutWorkingReplica()
 	for _, n := range d.now.Nodes {

@@ -107,9 +107,10 @@ func (d *doctor) consequences(n *Node) string {
 	return text + repair
 }
 
-// repairOf returns a sentence, with a leading full stop, that explains what the repair of a table is waiting
-// for. It returns "" if no reason is known. When it has to choose among the meta servers' per-shard reasons, it
-// picks the first reason that contains the given substring.
+// repairOf returns a sentence that explains what the repair of table t is waiting for, or "" if no reason is
+// known. The result starts with ". ", so that it can be appended to another sentence. If the meta servers give
+// reasons for individual shards, repairOf uses the first reason that contains the "about" argument as a
+// substring.
 func (d *doctor) repairOf(t *Table, about string) string {
 	switch alive := len(d.now.Nodes) - d.now.deadNodes(); {
 	case d.now.NoRepair != "":

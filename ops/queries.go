@@ -142,7 +142,7 @@ func (q *QueryCost) isWasteful() bool {
 		q.Examined >= max(wastefulPerCall*q.Calls, wastefulPerResult*q.Returned)
 }
 
-// indexIsGone reports whether a kind of query has used an index that the table no longer has.
+// indexIsGone reports whether the queries of kind q used an index that has since been removed from the table.
 func (d *doctor) indexIsGone(q QueryKind) bool {
 	return q.Index != "" && d.now.IndexUses != nil && !slices.ContainsFunc(d.now.IndexUses, func(use IndexUse) bool {
 		return use.TableID == q.TableID && use.Index == q.Index

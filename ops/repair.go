@@ -104,8 +104,9 @@ func hasOneHealthyReplica(reports []placedReport) bool {
 	return sound == 1 && broken > 0
 }
 
-// missingRoom returns how many more free bytes a node needs to take a replica of the shard with these
-// reports. If the node has a broken replica of the shard, the replacement must fit alongside it.
+// missingRoom returns the number of additional free bytes that node n needs in order to take a replica of a
+// shard. The reports argument describes the shard's replicas. If the node already has a broken replica of the
+// shard, there must be room for both the broken replica and its replacement.
 func missingRoom(n *Node, reports []placedReport) int64 {
 	if !n.Alive || n.Capacity == 0 {
 		return 0

@@ -92,7 +92,8 @@ func (g Group) Needs() (needs []Need) {
 	return needs
 }
 
-// Blocking returns the first entry of needs that may be resolved by waiting, or nil if there is none.
+// Blocking returns the first Need in the list that is temporary, so that waiting may resolve it. It returns nil
+// if there is none.
 func Blocking(needs []Need) *Need {
 	if at := slices.IndexFunc(needs, func(n Need) bool { return !n.Always }); at >= 0 {
 		return &needs[at]
@@ -128,10 +129,12 @@ func reportsOf(table int32, nodes []*Node) map[int32][]placedReport {
 	return shards
 }
 
-// GroupsOf derives the Group of each shard of a table from two rounds of reports, which may be identical. A
-// replica has caught up if it now has everything that its leader had applied in the earlier round. GroupsOf
-// is used where no meta leader tracks the replicas: for the meta servers themselves, which report as table 0,
-// and with meta servers that do not support node.needed.
+// GroupsOf builds a Group for each shard of table t from two successive sets of node reports. The same set may
+// be passed twice. A replica counts as caught up if, in the later set, it has applied everything that its leader
+// had applied in the earlier set.
+//
+// GroupsOf is used when no meta leader can provide this information. That is the case for the meta servers' own
+// group, which is reported as table 0, and when the meta servers do not support the node.needed command.
 func GroupsOf(t Table, before, now []*Node) (groups []Group) {
 	earlier, present := reportsOf(t.ID, before), reportsOf(t.ID, now)
 	for _, shard := range slices.Sorted(maps.Keys(present)) {
@@ -155,9 +158,10 @@ func leaderOf(reports []placedReport) (leader *arion.ReplicaReport) {
 	return leader
 }
 
-// votersOf builds the list of voters by comparing the replicas' reports with that of their leader, which may
-// be nil. Voters that have not responded get negative ids. If the leader does not list the members, the group
-// is assumed to have the wanted size.
+// votersOf lists the voters of a raft group, and determines which of them have caught up by comparing each
+// replica's report with the leader's report. The leader's report may be nil. A voter that has not responded gets
+// a negative id. If the leader does not list the group's members, the "wanted" argument is used as the number of
+// voters.
 func votersOf(wanted int, leader *arion.ReplicaReport, reports []placedReport) (voters []Voter) {
 	if leader != nil && len(leader.Members) > 0 {
 		voting := slices.DeleteFunc(slices.Clone(leader.Members), func(m *arion.ReplicaMember) bool { return !m.Voting })

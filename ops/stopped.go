@@ -7,8 +7,8 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 )
 
-// Reopens is the suffix of the reason given for a shard that has no leader because replicas have failed on
-// running nodes.
+// Reopens is the text that ends the meta servers' explanation of why a shard has no leader, when the cause is
+// that replicas have failed while their nodes are still running.
 const Reopens = "a replica that has stopped at an I/O error opens again by itself when its files can be read"
 
 // withFailures returns the reason why a shard has no leader, with the errors of its failed replicas appended.

@@ -6,8 +6,9 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-// tableIDs reports the tables whose ids are too large for some Pegasus clients. Most containers of release
-// 1.0.0 started with such ids. Table ids only increase, so the records have to be moved to a new cluster.
+// tableIDs reports the tables whose ids are too large for some Pegasus clients. In release 1.0.0, most clusters
+// that ran in a container assigned such ids from the start. Table ids only increase, so the only remedy is to
+// move the records to a new cluster.
 func (d *doctor) tableIDs() {
 	for _, t := range d.now.Tables {
 		id, limit := max(t.ID, t.RouteID), frame.MaxTableID(int32(t.Partitions))

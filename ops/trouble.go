@@ -25,8 +25,9 @@ const (
 // CodeOf returns why a shard has no leader.
 func (c *Cluster) CodeOf(s Stuck) TroubleCode { return c.troubleCode(s.Table, s.Shard, s.Reason) }
 
-// troubleCode returns the code that the meta servers have sent for a shard. They send none before release 1.2, or for
-// the shards that they omit from a long list. The code is then derived from the text.
+// troubleCode returns the TroubleCode that the meta servers have sent for a shard. If they have sent no code, it
+// is derived from the given description of the problem. Codes are missing if the meta servers are older than
+// release 1.2, or if they have omitted the shard from a long list.
 func (c *Cluster) troubleCode(table, shard int32, text string) TroubleCode {
 	switch code := c.TroubleCodes[fmt.Sprintf("%d.%d", table, shard)]; {
 	case code != "":

@@ -36,8 +36,8 @@ type NodeCondition struct {
 // LastingStrain is how long a node must have been short of CPU before this is reported.
 const LastingStrain = time.Minute
 
-// Suffixes of the reason given for a shard that has no known leader but needs no recovery. Clients match
-// them, so they must not change.
+// Texts that end the meta servers' explanation of why a shard has no known leader, in the cases in which the
+// shard needs no recovery. Clients match these texts, so they must not change.
 const (
 	MayServe = "a majority of its nodes runs, so it may be serving beyond a cut link"
 	Electing = "that is a majority, an election is under way"
