@@ -64,8 +64,8 @@ func (v *visitor) userName(ctx context.Context) string {
 	return cmp.Or(v.proof.User, "unknown")
 }
 
-// auditCommand logs a command if it changes something, reads records, or was denied. The arguments may
-// contain secrets, so only the setting names among them are logged.
+// auditCommand writes a command to the audit log if the command changes something, reads records, or was denied.
+// A command's arguments may contain secrets, so an argument is logged only if it is the name of a setting.
 func (v *visitor) auditCommand(r *http.Request, words []string, a *runAnswer) {
 	verb := command.Name(words)
 	if !changing[verb] && !onRecords[verb] && a.Exit != cli.ExitRefused {

@@ -51,8 +51,8 @@ func (v *visitor) dialMember(ctx context.Context, network, address string) (net.
 	return nil, errors.Join(errNotMember, err)
 }
 
-// memberAt returns the entry of members that refers to the same server as address, or "" if there is none.
-// Both may use host names or IP addresses.
+// memberAt searches a list of member addresses for the server at the given address. It returns the matching
+// entry, or "" if there is none. Any of the addresses may contain a host name or an IP address.
 func memberAt(ctx context.Context, members []string, address string) string {
 	if slices.Contains(members, address) {
 		return address

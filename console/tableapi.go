@@ -60,9 +60,9 @@ type tableCall struct {
 	settings     []string // the settings that the request changes, for the audit log
 }
 
-// errRemoteChange rejects remote changes through the HTTP API in a cluster without logins, as the console
-// does for browsers. This protects a cluster whose replica servers are reachable by callers that cannot reach
-// its meta servers.
+// errRemoteChange is returned when another machine tries to change a table or an index through the HTTP API, and
+// the cluster does not require logins. The console applies the same rule to browsers. Without the rule, a caller
+// that can reach only the replica servers could make changes that otherwise require access to the meta servers.
 var errRemoteChange = errors.New("this cluster has no logins, so tables and indexes can be changed over HTTP only " +
 	"from the server's own machine, and not through a proxy: use the shell, or secure the cluster and log in")
 
