@@ -17,7 +17,8 @@ import (
 // start gets a full allowance of its own, so its atomicity does not depend on the other requests in the entry.
 const sharedAllowance = 8
 
-// rowBytes returns the cost, in bytes, of writing or deleting all rows of the ordered record with key k.
+// rowBytes returns the cost, in bytes, of writing or deleting all rows that belong to one record of an ordered
+// table. The k argument is the record's key.
 func rowBytes(st *kv.Stamps, k []byte) int {
 	rows := 1 + len(st.Indexes)
 	if st.Session != kv.NoSession {
@@ -30,7 +31,8 @@ func rowBytes(st *kv.Stamps, k []byte) int {
 	return total
 }
 
-// hasEnoughRequests reports whether further requests to an ordered table must go into a later log entry.
+// hasEnoughRequests reports whether the current log entry has used so much of its byte allowance that further
+// requests to an ordered table must go into a later log entry; see sharedAllowance.
 func (o *op) hasEnoughRequests() bool {
 	return o.has(release.Allowances) && o.spent > o.allowance/sharedAllowance
 }

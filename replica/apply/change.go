@@ -83,9 +83,11 @@ func (o *op) change(c *change) {
 	o.putRow(c.key, c.value, c.header)
 }
 
-// remember adjusts a local change so that it wins over older writes from other clusters, even if the change
-// leaves no live record. For example, a delete becomes a tombstone. remember returns false if c deletes a record
-// that does not exist. Such a delete is not sent to other clusters.
+// remember adjusts a change that was made in this cluster, so that the change wins over older writes from other
+// clusters even if it leaves no live record. For example, a delete becomes a tombstone.
+//
+// The method returns false if c deletes a record that does not exist. Such a delete is not sent to other
+// clusters.
 func (o *op) remember(c *change) bool {
 	if !c.removes {
 		if c.header.Expire > 0 && c.header.Exact.LastMS() == 0 {
@@ -126,8 +128,8 @@ func (o *op) addToFeed(c *change) {
 	}
 }
 
-// store writes a record with the semantics of kv.Put. It decodes the key only if the record may inherit its
-// hash key's expiry.
+// store writes a record with the semantics of kv.Put. The first argument is the record's stored key. To save
+// work, store decodes that key only if the record may inherit the expiry of its hash key.
 func (o *op) store(stored, value []byte, expire uint32) error {
 	now := o.moment()
 	if now.MayInherit(expire) {
@@ -139,8 +141,8 @@ func (o *op) store(stored, value []byte, expire uint32) error {
 	return nil
 }
 
-// put writes a record as a local change. No default TTL is applied to expire, so 0 means that the record
-// never expires.
+// put writes a record as a change that originates in this cluster. The table's default TTL is not applied, so if
+// the expire argument is 0, the record never expires.
 func (o *op) put(key, value []byte, expire uint32) {
 	o.change(&change{key: key, value: value, header: o.header(expire)})
 }

@@ -54,7 +54,8 @@ func (c *cursor) close() {
 	}
 }
 
-// bulkPages pools pages, so that each step of an index build does not have to grow a new one.
+// bulkPages is a pool of reusable engine.Page buffers. Without the pool, each step of an index build would have
+// to allocate and grow a new buffer.
 var bulkPages = sync.Pool{New: func() any { return new(engine.Page) }}
 
 // next advances to the next row. It returns false at the end of the range or after an error.

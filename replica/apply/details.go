@@ -34,9 +34,11 @@ func (o *op) hasEnoughOldValues(w kv.Write) bool {
 	return o.old.entry > entryOldBytes && !ordered
 }
 
-// addToFeedInDetail adds a change to the feed of a table that reports old values or expiries. If the record being
-// replaced has expired and its expiry has not been reported yet, the expiry is reported first. The exception
-// is a record that a transaction renewed before it expired, but whose lock is only now being rolled forward.
+// addToFeedInDetail adds a change to the change feed of a table that reports old values or expiries.
+//
+// If the change replaces an expired record whose expiry has not been reported yet, the method reports the expiry
+// first. There is one exception: no expiry is reported if a transaction renewed the record in time, and the
+// transaction's write is only now being applied.
 func (o *op) addToFeedInDetail(c *change) {
 	if c.cause == unseen && (!c.removes || !o.state.Slots.Owns(c.key)) {
 		o.addToFeed(c)
@@ -72,9 +74,14 @@ func (o *op) addToFeedInDetail(c *change) {
 	}
 }
 
-// foundAlive reports whether c is known to have replaced a live record, even if that record has expired by
-// the shard's current time. This happens in two cases: a deferred rule affects only records that were live
-// when it was created, and a write from another cluster may itself have advanced the clock past the expiry.
+// foundAlive reports whether the change c is known to have replaced a live record, even if that record has
+// expired by the shard's current time. There are two such cases.
+//
+// In the first case, c comes from a deferred rule. A rule affects only records that were live when the rule was
+// created.
+//
+// In the second case, c is a write from another cluster that found an existing record. The write itself may have
+// advanced the shard's clock past the record's expiry.
 func (o *op) foundAlive(c *change) bool {
 	return c.cause == owed || c.cause == duplicated && c.existed && c.origin.Table != o.Number
 }

@@ -22,8 +22,9 @@ const maxBuildBytes = 4 << 20
 // megabyte from all sorted runs combined.
 const buildReadAhead = 64 << 10
 
-// buildFields adds the rows in s to the index x, skipping rows that some replicas may already have compacted
-// away. If it reaches a limit before the end of s, it sets x.Next to the first unindexed row.
+// buildFields adds the rows in the key span s to the index x. It skips rows that a compaction may already have
+// dropped on some replicas. If the method reaches a size limit before the end of the span, it sets x.Next to the
+// key of the first row that it has not indexed.
 func (o *op) buildFields(x *kv.IndexState, s kv.Span) error {
 	multivalued := expr.Multivalued(x.Fields.Paths) != 0
 	parser := rowParser{index: x.Fields}

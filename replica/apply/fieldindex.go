@@ -58,8 +58,8 @@ func (s entrySet) has(entry []byte) bool {
 	return found
 }
 
-// fanOut returns the cost of all index entries except the first. The size of the row does not account for
-// this cost.
+// fanOut returns the cost of a row's index entries, not counting the first entry. Callers add this cost to the
+// size of the row, which does not account for the additional entries.
 func (s entrySet) fanOut() (work int) {
 	for i := 1; i < len(s); i++ {
 		work += overhead + len(s[i])
@@ -84,8 +84,9 @@ func (v rowValue) entries(set entrySet, buf *[]byte, x *fieldindex.Index, stored
 	return fieldEntries(set, buf, x, stored, v.value)
 }
 
-// indexedValue returns a row's value and expiry. It treats the row as missing if some replicas may already
-// have compacted it away along with its index entries. The value is valid until the next call of peek.
+// indexedValue returns the value and expiry of the row with the given stored key. The row is treated as missing
+// if a compaction on some replica may already have dropped the row and its index entries. The value is valid
+// until the next call of op.peek.
 func (o *op) indexedValue(stored []byte) (_ rowValue, expire uint32) {
 	rec, ok := o.peek(stored)
 	if !ok || !o.state.Remembers(rec.Header) {

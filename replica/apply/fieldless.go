@@ -37,7 +37,8 @@ func hasSortKey(stored []byte) bool {
 	return err == nil && len(sortKey) > 0
 }
 
-// note marks the row's slot if the row has a sort key. It must be called for every row that is written.
+// note updates the cache for a row that is being written. If the row's key has a sort key, the row's slot is
+// marked as possibly containing such records. The method must be called for every row that is written.
 func (f *fieldSlots) note(stored []byte) {
 	if f.states == nil || !hasSortKey(stored) {
 		return

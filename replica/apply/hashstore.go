@@ -31,8 +31,8 @@ func (o *op) open(hashKey []byte, slot uint16) *hashStore {
 	return &o.hash
 }
 
-// focus is like open, but also directs read-ahead to the hash key. Use it for writes that may read many
-// records.
+// focus makes hashKey the current hash key and returns its store, like op.open. It also lets the read-ahead
+// cache prefetch the rows of that hash key. Use focus for writes that may read many records.
 func (o *op) focus(hashKey []byte) *hashStore {
 	o.ahead.focus(hashKey)
 	return o.open(hashKey, key.SlotOf(key.Hash(hashKey, nil)))

@@ -76,7 +76,8 @@ const (
 // transactsKey is the key of a row that exists if State.Transacts is set.
 var transactsKey = internalKey("transacts")
 
-// LoadTransactions loads the locks and transaction monitors from storage. If it is not called, the first call
+// LoadTransactions loads the shard's transaction locks and monitors from storage. A monitor is the row that
+// records a transaction's outcome. Calling this method is optional: if they have not been loaded, the first call
 // of Apply loads them.
 func (a *Applier) LoadTransactions(storage Storage) error {
 	t := &a.txns
@@ -188,7 +189,8 @@ func (t *transactions) confine(slots key.Slots) {
 	t.news.All, t.effects = true, nil
 }
 
-// noteTransacts sets State.Transacts.
+// noteTransacts records that the shard has been used for transactions. It sets State.Transacts, and stores that
+// flag in the write batch.
 func (o *op) noteTransacts() {
 	if !o.state.Transacts {
 		o.state.Transacts = true

@@ -45,8 +45,9 @@ func (c *indexCost) add(other indexCost) {
 // work combines both costs into one number that is proportional to the time the changes take.
 func (c indexCost) work() int { return c.bytes + c.parsed/parsedPerByte }
 
-// stepWork returns the maximum indexCost.work for a lazy write that changes records individually, and for one
-// step of a background pass or sweep.
+// stepWork returns the budget for index updates, in units of indexCost.work. The budget applies to one step of a
+// background rewrite or sweep. It also applies to a lazy write (a bulk change that may be deferred) when that
+// write changes its records one by one.
 func (l Limits) stepWork() int { return l.Records * workPerRecord }
 
 // countsEntries reports whether the budgets for index work apply to this shard.
@@ -90,7 +91,8 @@ const largeRunBytes = 2 << 20
 // callback may block.
 func (a *Applier) OnLargeRun(wait func()) { a.onLargeRun = wait }
 
-// chargeIndexes adds the index cost of a change to the totals for the current log entry and run.
+// chargeIndexes adds the index cost of a change to two totals: the total of the current log entry, and the total
+// of the current run (the log entries that are applied together).
 func (o *op) chargeIndexes(c indexCost) {
 	o.indexed.add(c)
 	o.growRun(c.bytes)
@@ -119,8 +121,8 @@ func (o *op) growRun(bytes int) {
 	}
 }
 
-// addRemoval adds the index cost of deleting a record to c, unless c already exceeds budget. It reports
-// whether c exceeds budget afterwards.
+// addRemoval computes the index cost of deleting a record, and adds that cost to the running total c. It adds
+// nothing if the total already exceeds the budget. It returns true if the total exceeds the budget afterwards.
 func (o *op) addRemoval(c *indexCost, budget int, stored, value []byte) (beyond bool) {
 	if o.countsFieldEntries() && c.work() <= budget {
 		c.add(o.fieldCost(stored, rowValue{value, true}, rowValue{}))

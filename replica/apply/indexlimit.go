@@ -152,7 +152,8 @@ func (o *op) mutationsFit(hashKey []byte, list []kv.Mutation, listed *listedRang
 	return count.fits()
 }
 
-// effectsFit reports whether the index entries changed by the evaluated parts are within maxWriteIndexBytes.
+// effectsFit reports whether the index entries that a transaction step would change total at most
+// maxWriteIndexBytes. The done argument holds the result of evaluating each of the step's parts.
 func (o *op) effectsFit(parts []kv.Part, done []eval.Evaluated) bool {
 	if !o.countsFieldEntries() {
 		return true
@@ -197,8 +198,10 @@ func (s *hashStore) editFits(ops []byte, env object.Env) (bool, error) {
 	return s.o.effectsFit([]kv.Part{{HashKey: s.hashKey}}, []eval.Evaluated{{Effects: draft.Effects()}}), nil
 }
 
-// binsFit skips counting if the size of a record's bins times the number of indexes is at most uncountedBinBytes.
-// This is safe because an element takes at least one byte and its index entry takes fewer than 128.
+// uncountedBinBytes is the threshold up to which binsFit accepts a record without counting its index entries.
+// The threshold is compared with the size of the record's bins multiplied by the number of indexes. Skipping the
+// count is safe because each indexed element takes at least one byte, and its index entry takes fewer than 128
+// bytes.
 const uncountedBinBytes = maxWriteIndexBytes / 128
 
 // binsFit reports whether the index entries of a record in the bins model are within maxWriteIndexBytes.

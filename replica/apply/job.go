@@ -53,8 +53,8 @@ func (o *op) jobStep(w *kv.Operate, out *kv.Outcome) error {
 	return nil
 }
 
-// jobEnd returns the job's final status in this shard, or 0 if the job is still running. If s is the first
-// step that ends the job, jobEnd stores the status.
+// jobEnd returns the final status of a background job in this shard, or 0 if the job is still running. If the
+// step s ends the job and no final status is stored yet, jobEnd stores the status from s.
 func (o *op) jobEnd(s *kv.JobStep) (uint8, error) {
 	if o.nowSec >= s.Until { // the job's progress rows have expired, so a write could be applied twice
 		return kv.JobFailed, nil

@@ -45,10 +45,12 @@ func decodeTime(b []byte) (uint64, error) {
 // empty sort key.
 func fieldsOf(hashKey []byte) kv.Span { return kv.ObjectSpan(hashKey, []byte{0}) }
 
-// reserveFields keeps the hash key's fields in storage if the transaction that has locked the key will extend
-// their expiry. From release.StampedRules onwards, committing any change of expiry also gives the fields a new
-// write time. The fields are then reserved for every such change, so that a wipe of old records does not remove
-// them first.
+// reserveFields prevents the fields of a locked hash key from being dropped from storage, if the transaction
+// that holds the lock will extend their expiry.
+//
+// From release.StampedRules onwards, it does so for every change of expiry, not only for an extension.
+// Committing such a change gives the fields a new write time, so a wipe (a bulk delete) of old records must not
+// remove the fields before the commit.
 func (o *op) reserveFields(hashKey []byte, effects []txn.Effect) {
 	if len(effects) > 0 && effects[0].Kind == kv.KindExpire && (effects[0].ExtendsMS() != 0 || o.has(release.StampedRules)) {
 		o.state.Deferred = o.state.Deferred.Reserve(fieldsOf(hashKey), effects[0].ExtendsMS())
@@ -73,8 +75,11 @@ func ExpiryRule(e *txn.Effect, hashKey []byte, nowMS uint64) deferred.Rule {
 	return deferred.Rule{Span: fieldsOf(hashKey), KeyMS: e.Exact.KeyMS, SinceMS: sinceMS, HoldMS: sinceMS}
 }
 
-// carryOutExpiry applies an effect of kind kv.KindExpire. If it needs a backdated rule to revive expired
-// fields, it adds a second rule with the current time, which other clusters use to order the changes.
+// carryOutExpiry applies a transaction effect of kind kv.KindExpire, which changes the expiry of a hash key.
+//
+// If the key's fields have expired since the lock was taken, the method first revives them with a backdated
+// deferred rule. It then adds a second rule with the current time, because other clusters use that time to order
+// the changes.
 func (o *op) carryOutExpiry(e *txn.Effect, hashKey []byte) error {
 	r := ExpiryRule(e, hashKey, o.stampMS)
 	o.inherited = inheritedExpiry{}

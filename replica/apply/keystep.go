@@ -132,8 +132,8 @@ func (o *op) commit(s *kv.KeyStep, out *kv.Outcome) error {
 	return o.carryOutAll(s, parts)
 }
 
-// carryOutAll writes the parts of a commit step, with the same result as locking them and rolling them
-// forward.
+// carryOutAll applies the writes in the commit step of a transaction directly. The result is the same as if the
+// step's hash keys had first been locked, and the locks had then been rolled forward.
 func (o *op) carryOutAll(s *kv.KeyStep, parts []eval.Evaluated) error {
 	mark := feed.Txn{ID: s.ID, Step: feed.Committed, Deadline: max(s.Deadline, o.nowSec), Records: uint32(len(s.Locked))}
 	for i := 0; i < len(s.Parts) && o.follow; i++ {
@@ -262,8 +262,9 @@ func (o *op) readLock(hashKey []byte) (l txn.Lock, effects []txn.Effect, h recor
 	return l, effects, rec.Header, err
 }
 
-// wipeProvisional applies a wipe rule to the pending writes of all locks, like dropProvisional. A transaction
-// that already holds its lock is ordered before the wipe.
+// wipeProvisional applies a wipe (a bulk delete) to the pending writes that are stored in transaction locks.
+// Each pending put that matches the wipe becomes a delete. A transaction that already holds its lock is
+// therefore ordered before the wipe. See also dropProvisional.
 func (o *op) wipeProvisional(rule *kv.WipeRule) error {
 	for _, hashKey := range slices.Sorted(maps.Keys(o.txns.Locks)) {
 		l, effects, h, err := o.readLock([]byte(hashKey))
@@ -319,8 +320,9 @@ func (o *op) putMonitor(home uint16, m *txn.Monitor) {
 	o.txns.setMonitor(home, m)
 }
 
-// endMonitor retires a transaction monitor, or deletes it if remove is set. It ignores a monitor that a split
-// has moved to another shard.
+// endMonitor ends a transaction monitor, the row that records a transaction's outcome. If the remove argument is
+// true, the monitor is deleted. Otherwise a committed monitor is changed to txn.StateRetired. The method ignores
+// a monitor that a split has moved to another shard.
 func (o *op) endMonitor(name []byte, remove bool) error {
 	d, exists := o.txns.Monitors[binary.BigEndian.Uint64(name[key.SlotLen:])]
 	switch name = kv.MonitorName(d.Home, d.ID); {

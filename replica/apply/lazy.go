@@ -51,8 +51,8 @@ func (o *op) eagerLimit(prefix []byte, expiry bool) int {
 	return o.limits.Records
 }
 
-// removeLazily deletes all records in a span within one hash key. It deletes a few records individually, and
-// uses removeAll if there are many.
+// removeLazily deletes all records in a key span that lies within one hash key. If the span has only a few
+// records, they are deleted one by one. Otherwise the method calls removeAll.
 func (o *op) removeLazily(s kv.Span) error {
 	var keys [][]byte
 	var cost indexCost
@@ -159,9 +159,9 @@ func (o *op) expireAll(s kv.Span, keyMS uint64) error {
 	return o.addRule(r)
 }
 
-// addRule adds a deferred rule that applies to everything written so far. Later writes in the same log entry
-// get a higher version, so the rule does not affect them. If r.SinceMS is zero, it is set to the current
-// time.
+// addRule adds the deferred rule r, which applies to the records in its span that have been written so far.
+// Later writes in the same log entry get a higher version, so the rule does not affect them. If r.SinceMS is
+// zero, addRule sets that field to the current time.
 func (o *op) addRule(r deferred.Rule) error {
 	r.SinceMS, r.Owed = cmp.Or(r.SinceMS, o.stampMS), o.reportsChanges() || (r.Removes && o.visitsDeletes())
 	if o.has(release.StampedRules) {
@@ -228,8 +228,8 @@ func (o *op) beforePut(key []byte, h *record.Header) {
 	})
 }
 
-// dropIfEmpty deletes the rule and its whole span if the span contains no live record and its rows are no
-// longer needed. It reports whether it did so.
+// dropIfEmpty deletes the deferred rule r together with all rows in the rule's key span. It does so only if the
+// span contains no live record, and nothing still needs the rows. It returns true if the rule was deleted.
 func (o *op) dropIfEmpty(r *deferred.Rule) bool {
 	needs := func(other deferred.Rule) bool { return (other.Owed || other.Reserves()) && !other.And(r.Span).Empty() }
 	if !r.EmptyAt(o.stampMS) || o.state.DeletesFrom > 0 || o.state.Timers.Run() || o.state.Indexes.OfFields() ||

@@ -37,15 +37,17 @@ func (o *op) setIDMarks(m IDMarks) {
 	o.batch.PutHeader(idMarksKey, o.header(0), binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, m.RetriedMS), m.ForgottenMS))
 }
 
-// timely reports whether id is recent enough that its outcome, if any, is guaranteed to still be stored. A
-// first attempt must also arrive early enough to leave time for its retries.
+// timely reports whether a write ID is within its valid time window. Within that window, any outcome that was
+// stored for the ID is guaranteed to still exist. The first attempt at a write must also arrive early enough to
+// leave time for retries.
 func (o *op) timely(id kv.WriteID) bool {
 	return id.SentMS > o.state.IDs.ForgottenMS && id.SentMS <= o.stampMS+kv.MaxIDAheadMS && o.stampMS < id.UntilMS() &&
 		(id.Retry || o.stampMS <= id.SentMS+kv.MaxIDBehindMS)
 }
 
-// recall checks whether an attempt can be answered without executing it, for example because it already has a
-// stored outcome. If so, it returns the outcome to reply with, and answered is true.
+// recall checks whether a write with the given ID can be answered without being executed. For example, an
+// earlier attempt at the same write may have stored its outcome. In that case recall returns the outcome to send
+// to the client, and true.
 func (o *op) recall(id kv.WriteID, w kv.Write) (out kv.Outcome, answered bool, err error) {
 	switch marks := o.state.IDs; {
 	case id.Named():

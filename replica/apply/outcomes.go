@@ -196,7 +196,8 @@ func (o *op) findItem(b idBlock, place uint16) (item []byte, version uint64, err
 	return item, version, err
 }
 
-// listCost returns the cost that searching a list charges towards maxMade.
+// listCost returns the cost, in bytes, of searching one list of write outcomes. The cost counts towards maxMade,
+// the byte budget of a log entry.
 func listCost(items []byte) int { return overhead + len(items) }
 
 func firstItemLen(items []byte) int {

@@ -73,9 +73,11 @@ func (o *op) settleID(s *kv.KeyStep, out *kv.Outcome) error {
 	return o.doubtCancellation(s, &receipt{Verdict: v, writtenMS: o.stampMS}, out)
 }
 
-// doubtCancellation handles a transaction ID that was cancelled in this shard by a query for its outcome. Another
-// table may have run the transaction before the cancellation. If that table's receipts may not all have arrived,
-// doubtCancellation changes out.Status to Incomplete.
+// doubtCancellation checks whether the cancellation of a transaction ID is conclusive. An ID is cancelled when a
+// client asks for its outcome and this shard has no receipt (stored outcome) for it.
+//
+// Another table that is duplicated into this table may have run the transaction before the cancellation. If some
+// receipts from such a table may not have arrived yet, the method changes out.Status to kv.Incomplete.
 func (o *op) doubtCancellation(s *kv.KeyStep, r *receipt, out *kv.Outcome) error {
 	if r.Status != kv.Late || !o.has(release.SharedReceipts) {
 		return nil
@@ -156,8 +158,9 @@ func NoteMissingReceipts(b *engine.Batch, lastMS uint64) {
 	b.PutHeader(NoteRow.Key(txn.SupplyNote(0, key.AllSlots)), h, binary.BigEndian.AppendUint64(nil, uint64(txn.SupplyMissing)))
 }
 
-// receiptOf returns the encoded verdict of the whole transaction, by merging v, the verdict of its commit
-// step, with the results of the other steps.
+// receiptOf returns the encoded verdict of a whole transaction. The arguments are the transaction's commit step
+// and the verdict of that step. The function merges this verdict with the results of the transaction's other
+// steps.
 func receiptOf(s *kv.KeyStep, v kv.Verdict) []byte {
 	own := v.Results
 	others, _ := kv.DecodeVerdict(s.Verdict) // if there is no verdict, no results are stored

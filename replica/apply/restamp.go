@@ -5,12 +5,12 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// correctTimes rewrites records with a corrected write time, leaving their contents unchanged. The change
-// feed receives the corrected time regardless of the shard's clock, so that all clusters order the writes in
-// the same way.
+// correctTimes applies a command.Restamp. It rewrites records with a corrected write time, and leaves their
+// contents unchanged. The change feed receives the corrected time regardless of the shard's clock, so that all
+// clusters order the writes in the same way.
 //
-// A deleted record gets a tombstone even if no row is stored for it. The delete with the future timestamp
-// still has to reach the other clusters, and setting the clock back has removed its original tombstone.
+// A deleted record gets a tombstone even if no row is stored for the record. Its original tombstone was removed
+// when the clock was set back, but the delete still has to reach the other clusters.
 func (o *op) correctTimes(body []byte) error {
 	r, err := command.DecodeRestamp(body)
 	if err != nil {

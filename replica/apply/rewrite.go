@@ -141,9 +141,12 @@ func (o *op) rewriteRecord(key []byte, rec found) {
 	o.change(&c)
 }
 
-// deliver stores a record that a deferred rule has changed or removed. It adds the same change to the feed as
-// an immediate write would have, with the rule's timestamp. The only exception is a put that has since been
-// wiped, which is not reported.
+// deliver writes the effect of a deferred rule on one record to storage: it either updates the record or, if the
+// removed argument is true, deletes the record.
+//
+// The change feed receives the same change as if the rule had been applied immediately, with the rule's
+// timestamp. There is one exception: an update is not reported if a wipe (a bulk delete) has since removed the
+// record.
 func (o *op) deliver(key []byte, rec found, removed bool) {
 	c := change{key: key, value: rec.value, header: rec.Header, cause: owed, existed: true}
 	switch {

@@ -16,8 +16,9 @@ type stage struct {
 	costlyKeys int
 }
 
-// maxCostlyKeys limits stage.costlyKeys, so that the deferred rules do not exhaust a step's work budget. It
-// must never change.
+// maxCostlyKeys is the maximum value of stage.costlyKeys, the number of hash keys that a transaction step
+// changes through deferred rules to avoid expensive index updates. The limit keeps those rules from exhausting
+// the step's work budget. The value must never change.
 const maxCostlyKeys = 32
 
 // stageAll evaluates the given parts of w without changing any record; see eval.Step.Run.
@@ -54,7 +55,7 @@ func (s *stage) Open(p *kv.Part) eval.Base {
 }
 
 // Walk iterates over the records of the hash key. It includes records that expired during the current second,
-// because a step counts them as work.
+// because those records count towards the work limit of a transaction step.
 func (s *stage) Walk(from []byte, _ bool, visit func([]byte, object.Record) bool) error {
 	return s.walk(sight{ms: s.o.stampMS, vacant: &s.vacant}, from, true, visit)
 }

@@ -128,8 +128,9 @@ func (o *op) cancelTimer(stored []byte, expire uint32) {
 	}
 }
 
-// endTimer deletes a record's timer. The alive result is true if the timer existed and the record was not already
-// deleted, wiped or given a different expiry. The value is valid until the next call of peek.
+// endTimer deletes a record's expiry timer. It returns the record's value and true if the timer existed and
+// still applied to the record. A timer no longer applies once the record has been deleted, wiped or given a
+// different expiry. The value is valid until the next call of op.peek.
 func (o *op) endTimer(stored []byte, expire uint32) (value []byte, alive bool) {
 	if _, set := o.peek(timerName(stored, expire)); !set {
 		return nil, false
@@ -172,8 +173,9 @@ func (o *op) expire(body []byte) (kv.Outcome, error) {
 	return out, err
 }
 
-// fireDue fires the next timers that are due, and advances t past them. It skips timers whose records a
-// pending transaction may renew, and leaves t at the first skipped timer.
+// fireDue fires the next expiry timers that are due, and advances the position in t past those timers. A timer
+// is skipped if a pending transaction may still renew its record. In that case the position stays at the first
+// skipped timer.
 func (o *op) fireDue(t *Timers, step command.Expire) (more bool, _ error) {
 	var names [][]byte // fired after the iteration, which would otherwise have to merge each write into the overlay
 	due := t.Due(o.nowSec)

@@ -17,9 +17,12 @@ import (
 // record's stored key.
 const NoteRow TxnRow = 'n'
 
-// trackUnmarked records the time up to which changes in w may have arrived without their transaction marks.
-// It runs before the changes are applied, because some of them may remain applied even if the rest are
-// rejected.
+// trackUnmarked records that some of the changes in w, a page from another cluster, may have arrived without
+// their transaction marks. The marks identify the transaction that a change belongs to. The method stores the
+// latest time of any such change.
+//
+// It runs before the changes are applied, because some changes may remain applied even if the rest of the page
+// is rejected.
 func (o *op) trackUnmarked(w *kv.Duplicate) error {
 	latest := map[uint64]uint64{w.Table: w.Track.UnmarkedMS}
 	err := w.Each(func(_ uint64, c *feed.Change) error {
@@ -35,7 +38,8 @@ func (o *op) trackUnmarked(w *kv.Duplicate) error {
 	return err
 }
 
-// trackDivided records that part of w has been applied without its transaction marks, which are applied last.
+// trackDivided records that only part of w, a page of changes from another cluster, has been applied. That part
+// lacks its transaction marks, because the marks of a page are applied last.
 func (o *op) trackDivided(w *kv.Duplicate) error {
 	name := txn.UnmarkedNote(w.Table, w.Slots)
 	if o.has(release.CompletedPages) {
@@ -44,7 +48,8 @@ func (o *op) trackDivided(w *kv.Duplicate) error {
 	return o.raiseNote(name, w.LatestMS(), txn.KeepSenderSec)
 }
 
-// trackCompleted deletes the note that trackDivided wrote for w's page, if there is one.
+// trackCompleted is called for a page of changes from another cluster. If trackDivided has recorded the page as
+// partially applied, trackCompleted deletes the row that says so.
 func (o *op) trackCompleted(w *kv.Duplicate) error {
 	if !o.has(release.CompletedPages) || len(w.Page) == 0 {
 		return nil
@@ -86,8 +91,8 @@ func (o *op) hasEarlierPages(t *kv.Track) bool {
 	return t.Table == o.Number && t.History == o.state.History
 }
 
-// raiseNote stores ms in a note unless the note already contains a later time, so that a delayed request
-// cannot move it backwards.
+// raiseNote stores the time ms in the named note (see NoteRow). If the note already contains a later time, the
+// later time is kept, so that a delayed request cannot move the time backwards.
 func (o *op) raiseNote(name []byte, ms uint64, keepSec uint32) error {
 	before, _, err := o.lookup(NoteRow.Key(name))
 	if err != nil {

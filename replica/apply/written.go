@@ -2,8 +2,9 @@ package apply
 
 import "github.com/arionkv/arion/kv"
 
-// Written lists the slots in which a run of writes may have changed records. It excludes transactions, for
-// which see TakeChangedSlots. It is not stored, and does not affect any result.
+// Written lists the slots in which recently applied writes may have changed records. Changes made by
+// transactions are not included; TakeChangedSlots returns those. A Written exists only in memory, and does not
+// affect the result of any write.
 type Written struct {
 	Slots []uint16
 	// Anywhere means that any slot may have changed.

@@ -9,11 +9,12 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 )
 
-// awaitMount blocks until the backup location is mounted, checking it fails, or ctx is done. In the meantime
-// the shard retains its changes for up to changes.keep.
+// awaitMount blocks until the backup location is mounted. It returns an error if the check for the mount fails,
+// or if ctx is done. During the wait, the shard retains its changes for as long as the changes.keep setting
+// allows.
 //
-// A directory counts as mounted once it contains a backup. Changes cannot be restored without a backup to
-// start from, so waiting for the first backup loses nothing.
+// A directory counts as mounted once it contains a backup. Changes cannot be restored without a backup to start
+// from, so waiting for the first backup loses nothing.
 func (r *Runner) awaitMount(ctx context.Context, t Target, at store.Store) error {
 	for first := true; ; first = false {
 		if err := store.CheckMount(ctx, at); !errors.Is(err, store.ErrNotMounted) {

@@ -159,8 +159,8 @@ func awaitChanges(ctx context.Context, g *gate.Gate, f Follow) (Changes, error) 
 	}
 }
 
-// demand returns what the request is charged against quotas and throttles. When a consumer copies a table, each
-// page after the first counts as resumed work rather than new work.
+// demand returns the amount to charge to quotas and throttles for this request. When a consumer copies a table,
+// each page after the first is charged as the continuation of earlier work (gate.Resumed), not as new work.
 func (f *Follow) demand() quota.Demand {
 	if f.Copy && (len(f.From) > 0 || f.Slot > 0) {
 		return gate.Resumed.Demand(false, 1, 0)
@@ -226,7 +226,8 @@ type source interface {
 	CopyFrom(at feed.Position, from []byte, maxBytes int) (shard.Changes, error)
 }
 
-// marked is a source whose pages include transaction marks.
+// marked wraps a replica as a source of change feed pages. Its pages include transaction marks, which record the
+// steps of transactions.
 type marked struct{ *host.Replica }
 
 func (m marked) ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error) {

@@ -51,8 +51,8 @@ func Coordinate(ctx context.Context, g *gate.Gate, c *GroupCall) (reply group.Re
 	return reply, err
 }
 
-// audit writes an administrative audit log entry for a request that was denied or that manages a group.
-// Ordinary group creation is not logged, because every worker requests it on startup.
+// audit writes a consumer group request to the audit log, if the request was denied or is an administrative
+// operation. The ordinary creation of a group is not logged, because every worker sends that request on startup.
 func (c *GroupCall) audit(g *gate.Gate, r *host.Replica, name string, err error) {
 	administers := c.Do.Administers() || c.Do == group.CreateOwned
 	if errors.Is(err, kv.ErrForbidden) {

@@ -2,10 +2,12 @@ package command
 
 import "github.com/arionkv/arion/kv"
 
-// MustSync reports whether an encoded entry must be synced before it is acknowledged, even if the log is
-// otherwise synced at intervals. This applies to entries that another shard or cluster acts on. In a power
-// failure, each shard loses its latest entries independently, so a transaction's commit could otherwise
-// survive without its locks, or a roll forward without its commit.
+// MustSync reports whether an encoded log entry must be synced to disk before it is acknowledged, even if the
+// log is otherwise synced only at intervals. This is required for entries that another shard or cluster acts on.
+//
+// In a power failure, each shard loses its unsynced entries independently. Without the sync, a transaction's
+// commit could survive while its locks are lost. Likewise, a transaction's writes could be applied in one shard
+// while its commit is lost in another.
 func MustSync(b []byte) bool {
 	e, err := decodeHeader(b)
 	if err != nil || e.Kind == KindSplit || e.Kind == KindLoad {

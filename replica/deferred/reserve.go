@@ -12,7 +12,8 @@ import (
 // back compactions and, as the first rule of its hash key, blocks the passes of the other rules. It is always
 // due, so a reservation whose lock was lost in a split or a restore is dropped soon.
 
-// Reserves reports whether the rule is a reservation.
+// Reserves reports whether the rule is a reservation, which keeps expired records in storage for a transaction;
+// see Rules.Reserve.
 func (r *Rule) Reserves() bool { return r.Version == 0 }
 
 // Reserve returns a copy of the rules with a reservation added for span s. A reservation keeps expired records

@@ -92,8 +92,9 @@ func (r *Rule) EmptyAt(ms uint64) bool {
 	return !r.Mixed && r.KeyMS != 0 && r.KeyMS < ms
 }
 
-// Extend merges r and a later rule into one rule with the same effect, and returns false if that is not
-// possible. Both rules set an expiry. lastWipe is the version of the shard's newest wipe.
+// Extend merges r with a later rule, and returns a single rule that has the same effect as the two. It returns
+// false if they cannot be merged. Both must be rules that set an expiry. The lastWipe argument is the version of
+// the shard's newest wipe (bulk delete).
 func (r Rule) Extend(later *Rule, lastWipe uint64) (Rule, bool) {
 	if r.Stamped() && (!later.Stamped() || lastWipe > r.Version) { // the wipe must still see the earlier stamp
 		return r, false

@@ -66,8 +66,8 @@ func (rs *Rules) Near(stored []byte) []Rule {
 	return rs.buckets[bucketOf(stored)].rules
 }
 
-// Edit returns a new set in which the rules in the bucket of a stored key are replaced by the result of
-// change. change receives a copy of the list.
+// Edit returns a copy of the rule set in which one bucket is modified: the bucket that the given stored key
+// belongs to. The callback receives a copy of that bucket's rules, and returns the rules that replace them.
 func (rs *Rules) Edit(stored []byte, change func([]Rule) []Rule) *Rules {
 	next := new(Rules)
 	if rs != nil {
@@ -194,7 +194,8 @@ func (rs *Rules) Oldest(prefix []byte) (r *Rule, pressed bool) {
 	return nil, false
 }
 
-// Due returns the rules for which a pass is due at nowMS. The caller must not modify them.
+// Due returns the rules whose records are due to be rewritten in the background at time nowMS. The caller must
+// not modify the rules.
 func (rs *Rules) Due(nowMS uint64) (due []*Rule) {
 	if rs == nil || rs.dueMS > nowMS {
 		return nil
@@ -217,7 +218,8 @@ func (rs *Rules) HoldMS() uint64 {
 	return rs.holdMS
 }
 
-// OwedSinceMS returns the creation time of the oldest rule in slots that has Owed set, or 0 if there is none.
+// OwedSinceMS returns the creation time of the oldest rule in the given slots whose changes have not all been
+// reported yet (see Rule.Owed). It returns 0 if there is no such rule.
 func (rs *Rules) OwedSinceMS(slots key.Slots) (ms uint64) {
 	if !rs.OwesAny() {
 		return 0
@@ -232,7 +234,8 @@ func (rs *Rules) OwedSinceMS(slots key.Slots) (ms uint64) {
 	return ms
 }
 
-// OwesAny reports whether any rule has Owed set.
+// OwesAny reports whether any rule still has changes to report to the change feed or to another cluster; see
+// Rule.Owed.
 func (rs *Rules) OwesAny() bool { return rs != nil && rs.owedMS != 0 }
 
 // Effect is the combined result of applying the rules to a record.
@@ -316,8 +319,8 @@ func (rs *Rules) used() (bits uint64) {
 	return bits
 }
 
-// Replace adds writes to batch b that replace the rules currently in storage, which the caller passes in, with
-// rs. It writes only the rows that differ, in key order.
+// Replace adds writes to the batch b that store rs in place of the previous rules. The first argument is the set
+// of rules that is currently in storage. Only the rows that differ are written, in key order.
 func (rs *Rules) Replace(stored *Rules, b *engine.Batch) {
 	if rs == stored {
 		return

@@ -51,8 +51,9 @@ func Over(e engine.Engine, rules *Rules, wipes Wipes) *View {
 	return v
 }
 
-// Switch calls write, which stores a batch. If write succeeds, the given rules and wipes take effect
-// atomically with the batch. Switch must not be called concurrently.
+// Switch stores a batch and changes the View's rules and wipes in one atomic step. The write callback must store
+// the batch. If the callback fails, the previous rules and wipes stay in effect. Switch must not be called
+// concurrently.
 func (v *View) Switch(rules *Rules, wipes Wipes, write func() error) error {
 	next := *v.current.Load()
 	if next == epochOf(rules, wipes) {
@@ -69,8 +70,9 @@ func (v *View) Switch(rules *Rules, wipes Wipes, write func() error) error {
 	return err
 }
 
-// withStableRules calls read with the current rules, and calls it again under the lock if they changed in the
-// meantime. The rules passed to the last call were in effect throughout that call.
+// withStableRules runs the callback with the current rules. If the rules change while the callback is running,
+// the callback is run a second time, under the lock. The rules that it receives in its final run are therefore
+// in effect for the whole of that run.
 func (v *View) withStableRules(read func(*epoch)) {
 	if e := v.current.Load(); e != nil {
 		if read(e); v.current.Load() == e {

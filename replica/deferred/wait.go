@@ -32,7 +32,8 @@ func (rs *Rules) HoldUp(w kv.Write, slots key.Slots, level int32) bool {
 	return kv.AnyHashKey(w, owed)
 }
 
-// OwedOf returns the first rule of a hash key that has Owed set, or nil.
+// OwedOf returns the oldest rule of a hash key whose changes have not all been reported yet (see Rule.Owed). It
+// returns nil if there is no such rule.
 func (rs *Rules) OwedOf(hashKey []byte) *Rule {
 	if !rs.OwesAny() || len(hashKey) == 0 {
 		return nil

@@ -12,8 +12,9 @@ type diskBatch struct {
 	fetching []*Read // gets waiting for a block from disk, oldest first
 }
 
-// lookUp tries to serve r from memory. A get that completes is added to b.found, and one that must wait for a
-// block is added to b.fetching. Otherwise the read has been handled or passed to a blocking worker.
+// lookUp tries to serve the Get request r from memory. If the lookup completes, r is added to b.found. If the
+// lookup has to wait for a disk block, r is added to b.fetching. In all other cases, r has either been handled
+// already or is passed to a worker that may block on the disk.
 func (b *diskBatch) lookUp(r *Read) {
 	switch found, miss := r.owner.LookUp(r.fetches > 0); {
 	case found:
@@ -26,10 +27,11 @@ func (b *diskBatch) lookUp(r *Read) {
 	}
 }
 
-// collect retries the gets in b.fetching whose blocks have arrived from disk, oldest first. It does not wait. If
-// it finds a get whose block has not arrived, it normally stops there. However, the overdue parameter gives a
-// number of gets at the start of the list that have waited too long. Any of those whose block has not arrived is
-// moved to the fetchQueue, and collect continues.
+// collect retries the Get requests in b.fetching whose blocks have arrived from disk, oldest first. It does not
+// wait, and normally stops at the first request whose block has not arrived.
+//
+// The overdue argument is the number of requests at the start of the list that have waited too long. If the
+// block of such a request has not arrived, collect moves the request to the fetchQueue and continues.
 func (b *diskBatch) collect(overdue int) {
 	done := 0
 	for _, r := range b.fetching { // does not visit the gets that lookUp appends
@@ -46,7 +48,7 @@ func (b *diskBatch) collect(overdue int) {
 	b.fetching = slices.Delete(b.fetching, 0, done)
 }
 
-// abandon moves all gets that are still waiting for a block to the fetchQueue.
+// abandon moves all Get requests in b.fetching, which are still waiting for disk blocks, to the fetchQueue.
 func (b *diskBatch) abandon() {
 	for _, r := range b.fetching {
 		r.awaitFetch()

@@ -20,12 +20,13 @@ const (
 	maxPollPause = 1 << 10
 )
 
-// fetchQueue holds the gets whose blocks are being read from disk. As few goroutines as possible wait for the
-// blocks, in order and in batches. By the time one block has arrived, most of the following ones have too, so
-// their gets need no thread switch and their replies share one write.
+// fetchQueue holds the Get requests whose blocks are being read from disk. It uses as few goroutines as
+// possible, which wait for the blocks in order and in batches. By the time one block has arrived, most of the
+// following blocks have arrived too. The requests for those blocks then need no thread switch, and their replies
+// are sent in one write.
 //
-// An additional goroutine starts when the queue grows long. One also starts when the queue stalls, so that a
-// slow disk does not delay gets on other disks for long.
+// The queue starts an additional goroutine when it grows long. It also starts one when it stalls, so that a slow
+// disk does not delay requests to other disks for long.
 type fetchQueue struct {
 	getQueue // its mutex also guards the fields below
 
@@ -36,9 +37,9 @@ type fetchQueue struct {
 	pause, left int // number of gets that skip polling: the current backoff, and how many of those remain
 }
 
-// poll busy-waits for a get's block, and reports whether the block arrived. With a fast disk, polling takes less
-// time than handing the get to another thread that sleeps until the block arrives. poll waits only if no other
-// get on this server is waiting for the disk.
+// poll spins for a short time until the disk read f completes, and returns true if the read has completed. With
+// a fast disk, spinning takes less time than handing the request to another thread that sleeps until the data
+// arrives. The method spins only if no other Get request on this server is waiting for the disk.
 func (q *fetchQueue) poll(f engine.Fetch, begin time.Time) (arrived bool) {
 	if !q.beginPoll() {
 		return false
@@ -75,7 +76,7 @@ func (q *fetchQueue) endPoll(arrived bool) {
 	q.left = q.pause
 }
 
-// busy reports whether any get is waiting for the disk.
+// busy reports whether any Get request is waiting for the disk.
 func (q *fetchQueue) busy() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -126,7 +127,8 @@ func (q *fetchQueue) check() {
 	q.watchLocked()
 }
 
-// wait answers gets until the queue is empty.
+// wait takes Get requests from the queue, waits for their disk blocks, and sends the replies. It returns when
+// the queue is empty.
 func (q *fetchQueue) wait() {
 	var b diskBatch
 	var taken [fetchBatch]*Read

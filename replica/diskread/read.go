@@ -56,8 +56,9 @@ func (r *Read) runAt(now time.Time) {
 	}
 }
 
-// Source returns the data source for the request: e itself if the read may block, otherwise only the part of
-// e that is in memory. See read.Memory for the meaning of repeatable.
+// Source returns the data source for the request. If the read is allowed to block on the disk, the source reads
+// all of the engine e. Otherwise the source reads only the data that is in memory. The repeatable argument sets
+// read.Memory.Repeatable.
 func (r *Read) Source(e engine.Engine, repeatable bool) read.Source {
 	if r.cold {
 		r.disk = read.Disk{Engine: e}
@@ -88,9 +89,11 @@ func (r *Read) workers() *overload.Workers[*Read] {
 	return lane.memory
 }
 
-// Missed reschedules a read that failed because its data is not in memory. The error must match
-// engine.ErrNotInMemory. The caller sets alone if no other request is waiting on this goroutine, in which case
-// the read may briefly busy-wait for the disk. The last argument is the time at which the read started.
+// Missed reschedules a read that failed because its data is not in memory. The miss argument is the read's
+// error, and must match engine.ErrNotInMemory.
+//
+// The alone argument is true if no other request is waiting for the calling goroutine. In that case Missed may
+// spin briefly until the disk delivers the data. The last argument is the time at which the read started.
 func (r *Read) Missed(miss error, alone bool, begin time.Time) {
 	switch {
 	case errors.Is(miss, engine.ErrNotCached):

@@ -56,11 +56,11 @@ func endpointKey(d *setting.Duplication) string {
 	return name
 }
 
-// table returns the destination table and the identity of its cluster, connecting on first use. The metaGroup
-// argument identifies the cluster that the sender has used so far, if any. That cluster is normally used again;
-// see survey.choose.
+// table returns the destination table of a duplication, and the identity of the table's cluster. It connects to
+// that cluster on first use. The last argument identifies the cluster that the sender has used so far, if any.
+// That cluster is normally used again; see survey.choose.
 //
-// It returns an error if the client is connected to one cluster but the configured addresses now lead to
+// The method returns an error if the client is connected to one cluster but the configured addresses now lead to
 // another; see survey.check.
 func (r *Runner) table(ctx context.Context, d *setting.Duplication, known metaGroup) (remote, metaGroup, error) {
 	e, err := r.endpointOf(ctx, d)
@@ -151,8 +151,9 @@ func (e *endpoint) findLocked(cluster int64) *link {
 	return nil
 }
 
-// addLink takes ownership of c and returns the link to its cluster. It is a function rather than a method,
-// for the reason given at link.table.
+// addLink takes ownership of the client c, and returns the endpoint's link to the client's cluster. It is a
+// function rather than a method so that the client's types stay hidden from other packages; see the comment on
+// the fields of link.
 func addLink(e *endpoint, c *client.Client, running *sync.WaitGroup) *link {
 	e.mu.Lock()
 	defer e.mu.Unlock()

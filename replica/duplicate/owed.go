@@ -74,8 +74,9 @@ func (w *markWriter) takeNote(batch []byte) error {
 	return nil
 }
 
-// begin handles the start of a deferred rule. It identifies the rule's transaction from the mark that apply
-// repeats in the rule's batch, and creates a synthetic transaction if there is none.
+// begin handles the start of a deferred rule in the change feed. It finds the rule's transaction by looking for
+// a transaction mark for the same hash key in the given feed batch. If the batch has no such mark, begin creates
+// a synthetic transaction for the rule.
 func (w *markWriter) begin(rule *deferred.Rule, batch []byte) error {
 	u := unfinished{Hash: key.Hash(rule.HashKey(), nil), Version: rule.Version}
 	err := feed.Marks(batch, func(stored []byte, mark feed.Txn) error {

@@ -15,8 +15,8 @@ import (
 // A client whose transaction got no reply retries it in the other cluster after a failover. Transaction
 // receipts are therefore sent along with the changes, so that the retry is recognised.
 
-// announceEvery is how long a sender may go without sending a progress report before it calls announce
-// instead.
+// announceEvery is the longest time for which a sender stays silent. If it has sent no progress report to the
+// destination for this long, it calls sending.announce.
 const announceEvery = 2 * settleEvery
 
 // hasReceipts reports whether this duplication sends transaction receipts.

@@ -75,9 +75,11 @@ type tracking struct {
 	receipts, closed bool
 }
 
-// read returns the next page of the change feed and its transaction information. nowMS must have been taken before
-// the read barrier. The locks are read before the page, so if a transaction no longer holds a lock, the page
-// includes the end of that transaction.
+// read returns the next page of the change feed, and the transaction information for that page. The caller must
+// obtain the time nowMS before it passes the read barrier.
+//
+// The method reads the shard's locks before it reads the page. If a transaction no longer holds a lock, the page
+// therefore includes the end of that transaction.
 func (s *sending) read(nowMS uint64) (out shard.Changes, t tracking, err error) {
 	if s.Model == setting.ModelRecords && !s.tracks() { // marked pages also contain millisecond expiries
 		out, err = s.Source.MarkedChangesAfter(s.cursor.At, pageBytes)
@@ -174,8 +176,8 @@ func (r *request) addTransactions(page []byte, t tracking) (err error) {
 	return err
 }
 
-// unmarked records in each request that changes made up to the given time may arrive separately from their
-// transaction marks.
+// unmarked sets Track.UnmarkedMS in each request to at least ms. This warns the destination that changes made up
+// to that time may arrive separately from the marks that identify their transactions.
 func unmarked(requests []request, ms uint64) {
 	for i := range requests {
 		if t := &requests[i].Track; t.On {

@@ -9,13 +9,16 @@ import (
 // repeat the read without that restriction.
 var ErrNotInMemory = errors.New("engine must read the disk")
 
-// ErrNotCached is the ErrNotInMemory that GetCached returns on a row cache miss. No disk read has been
-// started, and none may be needed.
+// ErrNotCached is returned by GetCached if a record is not in the row cache. It wraps ErrNotInMemory. No disk
+// read has been started, and the record may be readable without one.
 var ErrNotCached = fmt.Errorf("record is not in the row cache: %w", ErrNotInMemory)
 
-// A Fetch is an ErrNotInMemory returned by a get that has started an asynchronous disk read of the block it
-// needs. This lets any number of gets wait for the disk without one thread each. A get may need several
-// blocks in succession. The methods may be called after the engine is closed.
+// A Fetch is an error that represents an asynchronous disk read in progress. It matches ErrNotInMemory. A point
+// lookup returns a Fetch after it has started to read a block that it needs. Any number of lookups can thus wait
+// for the disk without occupying one thread each.
+//
+// One lookup may need several blocks in succession. The methods of a Fetch may be called after the engine is
+// closed.
 type Fetch interface {
 	error
 	// Arrived reports whether the block is now in memory.

@@ -203,8 +203,8 @@ func (b *Buffer) Delete(name []byte) {
 	b.add(txn.Effect{Kind: kv.KindRemove, SortKey: b.names.clone(name)})
 }
 
-// Fieldless implements object.Store. It does not affect the work that Walk counts, because its answer may
-// differ between replicas.
+// Fieldless implements object.Store. Its result may differ between replicas, so the result has no effect on the
+// amount of work that Walk counts.
 func (b *Buffer) Fieldless() bool { return len(b.effects) == 0 && b.base.Fieldless() }
 
 // EagerLimit implements object.Store. Once a step has many effects, the limit drops to 1, so that further

@@ -10,10 +10,11 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// Visible reports whether a stored record is visible to clients at nowSec, in seconds since key.EpochUnix. A
-// record is visible if it has not expired, is not a tombstone, and is not hidden by a wipe or truncation.
-// expire, version and writtenMS come from its header, after applying deferred rules. If no value is given,
-// truncations of sets are ignored.
+// Visible reports whether a stored record is visible to clients at time nowSec, in seconds since key.EpochUnix.
+// A record is visible if it has not expired, is not a tombstone, and is not hidden by a wipe or truncation.
+//
+// The last three arguments come from the record's header, after deferred rules have been applied. If the caller
+// passes no value, truncations of sets are ignored.
 func Visible(nowSec uint32, drops *kv.Drops, stored, value []byte, expire uint32, version, writtenMS uint64) bool {
 	return (expire == 0 || expire > nowSec) && (drops == nil || !row.Dropped(drops, stored, value, version, writtenMS))
 }
@@ -43,8 +44,8 @@ func (m Moment) MayInherit(expire uint32) bool {
 	return m.NowMS < m.KeysExpireMS && (expire == 0 || expire > record.SecondsAt(m.NowMS))
 }
 
-// OrDefault returns expire if it is non-zero, and otherwise the expiry that the default TTL gives. Both are
-// in seconds since key.EpochUnix.
+// OrDefault returns the given expiry time if it is not zero. Otherwise it returns the expiry time that results
+// from the table's default TTL. Both times are in seconds since key.EpochUnix.
 func (m Moment) OrDefault(expire uint32) uint32 {
 	if expire > 0 || m.DefaultTTL == 0 {
 		return expire

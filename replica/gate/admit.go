@@ -97,8 +97,8 @@ const (
 	activeFor = 2 * time.Second
 )
 
-// windows assigns an overload.Window to each table while more than one table is active on this server. A
-// single active table needs no window, because it cannot delay any other.
+// windows assigns an overload.Window to each table while more than one table is active on this server. If only
+// one table is active, that table needs no window, because there is no other table for it to delay.
 type windows struct {
 	current atomic.Pointer[windowSurvey]
 

@@ -123,9 +123,9 @@ func (c *charges) refund(throttles bool) {
 	}
 }
 
-// chargeRead charges the byte limits for a read that returns the given number of bytes. If the table has
-// ChargeWork set, a select is charged for all the bytes it read, because its filter or aggregates may return
-// almost nothing.
+// chargeRead charges a read against the byte rate limits. The charge is normally the number of bytes that the
+// read returns. If the table has ChargeWork set, a kv.Select is charged for all the bytes that it read, because
+// a query with a filter or aggregates may return almost nothing.
 func (p *Pass) chargeRead(bytes int, now time.Time) {
 	if _, ok := p.query.(*kv.Select); ok && p.table.Settings.ChargeWork {
 		bytes = max(bytes, p.lastRead.work.Bytes)

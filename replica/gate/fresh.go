@@ -9,8 +9,8 @@ import (
 	"github.com/arionkv/arion/replica/host"
 )
 
-// An IndexSource returns a raft log index for the replica that covers all writes acknowledged before the
-// call.
+// An IndexSource returns a raft log index for the shard of the given replica. The log up to that index contains
+// all writes that were acknowledged before the call.
 type IndexSource func(context.Context, *host.Replica) (index uint64, ok bool)
 
 // SetIndexSource sets the IndexSource, which enables followers to serve reads with bounded staleness.

@@ -31,8 +31,8 @@ func RightsForPart(part *kv.Part) (rights acl.Rights) {
 	return rights
 }
 
-// chargeParts checks the permissions for each part of a transaction step, and charges the quota. It replaces
-// charge for such steps.
+// chargeParts checks the permissions for each part of a transaction step, and charges the step to the user's
+// quota. For transaction steps, it is used instead of Pass.charge.
 func (p *Pass) chargeParts(s *kv.KeyStep) error {
 	if s.Do.Ends() {
 		return nil
@@ -49,7 +49,8 @@ func (p *Pass) chargeParts(s *kv.KeyStep) error {
 	return p.askQuota()
 }
 
-// requests returns how many requests the decoded request counts as.
+// requests returns the number of requests to charge for the decoded operation. This is 1, except that a
+// transaction step normally counts as one request per part.
 func (o *operands) requests() int {
 	if s, ok := o.write.(*kv.KeyStep); ok && !s.Do.Ends() {
 		return max(len(s.Parts), 1)

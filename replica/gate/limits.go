@@ -47,8 +47,8 @@ const maxResumedDebt = 30 * time.Second
 // Begun reports whether rejecting a request at this stage would leave work half done.
 func (s Stage) Begun() bool { return s >= Resumed }
 
-// Demand returns the demand that a request at this stage places on a limit. requests and bytes are what it
-// would count as if it were new work.
+// Demand returns the amount to charge against a quota or throttle for a request at this stage. The requests and
+// bytes arguments give the full cost of the request. Some stages are charged only part of that cost, or nothing.
 func (s Stage) Demand(write bool, requests, bytes int) quota.Demand {
 	d := quota.Demand{Write: write, Requests: requests, Bytes: bytes, Credit: math.MaxInt64 / 2}
 	switch s {
@@ -113,8 +113,8 @@ func ends(w kv.Write) bool {
 	return false
 }
 
-// consistsOf reports whether u has at least one step with the given action, and all its other steps are
-// kv.ActBoundary.
+// consistsOf reports whether the update u performs the given action and nothing else. At least one step must
+// have that action. Steps with the action kv.ActBoundary are ignored.
 func consistsOf(u *kv.Update, act kv.Act) (found bool) {
 	for i := range u.Steps {
 		if u.Steps[i].Act == act {

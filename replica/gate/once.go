@@ -43,9 +43,9 @@ func (p *Pass) repeated(out *kv.Outcome) {
 	}
 }
 
-// MayHaveReceiptsOf reports whether transaction receipts that were named under the rules of the given release
-// level may still be stored. It allows twice the receipts' lifetime, in case a server learnt of the next
-// level late.
+// MayHaveReceiptsOf reports whether transaction receipts (stored outcomes) from the given release level may
+// still exist. The level determines how a receipt is named. The method looks back for twice the lifetime of a
+// receipt, because a server may have learnt of the next level late.
 func (g *Gate) MayHaveReceiptsOf(level int32) bool {
 	return g.host.MayHaveHadLevel(level, 2*kv.MaxIDLife)
 }

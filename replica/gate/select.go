@@ -13,9 +13,11 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// StageOfSelect returns the stage of one request of a query, chosen so that the whole query is counted once.
-// Scanners and clients of earlier releases do not set Turn, so their stage is inferred from the position they
-// read.
+// StageOfSelect returns the Stage of one of the requests that make up a query. The stages are chosen so that
+// rate limits count the whole query only once.
+//
+// The stage normally follows from q.Turn. That field is not set by scanners, or by clients of earlier releases.
+// For their requests, the stage is inferred from the position at which the request reads.
 func StageOfSelect(q *kv.Select) Stage {
 	switch {
 	case q.Turn == kv.TurnFurther:
@@ -38,9 +40,11 @@ func StageOfSelect(q *kv.Select) Stage {
 	return Further
 }
 
-// tellThrottle marks the response to tell the caller that other servers may count its next scans against the
-// request limit. It does not mark the response if a byte limit applies, because only the server that reads the
-// bytes can enforce such a limit. The response is nil if the read failed.
+// tellThrottle sets a flag in the response to a query. The flag tells the caller that its next scans may be
+// counted against the table's request limit by a server other than the one that reads the data.
+//
+// The flag is not set if a byte limit applies, because only the server that reads the data can enforce such a
+// limit. The answer argument is nil if the read failed.
 func (p *Pass) tellThrottle(q *kv.Select, answer *kv.Selected) {
 	if answer == nil || q.Turn != kv.TurnFirst {
 		return

@@ -83,7 +83,8 @@ func (r *Request) Address(ctx context.Context, c *route.Call) {
 	}
 }
 
-// do runs a call that has already been passed to Address.
+// do runs the call c, and returns its Failure, if any. The caller must already have filled in c with
+// Request.Address.
 func (r *Request) do(ctx context.Context, c *route.Call) error {
 	if ctx.Err() != nil || (r.Client != nil && r.Client.Err() != nil) {
 		return ErrOutOfTime

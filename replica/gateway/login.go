@@ -10,8 +10,9 @@ import (
 // ErrStarting is returned to clients while auth.Guard.Starting is true.
 var ErrStarting = Unavailable.Because("the server is starting and has not loaded the user accounts yet; try again")
 
-// LogIn authenticates a client, and writes failed attempts to the audit log. proof has the format of an HTTP
-// Authorization header. The guard must be enabled.
+// LogIn authenticates a client, and writes failed attempts to the audit log. The proof argument holds the
+// client's credentials, in the format of an HTTP Authorization header. Authentication (the gate's auth.Guard)
+// must be enabled.
 func (g *Gateway) LogIn(conn net.Conn, proof string) (*auth.Caller, error) {
 	guard := g.gate.Guard()
 	if !cert.Encrypted(conn) {

@@ -16,11 +16,11 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// Read prepares a query run for the selection on one table, and passes it to use.
+// Read prepares a query.Run that reads the selection from one table, and passes the query.Run to the callback.
 //
-// The run reserves memory as its records arrive. If none is available, the request releases everything it
-// holds, waits until there is enough for a short page, and starts over. A request therefore never holds
-// memory while it waits for more.
+// Memory is reserved as records arrive. If no more memory is available, the request releases all the memory that
+// it has reserved, waits until there is enough for a short page, and starts over. A request therefore never
+// holds memory while it waits for more.
 func (r *Request) Read(ctx context.Context, s *Selection, use func(*query.Run, *ShardReader) error) error {
 	s.MaxBytes = min(cmp.Or(s.MaxBytes, MaxPageBytes), int(r.maxBytes/16))
 	var reading time.Duration

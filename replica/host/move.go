@@ -164,8 +164,9 @@ func (h *Host) nextMove() (_ move, found bool) {
 	return h.evenOut(all)
 }
 
-// noteKept marks a removed disk as stuck if it holds a replica that will be neither moved nor discarded, so
-// that the operator sees why the removal does not finish.
+// noteKept checks the disks that an operator is removing. If such a disk contains a replica that will be neither
+// moved nor discarded, the method records an error for the disk. The error shows the operator why the removal
+// does not finish.
 func (h *Host) noteKept() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -206,8 +207,9 @@ func (h *Host) move(ctx context.Context, m move) error {
 	})
 }
 
-// detachForMove closes the replica of a claimed slot. It preserves any corruption error, because corruption
-// moves with the files. It discards a read error, which is a fault of the old disk.
+// detachForMove closes the replica in s, which the caller must have reserved with Host.claim. If the replica has
+// a corruption error, the error is kept, because the corrupt data moves with the files. A read error is
+// discarded, because it is a fault of the old disk.
 func (h *Host) detachForMove(s *slot) error {
 	h.mu.Lock()
 	r := s.replica

@@ -75,8 +75,8 @@ func (h *Host) Invited(clusterID int64, metas []string) {
 	}
 }
 
-// Whereabouts returns the addresses of the meta servers, and the current names of those requested tables that
-// the node knows.
+// Whereabouts returns the addresses of the meta servers, and the current names of the tables with the given IDs.
+// Tables that this node does not know are omitted.
 func (h *Host) Whereabouts(tables []int32) *arion.MetasResponse {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -16,9 +16,11 @@ import (
 // stopReportTimeout is the maximum time by which unresponsive meta servers can delay a shutdown.
 const stopReportTimeout = time.Second
 
-// ReportStop sends the final position of the raft log to the meta servers, so that they can detect any copy
-// of the directory that lacks data that the node has acknowledged. Call it after the host and the raft log
-// are closed. A failure is only logged, because it is normal when the whole cluster shuts down.
+// ReportStop sends the final position of the node's raft log to the meta servers. With that position, the meta
+// servers can detect an outdated copy of the node's directory, which would lack acknowledged data.
+//
+// Call ReportStop after the host and the raft log are closed. A failure is only logged, because failures are
+// normal when the whole cluster shuts down.
 func (h *Host) ReportStop() {
 	h.mu.Lock()
 	synced := h.synced

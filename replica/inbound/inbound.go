@@ -53,9 +53,11 @@ type Duplicated struct {
 	ReleaseLevel int32
 }
 
-// Duplicate applies changes from another cluster. It ignores the table's setting that denies writes, so that
-// a standby can reject its own clients and still be kept up to date. If w is nil, it only describes the shard
-// that owns slot. done is called exactly once, possibly on the shard's goroutine, and w must not be modified
+// Duplicate applies the changes in w, which come from another cluster. It ignores the table setting that denies
+// writes, so that a standby cluster can reject writes from its own clients and still be kept up to date. If w is
+// nil, Duplicate only returns a description of the shard that owns the given slot.
+//
+// The done callback is called exactly once, possibly on the shard's goroutine. The caller must not modify w
 // until then.
 func (in *Receiver) Duplicate(who *auth.Caller, table int32, slot uint16, sender uint64, w *kv.Duplicate, done func(Duplicated, error)) {
 	in.duplicate(who, table, slot, sender, w, func(out Duplicated, err error) {
@@ -144,7 +146,7 @@ func (in *Receiver) DuplicateFromPegasus(who *auth.Caller, table, partition int3
 var errOtherModel = fmt.Errorf("%w: the source and destination tables differ in their "+setting.ModelName,
 	kv.ErrInvalid)
 
-// takes reports whether a table of model m can store records from the kind of sender s.
+// takes reports whether a table with the data model m can store records that come from a sender of kind s.
 func takes(m setting.Model, s kv.Sender) bool {
 	return m != setting.ModelOrdered && (m == setting.ModelBins) == (s == kv.SenderBins)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// notesBytes is the maximum size of a page of notes.
+// notesBytes is the maximum size, in bytes, of the page that Receiver.DuplicateNotes returns.
 const notesBytes = 256 << 10
 
 // tracked returns a copy of w that is ready to be written to the raft log. If the sender provides no transaction

@@ -29,11 +29,13 @@ const (
 
 // budget shares disk bandwidth and CPU time among all background jobs while the node is serving clients.
 //
-// The cost of a piece of work is the time the budget needs to replenish either its bytes or its running time,
-// whichever is longer. Each priority has a clock that shows when its work so far will be paid off, and a job
-// pauses until then. A piece of work also advances the clocks of all lower priorities, so lower priorities
-// get only what is left and higher priorities never wait for them. Those clocks advance by only three
-// quarters of the cost, so that lower priorities are never starved.
+// The budget is replenished with bytes and with running time. The cost of a piece of work is the time needed to
+// replenish the bytes or the running time that the work used, whichever takes longer. For each priority, the
+// budget stores the time at which the work done so far will be paid off. A job pauses until that time.
+//
+// Work is also charged to all lower priorities. Lower priorities therefore get only the remaining budget, and
+// never delay higher priorities. They are charged only three quarters of the cost, so that they are never
+// starved.
 type budget struct {
 	bytes, busy float64        // replenished per second: bytes (0 = unlimited), and seconds of running time
 	capacity    func() float64 // see Options.Capacity; never reassigned

@@ -39,14 +39,15 @@ func NewGroup[K comparable, T any](s *Scheduler, k Kind) *Group[K, T] {
 	return &Group[K, T]{s: s, kind: k, members: map[K]*member[T]{}}
 }
 
-// Start queues a job with the given state, unless key already has a job. It returns the state of the key's
-// job, or false if no job could be started because the Scheduler is closed.
+// Start queues a job with the given state, unless the group already has a job for the key. It returns the state
+// of the key's job. The second result is false if no job could be started because the Scheduler is closed.
 //
-// work is called on its own goroutine, after any earlier job for the key has returned. If the job is
-// cancelled while it is queued, work is called with a cancelled context.
+// The work function runs on its own goroutine, after any earlier job for the key has returned. If the job is
+// cancelled while it is queued, the function is called with a cancelled context.
 //
-// If work panics, failed is called so that the error can be shown to operators. The job is then finished,
-// unless its kind is continuous, in which case work is called again after a pause.
+// If the work function panics, the last callback receives the error, so that the error can be shown to
+// operators. The job is then finished, unless its kind is continuous. A continuous job is restarted after a
+// pause.
 func (g *Group[K, T]) Start(key K, subject string, state T, work func(context.Context), failed func(error)) (T, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -101,8 +102,9 @@ func (g *Group[K, T]) finish(key K, m *member[T]) {
 	}
 }
 
-// Keep cancels and removes the jobs for which wanted returns false, without waiting for them. wanted must not
-// call methods of the Group.
+// Keep calls the callback for each job, and keeps only the jobs for which the callback returns true. It cancels
+// and removes the other jobs, but does not wait for them to finish. The callback must not call methods of the
+// Group.
 func (g *Group[K, T]) Keep(wanted func(key K, state T, finished bool) bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -47,7 +47,8 @@ func (r Rates) Work() (reads, writes time.Duration) {
 	return reads, writes
 }
 
-// QueryCost estimates the CPU time of one multi-record request. work is its kv.Work.Cost.
+// QueryCost estimates the CPU time of one request that reads multiple records. The work argument is the
+// request's kv.Work.Cost.
 func QueryCost(work, bytes int) time.Duration {
 	return Scan.cost(1, float64(bytes)) + time.Duration(work)
 }
@@ -59,7 +60,8 @@ func (r Rates) Divisible() bool {
 	return 2*time.Duration(r.FanOutCost) < reads+writes
 }
 
-// Locate records a request that accesses a single slot. work is its kv.Work.Cost, or 0 if it reads no range.
+// Locate records the cost of a request that accesses a single slot. The work argument is the request's
+// kv.Work.Cost, or 0 if the request does not read a key range.
 func (l *Load) Locate(slot uint16, o Op, bytes, work int) {
 	l.Slots.observe(slot, o.cost(1, float64(bytes))+time.Duration(work))
 	if work > 0 {
@@ -70,8 +72,9 @@ func (l *Load) Locate(slot uint16, o Op, bytes, work int) {
 // CountFanOut is like Locate, for a request that accesses all slots.
 func (l *Load) CountFanOut(o Op, bytes int) { l.fanOutOverhead.Add(uint64(o.cost(1, float64(bytes)))) }
 
-// fanOutCost returns the estimated CPU time of requests that access all slots. It is computed by subtraction,
-// because one request may read several shards but is counted only at the first.
+// fanOutCost returns the estimated CPU time of the requests that access all slots. It subtracts the cost of
+// single-slot requests from the shard's total read cost. Summing the requests would be wrong, because one
+// request may read several shards but is counted only at the first shard.
 func (l *Load) fanOutCost() int64 {
 	return int64(l.ReadCost.Load() - l.locatedCost.Load() + l.fanOutOverhead.Load())
 }

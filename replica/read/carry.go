@@ -50,8 +50,8 @@ func (t *ContextTable) All() []OpenScan {
 	return all
 }
 
-// guestsOf returns the Contexts that holds a table's open scans that no local shard has opened. For the limits
-// on open scans, this Contexts counts as one additional shard.
+// guestsOf returns the container for those open scans of a table that were not opened by a shard on this server.
+// The limits on open scans treat this container as one additional shard.
 func (t *ContextTable) guestsOf(tableID int32) *Contexts {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -10,8 +10,9 @@ import (
 // running a compiled form of the query. Both require the engine's direct reads, and neither changes a page's
 // contents or counts.
 
-// maxPassesInPlace is the maximum number of passes over a value for a filter that runs in place. For a more
-// expensive filter, it pays to copy the records so that matchAhead can use more CPUs.
+// maxPassesInPlace limits the cost of a filter that runs directly on the engine's buffers. The cost is the
+// number of passes that the filter makes over each value. For a more expensive filter, it is faster to copy the
+// records, so that matchAhead can filter them on several CPUs.
 const maxPassesInPlace = 8
 
 // consumer returns w if the records of the next batch should be examined in place, and nil otherwise.
@@ -28,8 +29,8 @@ func (w *walk) consumer() engine.Consumer {
 	return nil
 }
 
-// begin is called after the engine has fixed the read's point in time, and before the first record is
-// examined.
+// begin prepares the walk for examining records. It is called after the engine has chosen the point in time that
+// the read sees, and before the first record is examined.
 func (w *walk) begin(direct bool) {
 	w.begun = true
 	if w.watch.stale() {

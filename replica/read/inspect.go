@@ -18,8 +18,8 @@ import (
 // client can have many Inspects outstanding at once.
 const affordFrom = 32 << 10
 
-// inspect executes a kv.Inspect. The version field of the returned row does not hold a version, but the
-// duration from View.Recent in microseconds.
+// inspect executes a kv.Inspect. The Version field of the returned row is reused for another purpose: it holds
+// the duration that View.Recent reports, in microseconds.
 func (r *Reader) inspect(v View, q *kv.Inspect) (kv.Rows, error) {
 	ops, rehearses := object.CutRehearsal(q.Ops)
 	traits, ok := object.Check(ops)
@@ -95,8 +95,8 @@ func (in *inspected) run(ops []byte, traits object.Traits, env object.Env) (err 
 	return err
 }
 
-// rehearse runs ops as a dry run. It needs no snapshot, because the hash key is locked. If it hits a limit,
-// it produces no results.
+// rehearse executes the encoded operations as a dry run, which stores no changes. It needs no snapshot, because
+// a transaction has locked the hash key. If the operations exceed a limit, they produce no results.
 func (in *inspected) rehearse(ops []byte, env object.Env) (err error) {
 	if in.results, err = object.Rehearse(in.results[:0], in, eval.NewBuffer(in, env.NowMS), ops, env); errors.Is(err, object.ErrTooMuch) {
 		return nil

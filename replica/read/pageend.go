@@ -49,8 +49,8 @@ func (w *walk) reason() kv.Stop {
 	return w.spent
 }
 
-// endBefore ends a full page just before candidate i of the batch. It returns false if the caller could not
-// resume from that position.
+// endBefore ends a full page of results just before w.batch[i], and records the position at which the next page
+// starts. It returns false, and does not end the page, if the client would be unable to resume from there.
 func (w *walk) endBefore(i int) bool {
 	c := &w.batch[i]
 	switch {

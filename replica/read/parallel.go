@@ -9,7 +9,8 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// shareBytes is the minimum amount of filtering, in bytes times passes, that justifies using another CPU.
+// shareBytes is the minimum amount of filtering work that justifies using another CPU. The work is measured as
+// the size of the values multiplied by the number of passes that the filter makes over them.
 const shareBytes = 128 << 10
 
 // filtering counts the goroutines in the process that are running matchAhead or helping it.

@@ -294,8 +294,9 @@ func (s *selection) openNeighbour(slots key.Slots) (*shard, key.Slots, error) {
 // are wipes or deferred rules.
 func (s *shard) entriesAreExact() bool { return s.now.drops == nil && s.snapshot.Verbatim() }
 
-// stateOfEntries returns the initial state for a shard's index entries. A count can skip the record lookups
-// if the entries alone determine the result.
+// stateOfEntries returns the candidateState in which the index entries of the given shard start. Normally the
+// record of each entry has to be fetched. A query that only counts records can skip that lookup if the index
+// entries alone determine the result.
 func (s *selection) stateOfEntries(of *shard) candidateState {
 	if s.request.Mode == kv.SelectCount && s.query.Decided && of.entriesAreExact() {
 		return decided
@@ -313,7 +314,12 @@ func (s *selection) wantsEntry(c *candidate) bool {
 	return !s.walk.conceals || !s.walk.hides(c)
 }
 
-// accepts applies the final test to a record that has passed the filter, and projects its value.
+// accepts reports whether a record that has passed the query's filter belongs in the result. If the record was
+// found through an index, the index entry must match the record. A consistency check of an index accepts only
+// records that lack an index entry.
+//
+// Unless the query aggregates its records, the method also replaces rec.Value with the query's projection of
+// that value.
 func (s *selection) accepts(c *candidate, rec *kv.Record) (bool, error) {
 	if s.query.ByIndex() && !s.foundAt(c, rec.Value) {
 		return false, nil
@@ -329,11 +335,15 @@ func (s *selection) accepts(c *candidate, rec *kv.Record) (bool, error) {
 	return true, nil
 }
 
-// foundAt reports whether a record should be returned at its index entry's position. It normally checks the entry
-// against the record's value. The check may be skipped only if the entries alone determine the query's result,
-// which is the same condition as in stateOfEntries. That excludes indexes on arrays, and the verification of an
-// index, which has no filter. An entry with an expiry is always checked: a put does not delete expired entries,
-// and a read whose clock is slightly behind the put's clock still sees them as live.
+// foundAt reports whether a record should be returned at the position of the index entry c. It normally checks
+// the entry against the record's value.
+//
+// The check may be skipped only if the index entries alone determine the query's result, as in stateOfEntries.
+// It is therefore never skipped for an index on arrays, or during the verification of an index, which has no
+// filter.
+//
+// An entry that has an expiry is always checked. A put does not delete expired entries, so a read whose clock is
+// slightly behind the clock of the put could still see an outdated entry as live.
 func (s *selection) foundAt(c *candidate, value []byte) bool {
 	check := func() bool { return s.query.FoundAt(c.position, c.stored, value) }
 	if !s.query.Decided || c.expires || !c.shard.entriesAreExact() {

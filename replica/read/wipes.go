@@ -16,8 +16,8 @@ import (
 
 var errStaleDrops = errors.New("a wipe was stored after the read started")
 
-// A DropsWatch detects whether the Drops of a View still match the engine. The zero value always reports that
-// they do.
+// A DropsWatch detects whether View.Drops, the shard's list of bulk deletes, has changed since the View was
+// created. The zero value never detects a change.
 type DropsWatch struct {
 	// Shard provides a sequence number that is incremented before and after each change to its Drops, and is
 	// odd during a change.
@@ -33,7 +33,8 @@ func (w *DropsWatch) stale() bool {
 	return w.Changing() || w.Shard != nil && w.Shard.DropsSequence() != w.Sequence
 }
 
-// onSnapshot calls read with a View that reads from one snapshot, and uses the Drops stored in that snapshot.
+// onSnapshot takes a snapshot of the engine, and calls the callback with a copy of v that reads from the
+// snapshot. The copy also takes its Drops (the list of bulk deletes) from the snapshot.
 func (v View) onSnapshot(direct bool, read func(View) error) error {
 	snapshot, err := v.Engine.NewSnapshot(engine.SnapshotOptions{Direct: direct})
 	if err != nil {

@@ -40,7 +40,8 @@ func (r *Restorer) incomplete(ctx context.Context, from setting.Source, src *sou
 	return search.(func() (txn.Incomplete, error))()
 }
 
-// without returns a visitor that calls visit with the changes of incomplete transactions removed.
+// without wraps a visitor of archived changes. The returned visitor removes the changes that belong to the given
+// incomplete transactions, and passes the remaining changes to the wrapped visitor.
 func without(left txn.Incomplete, visit func(uint64, []byte) error) func(uint64, []byte) error {
 	if !left.HashKeys || len(left.IDs) == 0 {
 		return backup.Without(left, visit)

@@ -188,8 +188,9 @@ type source struct {
 	store store.Store
 }
 
-// sourceOf reads the backup's manifest, and finds the single shard in it that contains all of slots. Shards
-// are matched by slots because the new table's shard numbers may differ from the old table's.
+// sourceOf reads the backup's manifest, and finds the backed-up shard that contains the whole of the given slot
+// range. Shards are matched by their slots, because the restored table may number its shards differently from
+// the original table.
 func (r *Restorer) sourceOf(ctx context.Context, from setting.Source, slots key.Slots) (*source, error) {
 	st, err := r.Stores.Open(from.URL)
 	if err != nil {

@@ -73,8 +73,8 @@ type attempt struct {
 	mu sync.Mutex // guards coordination.splits while shards are locked in parallel
 }
 
-// A share is the range of parts that is sent in one step. All its parts are in the same shard. A shard has
-// more than one share only in a batch.
+// A share is a group of consecutive parts of a transaction that are sent together in one step. All parts of a
+// share belong to the same shard. A shard has more than one share only if the transaction is a batch.
 type share struct {
 	from, to int
 	shard    key.Slots
@@ -160,7 +160,8 @@ func (a *attempt) noteSplit(s *kv.KeyStep, err error) {
 	}
 }
 
-// prepare acquires the locks. shown is the number of parts that are visible to the client.
+// prepare acquires the attempt's locks. The first result is the number of transaction parts that are visible to
+// the client.
 func (a *attempt) prepare(ctx context.Context) (shown int, v kv.Verdict, err error) {
 	if shown = len(a.parts); a.plan != nil {
 		if v, err = a.lockAll(ctx, append(a.sharesWith(shown), &a.last)); err != nil || v.Status != kv.OK {
@@ -188,8 +189,9 @@ func (a *attempt) sharesWith(places int) (shares []*share) {
 	return shares
 }
 
-// lockAll locks the given shares. The first attempt tries all shards in parallel without waiting for locks.
-// Later attempts lock the shards one at a time, and wait.
+// lockAll locks the hash keys of the given shares (groups of transaction parts). On a transaction's first
+// attempt, it contacts all shards in parallel, and does not wait for locks that other transactions hold. On
+// later attempts, it contacts the shards one at a time, and waits for such locks.
 func (a *attempt) lockAll(ctx context.Context, shares []*share) (kv.Verdict, error) {
 	if len(shares) > 1 && !a.patient {
 		return a.lockAtOnce(ctx, shares)
@@ -334,8 +336,10 @@ func (a *attempt) took(g *share, r reply, err error) (kv.Verdict, error) {
 	return r.Verdict, nil
 }
 
-// remembered returns the verdict from a stored receipt, after checking its fingerprint. A receipt left by a
-// query for the outcome has no fingerprint, and matches any transaction.
+// remembered returns the verdict from a stored receipt, which holds the outcome of an earlier transaction with
+// the same ID. It returns kv.ErrIDReused if the receipt's fingerprint shows that the earlier transaction was a
+// different one. A receipt that was created by a query for the outcome has no fingerprint, and matches any
+// transaction.
 func (a *attempt) remembered(r reply) (kv.Verdict, error) {
 	if r.Repeated && r.Status != kv.Late && !mayHaveFingerprint(a.given, r.fingerprint) {
 		return kv.Verdict{}, kv.ErrIDReused

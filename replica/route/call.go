@@ -128,8 +128,9 @@ type Result struct {
 	last []byte // see kv.Rows.Last
 }
 
-// Quiet returns a lower bound on how long the hash key of a kv.Inspect had gone unchanged by transactions
-// when the leader answered. It is 0 if the leader's release does not support transactions.
+// Quiet applies to the result of a kv.Inspect. It returns a duration for which no transaction had changed the
+// hash key when the leader replied. The actual duration may be longer. The result is 0 if the leader's release
+// does not support transactions.
 func (r *Result) Quiet() time.Duration {
 	if len(r.Rows) != 1 {
 		return 0
@@ -371,8 +372,8 @@ func (c *Call) attempt(now time.Time, b *gate.Burst) {
 	}
 }
 
-// lookupTime is the minimum time for which a call waits for the meta servers to look up its table. It applies to
-// a call whose Until field is set, even if that deadline leaves no time for a retry.
+// lookupTime is the minimum time that a call waits while the meta servers look up its table. It matters if
+// Call.Until is set: the call waits this long even if that deadline is too close to allow a retry.
 const lookupTime = time.Second
 
 func (c *Call) awaitTable() {
@@ -474,8 +475,9 @@ func (c *Call) answered(reply []byte) {
 
 var errManyWipes = fmt.Errorf("%w: the shard has too many wipes whose records have not been deleted yet", kv.ErrBusy)
 
-// failed handles the error from an attempt. byLeader is set if the error came from a Pass, which has already
-// written the audit log entry unless the call will be retried.
+// failed handles the error from one attempt of the call, by either retrying or finishing the call. The byLeader
+// argument is true if the error came from a gate.Pass on the leader. In that case the Pass has already written
+// the audit log entry, unless the call will be retried.
 func (c *Call) failed(err error, byLeader bool) {
 	s := &c.state
 	if !s.retries.covers(err) && !c.retime(err) && !c.retriesInDoubt(err) {

@@ -8,18 +8,19 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// CallFor returns a Call for a request that a Pass has rejected. Fronts whose clients do their own routing
-// use it when a client's routes are out of date. The front may set Until, Stopped, Once, Busy, Rejection and
-// Known. It then runs the call, and finally calls Release.
+// CallFor returns a Call for a request that a gate.Pass has rejected. Fronts whose clients do their own routing
+// use CallFor when a client's routes are out of date. The front may set the Call's fields Until, Stopped, Once,
+// Busy, Rejection and Known. The front then runs the call, and finally calls Release.
 //
-// The request is rerun unchanged, except that it is never Stale. Named, if set, selects the table. With
-// Onward, a range is routed by its lower bound, and its page ends at the end of that shard. A *kv.Drop goes
-// to the shard that owns its first slot, and is updated with the end of that shard's slots.
+// The request is rerun unchanged, except that r.Stale is ignored. If r.Named is set, it selects the table. If
+// r.Onward is set, a range is routed by its lower bound, and the page ends at the end of that shard. A *kv.Drop
+// goes to the shard that owns its first slot, and is updated with the end of that shard's slot range.
 //
-// The caller supplies the operand and receives the result as it would from a Pass, but on the goroutine that
-// calls Do. Errors are returned in Result.Err instead, and End is not called. A query's functions run on this
-// server, on the rows that the leader returned. A range never leaves a cursor open, even if it has Open set:
-// it ends with kv.Incomplete, and continues at Rows.Next.
+// The gate.Caller supplies the operand and receives the result in the same way as with a Pass, but on the
+// goroutine that calls Do. Errors are returned in Result.Err instead, and the Caller's End method is not called.
+// A query's callbacks run on this server, on the rows that the leader returned. A range never leaves a cursor
+// open, even if its Open field is set. Instead, the range ends with kv.Incomplete, and can be continued at
+// Rows.Next.
 func (rt *Router) CallFor(r gate.Request, caller gate.Caller) *Call {
 	c := rt.calls.Get().(*Call)
 	c.Caller, c.state.header = caller, r
@@ -36,9 +37,9 @@ func (rt *Router) CallFor(r gate.Request, caller gate.Caller) *Call {
 	return c
 }
 
-// WhileNamed makes a Call from CallFor, whose request identifies its table by ID, fail unless that table
-// still has the given name. The leader performs the check, so a server that has missed a table swap cannot
-// send a client to the wrong table.
+// WhileNamed makes the call fail unless its table still has the given name. It is for a Call that was returned
+// by CallFor, and whose request identifies the table by ID. The leader performs the check, so a server that has
+// missed a table swap cannot send a client to the wrong table.
 func (c *Call) WhileNamed(name string) { c.Table, c.onlyTable = Named(name), c.state.header.Table }
 
 // OnlyTable makes the Call fail with kv.ErrOutdated if its Table no longer resolves to the table with this

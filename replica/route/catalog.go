@@ -181,7 +181,8 @@ func (rt *Router) fetchTable(ctx context.Context, who *auth.Caller, ref TableRef
 	return rt.visible(who, ref, t)
 }
 
-// listLife is the age beyond which using the cached list of tables triggers a background refresh.
+// listLife is how long the cached list of tables counts as current. Using an older list triggers a refresh in
+// the background.
 const listLife = 5 * time.Second
 
 // catalog caches table information from the meta servers. While they are down, it keeps using their last

@@ -126,7 +126,8 @@ func (d *directory) groups() map[shardID]*group {
 	return groups
 }
 
-// learn records leader if it is from the newest term known to have had a leader.
+// learn records that the given replica is the shard's leader in the given raft term. The report is ignored if it
+// names no leader, or if the leader of a later term is already known.
 func (g *group) learn(leader, term int64) {
 	if leader != 0 && term >= g.term {
 		g.leader, g.term = leader, term

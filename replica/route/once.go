@@ -46,8 +46,9 @@ func settlesItself(w kv.Write) bool {
 	return ok && (s.Do != kv.KeyCommit || !s.Writes() || len(s.Receipt) > 0)
 }
 
-// retime handles a rejection of the write ID's timestamp. If it is safe, it resets the timestamp using the
-// shard's clock, and returns true so that the call is retried.
+// retime handles a write that the shard rejected because the timestamp in its write ID was out of range. If a
+// new timestamp is safe to use, retime derives one from the shard's clock, and returns true so that the call is
+// retried.
 func (c *Call) retime(refusal error) bool {
 	s := &c.state
 	untimely, ok := errors.AsType[*kv.UntimelyError](refusal)
@@ -66,8 +67,9 @@ func (c *Call) retriesInDoubt(refusal error) bool {
 	return s.doubt && s.retries&retryBusy != 0 && (errors.Is(refusal, kv.ErrNoSpace) || errors.Is(refusal, kv.ErrDenied))
 }
 
-// noteDoubt is called after each failed attempt. Once an attempt at a write has timed out, it extends the
-// retry period, and binds the retries to the table that may hold the outcome.
+// noteDoubt is called after each failed attempt. The first time that a write times out, its outcome becomes
+// unknown, and noteDoubt extends the period in which the write is retried. From then on, retries go only to the
+// same table, because that table may have stored the outcome.
 func (c *Call) noteDoubt(err error) {
 	s := &c.state
 	if !c.Op.Write() || s.doubt || !errors.Is(err, kv.ErrTimeout) {

@@ -43,8 +43,9 @@ type largePart struct {
 	place int
 }
 
-// setWalksAside removes the walk operations from the parts that are marked Large, and returns those parts in
-// their original form.
+// setWalksAside removes the operations that scan a whole hash key (walks) from the transaction parts that are
+// marked Large. It returns those parts as they were before the removal, so that attempt.rehearse can run the
+// scans separately.
 func (a *attempt) setWalksAside() (large []largePart) {
 	if a.failedRehearsals >= maxRehearsals || !anyLarge(a.parts) {
 		return nil
@@ -63,8 +64,8 @@ func (a *attempt) setWalksAside() (large []largePart) {
 	return large
 }
 
-// rehearse runs the walks of the large parts as reads, and merges them into the results. The parts' hash keys
-// must be locked.
+// rehearse runs the scans that setWalksAside removed from the given transaction parts. It runs them as ordinary
+// reads, and merges their results into the attempt's results. The hash keys of the parts must be locked.
 func (a *attempt) rehearse(ctx context.Context, large []largePart) (kv.Verdict, error) {
 	for some := range slices.Chunk(large, rehearsalsAtOnce) {
 		var reads errgroup.Group

@@ -44,8 +44,8 @@ type CallReceiver interface {
 	Writes() bool
 }
 
-// forward sends the call to the leader of its shard, as known from gossip or else from the meta servers. If
-// nearest is not empty, the call is sent there instead.
+// forward sends the call to the leader of its shard. The leader's address comes from gossip or, failing that,
+// from the meta servers. If the nearest argument is not empty, the call is sent to that address instead.
 func (c *Call) forward(now time.Time, nearest string) {
 	s := &c.state
 	rt := s.router

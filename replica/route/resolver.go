@@ -154,8 +154,9 @@ func (c *coordinator) start(t task, run func()) {
 	}()
 }
 
-// tidyMonitors rolls the committed attempts forward and retires their monitors. It also closes the monitors
-// of finished attempts.
+// tidyMonitors cleans up abandoned transaction monitors, the rows that record the outcomes of attempts. For each
+// committed attempt, it rolls the locks forward and then retires the monitor. For each attempt that has already
+// finished, it closes the monitor.
 func (t target) tidyMonitors(left *gate.Abandoned) {
 	var work panics.WaitGroup
 	turns := make(chan struct{}, maxRolling)

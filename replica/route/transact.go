@@ -83,13 +83,13 @@ func (rt *Router) Transact(ctx context.Context, c Client, t *kv.Transaction) (kv
 	return co.run(ctx)
 }
 
-// TransactLocked is like Transact, for changes that depend on the stored data. It queues for the locks on
-// hashKeys, which must be distinct, calls plan, and commits the parts that plan returns. The parts may use
-// any of the locked hash keys. If there are no parts, the verdict only confirms that nothing changed while
-// plan was running.
+// TransactLocked is like Transact, for changes that depend on the stored data. It waits for the locks on the
+// given hash keys, which must be distinct. It then calls the plan function, and commits the parts that the
+// function returns. The parts may use any of the locked hash keys. If there are no parts, the verdict only
+// confirms that nothing changed while the function was running.
 //
-// plan reads with ordinary calls. Locks are lost after a few seconds, in which case plan is called again. An
-// error from plan is returned unchanged.
+// The plan function reads data with ordinary calls. Locks expire after a few seconds, in which case the function
+// is called again. An error from the function is returned unchanged.
 func (rt *Router) TransactLocked(ctx context.Context, c Client, hashKeys [][]byte, plan func() ([]kv.Part, error)) (kv.Verdict, error) {
 	t := kv.Transaction{Parts: bareParts(hashKeys), Batch: rt.Batches()}
 	if err := t.Check(); err != nil {

@@ -8,12 +8,13 @@ import (
 // maxWaitPause is the longest period for which callerWait suspends waiting.
 const maxWaitPause = 256 * time.Millisecond
 
-// callerWait adaptively decides whether to delay the next entry until the callers that were just answered
+// callerWait decides whether to delay the next log entry until the clients that have just received replies
 // submit their next writes. A bulk writer submits again immediately, so waiting for it saves syncs. An
 // application usually reads next, so waiting would only delay other writes.
 //
-// A wait counts as wasted if some callers do not return and at least as many reads arrive instead. Without
-// such reads, the callers are probably writing to other shards, and larger entries still save CPU time.
+// A wait counts as wasted if some clients submit no further write, and at least as many reads arrive instead. If
+// no such reads arrive, the clients are probably writing to other shards, and larger entries still save CPU
+// time.
 //
 // All methods except noteRead require proposer.turn to be held.
 type callerWait struct {
@@ -38,9 +39,11 @@ func (w *callerWait) begin(now time.Time) bool {
 	return true
 }
 
-// end finishes the current wait, if any. missing is the number of answered callers that have not returned. A
-// single wasted wait does not suspend waiting, but the pause grows as long as more than a third of the waits
-// are wasted.
+// end finishes the current wait, if any. The answered argument is the number of clients that received replies.
+// The missing argument is how many of those clients have not submitted another write.
+//
+// A single wasted wait does not suspend waiting. However, as long as more than a third of the waits are wasted,
+// waiting is suspended for increasingly long periods.
 func (w *callerWait) end(missing, answered int) {
 	if !w.waiting.Load() {
 		return

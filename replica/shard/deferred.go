@@ -10,8 +10,9 @@ import (
 	"github.com/arionkv/arion/replica/deferred"
 )
 
-// rewriter executes the rules of package deferred on the leader. It proposes the steps of their passes one at
-// a time, so that the steps are interleaved with client writes.
+// rewriter runs on the leader, and rewrites the records that deferred rules cover; see package deferred. It
+// divides each rewrite into steps and proposes one step at a time, so that the steps are interleaved with client
+// writes.
 type rewriter struct {
 	p        *Shard
 	stepping atomic.Bool
@@ -81,8 +82,9 @@ func (r *rewriter) awaitsSpace(rules *deferred.Rules, rule *deferred.Rule) bool 
 	return !awaited || r.p.onlyReserveLeft() || !allowsPass(r.p.group.MajoritySpace(), frees)
 }
 
-// awaitsRoll reports whether a transaction's lock has reserved the records of the rule's hash key, in which
-// case a step would have no effect.
+// awaitsRoll reports whether the rewrite for a deferred rule must wait until a transaction releases its lock on
+// the rule's hash key. This is the case if the lock has reserved the key's records, because a rewrite step would
+// then have no effect.
 func (r *rewriter) awaitsRoll(rules *deferred.Rules, rule *deferred.Rule) bool {
 	if !r.p.machine.locks.locked(rule.HashKey()) {
 		return false
@@ -111,8 +113,8 @@ func (r *rewriter) awaitsLevel(rules *deferred.Rules, rule *deferred.Rule) bool 
 // OwesChanges reports whether a deferred large write still has record changes to add to the change feed.
 func (p *Shard) OwesChanges() bool { return p.machine.rules.Load().OwesAny() }
 
-// RenewsVersionsOf reports whether a pass is assigning new versions to the records of a hash key. This
-// happens for a rule that has Owed set and no stamp.
+// RenewsVersionsOf reports whether a background rewrite is assigning new versions to the records of a hash key.
+// This happens for a deferred rule that has unreported changes (Rule.Owed) and no Rule.StampMS.
 func (p *Shard) RenewsVersionsOf(hashKey []byte) bool {
 	rule := p.machine.rules.Load().OwedOf(hashKey)
 	return rule != nil && !rule.Stamped()

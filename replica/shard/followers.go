@@ -53,9 +53,9 @@ func (f *followerPace) observe(now time.Time, p raft.Progress, proposedBytes uin
 	return max(uint64(catchUpShare*speed), slowestPace)
 }
 
-// appliedByMajority returns the index that a majority of the voters has applied. The leader and followers of
-// earlier releases are counted as up to date: the leader's own apply is throttled by other means, and those
-// followers do not report their applied index.
+// appliedByMajority returns the highest log index that a majority of the voters has applied. The leader counts
+// as up to date, because a separate mechanism throttles writes when the leader applies them too slowly.
+// Followers that run earlier releases also count as up to date, because they do not report their applied index.
 func appliedByMajority(p raft.Progress) uint64 {
 	applied := []uint64{p.Committed}
 	for _, f := range p.Followers {

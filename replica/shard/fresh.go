@@ -26,8 +26,8 @@ const (
 	refreshPause   = 5 * time.Millisecond
 )
 
-// Fresh reports whether the replica has applied all writes that were acknowledged more than maxAge ago. renew
-// is true if Refresh should be called to make or keep that true.
+// Fresh reports whether the replica has applied all writes that were acknowledged more than maxAge ago. The
+// second result is true if the caller should call Refresh, because the replica is stale or soon will be.
 func (p *Shard) Fresh(maxAge time.Duration) (fresh, renew bool) {
 	asOf := p.fresh.asOf.Load()
 	if asOf == nil {

@@ -15,8 +15,8 @@ import (
 // docs/design/0049-transactions-on-records.md. Each leader delays the commits that arrive during that time.
 // This hold exists only in the leader's memory, so ReleaseCommits must confirm that it was not interrupted.
 
-// holdLimit is the time after which a hold is released automatically. It is half the default transaction
-// timeout, so that the delayed transactions can still commit.
+// holdLimit is the longest time for which a backup can pause transaction commits; see HoldCommits. It is half
+// the default transaction timeout, so that the delayed transactions can still commit.
 const holdLimit = 5 * time.Second
 
 var (

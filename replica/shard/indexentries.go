@@ -51,7 +51,8 @@ func allowance() uint32 {
 	return uint32(min(max(heapLimit()/8*3, command.MinAllowance), math.MaxUint32))
 }
 
-// largeRuns returns the process-wide semaphore that limits the number of concurrent large runs.
+// largeRuns returns the process-wide semaphore that limits how many shards can apply a large run at the same
+// time. A large run is a batch of log entries that needs a lot of memory.
 var largeRuns = sync.OnceValue(func() *semaphore.Weighted {
 	return semaphore.NewWeighted(max(1, min(heapLimit()/largeRunMemory, int64(runtime.GOMAXPROCS(0)))))
 })
@@ -65,8 +66,9 @@ var hugeRuns = semaphore.NewWeighted(1)
 // server at once.
 type largeRun struct{ large, huge runTurn }
 
-// begin waits for a permit for a large run. If the run grows further, beginHuge also waits until no other
-// huge run is in progress.
+// begin waits for a permit to apply a large run (a batch of log entries that needs a lot of memory). If the run
+// later exceeds command.MinAllowance, beginHuge must also be called, and waits until no other run of that size
+// is in progress.
 func (l *largeRun) begin()     { l.large.take(largeRuns()) }
 func (l *largeRun) beginHuge() { l.huge.take(hugeRuns) }
 

@@ -147,8 +147,8 @@ func (p *Shard) WriteLocks(hashKey []byte) (locks []Lock) {
 	return locks
 }
 
-// HurryRolls notifies the shard that a read is waiting for a lock, so that queued rolls are proposed without
-// delay.
+// HurryRolls notifies the shard that a read is waiting for a transaction lock. The shard then immediately
+// proposes any queued writes that release locks by rolling them forward or back.
 func (p *Shard) HurryRolls() { p.proposer.hurryRolls() }
 
 // These timeouts define how long a shard waits for a transaction's coordinator to clean up a monitor (the row

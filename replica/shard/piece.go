@@ -24,7 +24,8 @@ const (
 
 var errMissedPiece = errors.New("the replica missed an earlier piece of the comparison")
 
-// piece is the digest of one slot range in a replica comparison.
+// piece holds the digest of one slot range of a shard. To compare the replicas of a shard, each replica computes
+// the digests of consecutive slot ranges, and chains them into one checksum.
 type piece struct {
 	slots       key.Slots
 	first, last bool
@@ -34,8 +35,9 @@ type piece struct {
 	sum string
 }
 
-// newPiece returns the piece for a marker that covers slots. previous is the piece of the preceding marker,
-// and may be nil.
+// newPiece returns the piece for the slot range in a marker, which is the log entry that starts one step of a
+// replica comparison. The second argument is the slot range of the whole shard. The last argument is the piece
+// for the preceding marker, and may be nil.
 func newPiece(slots, owned key.Slots, previous *piece) *piece {
 	p := &piece{slots: slots, first: slots.From <= owned.From, last: slots.To >= owned.To, done: make(chan struct{})}
 	switch {
@@ -48,8 +50,9 @@ func newPiece(slots, owned key.Slots, previous *piece) *piece {
 	return p
 }
 
-// orphaned reports whether it is already certain that p cannot produce a chained checksum, because an earlier
-// piece is missing or has failed. It is not meaningful for the first piece.
+// orphaned reports whether an earlier piece of the comparison is already known to be missing or to have failed.
+// In that case, the digest of p cannot be chained into a checksum. The result is not meaningful for the first
+// piece.
 func (p *piece) orphaned() bool {
 	return p.before == nil || isClosed(p.before.done) && p.before.sum == ""
 }
@@ -64,8 +67,9 @@ func (p *piece) needs(earlier *piece) bool {
 	return false
 }
 
-// end completes the piece with its own digest, after waiting for the previous piece. It returns the chained
-// sum to report if this is the last piece, and "" otherwise.
+// end completes the piece, given the digest of the piece's own slot range. It waits for the previous piece, and
+// chains the two digests. If p is the last piece of the comparison, end returns the final checksum. Otherwise it
+// returns "".
 func (p *piece) end(own string, err error) (string, error) {
 	defer close(p.done)
 	if err != nil {
@@ -102,8 +106,9 @@ func (c *comparison) resumesAt() uint32 {
 // replica proposes.
 func (p *Shard) SetReleaseLevel(level int32) { p.releaseLevel.Store(level) }
 
-// markerFrom returns the body of the marker entry for the piece that starts at slot from. If the shard does
-// not own that slot, it returns the marker for the first piece.
+// markerFrom returns the body of the log entry that starts the next piece (slot range) of a replica comparison.
+// The argument is the first slot of the piece. If the shard does not own that slot, the piece starts at the
+// shard's first slot instead.
 func (p *Shard) markerFrom(from uint32) []byte {
 	if !release.ComparedPieces.In(p.releaseLevel.Load()) {
 		return nil

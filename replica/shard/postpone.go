@@ -103,9 +103,12 @@ func (r *proposer) anyWaits(outcomes []kv.Outcome) bool {
 	return r.waiting.count.Load() > 0 || slices.ContainsFunc(outcomes, func(out kv.Outcome) bool { return out.Waits })
 }
 
-// restoreOrder reorders the queue after ordered writes have been postponed. It sorts the postponed writes and
-// the other writes of their lines; all other writes keep their positions. The entry was a barrier, so no
-// write leaves the queue before this is done.
+// restoreOrder reorders the queue after writes have been postponed from a log entry. It sorts the postponed
+// writes, together with any queued writes that belong to the same ordered sequences (overload.Ticket.Line). All
+// other writes keep their positions.
+//
+// No write can leave the queue before the order is restored, because nothing else is proposed until that log
+// entry has completed.
 func (q *queue) restoreOrder() {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -15,7 +15,8 @@ const (
 	roundCallers = 4
 )
 
-// schedule arranges for the queued writes to be proposed, either in the next round or by run.
+// schedule arranges for the queued writes to be proposed. If possible, they are proposed in the next round, in
+// which many shards write to the log together. Otherwise schedule wakes the shard's own goroutine, proposer.run.
 func (r *proposer) schedule() {
 	if !r.p.group.InRounds() || !r.fitsRound() {
 		r.queue.signal()
@@ -52,9 +53,11 @@ func (r *proposer) proposeInRound(round raft.Proposer) {
 	}
 }
 
-// outsideRound calls the given function, which rejects writes. During a round, which many shards share, it
-// leaves the call to proposer.run instead. The callbacks of rejected writes may write to the audit log, and that
-// must not delay the other shards.
+// outsideRound runs the given function, which rejects writes, at a time when it cannot delay other shards. The
+// callbacks of rejected writes may be slow, because they may write to the audit log.
+//
+// If a round is in progress, in which many shards propose together, the function is saved for proposer.run to
+// call later. Otherwise it is called immediately.
 func (r *proposer) outsideRound(refuse func()) {
 	if r.round == nil {
 		refuse()

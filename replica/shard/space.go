@@ -60,18 +60,19 @@ func (g *growth) add(h *Handle, bytes int) {
 // writes.
 func (p *Shard) DiskLow() bool { return p.group.WorstSpace() >= raft.SpaceLow }
 
-// hasSpaceFor reports whether all replicas have disk space for one step of a pass. frees indicates that the
-// pass will eventually free space.
+// hasSpaceFor reports whether all replicas have enough disk space for one step of a background pass over the
+// records. The argument is true if the pass will eventually free space.
 func (p *Shard) hasSpaceFor(frees bool) bool { return allowsPass(p.group.WorstSpace(), frees) }
 
-// onlyReserveLeft reports whether any replica has only its reserved disk space left, which no pass may use.
+// onlyReserveLeft reports whether any replica has used up all its disk space except the reserve. Background
+// passes over the records are not allowed to use the reserve.
 func (p *Shard) onlyReserveLeft() bool { return p.group.WorstSpace() >= raft.SpaceSpent }
 
 var errPassLacksSpace = fmt.Errorf("%w: a replica has no space to finish a large change to this hash key",
 	kv.ErrNoSpace)
 
-// refuseIfPassesLackSpace rejects the writes that are waiting for a pass if the pass cannot run for lack of
-// disk space. They would otherwise time out without revealing the cause.
+// refuseIfPassesLackSpace rejects the writes that are waiting for a background rewrite, if there is too little
+// disk space for the rewrite to run. Those writes would otherwise time out without revealing the cause.
 func (r *proposer) refuseIfPassesLackSpace() {
 	if r.waiting.count.Load() == 0 || !r.p.onlyReserveLeft() {
 		return

@@ -13,8 +13,9 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// SettledBefore returns the time before which the shard has no unfinished changes. This is the earliest of
-// nowMS, the time of its oldest lock, and the time of its oldest rule with Owed set.
+// SettledBefore returns a time before which the shard has no unfinished changes. The result is the earliest of
+// three times: nowMS, the time of the shard's oldest transaction lock, and the time of the oldest deferred rule
+// that still has changes to report (Rule.Owed).
 func (p *Shard) SettledBefore(nowMS uint64) (uint64, error) {
 	err := p.eachTxnRow(apply.LockRow, func(_, value []byte, h record.Header) error {
 		l, err := txn.DecodeLock(value)
@@ -40,7 +41,8 @@ func (p *Shard) Receipts(from []byte, maxBytes int) (page, next []byte, err erro
 	return p.txnPage(apply.ReceiptRow, lower, upper, maxBytes, (*feed.Writer).Receipt)
 }
 
-// txnPage returns a page of the unexpired rows of the given kind. add encodes each row as one feed batch.
+// txnPage returns a page of the unexpired rows of the given kind. Each row becomes one change feed batch, which
+// the add callback encodes.
 func (p *Shard) txnPage(kind apply.TxnRow, from, to []byte, maxBytes int, add func(w *feed.Writer, name, value []byte, expire uint32)) (page, next []byte, err error) {
 	if bytes.Compare(from, to) >= 0 {
 		return nil, nil, nil

@@ -54,8 +54,9 @@ func spansShards(op kv.Write) bool {
 	return ok && !s.Alone
 }
 
-// holdsBack reports whether a new write must go through the queue, because a barrier is in flight or other
-// writes are waiting.
+// holdsBack reports whether a new write must be queued instead of being proposed directly. This is the case if
+// other writes are waiting, or if a barrier is in flight. A barrier is a log entry that must complete before
+// anything else is proposed.
 func (w *waiting) holdsBack() bool { return w.barrier.Load() != 0 || w.count.Load() > 0 }
 
 // take removes the writes for which choose returns true, and returns them in order. choose may modify the
@@ -97,7 +98,8 @@ func (w *waiting) changes(hashKey []byte) bool {
 	return slices.ContainsFunc(w.writes, func(x waiter) bool { return kv.AnyChangedHashKey(x.op, same) })
 }
 
-// wait adds a write that apply has sent back to the waiting list, or rejects it if the list is full.
+// wait adds w to the waiting list. It is used for a write that could not be applied yet, and must be proposed
+// again. If the list is full, the write is rejected.
 func (r *proposer) wait(w write) {
 	giveUp := time.Now().Add(r.p.o.proposalTimeout)
 	if d := w.ticket.Deadline; !d.IsZero() && d.Before(giveUp) {
@@ -174,7 +176,8 @@ func (w *waiting) rank(writes []write) {
 // lineSet is a set of values of overload.Ticket.Line.
 type lineSet map[any]bool
 
-// add adds the line of w, if it has one.
+// add records the ordered sequence (overload.Ticket.Line) that the write w belongs to. It does nothing if the
+// write belongs to no such sequence.
 func (s lineSet) add(w write) {
 	if isOrdered(w) {
 		s[w.ticket.Line] = true

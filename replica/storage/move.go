@@ -59,8 +59,8 @@ func (s *Set) TidyDisks() {
 	}
 }
 
-// helps reports whether moving the given number of bytes between two disks would improve the balance of free
-// space, without then making a move in the opposite direction worthwhile.
+// helps reports whether moving the given number of bytes from one disk to another would improve the balance of
+// free space. It returns false for a move so large that moving data back would then be worthwhile.
 func helps(from, to *Disk, bytes int64) bool {
 	switch {
 	case !to.TakesReplicas() || to.sharesSpace(from) || !to.Fits(bytes):

@@ -17,7 +17,8 @@ func compactionOf(r *Replica, v *setting.Values) setting.Compaction {
 	return schedule
 }
 
-// sweptBy reports whether the shard's last sweep used the given rules and has finished.
+// sweptBy reports whether the shard's last sweep (a background pass over all records) has finished, and applied
+// the given rules.
 func (r *Replica) sweptBy(rules *setting.Rules) bool {
 	eng, err := r.Acquire()
 	if err != nil {

@@ -53,7 +53,8 @@ type remains struct {
 	notBefore          time.Time
 }
 
-// due reports whether the replica's dropped indexes and discarded changes should be compacted now.
+// due reports whether the replica should be compacted now, to reclaim the space of dropped indexes and of
+// changes that have been discarded from the change feed.
 func (m *remains) due(c shard.Contents, limits feedLimits, now time.Time) bool {
 	if limits != m.limits {
 		m.changedAt = now

@@ -151,8 +151,9 @@ func (w *Work) relieve(serving []*Replica, now time.Time) {
 	}
 }
 
-// postponeRelief returns a function that reports a failed compaction of r and delays its retry, so that other
-// replicas get their turn.
+// postponeRelief returns the error handler for a compaction of r that was started to free disk space. The
+// handler reports the failure and delays the next attempt, so that other replicas can be compacted in the
+// meantime.
 func (w *Work) postponeRelief(r *Replica) func(error) {
 	return func(err error) {
 		w.o.Tasks.Task(tasks.Reclaim, "").Report(err)

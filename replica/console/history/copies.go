@@ -52,8 +52,8 @@ func (r *Recorder) copiedUntil(node string) int64 {
 	return min(samples[len(samples)-1].Minute, time.Now().Unix()/60) // the node's clock may have been ahead
 }
 
-// fetch asks a peer for its samples of the given node, from the given minute onwards, and adds them to the
-// history. It reports whether the request succeeded.
+// fetch asks a peer for the samples that the peer has stored about the given node, and adds them to the local
+// history. The since argument is the first minute to fetch. The result is true if the request succeeded.
 func (r *Recorder) fetch(ctx context.Context, peer, node string, since int64) bool {
 	ctx, cancel := context.WithTimeout(ctx, copyTimeout)
 	defer cancel()

@@ -63,8 +63,8 @@ func (e *Engine) Apply(b *engine.Batch) error {
 	return nil
 }
 
-// before prepares for storing b: it removes the keys of b's puts from the gaps, and counts b's deletes. It
-// reports whether b contains a range deletion of records.
+// before updates the gap index before the batch b is stored. It removes the keys that the batch writes from the
+// gaps, and counts the batch's deletes. It returns true if the batch contains a range deletion of records.
 func (e *Engine) before(b *engine.Batch) (ranges bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -146,8 +146,8 @@ func (e *Engine) NewIter(o engine.IterOptions) (engine.Iter, error) {
 	return watch(e, it, &o, skipped), nil
 }
 
-// maxTries limits how often opening an iterator or snapshot is retried because a concurrent write invalidated
-// a gap.
+// maxTries is the maximum number of attempts to open an iterator or snapshot. An attempt is repeated if a
+// concurrent write has invalidated a gap (a key span known to have no live records).
 const maxTries = 8
 
 // open returns an iterator over the underlying engine, and the known gaps that the iterator skips.

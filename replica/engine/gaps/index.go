@@ -48,7 +48,8 @@ func (g *gap) joins(next *gap, nowMS uint64) bool {
 	return bytes.Equal(g.Upper, next.Lower) && (g.lastMS/1000 == next.lastMS/1000 || max(g.lastMS, next.lastMS)+settledMS < nowMS)
 }
 
-// An index is a set of disjoint gaps. Calls of within may run concurrently, and empty needs no lock.
+// An index is a set of disjoint gaps. Its method index.within may be called concurrently, and index.empty may be
+// called without a lock.
 type index struct {
 	tree  *btree.BTreeG[*gap] // ordered by Upper
 	count atomic.Int32
@@ -195,8 +196,9 @@ func (x *index) cut(key []byte) {
 // after returns the smallest key greater than key, in a newly allocated slice.
 func after(key []byte) []byte { return append(append(make([]byte, 0, len(key)+1), key...), 0) }
 
-// fill adds gaps for the parts of s that are not covered yet, and merges adjacent gaps where possible. weight
-// is the total number of dead entries in those parts, and lastMS is the latest expiry among them.
+// fill adds gaps for the parts of the span s that no existing gap covers, and merges adjacent gaps where
+// possible. The weight argument is the total number of deleted or expired entries in those parts. The lastMS
+// argument is the latest expiry time among those entries.
 func (x *index) fill(s kv.Span, lastMS uint64, weight int, nowMS uint64) {
 	known := x.touching(s)
 	if s.Empty() || len(known) == 0 && weight < minWeight {

@@ -23,8 +23,9 @@ type watched struct {
 	consumer engine.Consumer // consumer of the current NextInPlace call
 }
 
-// manyGaps is the number of gaps before an iterator's first row that triggers a survey to merge them. Gaps
-// become fragmented when records are written into them and later deleted, and each fragment costs a seek.
+// manyGaps is a threshold for merging gaps (key spans without live records). If an iterator skips this many gaps
+// before its first row, it requests a background scan that merges them. Gaps become fragmented when records are
+// written into them and later deleted, and each fragment costs a seek.
 const manyGaps = 4
 
 // watch wraps an iterator so that it requests surveys. skipped lists the gaps that the iterator skips, in

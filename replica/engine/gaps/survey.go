@@ -144,8 +144,9 @@ const (
 	pageBytes = 256 << 10
 )
 
-// reach scans one side of a survey's starting key, and returns the gap's bound on that side. A side without
-// dead entries is excluded from the gap, because appends are likely to go there and each would cut the gap.
+// reach scans in one direction from a survey's starting key, and returns the key at which the gap ends in that
+// direction. If the scan finds no deleted or expired entries, the gap ends at the starting key. New records are
+// likely to be appended on that side, and each of them would otherwise split the gap.
 func (e *Engine) reach(r *request, side kv.Span, reverse bool, found *findings) (bound []byte, err error) {
 	if side.Empty() {
 		return r.at, nil

@@ -65,8 +65,9 @@ func (t *tally) counterOf(stored []byte) (*counter, []byte) {
 	return c, prefix
 }
 
-// deleted counts a delete. nowMS is a time at which the record is known to be expired, or 0 if its row was
-// removed from the engine.
+// deleted counts the deletion of the record with the given stored key. If the record was deleted by making it
+// expire, nowMS is a time at which the record is known to be expired. If its row was removed from the engine,
+// nowMS is 0.
 func (t *tally) deleted(stored []byte, nowMS uint64) {
 	if c, prefix := t.counterOf(stored); c != nil {
 		if c.deletes++; c.deletes >= deletesPerSurvey {

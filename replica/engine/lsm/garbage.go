@@ -23,7 +23,8 @@ const (
 	leastGarbagePerTable = 1024
 )
 
-// A run is the set of tables in one level of one piece, or a single level 0 table.
+// A run is a sorted run of table files. It consists of either a single level 0 table, or the tables that one
+// deeper level has in one piece (key range).
 type run struct {
 	tables tables
 	level  int
@@ -34,9 +35,9 @@ type run struct {
 	hiddenByAll float64
 }
 
-// dead estimates the number of bytes that a merge would free from r. The hidden parameter is the fraction of r
-// that newer runs in the merge overwrite or delete. The caller sets last if the merge includes the oldest
-// version of each key, in which case tombstones are dropped too.
+// dead estimates the number of bytes that a merge would free from the sorted run r. The hidden argument is the
+// fraction of r that is overwritten or deleted by newer runs in the same merge. The boolean argument is true if
+// the merge includes the oldest version of each key, in which case tombstones are dropped too.
 func (r *run) dead(v *View, hidden float64, last bool) float64 {
 	var kept float64
 	for _, t := range r.tables {

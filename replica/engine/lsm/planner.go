@@ -130,9 +130,9 @@ type Planner struct {
 	survey   *survey
 }
 
-// Order requests a manual compaction: the current tables that overlap the key range [from, to) are merged
-// into the last level, regardless of the scenario. If rewrite is set, tables already in the last level are
-// rewritten too. No job may be running when Order is called.
+// Order requests a manual compaction of the key range [from, to). The current tables that overlap the range are
+// merged into the last level, regardless of the database's usage scenario. If the rewrite argument is true,
+// tables that are already in the last level are rewritten too. No job may be running when Order is called.
 func (p *Planner) Order(v View, from, to string, rewrite bool) {
 	p.sweep, p.orderUpTo = nil, newest(v.Tables)
 	p.order = &sweep{reason: ForOrder, from: 1, to: LastLevel, cursor: from, end: to}

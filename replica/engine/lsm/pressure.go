@@ -100,16 +100,18 @@ func (p Pressure) ofSpace(sign func(Space, float64) float64) float64 {
 	return max(sign(p.own, p.least), min(sign(p.own, 0), sign(p.Pool, p.least)))
 }
 
-// Fill returns the merge backlog on a scale where 0 is the threshold at which writes start to be slowed, and
-// 1 is the threshold of maximum slowdown. The result can be outside that range. level0 is the current number
-// of level 0 tables, which changes more often than the other inputs.
+// Fill returns the size of the merge backlog on a linear scale. At 0, writes start to be slowed, and at 1 they
+// are slowed the most. The result can be outside that range.
+//
+// The level0 argument is the current number of level 0 tables. It is passed separately because it changes more
+// often than the other inputs.
 func (p Pressure) Fill(level0 int64) float64 {
 	return max(between(float64(level0)+p.level1, SlowLevel0, OverwhelmedLevel0), p.ofSpace(Space.backlogFill))
 }
 
 // WriteRate returns the maximum write rate that the database should admit, in bytes per second, or 0 for no
-// limit. jobs is the number of merge jobs that it can run at once, which is fractional if databases share
-// workers.
+// limit. The jobs argument is the number of merge jobs that the database can run at once. That number can be
+// fractional, because databases share workers.
 func (p Pressure) WriteRate(level0 int64, jobs float64) uint64 {
 	fill := max(p.Fill(level0), p.ofSpace(Space.excessFill))
 	if fill <= 0 {

@@ -74,7 +74,8 @@ func ParseSummary(b []byte) (*Summary, error) {
 	return s, nil
 }
 
-// sampledBelow returns the hash value below which every entry of the table is in Samples.
+// sampledBelow returns the upper bound of the sampled key hashes. Every entry of the table whose hash is less
+// than the bound is included in s.Samples.
 func (s *Summary) sampledBelow() uint64 {
 	if len(s.Samples) < MaxSamples {
 		return math.MaxUint32 + 1

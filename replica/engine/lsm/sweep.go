@@ -156,7 +156,7 @@ func (s *sweep) reaches(t *Table) bool {
 	return t.Largest >= s.cursor && (s.end == "" || t.Smallest < s.end)
 }
 
-// wants reports whether piece contains a table that the sweep still has to merge or rewrite.
+// wants reports whether the sweep still has to merge or rewrite any of the given tables.
 func (s *sweep) wants(piece tables) bool {
 	return slices.ContainsFunc(piece, func(t *Table) bool {
 		return s.reaches(t) && (t.Level < s.to || t.Number <= s.rewriteUpTo)

@@ -122,7 +122,8 @@ func (ts tables) seams(apart uint64) (keys []string) {
 	return keys
 }
 
-// overgrown is the maximum size of a piece, as a multiple of the minimum distance between seams.
+// overgrown is the maximum size of a piece (a key range that is merged as a unit). It is expressed as a multiple
+// of the minimum distance, in bytes, between two piece boundaries; see tables.seams.
 const overgrown = 3
 
 // largestRun returns the tables of the level with the most bytes.

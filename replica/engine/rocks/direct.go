@@ -45,9 +45,9 @@ type directView struct {
 // directIdle is how long a store keeps its view open without any gets.
 const directIdle = time.Minute
 
-// current returns the open view of the table files, or nil if there is none. In the latter case it counts the
-// given number of gets as unserved, and opens a view in the background once that count reaches
-// Config.DirectAfter.
+// current returns the open view of the table files, or nil if no view is open. The argument is the number of
+// point lookups that the caller is about to make. While no view is open, the method adds up these numbers. Once
+// the sum reaches Config.DirectAfter, it opens a view in the background.
 func (d *direct) current(gets int) *directView {
 	if !d.used.Load() {
 		d.used.Store(true)
@@ -60,8 +60,8 @@ func (d *direct) current(gets int) *directView {
 	return v
 }
 
-// probe returns the hash of key, and reports whether v currently has the latest state of the key, so that no
-// memtable needs to be checked.
+// probe returns the hash of the given key. The second result is true if the table files in the view v contain
+// the key's latest state, in which case the memtables do not need to be checked.
 func (d *direct) probe(v *directView, key []byte) (hash uint64, decides bool) {
 	p := C.arion_probe_key(d.s.c, ptr(key), C.size_t(len(key)))
 	if p.epoch > v.epoch {
@@ -91,8 +91,8 @@ func (d *direct) getWith(v *directView, lookup *sst.Lookup, key, dst []byte) ([]
 	return dst, false, sst.ErrUndecided
 }
 
-// inBackground runs work, which may block on the disk, in a new goroutine. It does nothing if other
-// background work is already running.
+// inBackground runs the given function in a new goroutine, so the function may block on the disk. The method
+// does nothing if the function from an earlier call is still running.
 func (d *direct) inBackground(work func()) {
 	if d.renewing.Swap(true) {
 		return

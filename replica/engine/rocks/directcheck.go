@@ -13,8 +13,9 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// confirmed counts the result of a direct get, and verifies a sample of the results against RocksDB. If it
-// returns false, the caller must use RocksDB instead.
+// confirmed counts a point lookup that was served directly from the table files, bypassing RocksDB. For a sample
+// of such lookups, it compares the result with the result from RocksDB. If the method returns false, the caller
+// must discard its result and repeat the lookup in RocksDB.
 func (d *direct) confirmed(v *directView, k, value []byte, found bool) bool {
 	o := d.s.opener
 	if !o.sampled(&o.directGets) {

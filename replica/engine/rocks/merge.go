@@ -33,8 +33,9 @@ func (s *store) liveTables() (all []*lsm.Table) {
 	return all
 }
 
-// listTables returns the live tables with their summaries. It reuses the elements of known, so that an
-// unchanged database yields an identical list. The caller must have called store.enter.
+// listTables returns the live tables with their summaries. The first argument is the result of an earlier call.
+// Its elements are reused, so that an unchanged database yields an identical list. The caller must have called
+// store.enter.
 func (s *store) listTables(known []*lsm.Table, reads uint64) []*lsm.Table {
 	byNumber := make(map[uint64]*lsm.Table, len(known))
 	for _, t := range known {

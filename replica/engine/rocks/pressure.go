@@ -10,7 +10,8 @@ import (
 // the shard's leader enforces it by pausing before it proposes. A follower cannot control what it is sent, so
 // once an upper threshold is reached, Apply itself also delays writes.
 
-// heldBytesPerSec is the rate to which Apply is limited while the database is overwhelmed.
+// heldBytesPerSec is the write rate, in bytes per second, to which Apply is limited once the merge backlog has
+// reached its upper threshold.
 const heldBytesPerSec = 2 << 20
 
 // An allotment holds the inputs to one database's write admission that depend on the other databases.

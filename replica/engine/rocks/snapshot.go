@@ -27,8 +27,8 @@ type snapshot struct {
 	moment C.arion_moment // moment.snapshot is nil after Close
 }
 
-// getsPerSnapshot is the number of gets that one snapshot or iterator counts as, when deciding whether to
-// open a direct view.
+// getsPerSnapshot is the weight of one snapshot or iterator, measured in point lookups. The store counts lookups
+// to decide when to open its table files for direct reads, which bypass RocksDB.
 const getsPerSnapshot = 32
 
 // NewSnapshot implements engine.Engine.
@@ -59,7 +59,8 @@ func (s *store) takeSnapshot(v *directView, o engine.SnapshotOptions, label stri
 	return sn
 }
 
-// enter starts a read. If it returns nil, the caller must call leave afterwards.
+// enter keeps the snapshot open for the duration of a read. If it succeeds, the caller must call sn.leave after
+// the read.
 func (sn *snapshot) enter() error {
 	if err := sn.s.enter(); err != nil {
 		return err

@@ -104,8 +104,10 @@ func (w *walk) NextInPlace(maxRows, maxBytes int, p *engine.Page, c engine.Consu
 	return err
 }
 
-// tryDirectly fills p with a direct read. If it fails or sets w.fallback, p retains only the summary of the
-// rows that c has already consumed. Those rows are correct regardless of the failure.
+// tryDirectly fills the page p by reading the memtables and table files directly, without a RocksDB iterator. If
+// the read fails or w.fallback is set, the rows that were copied into the page are discarded. The page then
+// retains only the summary of the rows that the consumer c has already processed. Those rows are correct despite
+// the failure.
 func (w *walk) tryDirectly(maxRows, maxBytes int, p *engine.Page, c engine.Consumer) error {
 	o := w.sn.s.opener
 	sampled := o.sampled(&o.directPages)

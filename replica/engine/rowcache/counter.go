@@ -14,7 +14,8 @@ import (
 // cached section.
 const maxTries = 8
 
-// known is the cached part of a hash key's record count at one point in time.
+// known describes what the cache knows about the record count of a hash key at one point in time. The count may
+// be complete, or may lack some sections of the hash key.
 type known struct {
 	whole bool   // the count is complete; no rows need to be read
 	live  uint64 // live records outside the stale sections
@@ -64,9 +65,9 @@ func (n known) spans(upper []byte) (spans []kv.Span) {
 	return spans
 }
 
-// newCounter opens an iterator over a whole hash key for IterOptions.Counts. The iterator skips the sections
-// whose counts are cached. Those sections are unchanged in the iterator's view, so the total is consistent
-// with a single point in time.
+// newCounter opens an iterator that counts the records of a whole hash key; see IterOptions.Counts. The iterator
+// skips the sections of the hash key whose counts are cached. Those sections have not changed between being
+// counted and the opening of the iterator, so the total reflects a single point in time.
 func (e *cached) newCounter(k hashKey, o engine.IterOptions) (engine.Iter, error) {
 	for range maxTries {
 		n := k.known(o.GoneAtMS)

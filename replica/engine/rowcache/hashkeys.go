@@ -14,8 +14,8 @@ import (
 // reads from caching any hash key in the same group.
 const stripes = 512
 
-// The kinds of cache entry for a hash key. They share one hash, and their IDs are these offsets from
-// hashKeys.id.
+// These constants are the kinds of cache entry that a hash key can have. All entries of a hash key use the same
+// hash. The ID of an entry is hashKeys.id plus the entry's kind.
 const (
 	rowsEntry  = iota // all rows of the hash key; see bundle
 	countEntry        // the hash key's record count; see count
@@ -70,8 +70,8 @@ func (k *hashKey) lastWrite() uint64 {
 	return max(k.of.all.Load(), k.of.written[k.hash%stripes].Load())
 }
 
-// unchanged reports whether the hash key has not been written since locate, so that data read since then may
-// be cached. The caller must hold the cache shard's lock.
+// unchanged reports whether the hash key has not been written since cached.locate returned k. If so, data that
+// has been read in the meantime may be cached. The caller must hold the cache shard's lock.
 func (k *hashKey) unchanged() bool { return k.lastWrite() <= k.asOf }
 
 // prefixOf returns the prefix of a stored key that consists of slot, length and hash key. It returns nil if
@@ -125,8 +125,8 @@ func (e *cached) NewIter(o engine.IterOptions) (engine.Iter, error) {
 	return e.Engine.NewIter(o)
 }
 
-// takeOutHashKeys invalidates the cached data of the hash keys that b is about to change. write is the
-// batch's sequence number.
+// takeOutHashKeys invalidates the cached data of the hash keys that the batch b is about to change. The second
+// argument is the batch's sequence number.
 func (e *cached) takeOutHashKeys(b *engine.Batch, write uint64) {
 	b.Each(func(kind engine.Kind, first, end []byte) {
 		prefix, last := prefixOf(first), first
@@ -154,7 +154,8 @@ func (e *cached) takeOutHashKeys(b *engine.Batch, write uint64) {
 	})
 }
 
-// forgetHashKeys invalidates the cached data of all the engine's hash keys, on behalf of a write in progress.
+// forgetHashKeys invalidates the cached data of all the engine's hash keys. The argument is the sequence number
+// of the write in progress that makes this necessary.
 func (e *cached) forgetHashKeys(write uint64) {
 	e.hashKeys.all.raise(write) // do this first, so that no stale data is cached under the new ID
 	e.hashKeys.id.Store(e.cache.ids.Add(entryKinds) - (entryKinds - 1))

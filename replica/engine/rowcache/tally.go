@@ -100,8 +100,9 @@ func (t *tally) stale(nowMS uint64) (sections []int, others uint64) {
 	return sections, others
 }
 
-// inherit marks the sections of t as stale wherever the previous tally recorded a write that t's counts may not
-// include.
+// inherit copies recent writes from the previous tally of the same hash key. If the previous tally has recorded
+// a write that may be missing from the counts in t, the sections of t that the write may have affected are
+// marked as stale.
 func (t *tally) inherit(old *tally) {
 	for i, write := range old.written {
 		if write <= t.asOf {
@@ -149,9 +150,11 @@ func (k *hashKey) tallyLocked() *tally {
 	return nil
 }
 
-// keepCount caches the section counts of a whole hash key, which must have been counted after k was located.
-// A single section is stored as an ordinary cache entry. If there are too many sections, they are merged, so
-// very large hash keys have longer sections.
+// keepCount caches the record counts of all sections of a hash key. The records must have been counted after
+// cached.locate returned k.
+//
+// If there is only one section, its count is stored as an ordinary cache entry. If there are too many sections,
+// adjacent sections are merged, so very large hash keys have longer sections.
 func (k *hashKey) keepCount(sections []section, rows int) {
 	s := k.shard
 	for sections = join(sections, rows); len(sections) > 1 && tallyBytes(sections) > s.tallyBudget()/2; {

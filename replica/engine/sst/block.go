@@ -149,8 +149,8 @@ func parseBlock(content []byte) (block, error) {
 
 func (b *block) restartCount() int { return len(b.restarts) / 4 }
 
-// offset returns the offset of a restart point within the entries. It returns the end of the entries if
-// restart is one past the last, or if the stored offset is out of range.
+// offset returns the byte offset in b.entries of the restart point with the given index. It returns
+// len(b.entries) if the index equals the number of restart points, or if the stored offset is out of range.
 func (b *block) offset(restart int) int {
 	if restart == b.restartCount() {
 		return len(b.entries)

@@ -57,9 +57,11 @@ func (w *Walk) noteConsumed(rows, size int, lastKey []byte, p *engine.Page) {
 	p.Consumed.LastKey = w.lastConsumed
 }
 
-// takeStreak is a fast path that delivers rows without going through takeKey. It handles consecutive
-// single-version puts in the current group that sort before the entries of all other sources, and so need no
-// merging. It leaves the last such row undelivered, so that w.heads stays sorted. It reports whether p is full.
+// takeStreak is a fast path that delivers rows without calling takeKey. It handles consecutive entries in the
+// current group that need no merging. Such an entry is a put, is the only version of its key, and sorts before
+// the entries of all other sources.
+//
+// The last such entry is not delivered, so that w.heads stays sorted. The result is true if the page p is full.
 func (w *Walk) takeStreak(maxRows, maxBytes int, p *engine.Page) (full bool) {
 	h := &w.heads[0]
 	r, isRun := h.source.(*runCursor)
@@ -84,8 +86,9 @@ func (w *Walk) takeStreak(maxRows, maxBytes int, p *engine.Page) (full bool) {
 	return p.WalkedRows() >= maxRows || p.WalkedBytes() >= maxBytes
 }
 
-// below returns the first entry and the following entries whose keys are less than bound. It is optimised for
-// the usual cases, in which none or all of the following entries qualify.
+// below returns the leading entries whose keys are less than the given bound. The first entry is always
+// included, whatever its key. The function is optimised for the two usual cases, in which the result is only the
+// first entry or the whole slice.
 func below(entries []entry, bound []byte) []entry {
 	if len(entries) == 1 || bytes.Compare(entries[1].key, bound) >= 0 {
 		return entries[:1]

@@ -15,8 +15,8 @@ const (
 	probeMix = 0x9e3779b9
 )
 
-// parseFilter parses a filter block, and retains content. For an unsupported kind of filter, it returns a
-// filter that passes every key.
+// parseFilter parses a Bloom filter block. The result keeps a reference to the content slice. If the kind of
+// filter is not supported, the result is a filter that passes every key.
 func parseFilter(content []byte) filter {
 	n := len(content) - filterTail
 	if n <= 0 || n%lineBytes != 0 {

@@ -25,7 +25,7 @@ func slotOf(key []byte) uint16 {
 	return uint16(head[0])<<8 | uint16(head[1])
 }
 
-// parseIndex parses and validates an index block, and retains content.
+// parseIndex parses and validates an index block. The result keeps a reference to the content slice.
 func parseIndex(content []byte, suffixLen int) (x index, err error) {
 	if x.block, err = parseBlock(content); err != nil {
 		return index{}, err

@@ -123,8 +123,8 @@ func (r *runCursor) open(depth int) error {
 	return nil
 }
 
-// search positions the cursor, at the given depth of the tree, on the node that spans the boundary between the
-// keys less than the given key and all other keys.
+// search seeks to the given key at one depth of the tree (partitions, blocks, groups or entries). It positions
+// the cursor on the node in which the keys change from less than the given key to greater than or equal to it.
 func (r *runCursor) search(depth int, key []byte) (err error) {
 	switch depth {
 	case amongPartitions:

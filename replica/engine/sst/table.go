@@ -41,10 +41,11 @@ func (t *Table) bytes() int {
 	return t.filters.bytes() + t.indexes.bytes() + pointer*(len(t.filters.loaded)+len(t.indexes.loaded)) + t.deletedRanges.bytes()
 }
 
-// get looks up key in the table. The returned value aliases s.
+// get looks up a key in the table. The returned value points into the buffers of s.
 //
-// If expected is set, the key is probably in this table, so get does not load the key's filter partition unless
-// the search finds nothing. As long as all gets find their records, the largest filters therefore use no memory.
+// The caller sets the last argument if the key is probably in this table. In that case, the key's Bloom filter
+// partition is loaded only if the search finds nothing. As long as all lookups find their records, the largest
+// filters therefore use no memory.
 func (t *Table) get(s *scratch, key []byte, hash uint64, expected bool) ([]byte, outcome, error) {
 	if t.deletedRanges.mayHide(key, 0) {
 		return nil, absent, ErrUndecided

@@ -137,7 +137,8 @@ func (w *Walk) add(h head) {
 	w.settle()
 }
 
-// settle moves the first head to its sorted position, or removes it if its source is exhausted.
+// settle restores the sort order of w.heads after the source of w.heads[0] has advanced. If that source has no
+// more entries, it is removed from the list.
 func (w *Walk) settle() {
 	heads := w.heads
 	if heads[0].entry == nil {
