@@ -17,8 +17,9 @@ const (
 	identityBarred // the caller has no rights, regardless of its name
 )
 
-// numberMark is the prefix of the user number in an encoded identity. The number is sent as the first group
-// for compatibility: earlier releases ignore a group that has no grants.
+// numberMark is the prefix of the user number (see acl.NumberOf) in an encoded identity. For compatibility, the
+// number is encoded as if it were the first of the user's groups. Earlier releases ignore that group, because it
+// has no grants.
 const numberMark = "#"
 
 // AppendIdentity encodes the caller so that another server can determine its rights and quota, and appends

@@ -60,8 +60,9 @@ func (g *Guard) claiming(user string, from netip.Addr) *Caller {
 	return &Caller{name: user, from: from, password: rules.PasswordOf(user), number: &number}
 }
 
-// After a failed login, an address uses the slow queue for wrongLife. Each failure in the slow queue blocks
-// that queue for wrongPause. The record of failed addresses is cleared when it reaches maxWrong entries.
+// Limits on failed logins. After a failed login, further logins from the same address wait in a separate, slow
+// queue for the duration wrongLife. Each failure in that queue pauses the queue for the duration wrongPause. The
+// list of addresses with failed logins is cleared when it reaches maxWrong entries.
 const (
 	wrongLife  = time.Minute
 	wrongPause = 250 * time.Millisecond

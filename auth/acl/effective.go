@@ -74,9 +74,10 @@ func (s *Effective) add(g Granted, role Role) {
 	}
 }
 
-// The on method returns the rights that apply to the whole table, and the rights that apply to at least a part
-// of it. A grant that is restricted to a part of a table gives at most tableRights and partRights, regardless of
-// its role. The table name "" stands for the cluster, on which such a grant gives no rights.
+// The on method returns two sets of rights for a table. The first set applies to the whole table, and the second
+// set applies to at least a part of the table. A grant that is restricted to a part of a table gives at most
+// tableRights and partRights, regardless of its role. The table name "" stands for the cluster, and a restricted
+// grant gives no rights on the cluster.
 func (s *Effective) on(table string) (whole, some Rights) {
 	for i := range s.grants {
 		switch g := &s.grants[i]; {
@@ -99,9 +100,9 @@ const partRights = Read | Write | Drop
 // table. A script still needs Read or Write on each key that it accesses.
 const tableRights = List | Script
 
-// Parts returns the parts of the table on which the user has the wanted rights. ok is false if there is
-// certainly no such part. A true result does not guarantee that there is one, because the rights may come from
-// grants on different parts. Use Parts.Has to check a particular name.
+// Parts returns the parts of the table on which the user has all the wanted rights. If ok is false, there is no
+// such part. Even if ok is true, there may be no such part, because the user may have each wanted right on a
+// different part. Use Parts.Has to check a particular hash key, set name or key.
 func (s *Effective) Parts(want Rights, table string) (_ Parts, ok bool) {
 	whole, some := s.on(table)
 	if whole&want == want {

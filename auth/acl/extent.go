@@ -8,12 +8,12 @@ import (
 	"github.com/arionkv/arion/internal/cursor"
 )
 
-// Extent is a serialised form of Parts that is passed from one page of a scan to the next. Each page is
-// filtered by the rights that the user has at that time. Only a comparison with the first page's Extent can
-// therefore detect that records were omitted because a right was revoked.
+// Extent is a serialised form of Parts that is passed from one page of a scan to the next. Each page is filtered
+// by the user's current rights, so revoking a right during a scan would silently omit records. Comparing the
+// current Extent with the Extent of the first page detects this.
 //
-// The encoding is a list of patterns, each preceded by its length as a varint. The empty Extent stands for
-// the whole table.
+// The encoding is a list of patterns, each preceded by its length as a varint. The empty Extent stands for the
+// whole table.
 type Extent string
 
 // ErrNarrowed is returned when the user loses access to a part of the table between the pages of a read.

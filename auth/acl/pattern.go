@@ -76,8 +76,9 @@ func (p Parts) HasSome(prefix []byte) bool {
 	return p.where(func(part pattern) bool { return fits(part, prefix) || strings.HasPrefix(part.text, string(prefix)) })
 }
 
-// The where method calls chosen with the part pattern of each grant on the table. It reports whether the grants
-// for which chosen returns true, taken together, give all the wanted rights.
+// The where method reports whether a subset of the user's grants on the table, taken together, gives all the
+// wanted rights. The callback selects the subset: it receives each grant's Part pattern, and returns true to
+// include that grant.
 func (p Parts) where(chosen func(part pattern) bool) bool {
 	if p.Whole() {
 		return true

@@ -11,8 +11,8 @@ import (
 // Rights is a set of permissions.
 type Rights uint16
 
-// The individual rights. List and the rights after it can also apply to the cluster itself, which is
-// represented by the table name "".
+// The individual rights. List, Metadata, Control, Grant and Script can also apply to the cluster itself, which
+// is represented by the table name "".
 const (
 	Read     Rights = 1 << iota // read records
 	Write                       // write records

@@ -22,8 +22,8 @@ type Role struct {
 	Quota Quota          `json:"quota,omitzero"`
 }
 
-// Privilege gives one of AerospikeRoles on the tables that match a pattern. Tables and Part have the same
-// meaning as in Granted.
+// Privilege is an Aerospike privilege within a role. It gives the rights that AerospikeRoles lists for Name, on
+// the tables that match a pattern. Tables and Part have the same meaning as in Granted.
 type Privilege struct {
 	Name   string `json:"name"`
 	Tables string `json:"tables"`
@@ -32,8 +32,8 @@ type Privilege struct {
 
 func (p Privilege) String() string { return Granted{p.Name, p.Tables, p.Part}.String() }
 
-// AerospikeRoles maps the privileges of the Aerospike admin protocol to rights. Aerospike clients expect each
-// privilege to exist as a built-in role of the same name too.
+// AerospikeRoles maps each privilege of the Aerospike admin protocol to Arion's rights. Aerospike clients also
+// expect a built-in role with the same name as each privilege.
 var AerospikeRoles = map[string]Rights{
 	"user-admin":     Grant,
 	"sys-admin":      List | Metadata | Drop | Control,
@@ -47,7 +47,8 @@ var AerospikeRoles = map[string]Rights{
 	"truncate":       Drop,
 }
 
-// Errors for rejected changes. They allow a front to choose the matching error code of its protocol.
+// Errors for rejected changes to users and roles. They allow a protocol front end to return the matching error
+// code of its own protocol.
 var (
 	ErrNoUser     = errors.New("there is no user")
 	ErrUserExists = errors.New("there is already a user")

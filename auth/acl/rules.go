@@ -53,8 +53,8 @@ type User struct {
 	Tokens   []string       `json:"tokens,omitempty"`   // see secrets.HashToken
 }
 
-// Granted gives a role on the tables that match a pattern: an exact name, or a prefix followed by
-// "*". The pattern "*" alone also covers the cluster itself.
+// Granted is one of a user's grants. It gives the user a role on the tables that match a pattern. The pattern is
+// an exact name, or a prefix followed by "*". The pattern "*" alone also covers the cluster itself.
 type Granted struct {
 	Role   string `json:"role"`
 	Tables string `json:"tables"`
@@ -417,9 +417,9 @@ func including[T comparable](list []T, x T) []T {
 	return append(slices.Clip(list), x)
 }
 
-// Owner returns the user that an unauthenticated caller from the given address is treated as. The user with
-// the longest matching network prefix is chosen, and ties go to the name that sorts first. If no network
-// matches, Owner returns Anonymous.
+// Owner returns the user name to assign to an unauthenticated caller from the given address. It chooses the user
+// whose networks contain the address with the longest prefix. In a tie, it chooses the name that sorts first. If
+// no network contains the address, Owner returns Anonymous.
 func (r *Rules) Owner(from netip.Addr) string {
 	owner, bits := Anonymous, -1
 	for name, u := range r.Users {

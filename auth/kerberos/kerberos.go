@@ -19,8 +19,8 @@ import (
 // Mechanism is the SASL mechanism name.
 const Mechanism = "GSSAPI"
 
-// maxSkew is the maximum allowed clock difference between the client, the KDC and the server. The value is
-// the default of every KDC.
+// maxSkew is the maximum allowed clock difference between the client, the Kerberos key distribution centre (KDC)
+// and the server. Every KDC uses the same value by default.
 const maxSkew = 5 * time.Minute
 
 // Acceptor verifies tickets for the services in a keytab. It is safe for concurrent use.

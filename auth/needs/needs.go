@@ -9,7 +9,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-// Scope specifies where a caller must hold the rights for a call, and which layer checks them.
+// Scope specifies on which resource a caller needs the rights for an RPC, and which layer checks those rights.
 type Scope uint8
 
 // The scopes. The zero value applies to calls that are not listed in Calls, and allows only the cluster's own

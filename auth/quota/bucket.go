@@ -12,13 +12,13 @@ import (
 // this value exactly.
 const depth = 1 << 52
 
-// Bucket is a rate limiter for requests whose cost is only known afterwards, or may exceed any burst size.
-// The zero value has no debt, and is safe for concurrent use.
+// Bucket is a rate limiter for requests whose cost is only known afterwards, or may exceed any burst size. The
+// zero value has no debt, and is safe for concurrent use.
 //
-// One token is one nanosecond, so a request costs the share of time that its rate limit allows it: 10 ms at
-// 100 requests per second. The underlying rate.Limiter is large enough to grant any cost, and the tokens that
-// are missing from it are the debt. Callers admit or reject a request based on the debt before that request.
-// Even a very large request is therefore admitted, and later requests pay for it.
+// Costs are measured in time: at a limit of 100 requests per second, one request costs 10 ms. The underlying
+// rate.Limiter uses one token per nanosecond, and is large enough to grant any cost. The bucket's debt is the
+// number of tokens that have been taken and not yet refilled. Callers admit or reject a request based on the
+// debt before that request. Even a very large request is therefore admitted, and later requests pay for it.
 type Bucket struct {
 	mu      sync.Mutex
 	limiter *rate.Limiter

@@ -10,8 +10,8 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 )
 
-// burst is the burst size of a rate limit, expressed as a duration: an idle user may use this much time's worth
-// of the limit at once.
+// burst is the burst size of a rate limit, expressed as a duration. An idle user may immediately send as much as
+// the limit allows during this period.
 const burst = time.Second
 
 // allowance enforces one rate limit of a quota. It is unlimited if perSecond is 0. At 10 requests per second,
@@ -53,8 +53,9 @@ func NewMeter(q acl.Quota, refused *atomic.Uint64) *Meter {
 	return m
 }
 
-// furtherPerRead is the number of follow-up reads (see Demand.Further) that are allowed for each read in a
-// quota. It equals the default partition count, so each read can be a query that accesses that many shards.
+// furtherPerRead is the ratio of the rate limit for a query's follow-up reads (see Demand.Further) to the rate
+// limit for ordinary reads. It equals the default number of shards in a table, so every permitted read can be a
+// query that accesses all of those shards.
 const furtherPerRead = 256
 
 func (m *Meter) requests(d Demand) *allowance {
@@ -83,10 +84,10 @@ type Demand struct {
 	BytesPass bool
 }
 
-// Wait returns how long an admitted request must wait, given the bucket's debt when it was admitted. Requests
-// without Credit never wait. The other requests wait until the debt has fallen to half of the burst. This
-// reserves the other half for requests without Credit, which would otherwise all be rejected while a scan is
-// running.
+// Wait returns how long an admitted request must wait, given the bucket's debt when the request was admitted. If
+// d.Credit is 0, the request never waits. Otherwise it waits until the debt has fallen to half of the burst
+// size. The other half is thus reserved for requests that cannot wait, which would otherwise all be rejected
+// while a scan is running.
 func (d Demand) Wait(debt, burst time.Duration) time.Duration {
 	if d.Credit == 0 {
 		return 0
