@@ -12,9 +12,10 @@ import (
 	"github.com/arionkv/arion/backup/store"
 )
 
-// A store can only list names in ascending order, and a page is named after the version at which it starts.
-// The page that contains a given version therefore sorts somewhere before that version. To find the page, a
-// listing starts a little early, and restarts from further back if it finds a gap.
+// These constants control the search for the archived page that contains a given version. A page is named after
+// its first version, and a store can only list names in ascending order. The listing must therefore start
+// somewhat before the wanted version. If the listing finds that versions are missing, it restarts from an even
+// earlier version.
 const (
 	// firstLookBack is the number of versions by which the first listing starts early. Even with one page per
 	// version, the names fit in a single S3 response.
@@ -26,7 +27,8 @@ const (
 	maxOverlap = 64
 )
 
-// A page is an archived object of a series, together with the range of versions (after, to] to read from it.
+// A page is one object in a shard's archive of changes. Only the versions greater than page.after, up to and
+// including page.to, are to be read from the object.
 type page struct {
 	store.Object
 	after, to uint64
@@ -51,8 +53,9 @@ func (s archived) pages(ctx context.Context, at store.Store, after uint64) iter.
 	})
 }
 
-// listFrom lists the pages whose names sort after the name start. It yields each page that continues from
-// version *last, and advances *last. It returns the number of pages seen, including those that were not yielded.
+// listFrom lists the archived pages whose names sort after the start argument. It yields each page that contains
+// the version following *last, and then sets *last to that page's final version. It returns the number of pages
+// seen, including pages that it skipped.
 func (s archived) listFrom(ctx context.Context, at store.Store, start string, last *uint64, yield func(page) bool) (passed int, _ error) {
 	for o, err := range store.Browse(at).Objects(ctx, s.dir(), start) {
 		if err != nil {
@@ -93,8 +96,8 @@ func (g *gap) Unwrap() error { return ErrNotArchived }
 // only be restored on top of a later backup.
 func IsGap(err error) bool { return errors.As(err, new(*gap)) }
 
-// pageOf parses the version range from the name of a page. isPage is false if the name belongs to a head or
-// to an unrelated object.
+// pageOf parses the range of versions from the object name of an archived page. The isPage result is false for
+// any other object, such as the Head of a series.
 func pageOf(name string) (from, to uint64, isPage bool) {
 	first, second, _ := strings.Cut(path.Base(name), "-")
 	if len(first) != versionDigits || len(second) < versionDigits {

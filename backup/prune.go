@@ -11,8 +11,8 @@ import (
 	"github.com/arionkv/arion/backup/store"
 )
 
-// history identifies the sequence of versions, within one table, to which the position of a backed-up shard
-// refers.
+// history identifies one sequence of change versions within a table. The position that a backup records for a
+// shard is a version in one such sequence.
 type history struct {
 	table  int64
 	number uint64
@@ -21,9 +21,9 @@ type history struct {
 // removeChanges deletes the archived pages that are not needed to roll any remaining backup forward. It keeps
 // pages younger than garbageAge, because a backup in progress may need them.
 //
-// After a split, shards share a history but number their versions independently. The lowest version of a
-// history in any backup is therefore the cutoff for all of those shards. Heads are never deleted, so that
-// readers can detect missing pages.
+// The shards that result from a split have the same history number, but number their versions independently. All
+// of those shards therefore use the same cutoff: the lowest version that any backup records for that history.
+// Head objects are never deleted, so that readers can detect missing pages.
 func removeChanges(ctx context.Context, at store.Store, backups []*Manifest, now time.Time) error {
 	oldest := map[history]uint64{}
 	for _, m := range backups {

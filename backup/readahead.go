@@ -36,8 +36,9 @@ type download struct {
 }
 
 // downloads prefetches the pages and yields them in order, with their contents. Errors are also delivered in
-// order, so a reader that stops before the failed page never sees the error. The window grows by one page for
-// each page consumed, so a reader that stops early wastes no more requests than it used.
+// order, so a reader that stops before the failed page never sees the error. The number of prefetched pages
+// grows by one for each page consumed. If the reader stops early, it has therefore downloaded no more unused
+// pages than used ones.
 func (w window) downloads(ctx context.Context, at store.Store, pages iter.Seq2[page, error]) iter.Seq2[*download, error] {
 	return func(yield func(*download, error) bool) {
 		var running sync.WaitGroup

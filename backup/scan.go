@@ -120,9 +120,10 @@ func (o Scan) record(s *seriesScan) {
 	}
 }
 
-// advance moves the cursor of a series forward. Page names contain no timestamp, so to find out whether it
-// has passed UntilMS, the scan reads one page each time the number of listed pages doubles. It therefore
-// lists at most twice as many pages as a restore would replay.
+// advance scans the archived pages of one series, and moves its cursor forward. The scan can stop once it has
+// passed the time UntilMS, but page names contain no timestamps. Each time the number of listed pages doubles,
+// advance therefore downloads one page to check its timestamp. As a result, it lists at most twice as many pages
+// as a restore would replay.
 func (o Scan) advance(ctx context.Context, at store.Store, s *seriesScan) error {
 	c := &s.cursor
 	pastTarget := func() bool { return o.UntilMS > 0 && c.stampMS > o.UntilMS }

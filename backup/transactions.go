@@ -19,8 +19,8 @@ import (
 // This file ensures that a restore applies each transaction either completely or not at all. See
 // docs/design/0049-transactions-on-records.md.
 
-// Cut describes the transactions that were in progress while the shards of a table were copied for a backup.
-// No transaction committed between the first copy and the last.
+// Cut describes the transactions that were in progress while the shards of a table were copied for a backup. No
+// transaction committed during the period in which the shards were copied.
 type Cut struct {
 	// Committed lists the transactions that a restore must roll forward. The restore discards the locks of all
 	// other transactions.
@@ -56,13 +56,13 @@ func (t *Table) Model() setting.Model {
 	return values.Model
 }
 
-// LookAhead is how far past the target time of a restore the archive can still contain entries about
-// transactions that were in progress at that time.
+// LookAhead is how far a restore must read the archive beyond its target time. A transaction that was in
+// progress at the target time can add entries to the archive for this long afterwards.
 const LookAhead = (txn.MaxTimeoutSec + 2) * time.Second
 
-// Incomplete finds the transactions that a restore must omit. It reads the archives of all shards up to the
-// source's HorizonMS, and later changes do not affect the result. The table must have a Cut, unless its first
-// transaction started after the backup.
+// Incomplete finds the partly applied transactions, which a restore must omit. It reads the archives of all
+// shards up to the time HorizonMS of the given setting.Source. Changes after that time do not affect the result.
+// The table must have a Cut, unless its first transaction started after the backup.
 func (t *Table) Incomplete(ctx context.Context, at store.Store, from setting.Source) (txn.Incomplete, error) {
 	return t.FindIncomplete(ctx, at, from, func(uint64) error { return nil })
 }
@@ -99,9 +99,9 @@ func (t *Table) FindIncomplete(ctx context.Context, at store.Store, from setting
 	return left, nil
 }
 
-// Without wraps visit in a filter, for use with Shard.Changes. The filter omits the changes made by the given
-// incomplete transactions. It also omits all later changes to the same records, because they depend on the
-// omitted changes.
+// Without wraps the visit callback in a filter, for use with Shard.Changes. The filter omits the changes made by
+// the given incomplete transactions. It also omits all later changes to the same records, because those depend
+// on the omitted changes.
 func Without(left txn.Incomplete, visit func(version uint64, batch []byte) error) func(uint64, []byte) error {
 	stopped := map[string]bool{}
 	return func(version uint64, batch []byte) error {

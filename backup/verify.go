@@ -57,9 +57,9 @@ func (m *Manifest) verifyCatalog(ctx context.Context, at store.Store) error {
 	return err
 }
 
-// verifyOwner detects a corrupted owner object, which has no checksum. It returns an error if the cluster
-// that made the backup has a catalog but the recorded owner matches no catalog. A restore would then run
-// without a catalog.
+// verifyOwner detects corruption in the object that names the owner of the backup location. That object has no
+// checksum, and a wrong name would make a restore run without a catalog. verifyOwner returns an error if no
+// catalog belongs to the named owner, although there is a catalog from the cluster that made the backup.
 func (m *Manifest) verifyOwner(owner string, catalogs []plan.Catalog) error {
 	if slices.ContainsFunc(catalogs, func(c plan.Catalog) bool { return c.Cluster == owner }) {
 		return nil
@@ -73,8 +73,8 @@ func (m *Manifest) verifyOwner(owner string, catalogs []plan.Catalog) error {
 	return nil
 }
 
-// archivesHere reports whether, according to its settings in the backup, the table archives its changes to
-// the location that contains these catalogs.
+// archivesHere reports whether the table archives its changes to the backup location from which the given
+// catalogs were read. It uses the table settings that are stored in the backup.
 func (t *Table) archivesHere(catalogs []plan.Catalog) bool {
 	values, _ := setting.Parse(t.Envs) // ignore invalid settings, as the servers do
 	url := t.Envs[setting.ArchiveChanges]
@@ -84,9 +84,9 @@ func (t *Table) archivesHere(catalogs []plan.Catalog) bool {
 	})
 }
 
-// verifyChanges reads and verifies the heads and pages that were archived after the table's backup. A table
-// without an archive is an error only if required is set. verifyChanges waits until the deadline for missing
-// heads to appear.
+// verifyChanges reads and verifies the changes that were archived after the table's backup. A missing archive is
+// an error only if the required argument is true. If the Head object of a series is missing, verifyChanges waits
+// until the deadline for it to appear.
 func (t *Table) verifyChanges(ctx context.Context, at store.Store, required bool, deadline time.Time) error {
 	all, err := t.verifyHeads(ctx, at, required)
 	for errors.Is(err, ErrNotArchived) && time.Now().Before(deadline) {
@@ -110,9 +110,9 @@ func (t *Table) verifyChanges(ctx context.Context, at store.Store, required bool
 	return errors.Join(bad...)
 }
 
-// verifyHeads returns the archived series of the table. The series must cover all slots if required is set,
-// or if the archive continues from any shard of the backup. If slots are missing, verifyHeads returns the
-// series together with an error that wraps ErrNotArchived.
+// verifyHeads returns the table's series of archived changes, and checks that they cover all slots. It skips the
+// check if the required argument is false and no shard's archive continues from the backup. If slots are
+// missing, verifyHeads returns the series together with an error that wraps ErrNotArchived.
 func (t *Table) verifyHeads(ctx context.Context, at store.Store, required bool) ([]archived, error) {
 	all, err := seriesOf(ctx, at, t.Number)
 	for i := 0; err == nil && !required && i < len(t.Shards); i++ {
@@ -135,8 +135,9 @@ func (t *Table) verifyHeads(ctx context.Context, at store.Store, required bool) 
 // series returns the series to which this shard archives its changes.
 func (s *Shard) series(table int64) Series { return Series{table, s.Number, s.At.History} }
 
-// isContinued reports whether the shard's own series of archived changes continues from the backup. If the
-// series has no head object, isContinued checks for pages that are newer than the backup.
+// isContinued reports whether the shard's archive of changes continues from the point at which this backup was
+// taken. It considers only the shard's own Series. If that series has no Head object, isContinued checks for
+// archived pages that are newer than the backup.
 func (s *Shard) isContinued(ctx context.Context, at store.Store, table int64, all []archived) (bool, error) {
 	own := s.series(table)
 	if i := slices.IndexFunc(all, func(a archived) bool { return a.Series == own }); i >= 0 {

@@ -84,7 +84,8 @@ func (k *Known) LastName(unixMS int64) (name string) {
 	return name
 }
 
-// DroppedBy reports whether, at time unixMS, the table had been dropped and not recalled.
+// DroppedBy reports whether the table was in the dropped state at time unixMS. A table that had been dropped and
+// then recalled (undeleted) before that time does not count as dropped.
 func (k *Known) DroppedBy(unixMS int64) (dropped bool) {
 	for _, n := range k.Names {
 		if n.UnixMS <= unixMS {

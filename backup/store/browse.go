@@ -136,7 +136,8 @@ func (d dir) object(ctx context.Context, name string) (Object, error) {
 	return Object{Name: name, Size: info.Size(), Modified: info.ModTime()}, nil
 }
 
-// Objects has to read every name in the directory, but calls stat only on the files that it yields.
+// Objects implements Browser. It has to read every name in the directory, but calls stat only on the files that
+// it yields.
 func (d dir) Objects(ctx context.Context, dir, after string) iter.Seq2[Object, error] {
 	return Listing(func(yield func(Object) bool) error {
 		names, err := d.names(ctx, dir, func(e os.DirEntry) bool {

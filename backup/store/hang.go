@@ -103,8 +103,8 @@ func (c fileCall) run(ctx context.Context, call func() error) error {
 	return fmt.Errorf("%s: %w", c.path, errHangs)
 }
 
-// resultOf is like run, for a call that returns a value. If an abandoned call later opens a file, the garbage
-// collector closes that file.
+// resultOf is like fileCall.run, but for a function that also returns a value. If the function times out and
+// later succeeds in opening a file, that file is closed by the garbage collector.
 func resultOf[T any](ctx context.Context, c fileCall, call func() (T, error)) (T, error) {
 	var result, none T
 	err := c.run(ctx, func() (err error) {

@@ -54,8 +54,8 @@ func CheckMount(ctx context.Context, s Store) error {
 	return ErrNotMounted
 }
 
-// Guard wraps s so that every operation fails with ErrNotMounted whenever CheckMount does. While the
-// directory is not mounted, the store writes nothing and never reports an object as missing.
+// Guard wraps s so that every operation fails with ErrNotMounted if CheckMount finds that the directory is not
+// mounted. In that state, the wrapper writes nothing and never reports an object as missing.
 func Guard(s Store) Store {
 	if Directory(s) == "" {
 		return s

@@ -41,9 +41,9 @@ type keySource struct {
 	credentials.Provider
 }
 
-// lastKeys caches the latest credentials.Value for each origin. Temporary credentials are renewed well before
-// they expire, and the cached ones remain in use if the renewal fails. All chains share the cache, because
-// the store is reopened for every shard backup.
+// lastKeys caches the latest credentials.Value from each credential source, keyed by keySource.origin. Temporary
+// credentials are renewed well before they expire. If the renewal fails, the cached credentials remain in use.
+// The cache is global because the store is reopened, with a new keyChain, for every shard backup.
 var lastKeys sync.Map
 
 // origin returns the source's key in lastKeys: its name plus the AWS environment variables that configure it.

@@ -176,8 +176,8 @@ func (b *bucket) Put(ctx context.Context, name string, size int64, r io.Reader) 
 	return b.failed(name, b.do(func(c *minio.Client) error { return put(c, bytes.NewReader(content)) }))
 }
 
-// Get sends a single unconditional request. The library's default reader sends two, and fails if the object
-// is replaced between them.
+// Get downloads an object with a single unconditional request. It avoids the MinIO library's default reader,
+// which sends two requests and fails if the object is replaced between them.
 func (b *bucket) Get(ctx context.Context, name string) (body io.ReadCloser, err error) {
 	err = b.do(func(c *minio.Client) (err error) {
 		body, _, _, err = minio.Core{Client: c}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
@@ -217,8 +217,8 @@ func (b *bucket) Reusable(ctx context.Context, name string) (bool, error) {
 	return exists && !archived, err
 }
 
-// intelligentTiering is a storage class in which objects may be archived. A listing does not show whether
-// they are.
+// intelligentTiering is an S3 storage class whose objects may be moved to cold storage. A bucket listing does
+// not show whether an object has been moved.
 const intelligentTiering = "INTELLIGENT_TIERING"
 
 // isArchiveClass reports whether objects in the storage class must be restored before they can be read.
