@@ -6,9 +6,9 @@ type Resources struct {
 	Memory     Size
 }
 
-// Bounds for the default of replica.background_jobs, which is one RocksDB thread per two processors, so that
-// the rest remain free for requests. At least two threads are needed so that a flush does not wait for a
-// compaction. No disk can keep more than mostBackgroundJobs threads busy.
+// The lower and upper bounds for the default value of replica.background_jobs. The default is one RocksDB thread
+// per two processors, which leaves the other processors free for requests. At least two threads are needed so
+// that a flush does not wait for a compaction. No disk can keep more than mostBackgroundJobs threads busy.
 const (
 	fewestBackgroundJobs = 2
 	mostBackgroundJobs   = 32
@@ -24,9 +24,9 @@ func (c *Config) fit(r Resources, given func(key string) bool) {
 	}
 }
 
-// fitMemory sets node.memory to budget, unless the user has set one of the sizes that are derived from
-// node.memory. In that case only the remaining sizes are derived from budget, and the Go heap is left
-// unlimited, because the user's value might exceed the limit.
+// fitMemory sets node.memory to the given budget, and derives the cache and buffer sizes from it. If the user
+// has set any of those sizes explicitly, fitMemory only derives the other sizes, and does not set node.memory.
+// The Go heap then has no limit, because the user's sizes might not fit within one.
 func (c *Config) fitMemory(budget Size, given func(key string) bool) {
 	fitted := *c
 	fitted.Node.Memory = budget

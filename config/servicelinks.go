@@ -11,9 +11,10 @@ import (
 var serviceLink = regexp.MustCompile(
 	`^_(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT(_[0-9]+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?)?)=`)
 
-// withoutServiceLinks returns environ without the variables that Kubernetes sets for Services. For a Service
-// named arion-meta, for example, they would look like misspelt settings. A Service is detected by its
-// SERVICE_HOST variable, so ARION_RPC_PORT on its own is still reported as a typo.
+// withoutServiceLinks returns environ without the variables that Kubernetes sets for Services. The variables of
+// a Service named arion-meta, for example, would look like misspelt Arion settings. A Service's variables are
+// only removed if its NAME_SERVICE_HOST variable is present, so ARION_RPC_PORT on its own is still reported as a
+// typo.
 func withoutServiceLinks(environ []string) []string {
 	kept := slices.Clone(environ)
 	for _, entry := range environ {
