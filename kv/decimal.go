@@ -9,8 +9,8 @@ import (
 // Pegasus parses integers as C does, so 0120 is 80 and 0x10 is 16. Writes from Pegasus clients keep that
 // behaviour. Arion's own client always uses decimal, which its writes record with a flag in the raft log.
 
-// UseOwnRules sets the flags on w that select Arion's semantics instead of those of Pegasus, as far as the
-// cluster's release level supports them. It is for writes from Arion's own client.
+// UseOwnRules sets flags on w so that the write follows Arion's semantics instead of Pegasus's. It sets only the
+// flags that the cluster's release level supports. It is meant for writes from Arion's own client.
 func UseOwnRules(w Write, releaseLevel int32) {
 	if release.Decimals.In(releaseLevel) {
 		UseDecimal(w)
@@ -73,8 +73,8 @@ func levelOfDecimal(used bool) int32 {
 	return 0
 }
 
-// secondFlag is the second bit of a flags byte whose lowest bit holds an older flag, such as Add.KeepExpire
-// or Condition.Show.
+// secondFlag is the mask for the second-lowest bit of an encoded flags byte. The lowest bit is already used by
+// an older flag, such as Add.KeepExpire or Condition.Show.
 const secondFlag = 2
 
 func appendFlags(dst []byte, lowest, second bool) []byte {

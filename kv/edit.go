@@ -33,8 +33,8 @@ func (e *Edit) ReleaseLevel() int32 {
 	return release.Edits.Level()
 }
 
-// LimitValues sets MaxValue. The limit must be part of the log entry, because apply has no access to table
-// settings.
+// LimitValues sets MaxValue. The limit must be part of the log entry, because the code that applies log entries
+// has no access to table settings.
 func (e *Edit) LimitValues(maxBytes int) { e.MaxValue = uint32(maxBytes) }
 
 // Valid implements Write.
@@ -53,7 +53,8 @@ func (e *Edit) AppendTo(dst []byte) []byte {
 }
 
 // Inspect is the read-only counterpart of Edit, and needs no log entry. All of its operations see the same
-// snapshot. The reply is a single row whose value contains the results. Ops may also be an object.Rehearsal.
+// snapshot. The reply is a single row whose value contains the results. Instead of a plain list of operations,
+// the Ops field may hold the output of object.Rehearsal.
 type Inspect struct {
 	Ops []byte
 	Want

@@ -21,8 +21,8 @@ type JobStep struct {
 
 // Result codes of a JobStep. Clients never see them. The values are stored on disk and must not change.
 //
-// The first three report how the job ended in the shard. With these codes, Operated.Generation holds the
-// first partition after the shard.
+// JobDone, JobAborted and JobFailed report how the job ended in the shard. With these codes, Operated.Generation
+// holds the number of the first partition that follows the shard's partitions.
 const (
 	JobDone    uint8 = 240
 	JobAborted uint8 = 241

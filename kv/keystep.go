@@ -10,11 +10,11 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// KeyStep is the write that one attempt of a Transaction performs in one shard. It is the equivalent for hash
-// keys of the TxnStep that tables of the bins model use, but only servers create it. See
-// docs/design/0049-transactions-on-records.md.
+// KeyStep is a write that performs one step of a Transaction in one shard. Each step belongs to one attempt to
+// run the transaction. KeyStep does for hash keys what TxnStep does for tables of the bins model, except that
+// only servers create a KeyStep. See docs/design/0049-transactions-on-records.md.
 //
-// Unless the action specifies otherwise, the Outcome has status OK and an encoded Verdict in Results. The
+// Unless the KeyAction specifies otherwise, the Outcome has status OK and an encoded Verdict in Results. The
 // status is Late if the attempt was aborted or has passed its deadline. The status Incomplete corresponds to
 // ErrCannotTell.
 type KeyStep struct {
@@ -93,8 +93,8 @@ const (
 	KeyClose
 )
 
-// Ends reports whether the action belongs to the final phase of a transaction, in which a step only queries,
-// forces or applies the decision to commit or abort.
+// Ends reports whether the action belongs to the final phase of a transaction. A step in that phase only deals
+// with the decision to commit or abort: it looks up the decision, forces a decision, or applies the decision.
 func (a KeyAction) Ends() bool { return a >= KeyRollForward }
 
 // Rolls reports whether the step is a KeyRollForward or a KeyRollBack.
@@ -115,11 +115,12 @@ func MonitorName(home uint16, id uint64) []byte {
 // Unlocks reports whether the step may release locks.
 func (s *KeyStep) Unlocks() bool { return s.Do.Rolls() || s.Do == KeyCommit && s.Holds }
 
-// Writes reports whether the step belongs to a transaction that may change records, based on the step's own
-// fields.
+// Writes reports whether the step belongs to a transaction that may change records. It considers only the fields
+// of s, not the transaction's other steps.
 func (s *KeyStep) Writes() bool { return len(s.Locked)+len(s.Receipt) > 0 || anyWrites(s.Parts) }
 
-// AtHome reports whether the step must run in the shard that holds the slot Home.
+// AtHome reports whether the step must run in the transaction's home shard, which is the shard that contains the
+// slot s.Home.
 func (s *KeyStep) AtHome() bool {
 	return s.Do != KeyLock && !s.Do.Rolls() && (!s.Alone || len(s.Receipt) > 0)
 }
@@ -162,8 +163,8 @@ func (s *KeyStep) Place() Place {
 	return placeAt(s.Parts[0].Slot(), true)
 }
 
-// Visit implements Operation. A roll forward or roll back reports no keys, because they were already reported
-// when they were locked.
+// Visit implements Operation. A step that rolls a transaction forward or back reports no keys, because the step
+// that locked the keys has already reported them.
 func (s *KeyStep) Visit(v Visitor) {
 	for i := 0; i < len(s.Parts) && !s.Do.Ends(); i++ {
 		v.Key(AsHashKey, s.Parts[i].HashKey)
@@ -302,9 +303,9 @@ func AnyHashKey(w Write, f func(hashKey []byte) bool) bool {
 	return false
 }
 
-// AnyChangedHashKey is like AnyHashKey, but skips hash keys that the write only reads or tests. A part that
-// contains nothing but its hash key counts as a change, because it takes the lock for changes that will be
-// planned later.
+// AnyChangedHashKey is like AnyHashKey, but skips hash keys that the write only reads or tests. A transaction
+// Part with no conditions, mutations or operations counts as a change, because it locks its hash key for changes
+// that will be determined later.
 func AnyChangedHashKey(w Write, f func(hashKey []byte) bool) bool {
 	switch w := w.(type) {
 	case *Txn:

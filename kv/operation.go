@@ -47,9 +47,9 @@ const (
 	byHashKey // the hash is computed on demand
 )
 
-// Slot returns the slot that determines the shard for a valid operation on a table of the records model. If
-// the operation spans several shards, the slot is in the first of them. ok is false if only the client can
-// choose the shard.
+// Slot returns the slot by which to route the operation to a shard. The operation must be valid, and must be for
+// a table of the records model. If the operation spans several shards, the slot is in the first of those shards.
+// The ok result is false if the operation does not determine a slot, so that the client has to choose the shard.
 func (p Place) Slot() (slot uint16, ok bool) {
 	if p.routing == byHashKey {
 		return key.SlotOf(key.Hash(p.HashKey, nil)), true
@@ -125,8 +125,8 @@ type Reach struct {
 	Set  []byte
 }
 
-// ReachKind specifies what an operation does to the records of a Reach, and which fields of the Reach select
-// them.
+// ReachKind specifies whether an operation reads or deletes the records that a Reach describes. It also
+// determines which fields of the Reach identify those records.
 type ReachKind uint8
 
 // The kinds of Reach.

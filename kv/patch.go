@@ -67,8 +67,9 @@ const patchFaults object.Fault = 64
 // PatchFault returns the Verdict.Fault for a patch that could not be applied.
 func PatchFault(f expr.Fault) object.Fault { return patchFaults + object.Fault(f) }
 
-// FaultResults returns the Outcome.Results for a Txn whose branch failed. The fault is only reported for a
-// branch that contains a patch, because replaying older logs must produce the same outcomes as before.
+// FaultResults encodes f as the Outcome.Results of a Txn whose selected branch of mutations has failed. It
+// returns nil unless the branch contains a KindPatch mutation, because replaying log entries from older releases
+// must still produce their original outcomes.
 func FaultResults(branch []Mutation, f object.Fault) []byte {
 	if CountKind(branch, KindPatch) == 0 {
 		return nil

@@ -7,8 +7,9 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 )
 
-// ErrCannotTell is returned for a transaction ID that may already have been executed in the table from which
-// this table was restored or is duplicated. This table has not run the transaction, and will not run it.
+// ErrCannotTell is returned when a table cannot determine whether a transaction ID has already been used. The
+// table was restored or duplicated from a source table, and the transaction may have run in that source table.
+// The transaction has not run in this table, and will not be run in it.
 var ErrCannotTell = fmt.Errorf(
 	"%w: cannot determine whether the transaction with this id was committed, because the table lacks "+
 		"recent outcomes of the table from which it is duplicated or was restored; ask again later, or read the records",

@@ -16,8 +16,9 @@ func RecordLimit(maxValueSize int, releaseLevel int32) int {
 	return min(max(maxValueSize, bins.MaxBytes), bins.LargestBytes)
 }
 
-// LimitRecords stores limit, the result of RecordLimit, in a write to a table of the bins model. The limit
-// must be part of the log entry, because apply has no access to table settings.
+// LimitRecords stores a record size limit, as returned by RecordLimit, in a write to a table of the bins model.
+// The limit must be part of the log entry, because the code that applies log entries has no access to table
+// settings.
 func LimitRecords(w Write, limit int) {
 	if limit == bins.MaxBytes {
 		limit = 0

@@ -15,8 +15,8 @@ import (
 // window. If the write takes effect, each reply is stored as the outcome of its ID.
 type Riders []byte
 
-// RiderDone is the value of Outcome.Seen in the stored outcome of a request in Riders. Outcome.Results then
-// holds the reply.
+// RiderDone is the value of Outcome.Seen that identifies the stored outcome of a request that was part of a
+// combined write; see Riders. In such an outcome, Outcome.Results holds the reply for the client.
 const RiderDone = 1
 
 // Add appends a request. If reply is longer than MaxReceiptResults, the request is added without it.
@@ -48,8 +48,8 @@ func (r Riders) each(visit func(WriteID, []byte) bool) (all bool) {
 	return true
 }
 
-// TookEffect reports whether a write with Riders applied its changes. w must be a commit, or an Edit whose
-// first operation is a guard.
+// TookEffect reports whether a combined write (see Riders) applied its changes, given its outcome. The write
+// must be either a transaction's commit, or an Edit whose first operation is object.Guard.
 func TookEffect(w Write, out *Outcome) bool {
 	if _, edits := w.(*Edit); edits {
 		results := object.Results(out.Results)

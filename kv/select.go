@@ -54,8 +54,8 @@ type Hints struct {
 // MaxAlso is the maximum length of Hints.Also.
 const MaxAlso = 63
 
-// Turn indicates whether a request is the first of its query, so that a query counts only once against a
-// request rate limit. The values are part of the wire format.
+// Turn indicates whether a request is the first request of a query or a follow-up request. It lets a rate limit
+// count the whole query only once. The values are part of the wire format.
 type Turn uint8
 
 // The values of Turn.
@@ -143,13 +143,15 @@ func (q *Select) NeedsScans() bool {
 	return q.Mode >= SelectPlan || len(q.Order)+len(q.Fold) > 0
 }
 
-// Extended reports whether q is encoded in the extended format, which servers older than release.Scans
-// reject. Unless q.NeedsScans is true, those servers accept q once its Hints are removed.
+// Extended reports whether q needs the extended wire format, which servers older than release.Scans reject. If
+// q.NeedsScans returns false, removing the Hints from q makes it acceptable to those servers.
 func (q *Select) Extended() bool {
 	return q.NeedsScans() || q.Turn != TurnUnknown || len(q.Also) > 0 || q.Strict || q.Scan || q.ParameterSteps != 0
 }
 
-// HideParameters sets ParameterSteps from Where, if servers at the given release level support that field.
+// HideParameters records in q.ParameterSteps which path steps of the filter may have come from parameters, so
+// that servers can hide those steps when they display the filter. It does nothing if the given release level
+// does not support that field.
 func (q *Select) HideParameters(level int32) {
 	if release.HiddenParameters.In(level) {
 		q.ParameterSteps = q.Where.ParameterSteps()

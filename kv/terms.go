@@ -68,9 +68,10 @@ func ExpireAfter(nowMS, ttlSec uint64) uint32 {
 	return uint32(min(max(nowMS/1000, key.EpochUnix)-key.EpochUnix+ttlSec+1, math.MaxUint32))
 }
 
-// TTLs is an encoded list of the TTLs from which a write's expiry times were computed. It lets the server
-// recompute the expiry times with the cluster's clock. There is one TTL for each expiry that is set, in the
-// same order. If the list is shorter, its last TTL applies to the remaining expiries.
+// TTLs is an encoded list of the TTLs from which the sender computed a write's expiry times. It lets the server
+// recompute the expiry times with the cluster's clock. The list has one TTL for each non-zero expiry time in the
+// write, in the same order. If there are more expiry times than TTLs, the last TTL applies to all remaining
+// expiry times.
 type TTLs []byte
 
 // Add appends a TTL in seconds. A TTL of 0 means that the expiry is an absolute time, which the server leaves

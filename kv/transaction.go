@@ -66,9 +66,11 @@ type Transaction struct {
 	asWritten map[itemPlace][]byte // see PartsAsWritten
 }
 
-// PartsAsWritten returns a copy of the parts in which each update is replaced by its original encoding, as
-// passed to TransactionBuilder.WrittenAs. It returns nil if no original encoding was recorded. Release 0.11 sent
-// the original encodings, so the fingerprint in a stored receipt may have been computed from them.
+// PartsAsWritten returns a copy of the parts in which each update has its original encoding, before its numbers
+// were normalised; see TransactionBuilder.WrittenAs. It returns nil if no original encoding was recorded.
+//
+// Release 0.11 sent the original encodings. The fingerprint that is stored with the outcome of an earlier
+// transaction may therefore have been computed from those encodings.
 func (t *Transaction) PartsAsWritten() []Part {
 	if len(t.asWritten) == 0 {
 		return nil
@@ -225,8 +227,9 @@ func (p *Part) validConditions() bool {
 	return true
 }
 
-// FirstConditions returns the conditions that are evaluated before all mutations. Every other condition is
-// replaced with one that always holds, so that indexes are preserved. The caller must not modify the result.
+// FirstConditions returns the conditions that are evaluated before any mutation is applied. Each later condition
+// is replaced with a condition that is always true, so that every condition keeps its position in the slice. The
+// caller must not modify the result.
 func (p *Part) FirstConditions() []Condition {
 	if !slices.ContainsFunc(p.If, func(c Condition) bool { return c.After != 0 }) {
 		return p.If
@@ -250,8 +253,9 @@ func CloneParts(parts []Part) []Part {
 	return parts
 }
 
-// NewTransactionID returns a random ID for a transaction with the given parts. The ID starts with the highest
-// slot of the parts, so that the outcome is stored in a shard that the transaction accesses anyway.
+// NewTransactionID returns a random ID for a transaction with the given parts. The ID begins with a slot number,
+// which determines where the transaction's outcome is stored. The highest slot of the parts is used, so that the
+// outcome is stored in a shard that the transaction accesses anyway.
 func NewTransactionID(parts []Part) string {
 	var slot uint16
 	for i := range parts {

@@ -25,9 +25,9 @@ func (b *TransactionBuilder) If(hashKey []byte, c Condition) {
 	b.Parts[i].If = append(b.Parts[i].If, c)
 }
 
-// Guard adds a condition for the next mutation of the hash key. The condition sees the effects of the earlier
-// mutations. However, a record only gets its new version at commit, so a condition on a non-zero version
-// refers to the record as it was before the transaction.
+// Guard adds a condition that is evaluated just before the next mutation of the hash key. The condition sees the
+// effects of earlier mutations in the transaction. The exception is a condition on a non-zero version: records
+// only get new versions at commit, so such a condition sees the record as it was before the transaction.
 func (b *TransactionBuilder) Guard(hashKey []byte, c Condition) {
 	i := b.part(hashKey)
 	earlier := b.Parts[i].Do
@@ -79,8 +79,8 @@ func (b *TransactionBuilder) part(hashKey []byte) int {
 	return i
 }
 
-// FailedCondition returns the zero-based index, in the order added, of the condition at which the transaction
-// failed, or -1 if there is none.
+// FailedCondition returns the index of the condition that made the transaction fail, or -1 if no condition
+// failed. Conditions are numbered from 0, in the order in which they were added to the builder.
 func (b *TransactionBuilder) FailedCondition(v *Verdict) int {
 	return slices.Index(b.conditions, itemPlace{v.Part, v.Index})
 }
@@ -93,8 +93,8 @@ func (b *TransactionBuilder) FailedMutation(v *Verdict) int {
 	return slices.Index(b.mutations, itemPlace{v.Part, v.Index - len(b.Parts[v.Part].If)})
 }
 
-// Records returns the record from each KindGet and KindAdd of a committed transaction, in the order in which
-// the mutations were added. ok is false if any is missing from the verdict.
+// Records returns the records that the KindGet and KindAdd mutations of a committed transaction produced, in the
+// order in which those mutations were added. The ok result is false if the verdict lacks any of the records.
 func (b *TransactionBuilder) Records(v *Verdict) (records []Got, ok bool) {
 	taken := make([]int, len(b.Parts))
 	for _, at := range b.mutations {

@@ -28,7 +28,8 @@ const (
 	wireSelect  = 6
 )
 
-// WantOf returns the Want that is embedded in q, or nil if q has none.
+// WantOf returns a pointer to the Want struct that is embedded in the query, or nil if that type of query has
+// none.
 func WantOf(q Query) *Want {
 	if w, ok := q.(interface{ want() *Want }); ok {
 		return w.want()

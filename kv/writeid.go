@@ -76,10 +76,11 @@ func (id WriteID) Named() bool { return id.Fingerprint != 0 }
 // UntilMS returns the time at which the ID expires. It does not apply to named IDs.
 func (id WriteID) UntilMS() uint64 { return id.SentMS + 1000*uint64(id.LifeSec) }
 
-// OwnedBy returns a copy of the ID that is bound to the given user. Different users may choose the same name, so
-// for a named ID it derives a new Sender from the user. For any other ID it only sets Owner. The key under which
-// such an ID is stored therefore does not change, and a server that does not authenticate users can still find
-// the ID.
+// OwnedBy returns a copy of the ID that is bound to the given user.
+//
+// For an ID from NamedID, OwnedBy derives a new Sender field from the user name, because different users may
+// choose the same name for their IDs. For any other ID, it only sets the Owner field. Owner is not part of the
+// ID's storage key, so a server that does not authenticate users can still find the ID.
 func (id WriteID) OwnedBy(user string) WriteID {
 	var buf [64]byte
 	digest := sha256.Sum256(append(binary.BigEndian.AppendUint64(buf[:0], id.Sender), user...))
@@ -146,8 +147,8 @@ func CutWriteID(b []byte) (id WriteID, rest []byte, ok bool) {
 // a new ID. Otherwise the outcome of the write is unknown.
 type UntimelyError struct{ NowMS uint64 }
 
-// RetryMS returns the SentMS to use for the next attempt. It is later than NowMS, because the shard's clock
-// may just have been set back to NowMS.
+// RetryMS returns the WriteID.SentMS to use for the next attempt. The result is one millisecond after e.NowMS,
+// because the shard may just have set its clock back to e.NowMS.
 func (e *UntimelyError) RetryMS() uint64 { return e.NowMS + 1 }
 
 // ErrUntimely is wrapped by every UntimelyError.

@@ -75,7 +75,8 @@ func (e *Edit) Place() Place { return placeOfHashKey(e.HashKey) }
 // Visit implements Operation.
 func (e *Edit) Visit(v Visitor) { v.Key(AsHashKey, e.HashKey) }
 
-// Space implements Write. The sizes of the values are only known during apply; see LimitValues.
+// Space implements Write. It reports no value sizes, because they are only known when the log entry is applied;
+// see LimitValues.
 func (e *Edit) Space() Space {
 	traits, _ := object.Check(e.Ops)
 	return Space{Frees: !traits.Grows}

@@ -9,16 +9,16 @@ func (c *collection) orderedList() bool { return c.kind == kindList && c.flags&o
 // matchRun is the index range [from, to) of equal values in an ordered list.
 type matchRun struct{ from, to int }
 
-// returnsEachMatch reports whether a return type yields one item per match of each requested value, even if a
-// value is requested twice. All other return types, including the inverted ones, treat the requested values
-// as a set.
+// returnsEachMatch reports whether a list operation with the given Aerospike return type lists the matches
+// separately for each requested value. A value that is requested twice then has its matches listed twice. All
+// other return types, including the inverted ones, ignore duplicates among the requested values.
 func returnsEachMatch(returns int64) bool {
 	return returns == returnValue || (returns >= returnIndex && returns <= returnReverseRank)
 }
 
-// inRequestOrder returns the values or positions of the given runs, which may contain duplicates. Positions
-// within a run are always ascending. A short request can repeat a large element many times, so each item is
-// charged to the budget before it is copied.
+// inRequestOrder returns the values or positions of the list elements in the given index ranges. The same range
+// may occur more than once. Positions within a range are always ascending. A short request can ask for a large
+// element many times, so each item is charged to the work budget before it is copied.
 func (c *collection) inRequestOrder(runs []matchRun, returns int64) (value, uint8) {
 	list := collection{kind: kindList}
 	for _, r := range runs {
@@ -39,12 +39,12 @@ func (c *collection) inRequestOrder(runs []matchRun, returns int64) (value, uint
 	return list.value(), OK
 }
 
-// inOrderOfOriginal puts the results from an unordered list in the order in which Aerospike returns them.
-// Aerospike documents the order as undefined, but applications depend on it.
+// inOrderOfOriginal reorders the elements selected from an unordered list to match the order in which Aerospike
+// returns them. Aerospike documents the order as undefined, but applications depend on it.
 //
-// Values that are selected by rank are returned in descending order, unless more elements rank below the
-// selection than above it. If a selection by rank returns indexes, or is inverted and returns values, the
-// results are ordered by index.
+// Values that are selected by rank are returned in descending order, unless the list has more elements below the
+// selected ranks than above them. A selection by rank is instead ordered by index in two cases: if it returns
+// indexes, or if it is inverted and returns values.
 func (c *collection) inOrderOfOriginal(p pick, returns int64, a *arguments) pick {
 	if a.level1 || !c.unorderedList() || len(p.at) < 2 {
 		return p

@@ -2,16 +2,16 @@ package bins
 
 import "github.com/arionkv/arion/kv/unicode15/regex"
 
-// Meter measures the total work of one write, including its filter and its operations. The costs that a
-// budget charges cannot be changed, and are far too low for some regular expressions. Meter therefore also
-// measures and limits the actual cost of regular expressions. A nil Meter measures nothing and imposes no
-// limit.
+// Meter measures the total work of one write, including its filter and its operations. The budget type also
+// counts work, but its fixed costs are far too low for some regular expressions, and cannot be changed. Meter
+// therefore measures and limits the actual cost of regular expressions separately. A nil Meter measures nothing
+// and imposes no limit.
 type Meter struct {
 	spent    budget
 	patterns regex.Work
 }
 
-// The outcome of logged writes depends on these values, so they must never change.
+// These values affect the outcome of writes that are replayed from the raft log, so they must never change.
 const (
 	// maxPatternWork is the limit on regular expression work per write. It corresponds to about two seconds.
 	maxPatternWork regex.Work = 1 << 31
@@ -49,8 +49,9 @@ func (m *Meter) addPattern(work regex.Work) bool {
 	return !m.Exceeded()
 }
 
-// estimates reports whether a search of at most the given number of steps is cheap enough to run without
-// being measured. If so, it charges the worst-case cost.
+// estimates reports whether a regular expression search is cheap enough that its cost can be estimated instead
+// of measured. The steps argument is an upper bound on the steps of the search. If the result is true, the
+// worst-case cost has been added to m.
 func (m *Meter) estimates(steps int) bool {
 	worst := regex.Work(steps) * perSearchStep
 	return m == nil || (m.patterns+worst <= estimatedPatternWork && m.addPattern(worst))

@@ -8,7 +8,8 @@ import "bytes"
 
 const codeSource = 128
 
-// Source returns the text of an expression that has the form [128, text].
+// Source returns the source code of an expression that was sent as text instead of in compiled form. Such an
+// expression is encoded as the list [128, text]. For any other expression, ok is false.
 func Source(expression []byte) (text []byte, ok bool) {
 	a, code := call(expression)
 	if a.bad || code != codeSource || a.left != 1 {
@@ -27,7 +28,8 @@ func Source(expression []byte) (text []byte, ok bool) {
 	return nil, false
 }
 
-// A SourceRole specifies the context in which a source text appears.
+// A SourceRole specifies what a piece of expression source code is used for, such as a whole filter or one step
+// of a path.
 type SourceRole uint8
 
 const (
@@ -107,8 +109,9 @@ func (r *sourceReplacer) whole(e []byte, role SourceRole, depth int) {
 	}
 }
 
-// expression searches e for path selections. Every encoding of a selection's opcode contains the byte 254, so
-// an expression without that byte is skipped.
+// expression searches the encoded expression e for path selection operations, which may contain source code to
+// compile. The opcode of a path selection always contains the byte 254, however it is encoded, so an expression
+// without that byte is skipped.
 func (r *sourceReplacer) expression(e []byte, depth int) {
 	const quote, callCode, requestAt = 126, 127, 3
 	if depth > maxDepth || bytes.IndexByte(e, selectInPath) < 0 {
@@ -127,8 +130,9 @@ func (r *sourceReplacer) expression(e []byte, depth int) {
 	})
 }
 
-// request searches for source texts in a path selection, or in the expression arguments of any other
-// operation.
+// request searches the encoded operation b for expression source code to compile. In a path selection, it
+// searches the steps and the expression that computes new values. In any other operation, it searches the
+// arguments that are expressions.
 func (r *sourceReplacer) request(b []byte, depth int) {
 	const stepsAt, innerAt, changeAt = 1, 2, 3
 	_, number := call(b)

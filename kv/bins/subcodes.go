@@ -4,7 +4,7 @@ package bins
 // with its result code. Subcodes are part of a write's outcome, so any change to when one is reported
 // requires a new release level.
 
-// The subcodes of Parameter.
+// The subcodes that give a more specific reason for the result code Parameter.
 const (
 	SubBitOffset     uint8 = 2
 	SubBitSize       uint8 = 3
@@ -19,7 +19,7 @@ const (
 // SubNoSketch is the subcode of BinNotFound for a HyperLogLog operation that cannot create a missing sketch.
 const SubNoSketch uint8 = 1
 
-// The subcodes of NotApplicable.
+// The subcodes that give a more specific reason for the result code NotApplicable.
 const (
 	SubIndex           uint8 = 1
 	SubRank            uint8 = 2
@@ -34,8 +34,8 @@ const (
 	SubBase64          uint8 = 13
 )
 
-// SubUTF8 reports invalid UTF-8. It is a subcode of Parameter for an argument, and of NotApplicable for a
-// bin.
+// SubUTF8 is the subcode for invalid UTF-8. It accompanies the result code Parameter if an argument is invalid,
+// and the result code NotApplicable if the value of a bin is invalid.
 const SubUTF8 uint8 = 11
 
 // Status is a result code with its subcode, which is 0 if there is none.
@@ -50,7 +50,8 @@ func (s *Status) fail(code, subcode uint8) uint8 {
 	return code
 }
 
-// of returns a Status for code. It includes the recorded subcode only if that was recorded for the same code.
+// The of method returns a Status with the given result code. The Status includes the subcode of s only if s has
+// the same result code.
 func (s *Status) of(code uint8) Status {
 	if s.Code == code {
 		return *s

@@ -15,9 +15,10 @@ func (p *parser) amount(sign int8) []byte {
 	return append([]byte{'-'}, operand...)
 }
 
-// encodeNormalised rewrites the increment amounts of validated actions in the format that is used for sums.
-// This is needed because an amount is stored verbatim when the field is missing. It returns the new encoding
-// and, if it differs, the original encoding.
+// encodeNormalised encodes a list of validated actions, after normalising the amount of each increment (for
+// example, 19.90 becomes 19.9). An increment of a missing field stores the amount verbatim, so the amount must
+// have the same format as a computed sum. The asWritten result is the encoding before normalisation, or nil if
+// no amount changed.
 func encodeNormalised(actions []action) (encoded, asWritten []byte) {
 	for i, a := range actions {
 		if a.verb != verbAdd {

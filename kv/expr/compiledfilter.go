@@ -95,8 +95,8 @@ func (t *compiledTest) prepareConstants() {
 // NeedsKeys reports whether Match may read the keys of a row.
 func (c *CompiledFilter) NeedsKeys() bool { return c.readsRow }
 
-// Match is equivalent to Filter.Match, except that r.Absent must be false. Like Filter.Match, it only checks
-// that the row's value is valid JSON if the answer could change the result.
+// Match is equivalent to Filter.Match, but requires r.Absent to be false. Like Filter.Match, it skips validating
+// the row's JSON if the result would be the same for valid and invalid JSON.
 func (c *CompiledFilter) Match(r *Row) bool {
 	var l locator
 	l.tree = c.tree
@@ -112,8 +112,8 @@ func (c *CompiledFilter) Match(r *Row) bool {
 	return ifMalformed
 }
 
-// run evaluates the filter, assuming that the locator's document is valid JSON. See matcher.found for the
-// meaning of found.
+// run evaluates the filter, assuming that the locator's document is valid JSON. The second result has the same
+// meaning as the field matcher.found.
 func (c *CompiledFilter) run(r *Row, l *locator) (passes, found bool) {
 	next := c.first
 	for next >= 0 {

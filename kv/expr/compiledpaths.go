@@ -13,9 +13,9 @@ type compiledList struct {
 	fields []int
 }
 
-// CompilePaths speeds up reading the given lists of paths from d, starting with its next Reset. Like
-// CompileFilter, it does not change any result, and must only be used for reads. It reports whether any of
-// the paths reads a key.
+// CompilePaths prepares d to read the given lists of paths faster, starting with the next call to d.Reset. Like
+// CompileFilter, it does not change any result, and must not be used to evaluate writes. It reports whether any
+// of the paths refers to the hash key or the sort key.
 func CompilePaths(d *Document, lists ...*Paths) (needsKeys bool) {
 	c := &compiledPaths{locator: locator{tree: newFieldTree()}}
 	for _, p := range lists {

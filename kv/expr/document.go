@@ -47,8 +47,8 @@ func (d *Document) check() {
 	d.checked = true
 }
 
-// Value returns the value at the ith path of p, which must not contain [*]. $value is treated as a number if
-// it has the syntax of a number.
+// Value returns the value that path number i of p selects. The path must not contain the wildcard [*]. For the
+// path $value, the record's whole value is treated as a number if it has the syntax of a number.
 func (d *Document) Value(p *Paths, i int) Value {
 	one := &p.list[i]
 	if len(one.steps) == 0 {

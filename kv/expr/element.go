@@ -9,9 +9,9 @@ type Element struct {
 	start, limit int // see eachStart
 }
 
-// SharedDepth finds the innermost array whose elements are selected by both the ith path of p and the jth path
-// of q. It returns the number of path steps up to and including that array's [*], or 0 if there is no such
-// array.
+// SharedDepth compares path number i of p with path number j of q. It finds the last array wildcard, [*], in the
+// prefix that the two paths have in common. It returns the number of steps up to and including that wildcard, or
+// 0 if the common prefix has no wildcard.
 func SharedDepth(p *Paths, i int, q *Paths, j int) int {
 	a, b := p.list[i].steps, q.list[j].steps
 	n := 0
@@ -39,8 +39,9 @@ func (d *Document) Elements(p *Paths, i, depth int, yield func(Element) bool) {
 	})
 }
 
-// EachIn is like Each, but is limited to the element e, which the path must pass through. Unlike Each, it
-// yields a missing value wherever the element has no value at the path, and for an empty array.
+// EachIn is like Each, but yields only the values inside the array element e. The path must lead through that
+// element. Each skips missing values, whereas EachIn yields the zero Value for every missing value and for every
+// empty array.
 func (d *Document) EachIn(e Element, p *Paths, i int, yield func(Value) bool) {
 	one := &p.list[i]
 	if one.wildcards() == 0 {

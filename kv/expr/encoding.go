@@ -188,8 +188,9 @@ func (d *decoder) require(ok bool) bool {
 	return d.OK()
 }
 
-// finish ends decoding, and checks that the first byte matches the content, because servers derive the
-// required release level from that byte alone.
+// finish ends decoding, and checks that the first byte of the encoding is the correct format byte for the
+// decoded expression. The check is needed because servers derive the required release level from that byte
+// alone.
 func (d *decoder) finish(first byte) error {
 	d.require(d.form == first)
 	return d.Finish()

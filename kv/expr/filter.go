@@ -144,7 +144,7 @@ func (n *node) otherPath() *path {
 	return &other
 }
 
-// passes returns the total number of passes over a value that the paths in n need.
+// passes returns the cost of evaluating all paths in n, measured as the number of scans over a record's value.
 func (n *node) passes() (count int) {
 	for i := range n.parts {
 		count += n.parts[i].passes()

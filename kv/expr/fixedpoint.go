@@ -8,10 +8,10 @@ import "math"
 // maxFixedDigits is the number of decimal digits that fit in an int64 even after the number is doubled.
 const maxFixedDigits = 18
 
-// fixedPointAt parses the number at offset i of a valid document as a fixed-point value with the given number
-// of decimals, and returns that value multiplied by two. If non-zero decimals were truncated, the magnitude is
-// increased by one, which makes the result odd. A truncated number therefore still compares correctly with any
-// number that was not truncated.
+// fixedPointAt parses the number at offset i of a valid JSON document into a fixed-point integer. It keeps the
+// given number of decimal places, and then doubles the integer. If any non-zero digits were cut off, it
+// increases the magnitude by one. For example, with one decimal place, 1.2 becomes 24 and 1.23 becomes 25. A
+// truncated number therefore still compares correctly with any number that was not truncated.
 func fixedPointAt(doc []byte, i, decimals int) (halves int64, ok bool) {
 	sign := int64(1)
 	if at(doc, i) == '-' {

@@ -2,11 +2,12 @@ package expr
 
 import "iter"
 
-// JSON is the text of one valid JSON value, without surrounding whitespace. It lets other code that runs
-// during apply read JSON without encoding/json, whose results may change between Go versions.
+// JSON is the text of one valid JSON value, without surrounding whitespace. Code that applies raft log entries
+// uses this type instead of encoding/json, whose results may change between Go versions.
 type JSON []byte
 
-// ParseJSON validates text as JSON whose arrays and objects are nested at most levels deep.
+// ParseJSON validates text and returns it as a JSON value. The levels argument is the maximum nesting depth of
+// arrays and objects.
 func ParseJSON(text []byte, levels int) (v JSON, ok bool) {
 	if !isJSON(text, levels) {
 		return nil, false

@@ -35,9 +35,10 @@ func (p *Paths) AppendKey(dst []byte, r Row) (key []byte, ok bool) {
 	return dst, p != nil
 }
 
-// A write cannot be rejected because an indexed array is too large, since index builds and duplication must
-// accept whatever is already stored. Instead, a row that exceeds these limits gets a single index key, with
-// overflowKey in place of the elements. Every query on the index also reads these keys.
+// Limits on the index keys that an array in one row can produce. A write cannot be rejected for exceeding them,
+// because index builds and duplication must accept any data that is already stored. Instead, such a row gets a
+// single index key, which contains overflowKey in place of an array element. Every query on the index also reads
+// these overflow keys.
 const (
 	// MaxElements is the maximum number of elements per row that are indexed individually.
 	MaxElements = 1000
@@ -51,9 +52,10 @@ const (
 	overflowKey = 0xfe
 )
 
-// Keys is like AppendKey, for a list of paths in which one path contains [*]. It returns one key per distinct
-// element, in ascending order. If there are no elements, that path counts as missing. The last argument is the
-// number of bytes of spare capacity to allocate in each key. These bytes count towards MaxKeysBytes.
+// Keys is like Paths.AppendKey, but for a list of paths in which one path contains the array wildcard [*]. It
+// returns one index key per distinct array element, in ascending order. If there are no elements, that path
+// counts as missing. Each key is allocated with spare capacity, whose size in bytes is the extra argument. The
+// spare capacity counts towards MaxKeysBytes.
 func Keys(p *Paths, r Row, extra int) [][]byte {
 	var d Document
 	d.Reset(r)

@@ -52,8 +52,8 @@ func (m *matcher) holds(n *node, r *Row, doc []byte) bool {
 	return decisive == n.negated
 }
 
-// mayBe reports whether n can evaluate to the given result. It calls the given function to find out whether a
-// single test, ignoring its negation, can evaluate to a particular result.
+// mayBe reports whether the filter node n can evaluate to the given result. The callback answers the same
+// question for each individual test in n, and must ignore whether that test is negated.
 func (n *node) mayBe(result bool, possible func(test *node, result bool) bool) bool {
 	result = result != n.negated
 	if !n.op.joins() {

@@ -48,9 +48,10 @@ func (f *Filter) Narrow(p *Paths, hashKey []byte) Narrowing {
 	return n
 }
 
-// OtherSpans returns alternatives to the spans from Narrow. The last argument is the maximum number of
-// alternatives. Like the spans from Narrow, each alternative contains a key of every matching row. Alternatives
-// exist if the filter has several conditions on the elements of an indexed array.
+// OtherSpans returns alternatives to the index key ranges that Narrow returns. Alternatives exist if the filter
+// has several conditions on the elements of an indexed array, because each of those conditions gives its own
+// ranges. Any one alternative is enough to find every matching row. The last argument is the maximum number of
+// alternatives to return.
 func (f *Filter) OtherSpans(p *Paths, hashKey []byte, most int) (others [][]Span) {
 	if f == nil || p.multivalued == 0 {
 		return nil
@@ -108,8 +109,8 @@ func (f *Filter) indexBounds(p *path, hashKey []byte) (set []interval, narrowed 
 	return known, true
 }
 
-// DecidedBy reports whether the filter can be evaluated from the index alone: every key in n.Spans belongs to a
-// different row, and all of those rows match.
+// DecidedBy reports whether the filter can be evaluated from the index alone, without reading the rows. This
+// requires that every index key in n.Spans belongs to a matching row, and that no row has more than one key.
 func (f *Filter) DecidedBy(p *Paths, n *Narrowing) bool {
 	return f != nil && p.multivalued == 0 && f.top.decidedBy(p.list[:n.Used])
 }

@@ -10,8 +10,9 @@ import (
 	"strings"
 )
 
-// FieldParameter is a parameter whose representation depends on the field that it is compared with or
-// assigned to. If it is used with a key or $value, or as a step of a path, Value is used unconverted.
+// FieldParameter is a parameter whose value must be converted to suit the JSON field that it is compared with or
+// assigned to. No conversion takes place if the parameter is used with $hash_key, $sort_key or $value, or as a
+// step of a path.
 type FieldParameter struct {
 	Value any
 	// Convert converts Value for a field. After "in", it is called for each element of Value. members lists the

@@ -66,8 +66,8 @@ func (p *parser) checkAt(offset int, err error) {
 
 func (p *parser) expected(what string) { p.failAt(p.pos, "expected %s", what) }
 
-// finish checks that all text and parameters were consumed, and returns the first error. If text remains, the
-// error message lists the argument as the expected tokens.
+// finish checks that all text and parameters were consumed, and returns the parser's first error. The next
+// argument describes the tokens that could have followed. It is used in the error message if any text remains.
 func (p *parser) finish(next string) error {
 	if p.pos < len(p.text) {
 		p.expected(next)

@@ -50,9 +50,9 @@ func (s step) opening() byte {
 	return '['
 }
 
-// find applies the step to the value at offset i, and returns the same offsets as findMember. Both offsets are
-// -1 if the step selects a member and the value is not an object, or if it selects an element and the value is
-// not an array.
+// find looks up the object member or array element that s selects within the value at offset i. Like findMember,
+// it returns the offsets of the entry and of the entry's value. Both offsets are -1 if the value at offset i has
+// the wrong type, for example if s selects a member but the value is not an object.
 func (s step) find(doc []byte, i int) (entry, start int) {
 	switch {
 	case at(doc, i) != s.opening():
@@ -71,8 +71,9 @@ func (s step) appendName(dst []byte) []byte {
 	return append(appendQuoted(dst, s.name), ':')
 }
 
-// read returns the value at the path. To treat the row's value as JSON, pass r.Value as doc. Otherwise pass nil.
-// buf is scratch space for valueAt.
+// read returns the value that the path selects in the row. The doc argument is the JSON document in which to
+// look up fields: pass r.Value to treat the row's value as JSON, and nil otherwise. The buf argument is scratch
+// space for valueAt.
 func (p *path) read(r *Row, doc, buf []byte) value {
 	switch {
 	case r.Absent:
@@ -102,8 +103,11 @@ func (p *path) each(doc, buf []byte, yield func(value) bool) bool {
 }
 
 // eachStart is like path.each, but yields offsets instead of values. It applies the given steps to the value at
-// offset i. yield must not read doc at or beyond the offset limit. Without that limit, if doc is not valid
-// JSON, the search within each element could run through all later elements.
+// offset i.
+//
+// The callback receives the start offset of each value and an upper limit, and must read only doc[:limit]. The
+// limit matters if doc is not valid JSON, because a search within one array element could then run on through
+// all later elements.
 func eachStart(doc []byte, i int, steps []step, yield func(start, limit int) bool) bool {
 	for n, s := range steps {
 		if s.index != anyIndex {
@@ -135,8 +139,8 @@ func (p *path) wildcards() (n int) {
 // plain reports whether the path has neither a [*] step nor a function.
 func (p *path) plain() bool { return p.function == noFunction && p.wildcards() == 0 }
 
-// decodingPasses is the cost, in passes, of decoding every element or character. A plain path only skips over
-// them.
+// decodingPasses is the cost of a path that has to decode every array element or character of a value. The unit
+// is one pass over the value that skips data without decoding it, which is all that a plain path needs.
 const decodingPasses = 4
 
 // passes returns the cost of reading the path, in passes over the value.

@@ -5,7 +5,7 @@ import "slices"
 // StepSet is a bit set of step positions in a path. Bit 0 is the first step, and there are MaxSteps bits.
 type StepSet uint32
 
-// mark sets the ParameterSteps of a newly created filter to s, unless err is not nil.
+// mark records s as the ParameterSteps of the newly created filter f, if err is nil. It returns f and err.
 func (s StepSet) mark(f *Filter, err error) (*Filter, error) {
 	if err == nil {
 		f.parameterSteps = s
@@ -13,9 +13,9 @@ func (s StepSet) mark(f *Filter, err error) (*Filter, error) {
 	return f, err
 }
 
-// ParameterSteps returns the step positions at which any path of a parsed filter has a plain name in
-// brackets. Such a name may have come from a parameter, as in seen[?]. String preserves this information, but
-// the encoded form does not.
+// ParameterSteps returns the positions of the path steps that may have come from a parameter, as in seen[?]. A
+// position is included if, in any path of the parsed filter, that step is an ordinary name written in brackets.
+// Filter.String preserves this information, but Filter.Encoded does not.
 func (f *Filter) ParameterSteps() StepSet {
 	if f == nil {
 		return 0
@@ -23,9 +23,9 @@ func (f *Filter) ParameterSteps() StepSet {
 	return f.parameterSteps
 }
 
-// ShapeWithout is like Shape, but also prints [?] for the steps at the positions in hidden. Not every client
-// reports where its parameters were, so it also hides all steps that can only be written in brackets: array
-// indexes, and names such as an email address.
+// ShapeWithout is like Shape, but also prints [?] in place of the path steps at the given positions. Some
+// clients do not report which steps came from parameters. ShapeWithout therefore also hides every step that can
+// only be written in brackets, such as an array index or a name that is an email address.
 func (f *Filter) ShapeWithout(hidden StepSet) string {
 	if f == nil {
 		return ""
@@ -50,7 +50,7 @@ func (f *Filter) bracketed() *node {
 	}))
 }
 
-// withSteps returns a copy of n in which every step is replaced with the result of replace.
+// withSteps returns a copy of n in which every path step has been transformed by the given function.
 func (n *node) withSteps(replace func(place StepSet, s step) step) node {
 	out := *n
 	out.path = n.path.withSteps(replace)

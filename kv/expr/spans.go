@@ -18,9 +18,9 @@ type interval struct {
 	single bool // From is the only key, so the next path can narrow it further
 }
 
-// bounds returns the sorted, disjoint intervals to which the filter node n restricts the path p. If the negated
-// flag is set, it does so for the negation of n. The function ofTest must return the intervals for a single
-// test.
+// bounds returns the sorted, disjoint intervals that must contain the value of the path p if the filter node n
+// is true. If the negated argument is true, it returns the intervals for the case that n is false. The ofTest
+// callback must return the intervals for a single test.
 func (n *node) bounds(p *path, negated bool, ofTest func(*node) []interval) (set []interval, narrowed bool) {
 	negated = negated != n.negated
 	if !n.op.joins() {
@@ -131,8 +131,9 @@ func indexInterval(o op, v value) interval {
 	return interval{comparisonSpan(o, WithPrefix(v.appendKey(nil)), keysOf(v.kind)), !o.orders()}
 }
 
-// comparisonSpan returns the keys that satisfy the comparison operator o. The first span holds the keys that
-// equal the operand, and the second span holds all keys under consideration.
+// comparisonSpan returns the range of keys that satisfy a comparison with the operator o. The first Span
+// argument is the range of keys that equal the comparison's operand. The second Span argument is the range of
+// all candidate keys.
 func comparisonSpan(o op, same, all Span) Span {
 	switch o {
 	case opLess:
@@ -204,8 +205,9 @@ func unite(set []interval) []interval {
 	return out
 }
 
-// intersect returns the intersection of two sorted sets of intervals. It relies on keys being prefix-free, so
-// that no interval ends in the middle of a single key.
+// intersect returns the intersection of two sorted sets of intervals. It assumes that no key is a prefix of
+// another key. An interval that stands for a single key is then either wholly inside or wholly outside any other
+// interval.
 func intersect(a, b []interval) (out []interval) {
 	for len(a) > 0 && len(b) > 0 {
 		if a[0].extendsPast(b[0].Span) {

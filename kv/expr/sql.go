@@ -46,8 +46,8 @@ func adviceOnFunction(name string) string {
 	return "the available functions are exists, begins_with, ends_with, contains, size and nocase"
 }
 
-// isNull parses the rest of a test after "is". A missing field counts as null, but an empty array has no null
-// element.
+// isNull parses the rest of an "is null" or "is not null" test, after the word "is". A missing field counts as
+// null. However, "is null" on the elements of an empty array is false.
 func (p *parser) isNull(left path) node {
 	start := p.pos
 	negated := p.keyword("not")

@@ -86,7 +86,8 @@ func (u *Update) Targets() (paths []string) {
 	return paths
 }
 
-// MemberPath returns the canonical path of the member called name within the value at the path parent.
+// MemberPath appends an object member's name to the given parent path, and returns the resulting path in
+// canonical form.
 func MemberPath(parent, name string) string {
 	member := path{steps: []step{{name, byName}}}
 	if parent == rootNames[rootValue] {

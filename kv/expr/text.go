@@ -38,8 +38,9 @@ func escapeAt(b []byte, i int) (r rune, size int) {
 	return r, 6
 }
 
-// hexEscapeAt parses prefix followed by two or four hex digits at offset i. It returns the number, or -1 if
-// the input does not match.
+// hexEscapeAt parses a hexadecimal escape sequence at offset i. The sequence consists of the given prefix and
+// the given number of hex digits, which is two or four. It returns the value of the digits, or -1 if the input
+// does not match.
 func hexEscapeAt(b []byte, i int, prefix string, digits int) rune {
 	if i = checkWord(b, i, prefix); i < 0 || i+digits > len(b) {
 		return -1

@@ -218,8 +218,9 @@ func (a *action) apply(doc []byte) ([]byte, Fault) {
 	return a.change(doc, start)
 }
 
-// repeats reports whether an object has a later member with the same name as the member whose value is at offset
-// start. Most JSON parsers use the last occurrence of a name, and would ignore a change to the first.
+// repeats reports whether the object member that s selects is followed by another member with the same name. The
+// start argument is the offset of the first member's value. Duplicates matter because most JSON parsers use the
+// last occurrence of a name, and would ignore a change to the first.
 func (s step) repeats(doc []byte, start int) bool {
 	if s.index != byName {
 		return false
@@ -229,7 +230,8 @@ func (s step) repeats(doc []byte, start int) bool {
 	return again >= 0
 }
 
-// create appends the value that the action gives to a missing field, nested in one new object per step.
+// create appends to dst the JSON that the action stores when its target field is missing. The JSON is wrapped in
+// one new object for each of the given path steps, so that missing parent objects are created too.
 func (a *action) create(dst []byte, steps []step) ([]byte, Fault) {
 	for _, s := range steps {
 		if s.index != byName {

@@ -1,7 +1,7 @@
 package expr
 
-// isJSON reports whether doc is a single JSON value according to RFC 8259, with arrays and objects nested at
-// most levels deep. Strings do not have to be valid UTF-8.
+// isJSON reports whether doc is a single JSON value according to RFC 8259. The levels argument is the maximum
+// nesting depth of arrays and objects. Strings do not have to be valid UTF-8.
 func isJSON(doc []byte, levels int) bool {
 	end := checkValue(doc, skipSpace(doc, 0), levels)
 	return end >= 0 && skipSpace(doc, end) == len(doc)

@@ -64,9 +64,9 @@ func valueAt(doc []byte, i int, buf []byte) value {
 
 func textOf(b []byte) value { return value{kind: kindText, data: b} }
 
-// The as method converts $value to the wanted kind if that kind is a number, true, false or null, and the value
-// has the matching syntax. Otherwise it converts $value to a string. Values other than $value are returned
-// unchanged.
+// The as method gives a type to a record's raw value, which is the result of the path $value. If the wanted kind
+// is a number, true, false or null, and the raw bytes have that syntax, the result has the wanted kind.
+// Otherwise the result is a string. Any other value is returned unchanged.
 func (v value) as(wanted kind) value {
 	if v.kind != kindWhole {
 		return v

@@ -36,8 +36,8 @@ func (k Kind) isDetail() bool { return k >= oldValue }
 // old until that change has been added.
 func (w *Writer) Replaces(old []byte) { w.old = old }
 
-// Renews records that the next change replaces a record whose TTL has passed, but whose expiry has not been
-// reported.
+// Renews records that the next change overwrites an expired record, and that the feed has not reported that
+// record's expiry.
 func (w *Writer) Renews() { w.bare(renewal, nil) }
 
 // Expired records that a record expired at the given time, in seconds since key.EpochUnix.
@@ -60,10 +60,11 @@ func (w *Writer) bare(k Kind, s []byte) {
 	w.string(s)
 }
 
-// afterExpiry clears c.Existed if c directly follows the expiry of the same key. That flag is computed from
-// whole seconds, so it may wrongly report that the record still existed. If the previous item was an expiry, the
-// argument must be that item's key, and otherwise nil. afterExpiry returns the argument to pass for the next
-// change.
+// afterExpiry clears c.Existed if c directly follows an expiry event for the same key. Existed is computed from
+// times in whole seconds, so it may wrongly report that the expired record still existed.
+//
+// Call afterExpiry for each change in order, and pass the result of the previous call. The result is the key of
+// c if c is an expiry event, and nil otherwise.
 func (c *Change) afterExpiry(expired []byte) []byte {
 	if c.Kind == Expired {
 		return c.Key
@@ -104,8 +105,9 @@ func WithoutDetails(batch []byte) ([]byte, error) {
 	return out, nil
 }
 
-// HasDetails reports whether a page contains a detail or a gap before the first malformed item, if any. Such
-// a page must not be sent to the target of a duplication.
+// HasDetails reports whether a page contains a detail item, such as an old value, an expiry event or a count of
+// omitted changes. A page with details must not be sent to the target of a duplication. The search stops at the
+// first malformed item.
 func HasDetails(page []byte) bool {
 	return errors.Is(EachBatch(page, func(_ uint64, batch []byte) (err error) {
 		for items := batch[min(stampLen, len(batch)):]; len(items) > 0; {
@@ -127,13 +129,15 @@ func (c *Change) Concerns() key.Slots {
 	return key.Slots{From: slot, To: slot + 1}
 }
 
-// Select is like Filter, for readers that support gap items. The remaining changes keep their positions
-// within their batch; see Change.Skipped.
+// Select is like Filter, but replaces omitted changes with a gap item that counts them. The remaining changes
+// therefore keep their positions within their batch; see Change.Skipped. Use Select only for readers that
+// support gap items.
 func Select(page []byte, pass func(*Change) bool) ([]byte, error) {
 	return filterPage(page, &Writer{keepsPlaces: true}, pass)
 }
 
-// Within is like Select, and keeps the changes that affect the given slots.
+// Within returns a page with only the changes that affect the given slots. It records the omitted changes in the
+// same way as Select.
 func Within(page []byte, slots key.Slots) ([]byte, error) {
 	return Select(page, func(c *Change) bool {
 		s := c.Concerns()
@@ -141,9 +145,10 @@ func Within(page []byte, slots key.Slots) ([]byte, error) {
 	})
 }
 
-// ID returns a unique identifier for a change, based on its position, its stored key and, for a drop or a
-// wipe, its slots. The position and the place within the batch alone are not unique: both halves of a split
-// shard use the same version numbers, and copied records have no place.
+// ID returns a unique identifier for a change. The identifier includes the change's feed position and its index
+// within the batch (the place argument). These two are not unique on their own: both halves of a split shard use
+// the same version numbers, and records from the initial copy of a table have no index. The identifier therefore
+// also depends on the stored key and, for a drop or a wipe, on the affected slots.
 func ID(at Position, place int, stored []byte, slots key.Slots) string {
 	digest := sha256.Sum256(fmt.Appendf(nil, "%d %d %s", slots.From, slots.To, stored))
 	return fmt.Sprintf("%x-%x-%x-%x", at.History, at.Version, place, digest[:8])

@@ -47,7 +47,9 @@ type Txn struct {
 
 const markLen = 1 + 8 + 4 + 4
 
-// Mark adds a mark for one step of a transaction on a record or a monitor.
+// Mark adds a transaction mark to the batch. The mark records one step of a transaction, such as a lock or a
+// commit. The key identifies the affected record or, for a commit, the transaction's monitor (its commit
+// record).
 func (w *Writer) Mark(key []byte, t Txn) {
 	w.change(Mark, key, false)
 	w.buf = binary.BigEndian.AppendUint64(append(w.buf, byte(t.Step)), t.ID)
@@ -75,7 +77,7 @@ func Marks(batch []byte, visit func(key []byte, t Txn) error) error {
 
 var errFound = errors.New("found")
 
-// HasMarks reports whether a batch contains a mark before the first malformed change, if any.
+// HasMarks reports whether a batch contains a transaction mark. The search stops at the first malformed change.
 func HasMarks(batch []byte) bool {
 	return errors.Is(Marks(batch, func([]byte, Txn) error { return errFound }), errFound)
 }

@@ -53,11 +53,14 @@ func WithoutNote(batch []byte) []byte {
 	}
 }
 
-// Localised prepares a batch for consumers that do not resolve conflicts between changes. A change that results
-// from a rule (see package replica/deferred) must carry the rule's timestamp, so it has an Origin even though it
-// is local. Such an Origin names the given table, and a version no higher than the given version of the batch.
-// Localised sets Origin.Table to 0 in these changes, and leaves a batch without them unchanged. Errors wrap
+// Localised prepares a batch for consumers that do not resolve conflicts between changes. It sets Origin.Table
+// to 0 in local changes that have an Origin, and leaves a batch without such changes unchanged. Errors wrap
 // ErrMalformed.
+//
+// A local change has an Origin if it results from a deferred rule (see package replica/deferred), because the
+// change must carry the rule's timestamp. Localised recognises such a change by two properties: its Origin names
+// the given table, and its Origin's version is no higher than the version argument, which is the batch's own
+// version.
 func Localised(batch []byte, table, version uint64) ([]byte, error) {
 	if !bytes.Contains(batch, binary.BigEndian.AppendUint64(make([]byte, 0, 8), table)) {
 		return batch, nil

@@ -17,8 +17,9 @@ func (w *Writer) Receipt(name, value []byte, expire uint32) {
 	w.expiringValue(value, expire)
 }
 
-// Vouch flags the last item, which must be the mark of a commit. The flag guarantees that if the transaction
-// has a receipt, the receipt is in this batch.
+// Vouch sets a flag on the most recently added item, which must be the mark of a transaction's commit. The flag
+// tells readers that the transaction's receipt (its stored outcome) is in this batch, if the transaction has
+// one.
 func (w *Writer) Vouch() { w.Existed(w.last) }
 
 // Receipts calls visit for each receipt in a batch. It returns the same errors as Read.

@@ -106,9 +106,9 @@ func Complete(fields, stored []byte) []byte {
 	return binary.BigEndian.AppendUint16(append(fields, stored...), uint16(len(fields)))
 }
 
-// Positions yields the index positions of a record in ascending order. The caller may retain them. Only an
-// index on array elements has more than one position per record. Positions is a function because the methods
-// of Index are part of the public API.
+// Positions yields the index positions of a record in ascending order. The caller may retain them. Only an index
+// on array elements has more than one position per record. Positions is a function rather than a method, because
+// any method of Index would become part of the public API.
 func Positions(x *Index, stored, value []byte) iter.Seq[[]byte] {
 	return slices.Values(x.positions(stored, value))
 }

@@ -9,8 +9,9 @@ func (r *run) field(name []byte) (Record, bool) {
 	return r.get(name)
 }
 
-// fieldsHead returns the object-level expiry that a new field would inherit, or WrongType if the object has a
-// string value and no fields. It is called when none of the fields that an operation names exist.
+// fieldsHead returns the object's expiry, which a new field would inherit. It returns the fault WrongType if the
+// object has a string value and no fields. It is called when an operation refers only to fields that do not
+// exist.
 func (r *run) fieldsHead() (keyMS uint64, f Fault) {
 	keyMS = r.defaultMS()
 	r.walk(nil, false, func(name []byte, rec Record) bool {

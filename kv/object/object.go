@@ -125,8 +125,8 @@ type run struct {
 	err   error // the first error from src; later reads then find nothing
 }
 
-// runs is a pool that saves one allocation per Run. A run escapes to the heap, because the callbacks of walks
-// refer to it.
+// runs is a pool of run structs, which saves one allocation per call to Run. The struct cannot stay on the
+// stack, because the callbacks that iterate over records refer to it.
 var runs = sync.Pool{New: func() any { return new(run) }}
 
 func (r *run) release() {
@@ -208,9 +208,10 @@ func (r *run) chargeWork(bytes int) bool {
 	return r.work <= MaxWork
 }
 
-// mayWrite charges for a write, and reports whether the operation may proceed. It must be the last check
-// before the operation's first change, because changes cannot be undone. At this point the result must
-// already be appended, or be only a few bytes long.
+// mayWrite charges the given number of bytes as work, and reports whether the operation may make its changes.
+// Changes cannot be undone, so mayWrite must be the last check before the operation's first change. It also
+// checks the size of the results. The operation must therefore append its result beforehand, unless that result
+// is only a few bytes long.
 func (r *run) mayWrite(bytes int) bool { return r.err == nil && !r.out.full() && r.chargeWork(bytes) }
 
 // put stores a record, or deletes it if its own expiry is not in the future.
@@ -222,7 +223,8 @@ func (r *run) put(name, value []byte, e Expiry) {
 	}
 }
 
-// reached reports whether setting the expiry ms would delete the record immediately.
+// reached reports whether an expiry time, given in Unix milliseconds, is now or in the past. Setting such an
+// expiry deletes the record immediately. The value 0 means no expiry.
 func (r *run) reached(ms uint64) bool { return ms != 0 && ms <= r.NowMS }
 
 // defaultMS returns the expiry for an object that is created without one.

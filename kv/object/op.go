@@ -199,7 +199,7 @@ func (op *Op) givesValues() bool {
 	return op.Code == SetString && op.has(Return)
 }
 
-// takes reports whether the operation has a known code, and args is a valid number of arguments for it.
+// takes reports whether op has a known code and accepts the given number of arguments.
 func (op *Op) takes(args int) bool {
 	compared := 0
 	if op.has(IfEqual | IfNotEqual) {

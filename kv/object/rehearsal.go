@@ -10,15 +10,16 @@ import "bytes"
 // Records may expire between the lock and the rehearsal. The rehearsal therefore repeats the other reads too,
 // and is only valid if all repeated operations return the same results as before.
 
-// LargeFields is the number of fields above which walks over an object run in a rehearsal instead of in
-// apply.
+// LargeFields is the number of fields above which an object is too large to iterate over while a log entry is
+// applied. For such an object, the leader runs the iteration in a separate read; see Rehearsal.
 const LargeFields = 16 << 10
 
 // rehearsalMark is the first byte of a rehearsal. It is not a valid Code, so both Check and servers of older
 // releases reject a rehearsal.
 const rehearsalMark = 0
 
-// walks reports whether the operation may read more than LargeFields records without naming them.
+// walks reports whether the operation iterates over the object's records, rather than looking them up by name,
+// and may read more than LargeFields of them.
 func (op *Op) walks() bool {
 	switch op.Code {
 	case Fingerprint, Guard, AllFields, CountFields:
@@ -36,10 +37,12 @@ func eachOp(ops []byte, visit func(op *Op, encoded []byte)) {
 	}
 }
 
-// witness returns an extra read operation that reports, for each field that ops increment, whether the field
-// exists. The read runs before ops, both under the lock and in the rehearsal. It is needed because an increment
-// gives the same result for a missing field as for a field with the value 0, but only an existing field keeps
-// its expiry.
+// witness returns an extra read operation that reports which of the fields incremented by ops already exist. The
+// extra read is placed before ops, both in the step that locks the object and in the later Rehearsal, so that a
+// difference between the two runs is detected.
+//
+// The results of the increments would not show such a difference. An increment returns the same result for a
+// missing field as for a field with the value 0, although only an existing field keeps its expiry.
 func witness(ops []byte) []byte {
 	names := [][]byte{nil} // GetFields needs at least one name
 	eachOp(ops, func(op *Op, _ []byte) {
@@ -51,9 +54,10 @@ func witness(ops []byte) []byte {
 	return AppendOp(nil, GetFields, Lengths, 0, names...)
 }
 
-// WithoutWalks returns the operations to run when the object is locked: the read from witness, followed by ops.
-// Each operation that walks a large object is replaced by a cheap read. The cheap read requests a value, so that
-// read limits apply to the locking step even if that step also writes.
+// WithoutWalks returns the operations to run in the transaction step that locks the object. These are the extra
+// read that the witness function builds, followed by ops. Each operation in ops that would iterate over a large
+// object is replaced by a cheap read. The cheap read requests a value, so that read limits still apply to the
+// step even if the step also writes.
 func WithoutWalks(ops []byte) []byte {
 	cheap := witness(ops)
 	eachOp(ops, func(op *Op, encoded []byte) {
@@ -66,8 +70,10 @@ func WithoutWalks(ops []byte) []byte {
 	return cheap
 }
 
-// Rehearsal builds the rehearsal for ops: the witness read, followed by ops without the operations that
-// failed because of the table's value size limit. results must be the results of running WithoutWalks(ops).
+// Rehearsal encodes a rehearsal: a read that repeats ops in memory, to compute the results of the operations
+// that iterate over a large object. It consists of the extra read that the witness function builds, followed by
+// ops. Operations that failed because of the table's value size limit are omitted. The results argument must
+// hold the results of running WithoutWalks(ops).
 func Rehearsal(ops []byte, results Results) []byte {
 	rehearsal := []byte{rehearsalMark}
 	eachOp(append(witness(ops), ops...), func(_ *Op, encoded []byte) {
@@ -86,11 +92,13 @@ func CutRehearsal(b []byte) (ops []byte, isRehearsal bool) {
 	return b[1:], true
 }
 
-// Rehearse runs the operations of a Rehearsal, and appends their results to dst. The operations must have passed
-// Check. The draft store must pass reads through to src, and buffer its own changes without writing them to src.
+// Rehearse runs the operations of a Rehearsal without changing src, and appends their results to dst. The
+// operations must have passed Check. They run on the draft store, which must pass reads through to src and keep
+// its own changes in a buffer.
 //
-// If src has no fields afterwards, Rehearse appends nothing. Expiry and wipes ignore locks, so in that case the
-// object may have been removed after the other operations ran but before the walks did.
+// If src has no fields at the end, Rehearse appends nothing, because the results may be wrong. Expiry and wipes
+// ignore locks, so they may have removed the object while Rehearse was running, before the operations that
+// iterate over the object had read it.
 func Rehearse(dst []byte, src Source, draft Store, ops []byte, env Env) (encoded []byte, err error) {
 	env.MaxValue = MaxResults // the writes were already checked against the table's limit
 	out := results{b: dst, limit: len(dst) + MaxResults}
@@ -114,8 +122,10 @@ func Rehearse(dst []byte, src Source, draft Store, ops []byte, env Env) (encoded
 	return out.b, nil
 }
 
-// WithWalks combines the results of WithoutWalks(ops) with the results of Rehearse, taking the result of each
-// walk from the latter. It also reports whether the two runs agree on all other operations.
+// WithWalks combines the results of two runs: the run of WithoutWalks(ops), and the later call to Rehearse. An
+// operation that iterates over the object gets its result from Rehearse, and every other operation keeps its
+// result from the first run. WithWalks also reports whether those other operations had matching results in both
+// runs.
 func WithWalks(ops []byte, results, rehearsed Results) (all Results, agree bool) {
 	before, _ := results.Cut() // the result of the witness read
 	after, _ := rehearsed.Cut()
@@ -134,8 +144,9 @@ func WithWalks(ops []byte, results, rehearsed Results) (all Results, agree bool)
 	return all, agree
 }
 
-// agree reports whether two results of the operation match. Expiries depend on the current time, so for them
-// it only checks that the same records exist.
+// agree reports whether two runs of the operation produced matching results. The result of an operation that
+// reads expiries depends on the current time, so for such an operation agree only checks that the same records
+// exist.
 func (op *Op) agree(first, second Results) bool {
 	if op.Code != ExpiryOf && op.Code != FieldExpiries {
 		return bytes.Equal(first, second)

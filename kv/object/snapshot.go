@@ -62,8 +62,9 @@ func SnapshotFor(src Source, ops []byte, env Env) (Source, error) {
 	return Snapshot(src)
 }
 
-// namesIn returns the names that ops read, plus the empty name of the string. ok is false if any operation
-// walks all records.
+// namesIn returns the names of the records that the operations read. The list always includes the empty name,
+// under which the object's string value is stored. The ok result is false if any operation iterates over all
+// records.
 func namesIn(ops []byte) (names List, ok bool) {
 	for names = appendString(nil, nil); len(ops) > 0; {
 		var op Op

@@ -14,8 +14,9 @@ func (r *run) str() (Record, Type) {
 	return r.first()
 }
 
-// first is the slow path of str, and returns the object's first record. Although str has just found no string
-// value, first looks for one again, because a concurrent write may have replaced the fields with a string.
+// The first method returns the object's first record and the object's type. It is the slow path of the str
+// method, which calls it after finding no string value. The record may nevertheless be a string value, because a
+// concurrent write may have replaced the fields with a string in the meantime.
 func (r *run) first() (first Record, t Type) {
 	r.walk(nil, true, func(name []byte, rec Record) bool {
 		if first, t = rec, Fields; len(name) == 0 {

@@ -41,9 +41,11 @@ func (r *run) fingerprint() int64 {
 	return int64(digest.Sum64())
 }
 
-// all returns copies of the object's records. The expiry flag means that the caller will change their expiry,
-// and only then do the copies include the values. If there are too many records to change individually, the
-// result large is true and only the first few records are returned, including at least one field.
+// The all method returns copies of the object's records. Pass true for the expiry argument if the caller will
+// change the records' expiry. Otherwise the copies omit the values.
+//
+// If there are too many records to change individually, the second result is true. The method then returns only
+// the first few records, including at least one field.
 func (r *run) all(expiry bool) (records []named, large bool) {
 	limit, size, maxBytes := r.store.EagerLimit(expiry), 0, EagerRemoveBytes
 	if expiry {
@@ -60,8 +62,8 @@ func (r *run) all(expiry bool) (records []named, large bool) {
 	return records, large
 }
 
-// mayChangeAll is like mayWrite, for changing the records that r.all returned. It does not charge for those
-// records, because r.all has already done so.
+// mayChangeAll is like mayWrite, but for an operation that changes the records returned by run.all. It does not
+// count those records as work, because run.all has already counted them.
 func (r *run) mayChangeAll(large bool) bool {
 	if large {
 		return r.mayWrite(lazyCost)
@@ -103,10 +105,12 @@ func (r *run) delete(op *Op) Fault {
 	return f
 }
 
-// expire implements Expire. It rewrites every record, because a read of a single record only sees the expiry
-// stored in that record. For a large object, it calls Store.ExpireFields instead of rewriting each field. If the
-// store does not give those fields a new version, expire also rewrites the first two records, so that the
-// object's fingerprint changes.
+// expire implements the Expire operation. It rewrites every record of the object, because a read of a single
+// record only sees the expiry stored in that record.
+//
+// For a large object, expire calls Store.ExpireFields instead of rewriting each field. That call may leave the
+// fields' versions unchanged. In that case expire also rewrites the first two records, so that the object's
+// fingerprint still changes.
 func (r *run) expire(op *Op) Fault {
 	t, current := r.head()
 	at := op.at(r.NowMS)
@@ -139,8 +143,8 @@ func (r *run) expire(op *Op) Fault {
 	return None
 }
 
-// replaces reports whether the conditions of op allow the current expiry to be replaced by the next one. An
-// expiry of 0 means never.
+// replaces reports whether the conditions of op allow an expiry time to change from the first argument to the
+// second. An expiry time of 0 means no expiry.
 func (op *Op) replaces(current, next uint64) bool {
 	if current == 0 {
 		return next != 0 && !op.has(IfPresent|IfLater)

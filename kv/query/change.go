@@ -138,16 +138,17 @@ func (r *changeRun) count(ctx context.Context) error {
 	return err
 }
 
-// sweepCursorMark is the cursor prefix for a delete that started without a cursor and must finish with a
-// sweep; see byPages.
+// sweepCursorMark is a cursor prefix for a paused delete. It means that the delete originally started without a
+// cursor, and must finish with a second pass to find records that it may have missed; see byPages.
 const sweepCursorMark = "s."
 
 // left returns how many more matches the query's limit allows.
 func (r *changeRun) left() int { return cmp.Or(r.query.Limit, math.MaxInt) - int(r.tally.Matched) }
 
-// byPages alternates between reading a page and changing its records. A delete can miss records that move
-// between pages. If that may have happened, byPages finishes with a sweep: a second pass in which byKeys deletes
-// the remaining matches.
+// byPages alternates between reading a page of matching records and changing those records. A delete can miss a
+// record if a concurrent write moves the record from an unread page to a page that was already read. If that may
+// have happened, byPages finishes with a second pass, called a sweep, in which byKeys deletes the remaining
+// matches.
 func (r *changeRun) byPages(ctx context.Context, cursor string, needsSweep bool) error {
 	fromStart := cursor == "" || needsSweep // records before a caller's cursor must not be deleted
 	for {
@@ -202,9 +203,10 @@ func (r *changeRun) mayPause() bool { return r.Timeout > 0 && r.query.Limit == 0
 
 func (r *changeRun) shouldPause() bool { return r.mayPause() && time.Since(r.began) >= r.Timeout }
 
-// step returns how many records to change before the next opportunity to pause, up to the given maximum. If
-// writes are throttled, changing the maximum number could take longer than the request's timeout. The step size
-// therefore starts small and doubles, so that no step takes much longer than all previous steps together.
+// step returns how many records to change before the run next checks whether to pause. The argument is the
+// maximum number. If writes are throttled, changing that many records could take longer than the request's
+// timeout. The number therefore starts small and doubles, so that no batch takes much longer than all previous
+// batches together.
 func (r *changeRun) step(full int) int {
 	if !r.mayPause() {
 		return full
@@ -279,7 +281,7 @@ func (t *Tally) WriteEach(ctx context.Context, keys []Key, write func(context.Co
 	return w.err
 }
 
-// withGrace returns a context that is cancelled writeGrace after ctx is done.
+// withGrace returns a context that outlives ctx by a grace period. The length of that period is writeGrace.
 func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
 	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() { time.AfterFunc(writeGrace, cancel) })

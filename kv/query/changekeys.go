@@ -27,8 +27,8 @@ const (
 	keyOverhead = 32
 )
 
-// keyCursorMark is the prefix of a cursor from byKeys. The rest is a Token whose bound is a stored key. An
-// ordinary query cursor never contains a dot.
+// keyCursorMark is the prefix of a cursor that byKeys returns. It is followed by an encoded Token whose Bound is
+// a stored key. The prefix is unambiguous, because an ordinary query cursor never contains a dot.
 const keyCursorMark = "k."
 
 // byKeys changes the matching records in key order. cursor must be empty, or a cursor that byKeys returned.
@@ -135,8 +135,8 @@ func decodeKeys(stored [][]byte) []Key {
 	return keys
 }
 
-// A keySet collects stored keys that are within the range [from, below). Whenever the keys would exceed
-// maxBytes, it lowers the upper bound of that range.
+// A keySet collects the stored keys that are within a half-open range. Whenever the total size of the keys would
+// exceed maxBytes, the set drops its highest keys and lowers the upper bound of the range.
 type keySet struct {
 	from, below []byte // below is nil as long as all keys fit
 	maxBytes    int

@@ -10,8 +10,9 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// A probe counts the entries of each candidate up to shortProbe. If that does not distinguish the candidates,
-// it counts again up to longProbe.
+// Limits for the probe function, which compares candidate indexes by counting their entries. It first counts at
+// most shortProbe entries per candidate. If those counts do not identify the best candidate, it counts again, up
+// to longProbe entries.
 const (
 	shortProbe = 32
 	longProbe  = 512
@@ -44,8 +45,9 @@ func (c *candidate) paths() []string {
 	return c.index.Fields.Paths.Strings()
 }
 
-// fixesPositions reports whether a matching record cannot move within the index. This is true if every
-// indexed path is either a key, or restricted by the filter to a single value.
+// fixesPositions reports whether a record's position in the index stays the same for as long as the record
+// matches the filter. This is true if every indexed path is the hash key, the sort key, or a path that the
+// filter restricts to a single value.
 func (c *candidate) fixesPositions() bool {
 	for i, path := range c.paths() {
 		single := i < len(c.Equal) && c.Equal[i] == 1
@@ -141,8 +143,8 @@ func (p *Plan) fits(c *candidate) bool {
 }
 
 // showsWalkOrder reports whether the caller receives the records in the order in which the shard reads them. It
-// is always true for a request in the older, non-extended format, because the request for the next page may go
-// to a server that reads hash keys without an index.
+// always returns true for a request in the older format (see kv.Select.Extended). The next page of such a
+// request may be served by a different server, which reads the hash keys directly instead of using an index.
 func (p *Plan) showsWalkOrder() bool {
 	return !p.Extended() || p.order == nil && p.fold == nil && p.Mode != kv.SelectCount
 }
@@ -228,8 +230,8 @@ func probe(shard Shard, first *candidate, rivals []*candidate) *candidate {
 	return first
 }
 
-// narrowsLike reports whether every path that narrows the rival's key range also narrows the key range of c. If
-// so, the rival cannot be better than c.
+// narrowsLike reports whether c uses all the indexed paths that the rival candidate uses to restrict its key
+// range. If so, the rival cannot be better than c.
 func (c *candidate) narrowsLike(rival *candidate) bool {
 	own := c.paths()[:c.Used]
 	return !slices.ContainsFunc(rival.paths()[:rival.Used], func(path string) bool { return !slices.Contains(own, path) })

@@ -193,8 +193,8 @@ func (r *Run) checkLevel() error {
 		feature, needed.Level())
 }
 
-// fitLevel9 makes the Run test key suffixes itself, because servers older than release.Arrays do not support
-// that test.
+// fitLevel9 adapts the request to servers older than release.Arrays, which cannot test whether a key has a given
+// suffix. The Run then applies any suffix tests to the returned records itself.
 func (r *Run) fitLevel9() (err error) {
 	s := &r.request
 	r.testsKeys = release.Arrays.In(s.Where.Level())

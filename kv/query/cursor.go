@@ -37,8 +37,8 @@ const (
 // above returns the smallest position that is greater than the given position.
 func above(position []byte) []byte { return append(slices.Clip(position), 0) }
 
-// fromBound returns the range of positions that remains to be read from a bound. An empty bound means that
-// nothing has been read yet.
+// fromBound converts the bound stored in a cursor into the range of positions that the query has yet to read. An
+// empty bound means that nothing has been read yet.
 func fromBound(bound []byte, reverse bool) expr.Span {
 	if reverse && len(bound) > 0 {
 		return expr.Span{To: bound}
@@ -122,8 +122,9 @@ func (r *Run) cursorAt(bound []byte) string {
 	return Token{Table: TagOf(r.description.Number), Bound: bound, Note: r.table.Note}.Encode(r.selection)
 }
 
-// encodeProgress encodes the positions of the streams that have done enough work to be worth saving. If the
-// page timed out, all progress is saved.
+// encodeProgress encodes how far each stream has read, for storage in the cursor. It normally omits streams that
+// have skipped only a few non-matching rows, because that work is cheap to repeat. The paused argument is true
+// if the page timed out, in which case those streams are included too.
 func (r *Run) encodeProgress(paused bool) (progress []byte) {
 	if !r.byIndex() || r.ordering.has(needsSort) {
 		return nil
@@ -174,9 +175,9 @@ func (r *Run) resume(text string) (err error) {
 	return nil
 }
 
-// resumeFormerFilter decodes a cursor from release 0.12.0, which parsed the filter differently. The cursor's
-// index may only be valid for the old interpretation, so the remaining pages from an index contain the
-// records that match both interpretations.
+// resumeFormerFilter decodes a cursor from release 0.12.0, which interpreted some filters differently; see
+// expr.Filter.Former. If the cursor refers to an index, that index may be valid only for the old interpretation.
+// The remaining pages then contain only the records that match the filter under both interpretations.
 func (r *Run) resumeFormerFilter(text string) (err error) {
 	former := r.request.Where.Former()
 	selection := r.identify(former)
@@ -238,9 +239,11 @@ func (r *Run) resumeProgress(ctx context.Context) error {
 	return nil
 }
 
-// needsRecord reports whether the page must continue until it finds a record. A cursor's progress beyond the
-// last returned record is encrypted, and a caller with a different key discards it. Without this rule, such
-// callers could keep discarding each other's progress forever.
+// needsRecord reports whether the current page must keep reading until it has at least one record to return.
+//
+// A cursor stores any progress beyond the last returned record in encrypted form, and a Run with a different
+// encryption key has to discard that progress. If successive pages use different keys, the query might therefore
+// never advance. needsRecord prevents this once the progress has been discarded more than maxSetbacks times.
 func (r *Run) needsRecord() bool { return r.token.Setbacks > maxSetbacks && r.last == nil }
 
 // encodeLevel9Cursor returns a cursor in the format of release level 9, which is the URL-safe base64 encoding

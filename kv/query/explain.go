@@ -87,8 +87,8 @@ func (c *candidate) describe() string {
 	return "it is not narrowed, and only provides the order"
 }
 
-// advice suggests how to change a query that cannot use any index so that it can. It returns "" if there is
-// no suggestion.
+// advice returns a hint for a query that cannot use any index. The hint describes a change to the query that
+// would make an index usable. The result is "" if there is no such hint.
 func (p *Plan) advice(declared []setting.Index) string {
 	for i := range declared {
 		x := &declared[i]

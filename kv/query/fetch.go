@@ -11,9 +11,10 @@ import (
 	"github.com/arionkv/arion/kv/fieldindex"
 )
 
-// open sends the requests that must complete before any record is returned. The first request is sent alone,
-// because its shard chooses the index, and because a throttle may reject the request. Then every shard confirms
-// that it has built the chosen index.
+// open sends the query's initial requests, which must complete before any record is returned. It waits for the
+// reply to the first request before sending more, because the first shard chooses the index, and because a
+// throttle may reject the query. It then asks the other shards, each of which confirms that it has built the
+// chosen index.
 func (r *Run) open(ctx context.Context) error {
 	for {
 		streams := r.batch(nil, (*shardStream).unasked)
@@ -35,8 +36,9 @@ func (r *Run) open(ctx context.Context) error {
 	}
 }
 
-// firstToAsk chooses the stream for the first request. Where possible, successive queries rotate through the
-// shards, because each server enforces its own share of a throttle.
+// firstToAsk chooses the stream that receives the query's first request. Where possible, successive queries
+// start at different shards in round-robin order. This spreads the queries over the servers, each of which
+// enforces its own share of the table's rate limit.
 func (r *Run) firstToAsk(unasked []*shardStream) *shardStream {
 	for _, s := range r.streams {
 		if len(r.refusals) > 0 && slices.Contains(s.slots, r.refusedBy) {
@@ -61,9 +63,9 @@ func (r *Run) mayScanInOrder() bool {
 
 func (r *Run) sendsTurns() bool { return r.extended() || r.table.DropsHints }
 
-// fetch requests the next page of several streams concurrently. The due argument, if not nil, is the stream
-// whose next record must be returned however large that record is. If the query switches to another index, fetch
-// restarts the query and leaves r.planned false.
+// fetch requests the next page of several streams concurrently. The due argument is the stream whose next record
+// the query is waiting for, or nil. That record is fetched regardless of its size. If the query switches to
+// another index, fetch restarts the query and leaves r.planned false.
 func (r *Run) fetch(ctx context.Context, streams []*shardStream, due *shardStream) error {
 	requests := r.requestsFor(streams, due)
 	ask := r.table.Ask
@@ -164,9 +166,10 @@ func (r *Run) requestsFor(streams []*shardStream, due *shardStream) []kv.Select 
 	return requests
 }
 
-// shareOf returns the number of records to request from the stream. Hashing spreads the records of an index
-// evenly across shards, so the first request asks for the expected number plus one standard deviation. Each
-// later request doubles that.
+// shareOf returns the number of records to request from the stream. The wanted argument is the number of records
+// that the whole query needs, and the share argument is the fraction of them that this stream is expected to
+// hold. Hashing spreads records evenly across shards, so the first request asks for the expected number plus one
+// standard deviation. Each later request asks for twice as many as the previous request.
 func (s *shardStream) shareOf(wanted int, share float64) int {
 	expected := float64(wanted) * share
 	return min(wanted, int(min(math.Ceil(math.Ldexp(expected+math.Sqrt(expected), s.requests)), math.MaxInt32)))
@@ -185,8 +188,8 @@ func (r *Run) settle(a *Answer) {
 	}
 }
 
-// overrule replaces a tentative choice of index with the choice of a shard that has more data, and restarts
-// the query.
+// overrule switches the query to the index named in the reply a, and restarts the query. It is used when the
+// first choice of index was tentative, and a shard with more data has chosen a different index.
 func (r *Run) overrule(a *Answer) error {
 	if !r.mayChoose { // the name refers to different indexes in different shards
 		return refusalOf(&r.request, &kv.Selected{Obstacle: kv.IndexChanged})
@@ -200,10 +203,10 @@ func (r *Run) overrule(a *Answer) error {
 // each index that a table can have.
 const maxRefusals = 2 * fieldindex.MaxPerTable
 
-// chooseAgain restarts the query if a shard does not have the chosen index ready, and otherwise returns err.
-// Creating or dropping an index therefore never fails a query that has an alternative. The shard that
-// rejected the index makes the next choice. If the same index is rejected twice, only older indexes are
-// considered from then on.
+// chooseAgain handles an error from a shard. If the chosen index is not ready on that shard, chooseAgain
+// restarts the query and lets that shard choose another index. Otherwise it returns err. Creating or dropping an
+// index therefore never causes a query to fail if the query has an alternative. If the same index is rejected
+// twice, only older indexes are considered from then on.
 func (r *Run) chooseAgain(q *kv.Select, a *Answer, err error) error {
 	if a.Obstacle == kv.NoIndexFits {
 		return cmp.Or(r.notReady, err)

@@ -105,9 +105,9 @@ func (a *accumulator) add(v expr.Value) bool {
 	return true
 }
 
-// offer merges v into a running minimum or maximum. v is itself the minimum or maximum of several values, and
-// count is the number of those values. Strings are only considered if there are no numbers, because a stray
-// "n/a" would otherwise be the maximum of all prices.
+// offer updates a running minimum or maximum with v. The value v may itself be the minimum or maximum of several
+// values, and the count argument says how many. Strings are ignored if there is at least one number. Strings
+// sort after numbers, so a stray "n/a" would otherwise become the maximum of a list of prices.
 func (a *accumulator) offer(v expr.Value, count int64) {
 	if !v.IsNumber() && (!v.IsText() || a.best.IsNumber()) {
 		a.skipped += count

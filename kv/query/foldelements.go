@@ -10,7 +10,8 @@ import (
 // group only the elements that belong to that group. Any other aggregate counts the whole record once in each
 // of its groups.
 
-// A scope is a set of aggregates that share the same array with the groupBy path.
+// A scope groups the aggregates that are computed at the same level of array nesting. For all of them, the
+// aggregate's path and the query's groupBy path have the same innermost array in common.
 type scope struct {
 	depth      int // see expr.SharedDepth; 0 means the whole record
 	aggregates []scopedAggregate
@@ -61,7 +62,8 @@ type recordGroup struct {
 	lastElement  int // ensures that an element with a repeated value counts once
 }
 
-// addToElements adds the current record to the groups of its elements.
+// addToElements aggregates the current record for a query that groups by the elements of an array. It adds the
+// record to the group for each of those elements.
 func (g *grouping) addToElements() {
 	groups := recordGroups{
 		grouping: g, before: g.appendKey(nil, 0, g.spread), after: g.appendKey(nil, g.spread+1, g.groupBy.Len()),

@@ -103,7 +103,8 @@ func (r *Run) drain(ctx context.Context, visit func(Record) bool) error {
 	}
 }
 
-// advance calls fetch. If fetch restarted the query, advance also calls open again.
+// advance fetches the next page of the given streams. If Run.fetch restarts the query, advance also calls
+// Run.open to send the initial requests again.
 func (r *Run) advance(ctx context.Context, streams []*shardStream, due *shardStream) error {
 	if err := r.fetch(ctx, streams, due); err != nil || r.planned {
 		return err
@@ -127,8 +128,9 @@ func (r *Run) inOrder(ctx context.Context, visit func(Record) bool) (more bool, 
 	return r.sorted(ctx, visit)
 }
 
-// merge calls visit for the records in position order, and reports whether there may be more. It visits
-// nothing if the shards have to sort the records.
+// merge merges the streams, and calls visit for each record in order of position. It reports whether there may
+// be more records. If the query's order requires the shards to sort the records, merge returns without calling
+// visit; see Run.sorted.
 func (r *Run) merge(ctx context.Context, visit func(Record) bool) (more bool, err error) {
 	for fetched := false; err == nil && !r.ordering.has(needsSort); {
 		due, at := r.earliestStream()
@@ -153,9 +155,10 @@ func (r *Run) merge(ctx context.Context, visit func(Record) bool) (more bool, er
 	return false, err
 }
 
-// mayPauseAt reports whether the page may end at s, the stream that holds the next record. A page may only end
-// if its new cursor is ahead of the cursor that it started from. A forward scan may also pause between two
-// shards, so that a page does not have to wait for many small shards.
+// mayPauseAt reports whether the current page may end early while the query is waiting for s, the stream with
+// the next record. A page may only end early if it has made progress, so that its new cursor is ahead of its
+// starting cursor. A forward scan may also end the page between two shards, so that one page does not have to
+// wait for many small shards.
 func (r *Run) mayPauseAt(s *shardStream) bool {
 	return s.requests > 0 || !r.byIndex() && !r.request.Reverse
 }

@@ -16,9 +16,9 @@ func (r *Run) movesInIndex() bool { return r.byIndex() && !r.ordering.has(fixedP
 // matches the filter.
 func (r *Run) movesInOrder() bool { return r.order != nil && r.order.paths != nil }
 
-// noteTear records whether a reply makes the read torn, which means that records may move within the index
-// between two pages of a shard. It must be called before the reply is processed. It returns errTorn if the read
-// is torn and r.stopIfTorn is set.
+// noteTear sets r.torn if the query may miss or repeat records. That is possible if the reply is not the shard's
+// last page, and concurrent writes can move records within the index before the next page is read. noteTear must
+// be called before the reply is processed. It returns errTorn if both r.torn and r.stopIfTorn are set.
 func (r *Run) noteTear(a *Answer) error {
 	r.torn = r.torn || (len(a.Next) > 0 && r.movesInIndex())
 	if r.torn && r.stopIfTorn {

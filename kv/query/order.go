@@ -118,8 +118,9 @@ func (o *order) rank(buf, stored []byte, d *expr.Document) []byte {
 	return fieldindex.Complete(buf, stored)
 }
 
-// within determines whether and how an index on the given paths returns records in the order o. The last
-// argument is the Equal field of the index's expr.Narrowing.
+// The within method determines whether an index on the given paths can return records in the sort order o. The
+// result either has the needsSort flag, or specifies how many leading paths of the index to ignore when records
+// are compared. The last argument is the Equal field of the index's expr.Narrowing.
 func (o *order) within(index []string, equal []int) ordering {
 	if o.paths == nil || o.opposed != 0 || o.mustSort {
 		return ordering{flags: needsSort}

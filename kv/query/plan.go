@@ -12,8 +12,8 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// A plan can have a thousand spans, each with its own copy of the keys that bound it. These constants limit
-// the total size of those copies.
+// These constants limit the memory that a plan uses for keys. A plan can have a thousand key ranges, and each
+// range has its own copy of its start and end keys.
 const (
 	// maxNarrowingBytes limits the copies of hash keys and sort keys. Above the limit, the spans are left
 	// wider, and Plan.Concerns filters the keys instead.
@@ -31,9 +31,9 @@ type Shard interface {
 	Probe(id uint64, spans []expr.Span, most int) int
 }
 
-// A Stream is a part of a read whose positions are in the query's order once their first Skip bytes are
-// removed. The streams of a plan are merged in that order. Select.Positions and Selected.Next also omit those
-// bytes.
+// A Stream is a part of a shard's read that produces records in the query's order. The shard merges all streams
+// of a plan by comparing the records' positions, ignoring the first Skip bytes of each position. The positions
+// in Select.Positions and Selected.Next also omit those bytes.
 type Stream struct {
 	Skip int
 	// Spans are listed in iteration order.
@@ -82,8 +82,9 @@ type Plan struct {
 	ofHashKey bool // see candidate.ofHashKey
 }
 
-// PlanFor plans q for the shard that holds q's first slot. declared lists the table's indexes. Unless Answer
-// has an obstacle, the caller must then check that the chosen index is built.
+// PlanFor returns the plan for executing q on the shard that contains the first slot of q. The declared argument
+// lists the table's indexes. If the query cannot be executed, the plan's Answer.Obstacle field gives the reason.
+// Otherwise the caller must still check that the chosen index has been built.
 func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shard) *Plan {
 	p := &Plan{
 		Select:   q,
@@ -120,8 +121,9 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 	return p
 }
 
-// isPlain reports whether the query lists or counts records without a sort order. Released clients send such
-// queries, and expect an empty result, not an error, from an index that cannot contain a match.
+// isPlain reports whether the query lists or counts records without a sort order. Clients from earlier releases
+// send such queries. If the requested index cannot contain any matching record, those clients expect an empty
+// result rather than an error.
 func (p *Plan) isPlain() bool { return p.order == nil && p.fold == nil && p.Mode != kv.SelectPlan }
 
 func hashKeysOf(q *kv.Select) [][]byte {
@@ -171,7 +173,9 @@ func (p *Plan) adopt(c *candidate, declared []setting.Index) {
 	p.findStreams(p.allSpans)
 }
 
-// findStreams groups ascending spans into streams, one for each distinct value of the index's skipped paths.
+// findStreams divides ascending key ranges into p.Streams. Ranges belong to the same stream if they have the
+// same values for the leading index paths that the sort order ignores. The number of those paths is
+// p.ordering.skip.
 func (p *Plan) findStreams(spans []expr.Span) {
 	p.Streams = nil
 	var last []byte
@@ -286,9 +290,10 @@ func rowOf(stored, value []byte) expr.Row {
 	return expr.Row{HashKey: hashKey, SortKey: sortKey, Value: value}
 }
 
-// FoundAt reports whether a record should be returned at the given index position. A record with several
-// positions within the query's spans is only returned at the lowest of them, regardless of paging. A page
-// therefore does not need to know what earlier pages returned.
+// FoundAt reports whether a record that was found at the given index position should be returned. A record can
+// have several positions within the query's key ranges. It is returned only at the lowest of those positions,
+// even if that position belongs to another page. Duplicates are thus avoided without tracking what earlier pages
+// returned.
 func (p *Plan) FoundAt(position, stored, value []byte) bool {
 	if !p.ByIndex() {
 		return true

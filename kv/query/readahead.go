@@ -79,9 +79,10 @@ func (h *readAhead) divide(q *kv.Select) (pieces []kv.Select) {
 	return pieces
 }
 
-// join combines the replies to the pieces of q into a single reply, starting with the first piece and continuing
-// as long as there is no gap between replies. It also stops at an error, a shard split or the query's limit.
-// Those cases are left to an ordinary request, so that they behave the same as without read-ahead.
+// join combines the replies to the sub-requests into which q was divided. It returns a single reply, and the
+// number of replies that it used. It takes the replies in order, and stops after the first reply that does not
+// cover its whole range. It also stops at an error, a shard split or the query's limit. A later, ordinary
+// request handles those cases, so that they behave the same as without read-ahead.
 func (h *readAhead) join(q *kv.Select, pieces []kv.Select, answers []Answer, errs []error) (joined Answer, used int) {
 	for i := range pieces {
 		piece, a := &pieces[i], answers[i]
@@ -103,8 +104,9 @@ func (h *readAhead) join(q *kv.Select, pieces []kv.Select, answers []Answer, err
 	return joined, len(pieces)
 }
 
-// nextAfter returns the position at which q continues after a completely read piece, or nil at the end of q.
-// The position is a bare slot prefix, which is never the key of a record, so it works in both directions.
+// nextAfter returns the position at which q continues once the given sub-request has been read completely. It
+// returns nil if nothing of q remains. The position consists of only a slot prefix, so it never equals the key
+// of a record, and is valid for both forward and reverse reads.
 func nextAfter(piece, q *kv.Select) []byte {
 	done, all := slotsWithin(q.Slots, piece.Positions), slotsWithin(q.Slots, q.Positions)
 	switch {

@@ -83,8 +83,8 @@ func (a *Answer) Check(q *kv.Select) error {
 	return nil
 }
 
-// Left returns the part of the given span that the page has not examined. The answer's Next field must not be
-// empty.
+// Left returns the part of the given range of positions that remains to be read after this page. The Next field
+// of a must not be empty.
 func (a *Answer) Left(positions expr.Span, reverse bool) expr.Span {
 	if reverse {
 		positions.To = above(a.Next)
@@ -229,6 +229,6 @@ func (r *Run) byIndex() bool {
 	return (r.request.Index != "" || r.request.Chosen != 0) && r.request.Mode != kv.SelectMissing
 }
 
-// reduces reports whether the shards are known to reply with the output of a Reducer instead of plain
-// records.
+// reduces reports whether the shards are known to return partial aggregates or top-N lists (see Reducer), rather
+// than plain records.
 func (r *Run) reduces() bool { return r.fold != nil || r.ordering.has(needsSort) }

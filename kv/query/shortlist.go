@@ -63,8 +63,8 @@ func (p *Plan) possibleShortlists() (lists []Shortlist) {
 	return lists
 }
 
-// PositionOf returns the position at which the plan would return a record, or nil if it would not; see
-// FoundAt.
+// PositionOf returns the lowest index position of a record that is within the plan's key ranges, or nil if there
+// is none. The query returns the record at that position; see FoundAt.
 func (p *Plan) PositionOf(stored, value []byte) []byte {
 	for position := range fieldindex.Positions(p.Used, stored, value) {
 		if p.withinSpans(position) {

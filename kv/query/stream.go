@@ -60,8 +60,8 @@ func (r *Run) restart() {
 	r.addStreams(shardStream{left: r.request.Positions}, r.table.Layout.cut(without(r.request.Slots, resumed)), true)
 }
 
-// addStreams adds a stream for each of the given shards, using the first argument as a template. If byServer is
-// set, shards with the same leader may share a stream.
+// addStreams adds a stream for each of the given shards. Each new stream starts as a copy of the model argument.
+// If byServer is true, shards whose leaders are on the same server may share one stream.
 func (r *Run) addStreams(model shardStream, shards []key.Slots, byServer bool) {
 	byServer = byServer && !r.perShard && len(shards) > 1 && r.mayMergeAtServers()
 	ofServer := map[string]*shardStream{}
@@ -164,8 +164,9 @@ func (r *Run) batch(streams []*shardStream, test func(*shardStream) bool) []*sha
 	return streams
 }
 
-// earliestStream returns the stream whose next record may precede all others. It also returns that record's
-// position or, if the record has not been fetched, a bound on it.
+// earliestStream returns the stream whose next position comes first in the query's order, and that position. If
+// the stream's next record has not been fetched yet, the position is the earliest one that the record could
+// have.
 func (r *Run) earliestStream() (first *shardStream, at []byte) {
 	for _, s := range r.streams {
 		head, ok := r.headOf(s)

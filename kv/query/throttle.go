@@ -32,9 +32,9 @@ func (r *Run) noteThrottle(q *kv.Select, a *Answer) {
 	}
 }
 
-// admitScan counts a new scan against the table's throttle, by sending an empty request to one shard. Successive
-// scans rotate through the shards. admitScan sends nothing if the chosen shard belongs to the given stream,
-// which is about to receive the query's first request anyway.
+// admitScan counts a new scan against the table's rate limit, by sending an empty request to one shard.
+// Successive scans choose different shards in turn. The stream argument is about to receive the query's first
+// real request, so admitScan sends nothing if the chosen shard belongs to that stream.
 func (r *Run) admitScan(ctx context.Context, first *shardStream) error {
 	layout := r.table.Layout
 	isNewScan := r.turn == kv.TurnFirst && r.mayScanInOrder() && r.hashSlots == nil

@@ -19,9 +19,9 @@ var ErrToken = errors.New("the cursor is damaged, or belongs to another query")
 
 const tokenVersion = 0x10
 
-// noteMark is the byte that precedes Token.Note in an encoded token, at the offset where Token.Setbacks would
-// otherwise be. Older releases mistake the remaining bytes for saved progress that they cannot decrypt, and
-// resume at Token.Bound.
+// noteMark is the byte that precedes Token.Note in an encoded token. Older releases do not support notes. They
+// read this byte as Token.Setbacks, and the bytes after it as Token.Sealed. Since they cannot decrypt those
+// bytes, they ignore them and resume at Token.Bound.
 const noteMark = 0xFF
 
 // A Token is the position at which a multi-record read resumes. It remains valid across splits and failovers,
@@ -45,8 +45,8 @@ type Token struct {
 	Note *string
 }
 
-// Encode returns the token as URL-safe text. selection must encode everything about the read that has to be
-// the same when it resumes.
+// Encode returns the token as URL-safe text. The selection argument must encode all parameters of the read that
+// have to stay the same when the read is resumed. It is included in the token's checksum.
 func (t Token) Encode(selection []byte) string {
 	b := binary.AppendUvarint([]byte{tokenVersion}, uint64(t.Table))
 	b = appendField(binary.AppendUvarint(b, t.Index), t.Bound)

@@ -19,8 +19,8 @@ const (
 	reducedPageBytes = 1 << 20
 )
 
-// topList keeps the top N rows, ordered by key. It grows to twice its limits before it sorts and discards
-// rows.
+// topList keeps the first N rows in key order. It does not sort on every insertion: it collects rows until it
+// reaches twice its row limit or byte limit, and then sorts them and discards the excess.
 type topList struct {
 	maxRows, maxBytes int
 	reverse           bool
@@ -46,7 +46,8 @@ func (t *topList) add(row kv.Row) {
 	}
 }
 
-// trim sorts the rows, and discards those after the row at which a limit is reached.
+// trim sorts the rows, and keeps rows from the start of the list until maxRows or maxBytes is reached. It
+// discards the remaining rows.
 func (t *topList) trim() {
 	slices.SortFunc(t.rows, func(a, b kv.Row) int { return bytes.Compare(a.Key, b.Key) })
 	// A record that has moved in the index may have been read twice.
@@ -100,8 +101,8 @@ func (t *topReducer) Rows(emit func(key []byte, r *kv.Record)) error {
 	return nil
 }
 
-// sorted implements inOrder for a sort order that no index provides. It makes repeated passes over the matching
-// records, and each pass produces the next top-N list.
+// sorted implements Run.inOrder for a sort order that no index provides. It makes repeated passes over all
+// matching records. Each pass finds the next N records in the sort order.
 func (r *Run) sorted(ctx context.Context, visit func(Record) bool) (more bool, err error) {
 	r.order.mustSort = true // even if the query switches to another index
 	for r.wanted > 0 {
@@ -137,7 +138,8 @@ func (r *Run) deliverSorted(visit func(Record) bool) (more bool, _ error) {
 	return r.top.dropped, nil
 }
 
-// sortRest prepares another pass over all matches, to find the top records within the given ranks.
+// sortRest restarts the query for another pass over all matching records. That pass finds the first records, in
+// the query's sort order, whose ranks (encoded sort values) are within the given range.
 func (r *Run) sortRest(ranks expr.Span) {
 	r.torn = r.torn || r.movesInOrder()
 	r.order.ranks, r.order.mustSort = ranks, true

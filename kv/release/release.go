@@ -156,8 +156,8 @@ func (f Feature) In(level int32) bool { return level >= int32(f) }
 // Level returns the release level that introduced the feature.
 func (f Feature) Level() int32 { return int32(f) }
 
-// Named returns the release level to record in a new log entry or restore, given the cluster's current level.
-// The result is the cluster's level, or 0 if that level is below EntryLevel.
+// Named returns the release level to record in a new log entry or a new restore. The argument is the cluster's
+// current level. Named returns that level, or 0 if the cluster does not yet support the feature EntryLevel.
 func Named(level int32) int32 {
 	if EntryLevel.In(level) {
 		return level

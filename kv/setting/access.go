@@ -88,7 +88,8 @@ func (s *Setting) Weakened(before, after map[string]string) bool {
 		now.Deny.weaker(was.Deny) || now.Throttling.weaker(&was.Throttling)
 }
 
-// alone returns the default values, with only this setting taken from envs.
+// alone returns a Values in which the setting s has its value from envs, and every other setting has its default
+// value.
 func (s *Setting) alone(envs map[string]string) *Values {
 	v := defaults
 	_ = s.parse(&v, envs[s.Name]) // a missing or invalid value has no effect

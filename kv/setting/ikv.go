@@ -1,7 +1,7 @@
 package setting
 
-// OfStore returns the settings that make a table a store for IKV clients. With these settings, a reader can
-// be offline for a day before it needs a new copy of the table.
+// OfStore returns the table settings that IKV clients need in order to use a table as their store. The settings
+// retain changes for one day, so a reader can be offline for that long before it needs a new copy of the table.
 func OfStore(primaryKey string) map[string]string {
 	return map[string]string{PrimaryKey: primaryKey, KeepChanges: "86400"}
 }

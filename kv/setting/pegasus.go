@@ -1,7 +1,7 @@
 package setting
 
-// OfPegasus lists the settings that also exist in Apache Pegasus. Pegasus's tools can only clear these
-// settings.
+// OfPegasus lists the settings that also exist in Apache Pegasus. When a Pegasus tool asks to clear a table's
+// settings, only the settings in this list are cleared.
 var OfPegasus = []string{
 	"business.info", DefaultTTLName, rulesName,
 	CompactDisabled, CompactMaxRunning, CompactOnce, CompactOnceBottom, CompactOnceLevel,

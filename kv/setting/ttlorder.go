@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// A TTLOrder instructs the manual compaction with the trigger time AtUnixSec to set a TTL on records that
-// have none. The meta server records it when the compaction is requested. The zero value means no
-// instruction.
+// A TTLOrder is an instruction to set a TTL on all records that have no TTL. It applies to one manual
+// compaction, which is identified by its trigger time, AtUnixSec. The meta server stores the instruction when
+// that compaction is requested. The zero value means no instruction.
 type TTLOrder struct {
 	Seconds   uint32
 	AtUnixSec int64
@@ -26,9 +26,9 @@ func ttlOrder(text string) (o TTLOrder, err error) {
 	return o, err
 }
 
-// OrdersTTL reports whether, at the given time, records without an expiry should be given the default TTL. A
-// TTLOrder only applies while the default TTL and the compaction time are still the ones that it was created
-// for.
+// OrdersTTL reports whether records without an expiry should be given the table's default TTL at the given time.
+// This requires a TTLOrder that matches the table's current default TTL and manual compaction time. Changing
+// either setting therefore cancels the TTLOrder.
 func (v *Values) OrdersTTL(nowUnixSec int64) bool {
 	c := &v.Compaction
 	return v.DefaultTTL > 0 && v.Model == ModelRecords && !c.Disabled && c.MaxRunning > 0 && c.Once.AtUnixSec > 0 && c.Once.AtUnixSec <= nowUnixSec &&

@@ -80,16 +80,20 @@ func Lower(text string) string {
 	}, text))
 }
 
-// sigmaContext is a set of code points that have the same effect on how a nearby sigma is lower-cased, together
-// with one member that represents the set. The library processes its input in fixed-size chunks of bytes, so all
-// members also have the same encoded length as each other, both before and after case mapping.
+// sigmaContext is a set of code points that all have the same effect on the lower-casing of a nearby Greek
+// sigma, whose lower-case form depends on the surrounding characters. The standIn field is one member that can
+// be substituted for any other member.
+//
+// The case mapping library processes its input in fixed-size chunks of bytes, so byte lengths matter too. All
+// members of a set therefore have equal encoded lengths, both before and after case mapping.
 type sigmaContext struct {
 	standIn rune
 	set     Set
 }
 
-// standIn returns a code point that affects a nearby sigma, in every Unicode version, in the same way as r
-// does in Unicode 15.0.
+// standIn returns a substitute for r to use when lower-casing a nearby Greek sigma, whose lower-case form
+// depends on the surrounding characters. In every Unicode version, the substitute has the same effect on the
+// sigma as r has in Unicode 15.0.
 func standIn(r rune) rune {
 	if r < utf8.RuneSelf {
 		return r

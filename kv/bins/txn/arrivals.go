@@ -28,12 +28,16 @@ var (
 		"source shards have not yet advanced beyond these changes")
 )
 
-// Arrivals finds torn transactions: those that a duplication may have delivered only in part. To use it, pass
-// the ProgressNotes of all shards of the receiving table to Take, then pass the notes in the range that Marks
-// returns, and finally call Torn. The zero value is ready to use.
+// Arrivals finds torn transactions, which are transactions that may have been only partly duplicated from
+// another table. The zero value is ready to use. Use it in three steps:
 //
-// A transaction is complete if the number of its records that have arrived equals the number listed in its
-// commit, or if all shards of the sender have reported a settled time past its deadline.
+//   - Call Take for each note in the range ProgressNotes, from every shard of the receiving table.
+//   - Call Marks, and then call Take for each note in the range that Marks returns.
+//   - Call Torn.
+//
+// A transaction is complete if as many of its records have arrived as its commit lists. It is also complete if
+// every shard of the source table has reported a settled time (see SettledNote) after the transaction's
+// deadline.
 type Arrivals struct {
 	senders map[uint64]*progress
 	txns    map[arrivalID]*arrival
@@ -131,9 +135,9 @@ func (a *Arrivals) takeMark(shard key.Slots, name []byte, records uint64, hashKe
 	}
 }
 
-// Marks returns the range of note names that Torn needs. nowMS is the current time in the receiving cluster.
-// If the notes are not sufficient to find torn transactions, the error wraps ErrNoNotes, ErrNotReported or
-// ErrUnmarked.
+// Marks returns the range of names of the notes that must be passed to Take before Torn is called. The nowMS
+// argument is the current time in the receiving cluster. If the stored notes are not sufficient to find partly
+// duplicated transactions, the error wraps ErrNoNotes, ErrNotReported or ErrUnmarked.
 func (a *Arrivals) Marks(nowMS uint64) (from, to []byte, err error) {
 	if len(a.senders) == 0 {
 		return nil, nil, ErrNoNotes

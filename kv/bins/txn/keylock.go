@@ -27,8 +27,9 @@ func LockName(hashKey []byte) []byte {
 	return append(name, digest[:kv.DigestLen]...)
 }
 
-// MarkKey returns the key that identifies a hash key in transaction marks: the stored key of the hash key
-// with an empty sort key.
+// MarkKey returns the key that represents a whole hash key in a transaction mark, which is a change feed item
+// that records one step of a transaction. The result is the stored key for the given hash key and an empty sort
+// key.
 func MarkKey(hashKey []byte) []byte { return key.AppendStored(nil, hashKey, nil) }
 
 // MarkKeyOf returns the MarkKey for the hash key of a stored key. The result shares memory with the argument. If
@@ -109,8 +110,8 @@ type Effect struct {
 }
 
 // ExpiryEffect returns an effect that changes a hash key's expiry from formerMS to keyMS in all its stored
-// fields. Times are Unix milliseconds, and 0 means never. The effect stores the new expiry in Exact.KeyMS,
-// and the value that ExtendsMS returns in Exact.OwnMS.
+// fields. Times are Unix milliseconds, and 0 means never. The effect stores the new expiry in Exact.KeyMS. If it
+// postpones or removes the expiry, it also stores the former expiry in Exact.OwnMS; see ExtendsMS.
 func ExpiryEffect(formerMS, keyMS uint64) *Effect {
 	e := &Effect{Kind: kv.KindExpire, Exact: object.Expiry{KeyMS: keyMS}}
 	if keyMS == 0 || formerMS < keyMS {
@@ -119,8 +120,8 @@ func ExpiryEffect(formerMS, keyMS uint64) *Effect {
 	return e
 }
 
-// ExtendsMS returns the former expiry if e is an ExpiryEffect that postpones or removes it. Otherwise it
-// returns 0.
+// ExtendsMS returns the hash key's former expiry time if e comes from ExpiryEffect and postpones or removes that
+// expiry. Otherwise it returns 0.
 func (e *Effect) ExtendsMS() uint64 {
 	if e.Kind != kv.KindExpire {
 		return 0

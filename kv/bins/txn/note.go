@@ -43,20 +43,23 @@ const (
 	KeepSenderSec = 7 * KeepMarksSec
 )
 
-// UnmarkedNote returns the name of the note that holds the time up to which a source table's changes may have
-// arrived without transaction marks.
+// UnmarkedNote returns the name under which a shard stores kv.Track.UnmarkedMS for the given slots of a source
+// table. That value is a timestamp. Changes that were duplicated up to that time may lack the marks that
+// identify their transactions.
 func UnmarkedNote(sender uint64, s key.Slots) []byte { return progressNote(unmarkedNote, sender, s) }
 
-// DividedNote returns the name of a variant of UnmarkedNote for a single page that is delivered in pieces.
-// The note exists until the rest of the page has arrived. Readers treat both variants alike. The top bit of
-// the hash is set so that the name cannot collide with the name for a slot range.
+// DividedNote is like UnmarkedNote, but names a note for a single page of changes that is delivered in several
+// pieces. The note exists until the whole page has arrived. Readers treat both kinds of note alike. The name
+// contains a hash of the page, whose top bit is set so that the name cannot collide with a result of
+// UnmarkedNote.
 func DividedNote(sender uint64, page []byte) []byte {
 	be := binary.BigEndian
 	return be.AppendUint64(be.AppendUint64([]byte{unmarkedNote}, sender), xxhash.Sum64(page)|1<<63)
 }
 
-// SettledNote returns the name of the note that holds the settled time for the given slots of a source table.
-// The changes of all locks taken before that time have been applied here.
+// SettledNote returns the name under which a shard stores kv.Track.SettledMS for the given slots of a source
+// table. That value is called the settled time. If a transaction locked a record in those slots before the
+// settled time, the receiving shard has applied the resulting change.
 func SettledNote(sender uint64, s key.Slots) []byte { return progressNote(settledNote, sender, s) }
 
 func progressNote(kind byte, sender uint64, s key.Slots) []byte {
@@ -71,20 +74,21 @@ func MarkNote(sender uint64, stored []byte, mark feed.Txn) []byte {
 	return append(append(name, byte(mark.Step)), stored...)
 }
 
-// partly is the value of a MarkNote for a hash key that has been rolled forward, but whose changes have not
-// all arrived yet.
+// partly is a special value for the note that MarkNote names. It means that the source table has applied a
+// transaction's changes to a hash key, but only some of those changes have arrived.
 const partly = 1
 
-// Partly returns a variant of a feed.RolledForward mark which indicates that some of the mark's changes are
-// still missing. A duplication sends this variant until it has sent all of those changes.
+// Partly returns a copy of a feed.RolledForward mark, flagged to show that some of the changes that belong to
+// the mark are still missing. The sender of a duplication uses the flagged mark until it has sent all of those
+// changes.
 func Partly(mark feed.Txn) feed.Txn {
 	mark.Records = partly
 	return mark
 }
 
-// NoteKey converts the stored key of a transaction mark, for a table that uses the records model. The stored key
-// must be well formed. The first result is the name to pass to MarkNote in place of the stored key. The second
-// result is the hash key, which follows the number in the note's value.
+// NoteKey derives two values from the stored key of a transaction mark, in a table of the records model. The
+// first result must be passed to MarkNote instead of the stored key. The second result is the hash key, which is
+// stored in the note's value after the number. The stored key must be well formed.
 func NoteKey(stored []byte) (name, hashKey []byte) {
 	_, hashKey, _, _ = key.DecodeStored(stored)
 	name = LockName(hashKey)

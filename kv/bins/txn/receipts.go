@@ -20,8 +20,8 @@ const (
 	SupplyMissing
 )
 
-// SupplyNote returns the name of the note that holds the Supply for the given slots of a source table. Sender
-// 0 represents the source of a restore.
+// SupplyNote returns the name under which a shard stores the Supply value for the given slots of a source table.
+// The sender argument identifies the source table. It is 0 for the table from which this table was restored.
 func SupplyNote(sender uint64, s key.Slots) []byte { return progressNote(supplyNote, sender, s) }
 
 // Supplies determines whether a shard has all transaction receipts for a slot. Pass every live note in the
@@ -39,8 +39,8 @@ type supplier struct {
 // SupplyNotes returns the range of note names that Supplies needs.
 func SupplyNotes() (from, to []byte) { return []byte{supplyNote}, []byte{markNote} }
 
-// Take processes one note with its version. After a split, several notes from one sender may cover the slot;
-// the newest one wins.
+// Take processes one stored note, given its name, value and version. After a shard split, several notes from the
+// same source table may cover s.Slot. In that case the newest note is used.
 func (s *Supplies) Take(name, value []byte, version uint64) error {
 	if len(name) != progressNameLen || len(value) != 8 {
 		return ErrMalformed

@@ -10,13 +10,15 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Tracker reads the transaction marks in the changes of all shards of a table, and finds the transactions
-// that were only partly applied at a target time.
+// Tracker finds the transactions that were only partly applied at a target time. It reads the transaction marks
+// in the change feeds of all shards of a table.
 //
-// A transaction is complete if none of its locks remains at the target time and it cannot have any other
-// locks. That is the case if it has rolled forward all records that its commit lists, or if its deadline has
-// passed in every shard. The shards' clocks are not assumed to agree. A transaction is settled once it is
-// complete and all earlier writers of its records are settled. The Tracker then discards its state.
+// A transaction is complete if it holds no locks at the target time and cannot have any locks that the Tracker
+// has not seen. Unseen locks are ruled out once the transaction has rolled forward all records that its commit
+// lists, or once its deadline has passed in every shard. The shards' clocks are not assumed to agree.
+//
+// A transaction is settled once it is complete and all earlier transactions that wrote the same records are
+// settled. The Tracker discards the state of settled transactions.
 type Tracker struct {
 	// AwaitRepeats retains a transaction for one second after its last mark. The mark of a hash key is repeated
 	// after each rule. Without the delay, the repeated mark would look like a second transaction that has no
@@ -73,9 +75,9 @@ func (in *Incomplete) Name(stored string) string {
 	return hex.EncodeToString([]byte(stored[min(key.SlotLen, len(stored)):]))
 }
 
-// NewTracker returns a Tracker for the target time untilMS. The second argument lists transactions that are
-// treated as settled regardless of their marks. The third argument maps the IDs of other transactions to the
-// stored keys that they had already locked before the first mark.
+// NewTracker returns a Tracker for the target time untilMS. The finished argument lists the IDs of transactions
+// that the Tracker ignores, because they are treated as fully applied. The locks argument describes the locks
+// that already exist when tracking starts: it maps each transaction ID to the stored keys of the locked records.
 func NewTracker(untilMS uint64, finished []uint64, locks map[uint64][][]byte) *Tracker {
 	k := &Tracker{untilMS: untilMS, finished: map[uint64]bool{}, open: map[uint64]*tracked{}, last: map[string]*tracked{}}
 	for _, id := range finished {

@@ -75,8 +75,9 @@ func load(stored []byte) (*state, error) {
 	return &s, nil
 }
 
-// expelLapsed removes the workers whose leases have expired, other than the worker named except. A worker
-// that returns late therefore keeps its slots, unless another worker has made a request in the meantime.
+// expelLapsed removes the workers whose leases have expired. It never removes the worker given by the except
+// argument. A worker whose request arrives after its lease has expired therefore keeps its slots, unless another
+// worker has made a request in the meantime.
 func (s *state) expelLapsed(except string, nowMS uint64) {
 	for name, m := range s.Workers {
 		if name != except && m.silentFor(uint64(Lease.Milliseconds()), nowMS) {

@@ -22,12 +22,13 @@ type pace struct {
 
 func (p pace) stalled() bool { return p.AdvancedMS != 0 && p.SeenMS > p.AdvancedMS+stallMS }
 
-// silentFor reports whether the time of the last request differs from nowMS by more than ms. It uses the
-// absolute difference, because the clock may have been set back.
+// silentFor reports whether more than the given number of milliseconds lie between the last request and the
+// current time, nowMS. It uses the absolute difference, because the clock may have been set back.
 func (p pace) silentFor(ms, nowMS uint64) bool { return max(nowMS, p.SeenMS)-min(nowMS, p.SeenMS) > ms }
 
-// catchesUp reports whether a worker's reported progress advances at least one lagging range in its share of the
-// slots. A range is lagging if it is more than behindMS behind nowMS.
+// catchesUp reports whether a worker has made progress on at least one slot range that is lagging. A range is
+// lagging if its processed changes are more than behindMS older than nowMS. The share argument holds the ranges
+// that the worker owns, and the progress argument holds the positions that the worker has reported.
 func catchesUp(share, progress Ranges, nowMS uint64) bool {
 	return slices.ContainsFunc(share, func(r Range) bool {
 		return r.UntilMS+behindMS < nowMS && slices.ContainsFunc(progress, func(done Range) bool {

@@ -119,8 +119,9 @@ func (rs Ranges) join(r *Range) Ranges {
 	return append(rs, *r)
 }
 
-// Advance returns a copy of the ranges in which the slots of the given Range are moved forward to that Range's
-// position. It skips ranges that have a different owner or history, or are already further ahead.
+// Advance returns a copy of rs with updated progress: the slots in to.Slots move forward to the feed position
+// that the argument specifies. A range is left unchanged if its owner or history differs from the argument's, or
+// if it is already further ahead.
 func (rs Ranges) Advance(to Range) Ranges {
 	return rs.edit(to.Slots, func(r *Range, inside bool) {
 		if inside && r.Owner == to.Owner && r.At.History == to.At.History && r.compare(&to) <= 0 {
@@ -130,10 +131,12 @@ func (rs Ranges) Advance(to Range) Ranges {
 	})
 }
 
-// Reads returns the positions from which to read the feed. Adjacent ranges in the same shard are read
-// together, from the earliest of their positions, so that they eventually merge again. Use Pending to skip
-// changes that were already processed. shardAt has the same meaning as in RangesFrom. If it fails, the ranges
-// are read separately.
+// Reads returns the slot ranges and positions from which to read the feed. Adjacent ranges in the same shard are
+// combined into one read, which starts at the earliest of their positions. The ranges therefore eventually reach
+// the same position and merge. Use Pending to skip changes that were already processed.
+//
+// The shardAt callback has the same meaning as in RangesFrom. If it returns an error, the ranges are not
+// combined.
 func (rs Ranges) Reads(shardAt func(slot uint32) (Range, error)) (reads Ranges) {
 	oneShard := func(from, to uint32) bool {
 		shard, err := shardAt(from)
@@ -155,9 +158,10 @@ func (rs Ranges) Reads(shardAt func(slot uint32) (Range, error)) (reads Ranges) 
 }
 
 // awaits reports whether a change still needs to be processed. The place argument is the change's position
-// within its version, or 0 for a record from the initial copy of the table. A copied record is skipped if it was
-// written after the copy started. The feed will deliver that record's changes later, and the consumer would
-// otherwise see older values after a newer one.
+// within its version, or 0 for a record from the initial copy of the table.
+//
+// A copied record is skipped if it was written after the copy started. The feed will deliver that record's
+// changes later, so processing the copied record would show the consumer a new value followed by older values.
 func (r *Range) awaits(version uint64, place int) bool {
 	if place == 0 {
 		return version <= r.At.Version
@@ -165,8 +169,8 @@ func (r *Range) awaits(version uint64, place int) bool {
 	return cmp.Or(cmp.Compare(version, r.At.Version+1), cmp.Compare(place, r.Place)) > 0
 }
 
-// Pending appends the parts of s for which the change at the given version and place still needs to be
-// processed.
+// Pending appends to dst the subranges of the slots s in which a change has not been processed yet. The change
+// is identified by its version and by its position within that version (the place argument).
 func (rs Ranges) Pending(dst []key.Slots, s key.Slots, version uint64, place int) []key.Slots {
 	first, _ := slices.BinarySearchFunc(rs, s.From+1, func(r Range, end uint32) int { return cmp.Compare(r.Slots.To, end) })
 	for i := first; s.Valid() && i < len(rs) && rs[i].Slots.From < s.To; i++ {

@@ -19,8 +19,8 @@ const (
 	reservedGroups = 32
 )
 
-// ErrNotOwner wraps kv.ErrForbidden. It is returned to a caller who does have access to the table, so the reason
-// for the error may be disclosed to the caller.
+// ErrNotOwner is a kv.ErrForbidden for a caller who has access to the table, but does not own the consumer
+// group. Because the caller has access to the table, the reason for the error may be disclosed to the caller.
 var ErrNotOwner = fmt.Errorf("%w", kv.ErrForbidden)
 
 // Caller describes the user who makes a request.
@@ -36,7 +36,7 @@ type Caller struct {
 	Blind bool
 }
 
-// scope returns the value of state.User for a group that the caller created with Partial set.
+// scope returns the value to store in state.User when c creates a group and c.Partial is true.
 func (c Caller) scope() string { return "user " + c.Name }
 
 // admits reports whether the caller's workers may join the group.

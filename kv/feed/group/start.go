@@ -31,8 +31,8 @@ func (s Start) Check() error {
 // must not prevent operators from listing the groups.
 const ProbeTimeout = 2 * time.Second
 
-// MayHideLoss reports whether any group could have lost changes without that being detected. If a group has
-// no workers, a loss in any shard but the first goes unnoticed.
+// MayHideLoss reports whether any of the groups may have lost changes even though its Status does not say so.
+// This is possible for a group without workers, because a loss is then only detected in the table's first shard.
 func MayHideLoss(groups []Status) bool {
 	return slices.ContainsFunc(groups, func(s Status) bool { return len(s.Workers) == 0 && !s.Lost })
 }

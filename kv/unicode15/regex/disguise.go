@@ -24,16 +24,20 @@ var newlyCased = sync.OnceValue(func() (letters []rune) {
 	return letters
 })
 
-// A disguise is a reversible substitution that hides the letters of newlyCased from the regexp parser, by
-// swapping them with a block of caseless code points. The block is chosen so that the pattern mentions none of
-// its code points, so each character class contains either the whole block or none of it. Case folding then
-// adds no code point that Unicode 15.0 would not add. Swapping again restores the original letters.
+// A disguise is a reversible substitution of code points in a pattern. It prevents the regexp parser from
+// applying case folding rules that were added after Unicode 15.0. The affected letters (see newlyCased) are
+// swapped with a block of code points that have no case. Swapping them again after parsing restores the original
+// letters.
+//
+// The block is chosen so that the pattern mentions none of its code points. Each character class therefore
+// contains either the whole block or none of it.
 type disguise struct {
 	letters []rune
 	block   rune // the first code point of the block
 }
 
-// firstUnassigned is the first code point of ten planes in which no named class starts or ends.
+// firstUnassigned is the start of ten unassigned Unicode planes. Every named character class contains either all
+// of these planes or no part of them.
 const firstUnassigned = 0x40000
 
 func disguiseFor(source string) disguise {
@@ -107,7 +111,8 @@ func appendRange(set unicode15.Set, first, last rune) unicode15.Set {
 	return append(set, first, last+1)
 }
 
-// setOfRanges converts the sorted ranges of a class from package syntax to a Set.
+// setOfRanges converts a character class to a Set. The class has the representation that package regexp/syntax
+// uses: a sorted list of pairs, each holding the first and last code point of a range.
 func setOfRanges(ranges []rune) (set unicode15.Set) {
 	for bounds := range slices.Chunk(ranges, 2) {
 		set = appendRange(set, bounds[0], bounds[1])

@@ -13,7 +13,8 @@ import (
 // pattern can cover two thousand code points, and a request's budget does not count that work. Classes with
 // wide ranges are therefore case-folded here, before they are passed to package syntax.
 
-// wideRange is the minimum number of code points in a range that is considered wide.
+// wideRange is the size, in code points, from which a character range is case-folded in advance by
+// rewriter.folded, instead of by the regexp parser.
 const wideRange = 32
 
 type casePair struct{ letter, other rune }
@@ -49,11 +50,13 @@ func withOtherCases(set unicode15.Set) unicode15.Set {
 	return set.Union(added)
 }
 
-// folded returns a pre-folded pattern that parses to the same node as the case-insensitive class, or "" if
-// the class should be left unchanged.
+// folded returns a replacement for a case-insensitive character class, with all case variants already listed.
+// The replacement parses to the same syntax node as the original class. The result is "" if the class should be
+// left unchanged.
 //
-// The pattern is an alternation of two classes, which the parser merges into the first. The first class has
-// only a few members, and gives the node the flag FoldCase, which can affect the size of the program.
+// The replacement is an alternation of two classes, which the parser merges into one node. The first class has
+// only a few members. Its purpose is to give the merged node the FoldCase flag, which can affect the size of the
+// compiled program.
 func (w *rewriter) folded(asciiClasses string, ranges unicode15.Set) string {
 	const few = 3 // a class with two members could become a literal
 	for bounds := range slices.Chunk(ranges, 2) {

@@ -80,9 +80,10 @@ func parse(source string, flags syntax.Flags, work *Work) (*syntax.Regexp, error
 	return tree, nil
 }
 
-// maxRewrittenHeight is the maximum depth of a rewritten pattern's syntax tree. It is safely below the 1,000
-// levels that package regexp allows, because disguise.remove adds levels with some Go versions. A pattern of at
-// most MaxLen bytes can reach this depth only with a sequence of that many repetition operators.
+// maxRewrittenHeight is the maximum depth of a rewritten pattern's syntax tree. Package regexp allows 1,000
+// levels, but a margin is needed because disguise.remove adds levels with some Go versions. Patterns have at
+// most MaxLen bytes, so only a pattern that consists almost entirely of consecutive repetition operators can
+// reach this depth.
 const maxRewrittenHeight = 975
 
 func height(tree *syntax.Regexp) (levels int) {
@@ -122,8 +123,9 @@ func (p *Parsed) hasSlowAnalysis() bool {
 
 func (p *Parsed) anchored() bool { return p.Program.StartCond()&syntax.EmptyBeginText != 0 }
 
-// Template rewrites a template for Regexp.Expand, so that the end of each name is determined by the letters
-// of Unicode 15.0.
+// Template rewrites a replacement template for Regexp.Expand, by changing each $name to ${name}. It uses the
+// Unicode 15.0 definition of a letter to find where each name ends, so the expansion does not depend on the Go
+// version.
 func Template(template string) string {
 	var out strings.Builder
 	for {

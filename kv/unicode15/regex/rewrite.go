@@ -23,7 +23,9 @@ var (
 	bracedEscape = regexp.MustCompile(`\\x\{[[:xdigit:]]+\}`)
 )
 
-// A rewriter expands the named classes in a pattern, and applies the disguise to its newly cased letters.
+// A rewriter rewrites a pattern so that its meaning does not depend on Go's Unicode version. It expands named
+// character classes into explicit ranges. It also substitutes other code points for letters that gained a case
+// variant after Unicode 15.0; see the disguise type.
 type rewriter struct {
 	rest     string
 	flags    syntax.Flags   // flags in effect at the start of rest; only FoldCase is tracked
@@ -33,9 +35,10 @@ type rewriter struct {
 	err      error
 }
 
-// rewrite returns the rewritten pattern, and exactCase, which is the original pattern with each
-// case-insensitive flag (i) replaced by a harmless flag (U). exactCase is cheap to parse, and is valid if the
-// original pattern is valid. If exactCase is invalid, the rewritten pattern is meaningless.
+// rewrite returns the rewritten pattern, and a second pattern for checking the syntax. The second pattern is the
+// original with each case-insensitive flag (i) replaced by the harmless flag (U), which makes it cheap to parse.
+// It is valid whenever the original is valid. If the second pattern is invalid, the rewritten pattern is
+// meaningless.
 func (w *rewriter) rewrite() (rewritten, exactCase string) {
 	var out, exact strings.Builder
 	for w.rest != "" && w.err == nil {
@@ -103,7 +106,8 @@ func (w *rewriter) enter(token string) string {
 	return token
 }
 
-// named consumes a class such as \pL or \P{^Greek}, and returns its code points with the disguise applied.
+// The named method consumes a named character class, such as \pL or \P{^Greek}. It returns the code points of
+// the class, after applying the substitutions of w.disguise.
 func (w *rewriter) named() unicode15.Set {
 	token := w.take(namedClass)
 	name, negated := strings.CutPrefix(strings.Trim(token[len(`\p`):], "{}"), "^")

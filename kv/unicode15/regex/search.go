@@ -10,8 +10,8 @@ import (
 // very few. Package regexp cannot report how much work it did, and cannot be interrupted. A search that might
 // be slow therefore uses the matcher in this file, which counts its work.
 
-// MatchWithin reports whether the pattern matches text, and returns the work done. If work exceeds limit, the
-// search was aborted.
+// MatchWithin reports whether the pattern matches text, and returns the cost of the search. If the returned cost
+// exceeds the given limit, the search was aborted before it finished.
 func (p *Parsed) MatchWithin(text []byte, limit Work) (found bool, work Work) {
 	s := p.newSearch(text, limit)
 	s.anyMatch = true
@@ -96,8 +96,8 @@ func (s *search) from(at int) (end int) {
 	return noMatch
 }
 
-// advance runs the waiting instructions on the character at the given position. It reports whether a match
-// ends just before that character.
+// advance feeds the character at the given text offset to all instructions in s.waiting. It returns the width of
+// the character in bytes, and reports whether a match ends just before that character.
 func (s *search) advance(at int) (width int, matched bool) {
 	before, current := rune(noCharacter), rune(noCharacter)
 	if at > 0 {
