@@ -132,8 +132,8 @@ func openJSON(words []parse.Word) string {
 		"put JSON of several lines in single quotes, or write " + Quoted(text) + " for the text"
 }
 
-// sqlAssignment matches the arguments of SQL's SET statement. The word "to" is not sufficient for a match,
-// because "set mail1 to bob" is an ordinary write.
+// sqlAssignment matches the arguments of a set command that was written like SQL's SET statement. The word "to"
+// alone does not cause a match, because "set mail1 to bob" is an ordinary write of a record.
 var sqlAssignment = regexp.MustCompile(`(?i)^(\S+ [-+:]?= |(session|local|global) \S+ (:?=|to) |` +
 	`((autocommit|search_path|client_\w+|timezone|datestyle|\w+_(timeout|mem)) to|time zone|character set) |` +
 	`(transaction read (only|write)|constraints all (deferred|immediate))$)`)

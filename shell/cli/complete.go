@@ -20,8 +20,9 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// Complete returns the completions for the word being typed, which is passed as last. The words parameter holds
-// the preceding words on the line. Every completion starts with the text typed so far.
+// Complete returns the completions for a partly typed word. The "last" parameter is the partly typed word, and
+// the "words" parameter holds the words before it on the line. Every completion starts with the partly typed
+// word.
 func (s *Session) Complete(words []string, last string) []string {
 	var candidates []string
 	v, used := Find(words)
@@ -44,8 +45,9 @@ func (v *Verb) takesArguments() bool { return v.Max != 0 }
 
 func isNoun(words []string) bool { return len(words) > 0 && len(Under(words[0])) > 0 }
 
-// nameParts returns the words that can follow the given words in a command name. Aliases are included only if no
-// command listed in the help matches the partly typed word (last).
+// nameParts returns the words that can follow the given words in a multi-word command name. It first considers
+// only the names listed in the help. If none of those candidates starts with the partly typed word (the "last"
+// parameter), it includes aliases too.
 func nameParts(words []string, last string) []string {
 	next := continuations(registry.names, words)
 	if slices.ContainsFunc(next, func(name string) bool { return strings.HasPrefix(name, last) }) {

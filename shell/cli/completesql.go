@@ -57,8 +57,9 @@ func (s *Session) completeLead(v *Verb, args []string, last string) []string {
 	return nil
 }
 
-// completeStatement completes the last token of text, the part of a statement that follows the opening words
-// in lead. Each candidate is the whole of text with that token completed.
+// completeStatement completes the last token of an SQL-style statement. The "lead" parameter holds the
+// statement's opening words, such as "delete from", and the "text" parameter holds the rest. Each candidate
+// repeats the whole text, with the last token completed.
 func (s *Session) completeStatement(lead []string, text string) (candidates []string) {
 	if strings.ContainsAny(quotedText.ReplaceAllString(text, ""), `"'`) { // inside an unclosed quote
 		return nil
@@ -118,7 +119,8 @@ func expectedAfter(tokens []string) (keywords []string, fields bool) {
 	return slices.Concat(afterOperand[clauses[0]], clauses[1:]), false
 }
 
-// inCaseOf returns keyword in upper case if the typed prefix contains an upper-case letter.
+// inCaseOf converts the keyword to upper case if the text that the user has typed contains an upper-case letter.
+// Otherwise it returns the keyword unchanged.
 func inCaseOf(typed, keyword string) string {
 	if typed != strings.ToLower(typed) {
 		return strings.ToUpper(keyword)

@@ -8,9 +8,9 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// ColumnsWithFormer is like Columns, but each row ends with deprecated columns, whose names are given by the
-// first parameter. Those columns appear only in JSON, JSONL and YAML output. Scripts read the other formats by
-// column position, so extra columns could break them.
+// ColumnsWithFormer is like Columns, but adds deprecated columns at the end of each row. The first parameter
+// holds the names of the deprecated columns. They appear only in JSON, JSONL and YAML output. In the other
+// formats, scripts find columns by position, so an extra column could break a script.
 func (i *Invocation) ColumnsWithFormer(former []string, names ...string) {
 	if f := i.Session.Printer.Format; f == render.JSON || f == render.JSONL || f == render.YAML {
 		i.Columns(slices.Concat(names, former)...)
@@ -28,10 +28,10 @@ type firstColumns struct {
 
 func (r firstColumns) Row(values ...any) error { return r.Result.Row(values[:r.n]...) }
 
-// KeepImportFlag resolves the two meanings of --literal on a command line. Normally, --literal marks the
-// remaining arguments as data, but import also has a deprecated flag of that name. For import, KeepImportFlag
-// rewrites the argument to --literal=true, which is parsed as that flag. The argument is left unchanged if it is
-// followed only by the file name.
+// KeepImportFlag resolves the two meanings of --literal on a command line. Normally, --literal means that the
+// remaining arguments are data, but the import command also has a deprecated flag named --literal. In an import
+// command, KeepImportFlag rewrites --literal to --literal=true, so that it is parsed as the deprecated flag. It
+// makes no change if the only word after --literal is the file name.
 func KeepImportFlag(words []string) []string {
 	at := slices.Index(words, "--literal")
 	v, n := Find(words)

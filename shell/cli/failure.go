@@ -255,10 +255,12 @@ func silent(e *admin.Error) bool {
 // Unexplained reports whether a meta server rejected an argument without giving a reason.
 func Unexplained(e *admin.Error) bool { return e.Code == code.InvalidParameters && e.Hint == "" }
 
-// FailureOfAdmin describes a failed administrative call, using the meta server's own message if it sent one.
+// FailureOfAdmin describes a failed administrative call. It uses the meta server's error message if there is
+// one.
 //
-// The client cannot know whether a text command modifies anything, so an unanswered text command is reported
-// as in doubt only if the verb makes changes.
+// The client cannot tell whether a text command (a command line that a server executes) modifies anything. If
+// such a command gets no reply, FailureOfAdmin therefore reports an unknown outcome (ExitInDoubt) only if the
+// shell command named by verb makes changes.
 func FailureOfAdmin(e *admin.Error, verb string) render.Failure {
 	what := strings.TrimSpace(strings.ReplaceAll(e.Op, "-", " ") + " " + e.Target)
 	f := render.Failure{What: what, Code: codeName(e.Code, e.Kind), Cause: causeOf(e)}
@@ -338,8 +340,8 @@ func codeName(c code.Code, kind error) string {
 	return strings.ToUpper(strings.ReplaceAll(kind.Error(), " ", "_"))
 }
 
-// other describes errors that are neither usage errors nor failed calls, such as unreachable meta servers, a
-// timeout before a call was sent, or a closed pipe.
+// other describes an error that is neither a usage error nor a failed call. Examples are unreachable meta
+// servers, a timeout that expired before a call was sent, and a closed pipe.
 func other(err error, verb string) render.Failure {
 	f := render.Failure{What: verb + " failed", Code: "FAILED", Cause: err.Error()}
 	f.Exit, f.Try = remedy(err)
@@ -395,8 +397,9 @@ func isCanceled(err error) bool {
 	return errors.Is(err, context.Canceled) || errors.Is(err, client.ErrCanceled)
 }
 
-// operationFailures maps each kind of admin.Failure to an error code and an exit status. A status of 0 means that
-// the status of the cause is used. ExitInDoubt becomes ExitInterrupted if the user interrupted the operation.
+// operationFailures maps each kind of admin.Failure to an error code and an exit status. If an entry's status is
+// 0, the exit status of the underlying error is used. If the user interrupted the operation, ExitInterrupted is
+// used instead of ExitInDoubt.
 var operationFailures = map[error]struct {
 	code string
 	exit int
@@ -432,10 +435,11 @@ func ExitHalfDone(err error) int {
 	return ExitInDoubt
 }
 
-// AfterStart corrects the exit status of an error that occurred after the verb had already changed something.
-// ExitUnreachable, ExitBusy and ExitRefused would lead a script to assume that nothing was applied, so they
-// become ExitInDoubt. The parameters "what" and "try" supply the message and the advice of the new error. If err
-// is nil or has a definite outcome, it is returned unchanged.
+// AfterStart corrects the exit status of an error that occurred after the command had already changed something.
+// The statuses ExitUnreachable, ExitBusy and ExitRefused would lead a script to assume that nothing was applied.
+// For these statuses and for ExitInDoubt, AfterStart returns a new error with the status ExitInDoubt. The "what"
+// parameter is the new error's message, and "try" is its advice. Any other value of err, including nil, is
+// returned unchanged.
 func (c *Run) AfterStart(err error, what, try string) error {
 	misleading := []int{ExitUnreachable, ExitBusy, ExitRefused, ExitInDoubt}
 	if err == nil || !slices.Contains(misleading, failureOf(err, c.Verb).Exit) {
@@ -444,9 +448,9 @@ func (c *Run) AfterStart(err error, what, try string) error {
 	return &Refusal{Code: "UNFINISHED", What: what, Cause: err.Error(), Try: try, Exit: ExitInDoubt}
 }
 
-// failureOfServer describes an error reply to a text command. An unknown outcome is reported only for verbs
-// that make changes. For remote_command the server's message is not translated to the shell's command names,
-// because its users type the server's text commands directly.
+// failureOfServer describes a server's error reply to a text command. It reports an unknown outcome only if the
+// shell command makes changes. It replaces the server's command names in the message with the shell's command
+// names. The exception is remote_command, whose users type the server's command names themselves.
 func failureOfServer(e *admin.Refusal, verb string) render.Failure {
 	if admin.IsUnknownOutcome(e) && Changes(strings.Fields(verb)) {
 		return render.Failure{What: verb + ": outcome unknown", Code: "IN_DOUBT", Cause: e.Text,

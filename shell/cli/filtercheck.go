@@ -70,8 +70,9 @@ type filterCheck struct {
 
 func (c *Run) continuesListing() bool { return c.Position != "" || c.Flags.Changed("cursor") }
 
-// CheckRead prints warnings about likely mistakes in a read's filter: a time in a different format from the
-// stored times, a key name without its $, or an escape or variable inside single quotes.
+// CheckRead prints warnings about likely mistakes in the filter of a read-only query. It detects a time whose
+// format differs from the format of the stored times, a name such as $hash_key written without the $, and an
+// escape sequence or variable inside single quotes.
 func (c *Run) CheckRead(ctx context.Context, q client.Query) {
 	if c.continuesListing() { // the warnings were printed with the first page
 		return
@@ -195,8 +196,8 @@ func (f *filterCheck) valuesAt(ctx context.Context, path, where string) (values 
 	return values
 }
 
-// negatedFields looks for conditions that are true only because no record has the field, such as != on a
-// misspelt name.
+// negatedFields looks for conditions that are true only because no record has the tested field. For example, a
+// != comparison on a misspelt field name matches every record.
 func (f *filterCheck) negatedFields(ctx context.Context, updated []string) {
 	terms := slices.DeleteFunc(f.terms(), func(t expr.Term) bool { return !t.IfMissing })
 	if len(terms) == 0 {
@@ -276,9 +277,10 @@ func letters(path string) string { return strings.ToLower(punctuation.ReplaceAll
 // likely typo.
 const shortestTypo = 5
 
-// likelyIntendedField guesses which of the known paths the user meant by an unknown path. It returns "" if none
-// is similar. The boolean is true if the two paths consist of the same letters. Otherwise the guess is
-// uncertain, because names that differ in one letter, such as "shipped" and "shipper", may be different fields.
+// likelyIntendedField guesses which known field path the user meant when typing an unknown path. It returns ""
+// if no known path is similar. The boolean is true if the typed path and the guess consist of the same letters.
+// Otherwise the guess is uncertain, because names that differ in one letter, such as "shipped" and "shipper",
+// may be different fields.
 func likelyIntendedField(path, table string, known []string) (meant string, evident bool) {
 	path = arrayPosition.ReplaceAllString(path, "[*]")
 	if slices.Contains(known, path) { // the field exists, but the sampled arrays are shorter

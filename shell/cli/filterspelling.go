@@ -32,10 +32,12 @@ var (
 	variableUse = regexp.MustCompile(`\$\{([^}]*)\}`)
 )
 
-// operandsOf calls visit for each field path that the expression compares with a string or assigns a string to.
-// The isUsual argument is true for the common form status = "done", which has an unquoted path, the = operator
-// and a plain lower-case word. Such a word is unlikely to be a field name, because SQL would not require quotes
-// around it.
+// operandsOf finds the places where the expression compares a field with a string or assigns a string to a
+// field, and calls the visit function for each place.
+//
+// The isUsual argument is true for the common form status = "done": an unquoted path, the = operator and a plain
+// lower-case word. In that form, the word in double quotes is probably meant as a string and not as an SQL
+// identifier, because such an identifier would need no quotes.
 func (e writtenExpression) operandsOf(visit func(path, operand string, isUsual bool)) {
 	for _, at := range writtenTest.FindAllStringSubmatchIndex(MaskQuoted(e.text), -1) {
 		left, operand := e.text[at[2]:at[3]], e.text[at[6]:at[7]]
@@ -161,9 +163,10 @@ func (f *filterCheck) misspeltFields(ctx context.Context, paths []string) {
 	}
 }
 
-// respelling finds path, or its nearest parent, among the known paths while ignoring case and word
-// separators. It returns the spelling that was written and the known spelling. Both are empty if there is no
-// match or if the match is exact.
+// respelling looks for a known path that equals the given path except for letter case and word separators. If
+// there is none, it tries the path's parents, nearest first. It returns the path or parent as the user wrote it,
+// and the known spelling. Both results are empty if nothing matches, or if the user's spelling is already
+// correct.
 func respelling(path string, known []string) (written, meant string) {
 	for ; path != "" && !slices.Contains(known, path); path = path[:max(strings.LastIndexAny(path, ".["), 0)] {
 		at := slices.IndexFunc(known, func(other string) bool { return sameField(path, other) })

@@ -57,8 +57,9 @@ func parseSpelledTime(text string) (t spelledTime, ok bool) {
 	return t, err == nil
 }
 
-// respell rewrites a comparison so that it has the intended meaning for times stored in t's format and zone.
-// ok is false if that is not possible.
+// respell rewrites a comparison with a time so that it uses the format and time zone of t, which is a stored
+// time. Times are compared as strings, so the formats must agree. The boolean is false if the comparison cannot
+// be rewritten.
 func (t spelledTime) respell(written expr.Comparison) (right expr.Comparison, ok bool) {
 	bound, ok := parseSpelledTime(written.Text)
 	if !ok {
@@ -169,10 +170,13 @@ func (f *filterCheck) checkTime(ctx context.Context, term expr.Term, written exp
 	f.note(d)
 }
 
-// selectsWrongly reports whether a search finds a record that matches the filter only because the filter's time
-// is in the wrong format. If the formats differ only after the seconds, only a record whose time equals the
-// bound counts as a wrong match. Other records are then off by less than a second, which is acceptable for a
-// script that deletes by age.
+// selectsWrongly searches for a record that matches the filter only because a time in the filter has the wrong
+// format, and reports whether it found one. It takes the comparison as the user wrote it, and the corrected
+// comparison.
+//
+// If the two times differ only after the seconds, a record counts as a wrong match only if its time equals the
+// corrected time. Any other wrong match is then off by less than a second, which is acceptable for a script that
+// deletes old records.
 func (f *filterCheck) selectsWrongly(ctx context.Context, term expr.Term, written, right expr.Comparison) bool {
 	tests := []string{
 		"(" + f.query.Where + ")", testOf(term.Path, written, term.Negated), testOf(term.Path, right, !term.Negated),

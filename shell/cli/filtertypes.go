@@ -12,8 +12,8 @@ import (
 // Values of different types are never equal and have no order, so zip != 10115 matches every record if the
 // zip codes are stored as strings. The checks in this file look for such type mismatches.
 
-// testsOfTypes maps each operand type to the format of a filter that matches the records with a value of that
-// type at a path.
+// testsOfTypes maps a type name to a format string for a filter. Given a field path, the filter matches the
+// records in which that field has the type.
 var testsOfTypes = map[string]string{
 	"text": `%s >= ""`, "number": "%[1]s >= 0 or %[1]s < 0", "boolean": "%s in (true, false)",
 }
@@ -50,8 +50,9 @@ func (f *filterCheck) negatedTypes(ctx context.Context, updated []string) {
 	}
 }
 
-// suitsOperands reports whether the values stored at path have a type that the operands of term could be
-// meant to match.
+// suitsOperands reports whether the user could have meant to compare the operands of the filter term with the
+// field at the given path. It decides by comparing the operands' types with the types of a sample of the field's
+// stored values.
 func (f *filterCheck) suitsOperands(ctx context.Context, path string, term expr.Term) bool {
 	if len(term.Operands) == 0 {
 		return true

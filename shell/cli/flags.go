@@ -36,8 +36,9 @@ var commonFlags = []sharedFlag{
 	{"like", "", "show only rows with a cell that matches this regular expression", true},
 }
 
-// commonMark is the annotation that identifies a common flag. A verb may define a flag of the same
-// name with another meaning, which must then not change the session.
+// commonMark is the key of the annotation that marks a flag as one of commonFlags. The annotation is needed
+// because a verb may define its own flag with the same name and a different meaning. The verb's own flag must
+// not change the session's settings.
 const commonMark = "common"
 
 func addCommonFlags(flags *pflag.FlagSet, v *Verb) {
@@ -110,8 +111,8 @@ func (i *Invocation) override(flags *pflag.FlagSet) (restore func(), err error) 
 	return restore, err
 }
 
-// commonFlag returns the value of a common flag and whether the user gave it. given is false if the verb
-// defines its own flag of that name.
+// commonFlag returns the value of the named flag from commonFlags, and whether the user specified it. The
+// boolean is false if the verb defines its own flag with that name.
 func commonFlag(flags *pflag.FlagSet, name string) (text string, given bool) {
 	f := flags.Lookup(name)
 	_, common := f.Annotations[commonMark]
@@ -198,8 +199,9 @@ func (c *Run) RefuseEmpty(flags ...string) error {
 // JSONFlag adds -j, the Pegasus shell's flag for JSON output.
 func JSONFlag(f *pflag.FlagSet) { f.BoolP("json", "j", false, "the same as -o json") }
 
-// Matcher returns a function that matches bytes against pattern in the shell. kind is the match type as
-// written in flags: exact, anywhere, prefix or postfix. It returns nil for any other kind.
+// Matcher returns a function that tests bytes against the pattern locally, without a server. The kind parameter
+// is the match type as written in flags: "exact", "anywhere", "prefix" or "postfix". For any other match type,
+// Matcher returns nil.
 func Matcher(kind string, pattern []byte) func([]byte) bool {
 	if kind == "exact" {
 		return func(b []byte) bool { return bytes.Equal(b, pattern) }

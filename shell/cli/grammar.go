@@ -18,8 +18,9 @@ import (
 // This file contains the flag parsing rules that all verbs share: the same option has the same name
 // everywhere, and no value is silently ignored.
 
-// standardNames maps the name and type of a verb-specific flag, usually inherited from the Pegasus tools, to
-// the standard name of that option. Verbs with such a flag accept both names.
+// standardNames gives the standard name for flags that have a different name in some verbs, usually a name
+// inherited from the Pegasus tools. Each key is a flag's name and type, separated by a space. A verb with such a
+// flag accepts both names.
 var standardNames = map[string]string{
 	"max_count int": "limit", "count int": "limit", "set_value_ttl_seconds string": "ttl", "reserve_seconds int64": "reserve",
 	"partition_count int": "partitions", "new_partition_count int": "partitions", "replica_count int": "replicas",
@@ -101,8 +102,8 @@ func parseFlags(flags *pflag.FlagSet, args []string, deletes bool) (warnings []s
 	return warnings, cmp.Or(missingValue, err)
 }
 
-// yieldFormat handles verbs that use -o for a flag of their own. If -o is given twice and one value is the
-// name of an output format, that value is applied to --output.
+// yieldFormat lets -o select the output format even in a verb that uses -o for a flag of its own. If -o is given
+// twice and one value is the name of an output format, yieldFormat moves that value to --output.
 func (g *givenFlag) yieldFormat(flags *pflag.FlagSet) error {
 	if g.Shorthand != "o" || g.Name == "output" || len(g.args) != 2 {
 		return nil
@@ -139,8 +140,9 @@ func (g *givenFlag) merge(deletes bool) (warning string, err error) {
 	return warning, nil
 }
 
-// widens reports whether the values of a repeated filter flag could be meant to apply together, so that using
-// only the last one would select more records. Verbs that delete reject such a repetition.
+// widens reports whether keeping only the last value of a repeated filter flag could select more records than
+// the user intended. That happens if the user meant all the values to apply together. Verbs that delete records
+// reject a repeated flag in this case.
 func widens(flag string, values []string) bool {
 	last := values[len(values)-1]
 	return slices.ContainsFunc(values, func(earlier string) bool {
@@ -181,8 +183,8 @@ func (c *Run) ArgumentOrFlag(n int, flag string) (string, error) {
 	return text, nil
 }
 
-// withoutUnits converts a duration such as 7d to the form that flag f can parse, for example a number of
-// seconds. Other text is returned unchanged.
+// withoutUnits converts a duration such as 7d to the form that the given flag expects, for example a number of
+// seconds. Text that is not a duration is returned unchanged.
 func withoutUnits(f *pflag.Flag, text string) string {
 	switch d, err := duration.Parse(text); {
 	case err != nil:
@@ -221,8 +223,8 @@ func (c *Run) adoptTable(v *Verb) {
 	}
 }
 
-// NamesTable warns that --table is ignored if the command's arguments name a different table. The parameter is
-// the name from the arguments, and may have a shard suffix.
+// NamesTable warns that --table has no effect if the command's arguments name a different table. The caller
+// passes the table name from the arguments, which may have a shard suffix, as in "users.7".
 func (c *Run) NamesTable(named string) {
 	table := c.TableInUse()
 	if _, given := commonFlag(c.Flags, "table"); given && named != table && !strings.HasPrefix(named, table+".") {

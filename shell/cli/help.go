@@ -34,8 +34,9 @@ func (v *Verb) takesBytes() bool {
 // exitHelp lists the exit statuses, which are the same for all verbs.
 const exitHelp = "exit status: 0 done, 1 failed, 2 usage, 3 not reached, 4 not found or not met, 5 refused, 6 busy, 7 in doubt, 130 interrupted"
 
-// runHelp implements the help command. It explains a verb, lists the verbs for a noun, topic or term, or
-// lists the topics. All text comes from the registry, so help works while the cluster is down.
+// runHelp implements the help command. Depending on the arguments, it explains one command, lists related
+// commands, or lists the help topics. Related commands can be selected by their first word, by a topic or by a
+// term in Subjects. All text comes from the registered commands, so help works while the cluster is down.
 func runHelp(ctx context.Context, c *Run) error {
 	words := c.Texts(0)
 	out := c.Session.Printer.Out

@@ -54,8 +54,9 @@ type Invocation struct {
 	expressions []writtenExpression
 }
 
-// Open starts the result. columns names the values of a row, as they appear in JSON. line formats one row for
-// human-readable output; if it is nil, the rows are printed as an aligned table.
+// Open starts the command's result. The column names are the names that a row's values have in JSON output. The
+// "line" callback formats one row for human-readable output. If the callback is nil, the rows are printed as an
+// aligned table.
 func (i *Invocation) Open(columns []render.Column, line func(*render.Printer, []any) string) render.Result {
 	i.Result = i.Session.Printer.Begin(render.Shape{Verb: i.Verb, Columns: columns, Line: line})
 	return i.Result
@@ -105,8 +106,9 @@ const (
 	CodeNotMet   = "CONDITION_NOT_MET"
 )
 
-// fail prints err at the end of the result, after any rows, and returns the exit status. It also records, for
-// Session.Stops, that the status comes from an error rather than from a negative answer.
+// fail prints err at the end of the result, after any rows, and returns the exit status. It also records in the
+// session that the command failed, so that Session.Stops can distinguish an error from a missing record or an
+// unmet condition.
 func (i *Invocation) fail(err error) int {
 	f := failureOf(err, i.Verb)
 	i.Session.Failed = i.Verb != "table drop" // scripts often drop a table that may not exist
@@ -178,8 +180,8 @@ func (i *Invocation) Answered(s render.Summary) error {
 	return i.Done(s)
 }
 
-// SummaryWith returns a summary with text for human-readable output and one named value for machine-readable
-// output.
+// SummaryWith returns a result summary. Human-readable output shows the given text, and machine-readable output
+// has one field with the given name and value.
 func SummaryWith(text, name string, value any) render.Summary {
 	return render.Summary{Text: text, Fields: []render.Field{{Name: name, Value: value}}}
 }

@@ -43,9 +43,10 @@ func MissingValue(taker *pflag.Flag, word string) error {
 	return fmt.Errorf("--%s has no value before %s; to pass a flag as the value, write --%[1]s=%[2]s", taker.Name, next)
 }
 
-// checkMissingValues looks for a flag in args that would take another flag as its value. This is normally an
-// error. Because scripts also pass such words as data, it is only a warning if losing the second flag is
-// harmless or if the verb has no --dry-run.
+// checkMissingValues detects a flag whose value is missing, so that the parser would consume the next flag as
+// the value. This is normally an error. However, scripts sometimes pass data that looks like a flag. The result
+// is therefore only a warning if the consumed flag is harmless to lose (see isHarmlessToLose), or if the verb
+// has no --dry-run flag.
 func checkMissingValues(flags *pflag.FlagSet, args []string) (warnings []string, _ error) {
 	for i := 0; i+1 < len(args) && args[i] != "--"; i++ {
 		taker := AwaitsValue(flags, args[i])
@@ -66,10 +67,13 @@ func checkMissingValues(flags *pflag.FlagSet, args []string) (warnings []string,
 	return warnings, nil
 }
 
-// isHarmlessToLose reports whether flag f can be mistaken for the value of the preceding flag without making the
-// command change more data. That is true of flags that give consent, such as --yes, and of the common flags
-// except --table. It is also true of a shorthand that needs a value, such as -v in "--suffix -v", because the
-// shorthand's own value would be left over as a stray argument.
+// isHarmlessToLose reports whether it is safe for the parser to consume flag f as the value of the preceding
+// flag. It is safe if the command cannot change more data as a result. This applies to:
+//
+//   - Flags that confirm a change, such as --yes.
+//   - The flags that all verbs share, except --table.
+//   - A one-letter flag that needs a value, such as -v in "--suffix -v". The value of -v would be left over as a
+//     stray argument.
 func isHarmlessToLose(f *pflag.Flag, word string) bool {
 	isCommon := slices.ContainsFunc(commonFlags, func(common sharedFlag) bool { return common.name == f.Name })
 	leavesValue := len(word) == 2 && f.NoOptDefVal == "" && word != "-h"

@@ -29,12 +29,12 @@ func tableNamedIn(args []string) (table string) {
 	return table
 }
 
-// formFor returns the variant of v for ordered tables if there is one and table is ordered, and v otherwise.
-// Variants have different arguments and flags, so the choice must be made before parsing. It may require a
-// query to the meta servers.
+// formFor returns the variant of verb v for ordered tables, if v has such a variant and the named table is
+// ordered. Otherwise it returns v. A variant has its own arguments and flags, so formFor must be called before
+// the arguments are parsed. It may query the meta servers for the table's data model.
 //
-// If that query fails and the arguments are valid only for the variant, the variant is chosen. The user then
-// sees the real failure instead of a misleading usage error from v.
+// If the query fails and the arguments are valid only for the variant, formFor returns the variant. The user
+// then sees the real failure instead of a misleading usage error.
 func (s *Session) formFor(ctx context.Context, v *Verb, table string, args []string) *Verb {
 	fits := func(v *Verb) bool { return v.ParseArgs(pflag.NewFlagSet(v.Name(), pflag.ContinueOnError), args) == nil }
 	for _, o := range registry.ordered {
@@ -116,10 +116,10 @@ func (s *Session) ModelOf(ctx context.Context, table string) string {
 	return known.name
 }
 
-// explainWrongModel replaces err with a clearer error if the likely cause is that the table has a different data
-// model from the one v supports. Servers reject such a request with only an error code, and a request for
-// bins times out waiting for its namespace. For a usage error only the cached model is consulted, so that a
-// typo is reported without delay.
+// explainWrongModel replaces err with a clearer error if the likely cause is that verb v does not support the
+// table's data model. The original errors are unhelpful: servers reply with only an error code, and a command
+// for the bins model times out while it waits for the table's Aerospike namespace. For a usage error,
+// explainWrongModel checks only the cached model, so that a typo is reported without delay.
 func (i *Invocation) explainWrongModel(ctx context.Context, v *Verb, err error) error {
 	s := i.Session
 	unserved := errors.Is(err, client.ErrTimeout) || errors.Is(err, client.ErrUnavailable)

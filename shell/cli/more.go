@@ -67,7 +67,8 @@ func (c *Run) turnPage(pager *render.Pager) error {
 	return pager.Turn(width, max(height-pageMargin, shortestPage))
 }
 
-// offer saves r for the more command and prints a hint, if r has any output left. It reports whether it did.
+// offer reports whether the partly shown result r has any output left. If so, it saves r for the "more" command,
+// and prints a hint about that command.
 func (c *Run) offer(r *rest) bool {
 	left := r.pager.Holds() || r.position != ""
 	if left {

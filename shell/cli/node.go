@@ -35,12 +35,12 @@ var nodeID = regexp.MustCompile(`^[0-9a-f]{16}$`)
 // IsNodeID reports whether text has the form of a node's id.
 func IsNodeID(text string) bool { return nodeID.MatchString(text) }
 
-// FindNode resolves an argument that names a replica server. It accepts the same forms as the meta servers:
-// the advertised address, the IP address, any other name that they resolve to that IP address, and the node
-// ID.
+// FindNode resolves an argument that names a replica server. Like the meta servers, it accepts the server's
+// advertised address, its IP address, its node ID, or any host name that the meta servers resolve to its IP
+// address.
 //
-// If no node is found, if the caller is not allowed to list the nodes, or if there is an error, both
-// addresses in the result are set to the argument itself. The command can then fail in its usual way.
+// If no node is found, the caller is not allowed to list the nodes, or an error occurs, FindNode uses the
+// argument itself as the result's Addr and Name. The command can then continue and report its usual error.
 func FindNode(ctx context.Context, a *admin.Admin, typed string) (Node, error) {
 	node := Node{NamedNode: admin.NamedNode{Node: admin.Node{Addr: typed}, Name: typed}, typed: typed}
 	nodes, err := a.NamedNodes(ctx)

@@ -24,8 +24,9 @@ func (c *Run) SavedProfile(name string) (*profile.Profile, error) {
 	return p, err
 }
 
-// Adopt switches the session to the cluster of profile p. It closes the connections, discards the password or
-// token, and undoes enable, because all of these applied to the previous cluster. Session.Yes is unchanged.
+// Adopt switches the session to the cluster of profile p. It discards the state that applied to the previous
+// cluster: the connections, the password or token, and the effect of the "enable" command. Session.Yes is
+// unchanged.
 func (s *Session) Adopt(p *profile.Profile) {
 	s.Close()
 	s.Enabled = false
@@ -48,8 +49,8 @@ func (s *Session) Adopt(p *profile.Profile) {
 	}
 }
 
-// ParseClusterID parses a cluster ID. setting is the name of the flag or variable that supplied it, for the
-// error message.
+// ParseClusterID parses text as a cluster ID. The first parameter names the flag or environment variable that
+// supplied the text, and is used in the error message.
 func ParseClusterID(setting, text string) (int64, error) {
 	id, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || id <= 0 {

@@ -12,8 +12,9 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// FirstOf returns the most informative error of a batch. It prefers a per-record error with an unknown
-// outcome, then the first per-record error in errs, and then err, the error of the whole batch.
+// FirstOf returns the most informative error of a batch, given the errors of the individual records (errs) and
+// the error of the whole batch (err). Its first choice is a record's error whose outcome is unknown. Otherwise
+// it returns the first non-nil error in errs or, if there is none, the error of the whole batch.
 func FirstOf(errs []error, err error) error {
 	if i := slices.IndexFunc(errs, client.IsUnknownOutcome); i >= 0 {
 		return errs[i]

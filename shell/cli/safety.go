@@ -103,11 +103,11 @@ func noteLines(notes []string) string {
 }
 
 // Proceed reports whether the verb may carry out plan p. If it returns false, it has either finished the
-// result or returned an error that explains why.
+// command's result or returned an error with the reason.
 //
-// At the prompt, where mistakes are easy to make, administrative commands are disabled until the user types
-// enable, and destructive commands require typing the object's name. Scripts run without confirmation, except
-// that irreversible changes need --yes.
+// Mistakes are easy to make at the prompt. Administrative commands are therefore disabled there until the user
+// runs the "enable" command, and the user must confirm a destructive command by typing the name of the affected
+// object. Scripts run without confirmation, except that irreversible changes need --yes.
 //
 // Callers must test the boolean rather than the error, because a dry run returns false and nil.
 func (c *Run) Proceed(p Plan) (bool, error) {
@@ -137,10 +137,12 @@ func (c *Run) Proceed(p Plan) (bool, error) {
 	return true, nil
 }
 
-// Change runs an administrative verb in two steps. First, the look function inspects the cluster and returns the
-// plan. That function also runs for --dry-run, so it must not modify anything. Once the plan is approved, the
-// act function makes the change and must finish the result. Each step has its own timeout, so time spent at the
-// confirmation prompt does not count. The cluster may change between the two steps.
+// Change runs an administrative verb in two steps. First, the "look" callback inspects the cluster and returns a
+// plan. This callback also runs for --dry-run, so it must not modify anything. Once the plan is approved, the
+// "act" callback makes the change, and must finish the command's result, for example by calling Done.
+//
+// Each step has its own timeout, so time spent at the confirmation prompt does not count. The cluster may change
+// between the two steps.
 func (c *Run) Change(ctx context.Context, look func(context.Context, *admin.Admin) (Plan, error), act func(context.Context, *admin.Admin) error) error {
 	return c.ChangeFor(ctx, c.Session.Timeout, look, act)
 }

@@ -15,8 +15,8 @@ import (
 // command accesses each table through a single pinned handle, whose calls fail once the name has been
 // reassigned.
 
-// scope holds the pinned handles of the running command. It is safe for concurrent use by the command's
-// workers.
+// scope holds the table handles of the running command. Each handle is pinned: its calls fail once the table's
+// name is reassigned to another table. A scope is safe for concurrent use by the command's workers.
 type scope struct {
 	mu        sync.Mutex
 	client    *client.Client // the client that created the handles
@@ -25,8 +25,8 @@ type scope struct {
 	usesTable bool // see Run.usesTable
 }
 
-// beginScope starts a new set of pinned handles for a command. The returned function restores the previous
-// set.
+// beginScope gives the session a new, empty scope, in which the next command keeps its table handles. The
+// returned function restores the previous scope.
 func (s *Session) beginScope() (end func()) {
 	outer := s.scope
 	s.scope = new(scope)
@@ -51,8 +51,8 @@ func (s *Session) inScope(ctx context.Context, f func(*scope)) error {
 	return nil
 }
 
-// TableNamed returns the command's handle of a table, connecting if necessary. It does not check that the table
-// exists; the first request does.
+// TableNamed returns the running command's handle for the named table, and connects to the cluster if necessary.
+// It does not check that the table exists, so a missing table is reported by the first request.
 func (s *Session) TableNamed(ctx context.Context, name string) (t *client.Table, _ error) {
 	err := s.inScope(ctx, func(current *scope) {
 		if current.tables[name] == nil {
@@ -101,8 +101,8 @@ func (c *Run) TableIsDefault() bool {
 	return !c.Flags.Changed("table") && (source == "profile" || source == "environment")
 }
 
-// checkTables returns an error if the name of a table in the plan was reassigned while the confirmation
-// prompt was open.
+// checkTables returns an error if a table name in the plan now refers to a different table. A swap or rename may
+// have happened while the confirmation prompt was waiting for input.
 func (c *Run) checkTables(ctx context.Context, p Plan) error {
 	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		for _, name := range []string{p.Object, c.Optional(0, c.Session.Table)} {

@@ -103,8 +103,9 @@ type Prompt interface {
 	Offer(text string)
 }
 
-// NextLine reads a continuation line for the running command from the source that supplied the command's first
-// line. Unlike Session.More, it reads from the script if the user has started a script from the prompt.
+// NextLine reads another line of input for the running command. The line comes from the same source as the
+// command's first line. If the user has started a script from the prompt, NextLine therefore reads from the
+// script, whereas Session.More would read from the prompt.
 func (s *Session) NextLine(prompt string) (string, error) {
 	if s.ScriptLine != nil {
 		return s.ScriptLine()
@@ -142,9 +143,9 @@ func (s *Session) Dequeue() []parse.Word {
 // Quit reports whether the user has run the exit command.
 func (s *Session) Quit() bool { return s.Quitting }
 
-// Stops reports whether a script must stop after the last command, which returned status. ExitNotFound does
-// not stop a script if it means a missing record or an unmet condition, but it does if it means an error such
-// as a missing table.
+// Stops reports whether a script must stop, given the exit status of its last command. The status ExitNotFound
+// has two meanings. For a missing record or an unmet condition, the script continues. For an error, such as a
+// missing table, the script stops.
 func (s *Session) Stops(status int) bool {
 	return status != ExitOK && (status != ExitNotFound || s.Failed)
 }
@@ -205,8 +206,9 @@ func (s *Session) Run(ctx context.Context, words []parse.Word) int {
 	return inv.execute(ctx, v, args)
 }
 
-// settle applies the settings chosen by the verbs timeout, escape_all and output. It runs after the
-// per-command flags have been undone, which would otherwise revert them.
+// settle applies the session settings that the commands "timeout", "escape_all" and "output" have requested. It
+// runs after the session has been restored from a command's temporary flag overrides, because restoring the
+// session would otherwise discard the new settings.
 func (s *Session) settle() {
 	if s.NextTimeout > 0 {
 		s.Timeout, s.NextTimeout = s.NextTimeout, 0
@@ -373,8 +375,9 @@ func IsUsage(err error) bool {
 	return errors.As(err, &usage)
 }
 
-// Complain prints a usage error that was found before any command ran, and returns the exit status. shown is
-// the offending input, optionally followed by a line with a caret that marks the position.
+// Complain prints a usage error that was found before any command ran, and returns the exit status. The "what"
+// parameter is the error message. The "shown" parameter is the invalid input, optionally followed by a line with
+// a caret that marks the position of the error.
 func (s *Session) Complain(what, shown string) int {
 	f := render.Failure{What: what, Code: "USAGE", Cause: shown, Exit: ExitUsage}
 	people := s.Printer.Format != render.JSON && s.Printer.Format != render.JSONL

@@ -56,9 +56,10 @@ func (c *Run) Statement() (string, error) {
 	return strings.Join(c.Texts(0), " "), nil
 }
 
-// RefuseStrayWords returns a usage error if the input queued after a statement is not a command. That input
-// may be a misspelt clause on its own line, or flags after the semicolon, and without it the statement could
-// change more records than intended.
+// RefuseStrayWords returns a usage error if the input that follows an SQL-style statement is not a valid
+// command. Such input may have been meant as part of the statement, for example a misspelt clause on its own
+// line, or flags after the semicolon. Running the statement without that part could change more records than
+// intended.
 func (c *Run) RefuseStrayWords() error {
 	if len(c.Session.Queued) == 0 {
 		return nil

@@ -20,8 +20,8 @@ func StrictFlags(f *pflag.FlagSet) {
 	f.StringArray("accept", nil, "with --strict: continue despite warnings that contain this text; repeatable")
 }
 
-// Strictness reports whether strict mode applies to commands that have no --strict flag of their own, and
-// returns the source of that setting.
+// Strictness reports whether the session is in strict mode, in which a warning stops a command. A command's own
+// --strict flag overrides this setting. The second result names the source of the setting, such as a profile.
 func (s *Session) Strictness() (on bool, origin string) {
 	switch {
 	case s.Strict != nil:
@@ -42,9 +42,9 @@ func (c *Run) IsStrict() bool {
 	return on
 }
 
-// CheckStrict returns a Refusal if the command runs in strict mode and has a warning that --accept does not
-// cover. It checks both the warnings already printed and those in pending. If it returns nil, the caller must
-// still print the pending warnings.
+// CheckStrict returns a Refusal if the command runs in strict mode and has a warning that no --accept flag
+// matches. It checks the warnings that have already been printed, and the unprinted warnings passed as the
+// argument. If it returns nil, the caller must still print the unprinted warnings.
 func (c *Run) CheckStrict(pending []string) error {
 	if !c.IsStrict() {
 		return nil

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// Subject maps the standard terms for a task, such as "failover", to the relevant commands. The help looks up
-// a term only if the words do not name a command or topic. A term may start with a command noun, as "group
-// by" does, but must not be just a noun.
+// Subject maps the standard terms for a task, such as "failover", to the relevant commands. The help command
+// searches these terms only if its arguments do not name a command or a topic. A term may begin with the first
+// word of a command name, as "group by" does, but must not consist of that word alone.
 type Subject struct {
 	Terms    []string // the manual page uses the first term
 	Commands []string
@@ -21,8 +21,8 @@ var termSeparators = strings.NewReplacer(" ", "", "-", "", "_", "")
 
 func normalizeTerm(term string) string { return termSeparators.Replace(strings.ToLower(term)) }
 
-// subjectOf returns the subject with a term that matches words, in the singular or plural. It returns nil if
-// there is none.
+// subjectOf returns the Subject that lists the given words as one of its terms. The plural of a term also
+// matches. It returns nil if no Subject matches.
 func subjectOf(words []string) *Subject {
 	asked := normalizeTerm(strings.Join(words, " "))
 	for i, subject := range Subjects {

@@ -53,8 +53,9 @@ func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 	return i.Exit
 }
 
-// ParseArgs parses the words after the verb's name into an empty flag set. After an error, the
-// flags before the faulty one are still set, so that the error is printed in the chosen format.
+// ParseArgs parses the words that follow the verb's name into the given flag set, which must be empty. If a flag
+// is invalid, the flags before it are still set, so that the error can be printed in the requested output
+// format.
 func (v *Verb) ParseArgs(flags *pflag.FlagSet, args []string) error {
 	_, err := v.Parse(flags, args)
 	return err
@@ -83,9 +84,9 @@ var flagForms = map[string]string{
 	"duration": "a duration such as 500ms, 10s or 1m", "bool": "true or false", "uint16": "a whole number from 0 to 65535",
 }
 
-// setFlag parses and sets the value of a flag. It rejects a negative number unless it is the flag's default.
-// Verbs treat a negative partition as "all", so a miscalculated number could apply the command to the whole
-// table.
+// setFlag parses and sets the value of a flag. It rejects a negative number unless that number is the flag's
+// default. This is a safety check: verbs treat a negative partition number as "all partitions", so a script's
+// arithmetic error could otherwise apply the command to the whole table.
 func setFlag(flags *pflag.FlagSet, f *pflag.Flag, typed, arg string) error {
 	if f.Value.Type() == "string" { // keep the quoting marker, which FlagBytes needs
 		return flags.Set(f.Name, arg)
@@ -148,9 +149,9 @@ func (v *Verb) checkArgs(flags *pflag.FlagSet) error {
 	return nil
 }
 
-// Tree returns the verbs as cobra commands, for use on the system command line, as in `arion table list`.
-// Cobra only finds the verb and provides completion and manual pages. It does not parse flags: run receives
-// all words, including the verb's name, so that they are processed exactly as at the prompt.
+// Tree returns the verbs as cobra commands, for use on the system command line, as in `arion table list`. Cobra
+// only finds the verb and provides completion and manual pages; it does not parse flags. The "run" callback
+// receives all words, including the verb's name, so that they are processed exactly as at the prompt.
 func Tree(run func(words []string) error, complete func(words []string, last string) []string) []*cobra.Command {
 	var roots []*cobra.Command
 	byPath := map[string]*cobra.Command{}
@@ -186,9 +187,9 @@ func Tree(run func(words []string) error, complete func(words []string, last str
 	return roots
 }
 
-// attach configures the cobra command cmd to call the run function with the command's words. The verb v is nil
-// for a word that only starts the names of other commands. Aliases are hidden from cobra's command lists, unless
-// they also start the names of other commands.
+// attach configures a cobra command so that it passes its words to the "run" callback. The verb v is nil if the
+// command is only a parent of subcommands. If the "hidden" parameter is true, as it is for an alias, the command
+// is omitted from cobra's command lists, unless it is also a parent listed in nouns.
 func attach(cmd *cobra.Command, path string, v *Verb, hidden bool, run func([]string) error, complete func([]string, string) []string) {
 	cmd.Hidden = hidden && nouns[path] == ""
 	cmd.DisableFlagParsing = true

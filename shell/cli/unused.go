@@ -72,8 +72,8 @@ func Always(*Run) bool { return true }
 
 func (v *Verb) changesData() bool { return v.Writes || v.Copies || v.Deletes || v.Changes }
 
-// printsNoRowsFor reports whether the help should omit the given common flag, because the verb changes data
-// and prints no rows that the flag could apply to.
+// printsNoRowsFor reports whether the given output flag, such as --sort, is useless for the verb, because the
+// verb changes data and prints no rows. The verb's help omits such a flag.
 func (v *Verb) printsNoRowsFor(flag string) bool {
 	ofRecords := v.Writes || v.Copies || v.Deletes
 	return v.ShowsRows == nil && (ofRecords && slices.Contains(viewFlags, flag) || v.Changes && flag == "like")
@@ -177,7 +177,8 @@ func (c *Run) usesTable(v *Verb) bool {
 	return v.Model != "" || v.Deletes || c.Session.scope.usesTable
 }
 
-// Shown takes the total number of rows and returns how many of them --like has not hidden.
+// Shown returns the number of rows that were displayed. It subtracts the rows that --like filtered out from the
+// given total.
 func (c *Run) Shown(rows int) int { return rows - c.Session.Printer.View.Effect.Hidden }
 
 // warnOfPartialView warns if --sort or --like was applied to a result that a limit had cut short.

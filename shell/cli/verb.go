@@ -55,8 +55,8 @@ type Verb struct {
 // Unlimited is the value of Verb.Max for a verb that takes any number of arguments.
 const Unlimited = -1
 
-// Name returns the canonical name: the words of the synopsis before its first argument or flag.
-// Messages, JSON output and Session.Allow use it whichever alias was typed.
+// Name returns the verb's canonical name, which consists of the words of its synopsis before the first argument
+// or flag. Messages, JSON output and Session.Allow always use this name, even if the user typed an alias.
 func (v *Verb) Name() string {
 	end := len(v.Use)
 	for _, mark := range []string{" <", " [", " -"} {
@@ -90,8 +90,8 @@ var registry struct {
 // Groups returns the listed verbs, in the order of the help.
 func Groups() []Group { return registry.groups }
 
-// enter registers a verb under its name and its aliases. It panics if a name is already taken, which any test
-// that runs a command will reveal.
+// enter registers a verb under its name and its aliases. It panics if a name is already registered, so a
+// duplicate name fails every test that runs a command.
 func enter(v *Verb) {
 	for _, name := range append([]string{v.Name()}, v.Aliases...) {
 		if registry.byName[name] != nil {

@@ -20,8 +20,8 @@ func (b *buffer) set(text string) {
 	b.cursor = len(b.text)
 }
 
-// apply handles a key that moves the cursor or changes the text. Any other key has only one effect: the next
-// kill (cut) no longer extends the previously killed text.
+// apply handles a key that moves the cursor or changes the text. Consecutive kill (cut) keys add to the same
+// saved text. Every other key ends that sequence, even a key that apply otherwise ignores.
 func (b *buffer) apply(k key) {
 	extend := b.killing
 	b.killing = false

@@ -82,8 +82,8 @@ func Width(text string) (sum int) {
 // point is a position on the screen, relative to the start of the prompt.
 type point struct{ row, column int }
 
-// fit returns the position at which c appears if it is written at p. A double-width cell that does not fit in
-// the last column moves to the next row.
+// fit returns the position at which cell c appears if it is written with the cursor at p. The result is p,
+// except that a double-width cell that does not fit in the last column moves to the start of the next row.
 func (p point) fit(c cell, width int) point {
 	if p.column+c.columns() > width {
 		return point{row: p.row + 1}

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// screen updates the terminal from one frame to the next by redrawing from the first cell that differs. It
-// never queries the terminal for the cursor position, because programs such as expect do not reply. It lets
-// the terminal wrap long lines, so that they can be copied in one piece.
+// screen draws successive frames on the terminal. It redraws only from the first cell that has changed. It never
+// queries the terminal for the cursor position, because programs such as expect(1) do not reply to the query. It
+// leaves line wrapping to the terminal, so that the user can copy a long line without inserted line breaks.
 type screen struct {
 	out           bytes.Buffer // output that has not been flushed yet
 	dumb          bool         // the terminal does not support escape sequences
@@ -41,8 +41,8 @@ func (s *screen) forget() {
 	s.top = 0
 }
 
-// show draws the rows of f around the cursor that fit on the screen. It draws no more, because the cursor
-// cannot move back to a row that has scrolled off the screen.
+// show draws frame f. If the frame is taller than the screen, show draws only a screenful of rows around the
+// cursor, because the cursor cannot move back to a row that has scrolled off the screen.
 func (s *screen) show(f frame) {
 	if !s.dumb {
 		count := max(s.height-1, 1) // reserve a row, because the cursor moves below a full last row
@@ -133,8 +133,9 @@ func (s *screen) write(cells []cell) {
 	}
 }
 
-// eraseBelow erases from the cursor to the end of the screen. It avoids starting in the first column, because
-// tmux would then detach the row from the wrapped row above it, or save the whole screen to its history.
+// eraseBelow erases from the cursor to the end of the screen. If the cursor is in the first column, it writes a
+// space there and erases from the second column. An erase from the first column would make tmux treat the row as
+// separate from the wrapped row above, or copy the whole screen to its scrollback history.
 func (s *screen) eraseBelow() {
 	if s.at.column == 0 {
 		s.out.WriteString(" " + csi + "J\r")

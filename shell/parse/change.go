@@ -59,8 +59,9 @@ func (r *statementReader) changeContinues(next string) bool {
 	return lastWhere.MatchString(r.last) || fieldLine.MatchString(next) || (assigning && furtherSet.MatchString(next))
 }
 
-// leadEndings holds sample words that turn the incomplete commands "update", "update TABLE" and "delete",
-// respectively, into the opening of a statement. None of the three is a valid command by itself.
+// leadEndings holds sample text that completes the opening words of a statement. The three entries complete
+// "update", "update TABLE" and "delete", in that order. None of these three fragments is a valid command by
+// itself.
 var leadEndings = []string{"t set", "set", "from"}
 
 // joinLead skips the comments and line breaks between the words of "update TABLE set" or "delete from".
@@ -83,9 +84,9 @@ func (s *scanner) joinLead(words []Word) {
 	}
 }
 
-// AwaitsClause reports whether text ends in an SQL-style update or delete without a semicolon. last is the
-// last command in text. If it returns true, a script must read its next line before it runs the statement,
-// even if that read blocks.
+// AwaitsClause reports whether the text ends with an SQL-style update or delete that has no semicolon, so that
+// another clause may follow. The second parameter holds the words of the last command in the text. If the result
+// is true, the shell must read the script's next line before it runs the statement, even if that read blocks.
 func AwaitsClause(text string, last []Word) bool {
 	lead := ChangeLead(Texts(last))
 	if lead == 0 {

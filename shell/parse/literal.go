@@ -2,9 +2,9 @@ package parse
 
 import "slices"
 
-// LiteralMarker is the argument after which all remaining arguments are taken literally, rather than as flags
-// or encodings such as hex:41. It replaces the prompt's quotes on a command line, where the system shell has
-// already removed them.
+// LiteralMarker is the argument that makes the shell take all later arguments literally, rather than as flags or
+// as encodings such as hex:41. At Arion's prompt, quotes have this effect. The marker is needed on the system
+// command line, where the system shell removes quotes before Arion sees them.
 const LiteralMarker = "--literal"
 
 // CutLiteral splits arguments at the first LiteralMarker. It returns those before it unchanged, and

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// shortcuts maps psql's backslash commands to shell commands. A key with a second word takes precedence, and *
-// matches any argument. None of the keys is a valid escape sequence. The parser expands them, so that all
-// later checks see the real command.
+// shortcuts maps psql's backslash commands to shell commands. A two-word map key takes precedence over a
+// one-word key, and * as the second word matches any argument. No key is a valid escape sequence. Shortcuts are
+// expanded during parsing, so that all later checks see the real command.
 var shortcuts = map[string]string{
 	`\q`: "exit", `\?`: "help", `\h`: "help", `\c`: "use",
 	`\d`: "table list", `\dt`: "table list", `\l`: "table list", `\d *`: "table show", `\dt *`: "table show",

@@ -143,8 +143,10 @@ func (r *statementReader) skipToWord() bool {
 	}
 }
 
-// dashesEndFlags reports whether a "--" at the current position marks the end of the flags, as in select --
-// 'a from t'. Otherwise it starts a comment.
+// dashesEndFlags reports whether the "--" at the current position marks the end of the flags rather than the
+// start of an SQL comment. For example, it ends the flags in this command:
+//
+//	select -- 'a from t'
 func (r *statementReader) dashesEndFlags() bool {
 	rest := r.text[r.at:]
 	if r.last != "" || r.isChange() || strings.HasPrefix(rest, "---") {

@@ -17,8 +17,8 @@ import (
 // This file handles values that are JSON objects or arrays. On a terminal they are displayed as JSON rather
 // than as quoted strings, and in any output format their members can be selected as columns.
 
-// longestIndented is the size of the largest document that is indented, and maxIndented is the maximum size
-// after indenting. Both are in bytes.
+// longestIndented and maxIndented limit the indentation of JSON documents. A document is printed without
+// indentation if its size in bytes exceeds longestIndented before indenting, or maxIndented after indenting.
 const longestIndented, maxIndented = 64 << 10, 1 << 20
 
 // asJSON returns b as compact JSON if b is a JSON object or array that should be displayed without quotes.
@@ -52,7 +52,8 @@ type memberColumn struct {
 	steps []*expr.Paths
 }
 
-// pick returns a result that applies the printer's View, adding any member columns that the View refers to.
+// pick returns a result that applies the printer's View to its rows. If the View names a path into a JSON
+// column, such as value.price, pick adds a column for that path.
 func (p *Printer) pick(shape Shape) *pickedResult {
 	r := &pickedResult{p: p, shape: shape}
 	for _, name := range append([]string{strings.TrimPrefix(p.View.Sort, "-")}, p.View.Columns...) {
@@ -71,9 +72,9 @@ func (p *Printer) pick(shape Shape) *pickedResult {
 	return r
 }
 
-// looseSteps parses the path after a column name into its steps. Unlike expressions, it accepts any unquoted
-// name, as in value.first-name. A numeric step yields two paths, because only the data shows whether it is a
-// member name or an array index.
+// looseSteps splits the path that follows a column name into its components. Unlike the expression parser, it
+// accepts any unquoted member name, as in value.first-name. A numeric component may be either a member name or
+// an array index, depending on the data, so the result contains a path for each interpretation.
 func looseSteps(text string) (steps []*expr.Paths) {
 	for _, step := range strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(".[]", c) }) {
 		name, _ := json.Marshal(step) // encoding a string cannot fail
@@ -105,8 +106,9 @@ func firstFound(paths *expr.Paths, document []byte) (member []byte) {
 	return member
 }
 
-// listedColumn matches up to the next comma outside a quoted name. A quote starts a name only after a bracket
-// or parenthesis.
+// listedColumn matches the first name in a comma-separated list of columns. A comma inside a quoted member name
+// does not end the match. A quote starts such a name only directly after an opening bracket or parenthesis,
+// ignoring white space.
 var listedColumn = regexp.MustCompile(`^([\[(]\s*("(\\.|[^"\\])*"|'(\\.|[^'\\])*')|[^,])*`)
 
 // SplitColumns splits a list of columns at its commas, and trims the names. Empty names are kept.

@@ -42,9 +42,9 @@ func MayBeFormula(cell string) bool {
 	return defuse(cell) != cell
 }
 
-// CSVField encodes a key or value for a CSV file. It is like EscapeField, but adds escapes where a
-// spreadsheet would see a formula, or where import would mistake the escaped text for plain text. Unicode
-// spaces and joiners are not escaped.
+// CSVField encodes a key or value for a CSV file. It is like EscapeField, but adds escapes in two more cases: if
+// a spreadsheet would evaluate the cell as a formula, and if the import command would treat the cell's escape
+// sequences as literal text. Unicode spaces and joiners are not escaped.
 func CSVField(b []byte) string {
 	text := EscapeField(b, false)
 	if strings.Contains(text, `\x`) {

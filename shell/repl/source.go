@@ -11,8 +11,9 @@ import (
 // maxSourced is the maximum nesting depth of source commands. It stops a file that sources itself.
 const maxSourced = 16
 
-// allowSource sets Session.Source. A sourced file inherits its caller's variables and safety checks. At the
-// prompt, for example, it needs enable, and the user answers its confirmation prompts.
+// allowSource sets Session.Source, which enables the "source" command. A sourced file inherits its caller's
+// variables and safety checks. For example, if a file is sourced at the prompt, its administrative commands need
+// a prior "enable" command, and the user is asked to confirm them.
 func allowSource(s *command.Session) {
 	depth := 0
 	s.Source = func(ctx context.Context, path, encoding string) (int, error) {

@@ -20,7 +20,8 @@ const advisedCenturyStart = 1950
 
 var dateOrders = []string{"mdy", "dmy"}
 
-// conversion is a candidate set of flags that has successfully converted every cell of a column so far.
+// conversion is a set of import flags that might be suggested for a column. The flags have successfully
+// converted every cell of the column that has been read so far.
 type conversion struct {
 	kind    cellType
 	mapper  mapper // configured with the candidate flags
@@ -47,8 +48,8 @@ func conversionsFor(given *Options) (all []*conversion) {
 	return all
 }
 
-// try reports whether the conversion succeeds for a cell. inferred is the type that the cell has without
-// additional flags.
+// try reports whether the conversion succeeds for a cell with the given content. The second parameter is the
+// type that would be inferred for the cell without the conversion's flags.
 func (v *conversion) try(content []byte, inferred cellType) bool {
 	if inferred != typeText {
 		return inferred == v.kind
@@ -163,8 +164,9 @@ func (a *advice) addDateFlags(c *surveyedColumn, fitsBothOrders bool) (remarks s
 	return remarks
 }
 
-// keepsNumbers adds --types entries for the numeric columns that a suggested --decimal_comma would otherwise
-// turn into text. It reports whether all numeric columns then remain numeric.
+// keepsNumbers protects numeric columns from a suggested --decimal_comma flag, which would turn some of them
+// into text. It adds a --types entry to the advice for each such column, and reports whether all numeric columns
+// then remain numeric.
 func (a *advice) keepsNumbers() bool {
 	if !slices.Contains(a.flags, decimalCommaFlag) {
 		return true
@@ -211,8 +213,9 @@ func (a *advice) String() string {
 	return "; add " + strings.Join(flags, " ") + " to store " + strings.Join(effects, ", and ")
 }
 
-// warning returns the warning about a problem in column c. It ends with the advice if that applies to c
-// alone, or with the cell that prevents a conversion.
+// warning returns the warning about a problem in column c. If the advice converts only this column, the warning
+// ends with the advice. If the advice cannot convert the column, the warning may instead name the cell that
+// prevents the conversion.
 func (a *advice) warning(c *surveyedColumn, problem string) string {
 	example := c.firstText
 	if problem == quotedNumbers {

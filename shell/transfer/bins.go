@@ -43,8 +43,8 @@ type BinLine struct {
 	Bins       map[string]json.RawMessage `json:"bins"`
 }
 
-// BinLineOf converts a record to its JSON form. The first byte of a key is its type, which the
-// protocol calls a particle, so keys are encoded like the values of bins.
+// BinLineOf converts a record to its JSON form. The record's key is encoded in the same way as a bin value,
+// because the key's first byte is a type code (a particle type, in Aerospike's terms).
 func BinLineOf(r *client.BinRecord) BinLine {
 	line := BinLine{Set: r.Set, Digest: hex.EncodeToString(r.Digest), Generation: r.Generation, Expires: r.Expires.UTC(), Bins: map[string]json.RawMessage{}}
 	if len(r.Key) > 0 {
@@ -247,8 +247,9 @@ func checkBinName(name string) error {
 	return nil
 }
 
-// parseBin converts a JSON value to a bin's type and data. If plain is true, objects are always maps and
-// never the tagged forms of bins.ParseJSON, even if they have a member named geo or list.
+// parseBin converts a JSON value to a bin's type and data. By default, bins.ParseJSON interprets certain member
+// names, such as "geo" and "list", as type tags. If the "plain" parameter is true, no member name is a tag, and
+// every object becomes a map.
 func parseBin(text []byte, plain bool) (particle byte, data []byte, err error) {
 	// allow a factor of 2, because base64 and digits are larger than the decoded data
 	if leastDecoded(text) > 2*maxCell {
@@ -279,8 +280,8 @@ func parseBin(text []byte, plain bool) (particle byte, data []byte, err error) {
 	return bins.ParseJSON(text)
 }
 
-// asPairs rewrites every object in v to the tagged form of a map, so that none of its keys is interpreted as
-// a tag.
+// asPairs rewrites every JSON object in v to the form {"map": [[key, value], ...]}, so that bins.ParseJSON does
+// not mistake a member name for a type tag.
 func asPairs(v any) any {
 	switch v := v.(type) {
 	case []any:

@@ -10,8 +10,8 @@ import (
 // they are. This file detects columns of codes, for advice and warnings only. It never changes a column's
 // type.
 
-// shortestCode is the minimum number of digits in a code. It prevents amounts such as 12 and 12,50 from being
-// mistaken for codes.
+// shortestCode is the minimum number of digits in an identifier code, such as a postal code. The minimum
+// prevents amounts such as "12" and "12,50" from being mistaken for a code and a list of codes.
 const shortestCode = 3
 
 var leadingZero = regexp.MustCompile(`^0\d`)
@@ -51,8 +51,8 @@ func (s *codeSigns) hasLists() bool { return s.single && s.listLine > 0 && !s.un
 
 func (s *codeSigns) found() bool { return s.zero || s.hasLists() }
 
-// noteCodes records whether a cell looks like an identifier code rather than a number. It is for columns that no
-// flag names, whose cells --decimal_comma may nevertheless convert to numbers.
+// noteCodes records whether a cell looks like an identifier code rather than a number. It is called for columns
+// that no flag names. Even in such a column, --decimal_comma may convert cells to numbers.
 func (m *mapper) noteCodes(r *row, c *cell, content []byte) {
 	if !m.DecimalComma {
 		return

@@ -16,8 +16,8 @@ const (
 	CountRevision = countsRivalHeaders
 )
 
-// OldestEqualCount returns the oldest counting revision that yields the same records for the input that r has
-// read so far.
+// OldestEqualCount returns the oldest revision of the record-counting rules that yields the same records as the
+// current revision. It considers only the input that r has read so far.
 func OldestEqualCount(r Reader) int {
 	if t := asTextReader(r); t != nil {
 		return max(t.revision, countsNoEmptyRows)
@@ -39,8 +39,8 @@ func RowsOf(r Reader) (mapped, skipped int64) {
 
 func (m *mapper) countedSince(revision int) { m.revision = max(m.revision, revision) }
 
-// spreadSince is like countedSince, for a change that affects the count only when each cell becomes its own
-// record.
+// spreadSince notes that the file's record count depends on the given revision of the counting rules. Unlike
+// countedSince, it has an effect only with Options.Spread, which stores each cell as a separate record.
 func (m *mapper) spreadSince(revision int) {
 	if m.Spread {
 		m.countedSince(revision)

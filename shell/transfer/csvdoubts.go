@@ -32,10 +32,11 @@ func (r *csvRows) warnOfSwallowedRows(whole textfile.Piece) {
 	}
 }
 
-// warnOfSecondHeader warns about a data row that contains the names of the required columns. Either another
-// table starts at that row, or a line above the real header was mistaken for the header. A name can also be
-// data: "ID" is the code of a US state. A name outside its own column therefore counts only if the row has no
-// numbers.
+// warnOfSecondHeader warns about a data row that contains the names of the required columns. Such a row suggests
+// that a second table starts there, or that an earlier line was mistaken for the header.
+//
+// A column name can also occur as data: for example, "ID" is the code of a US state. If a name appears in a
+// different column than in the header, it therefore causes a warning only if the row contains no numbers.
 func (r *csvRows) warnOfSecondHeader(whole textfile.Piece) {
 	if r.exportHeader || len(r.m.needed) == 0 {
 		return
@@ -56,17 +57,17 @@ func (r *csvRows) warnOfSecondHeader(whole textfile.Piece) {
 	r.m.warnings.add(whole.Line, fmt.Sprintf("the row looks like a header, but is stored as data under the header in line %d; remove a preamble, or import each table on its own", r.header.line))
 }
 
-// warnOfEmptyRecord warns about an empty row that may represent a record, because early releases exported a
-// record with empty keys and an empty value as such a row. The row is skipped, because a spreadsheet writes a
-// cleared row in the same way.
+// warnOfEmptyRecord warns that an empty row was skipped although it may represent a record. Early releases
+// exported a record with empty keys and an empty value as an empty row. The row is not imported, because a
+// spreadsheet writes the same text for a row whose cells were cleared.
 func (r *csvRows) warnOfEmptyRecord(whole textfile.Piece) {
 	if r.m.keylessAllowed && string(whole.Text) == ",,," && whole.End == "\n" {
 		r.m.warnings.skip(whole.Line, "skipped, because it is empty; if it is the record with empty keys and an empty value, write hex: in its first cell")
 	}
 }
 
-// warnOfKeptEscapes warns that backslashes are stored literally when a file with export's header is imported
-// as documents.
+// warnOfKeptEscapes warns that a row's backslashes are stored literally rather than decoded as escapes. It warns
+// only if the file has the header that the export command writes, and the rows are being imported as documents.
 func (r *csvRows) warnOfKeptEscapes(whole textfile.Piece) {
 	names := r.header.cells
 	exported := len(names) > 2 && names[0].name == recordHeader[0] && names[1].name == recordHeader[1]

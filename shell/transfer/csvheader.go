@@ -51,7 +51,8 @@ type header struct {
 	short bool
 }
 
-// width returns the number of cells in the line, including any that a short header omits.
+// width returns the number of columns in the header. This is the number of cells in its line, or the number of
+// column names if that is larger.
 func (h *header) width() int { return max(len(h.spans), len(h.cells)) }
 
 const aboveHeader = "skipped, because it is above the header"
@@ -66,9 +67,9 @@ func (m *mapper) headerSplitter(delimiter byte) splitter {
 	return s
 }
 
-// findHeader reads up to the first line that contains the columns which the mapping requires. That line also
-// determines the delimiter. If no flag names any column, the header is guessed from the shape of the rows. It
-// returns nil if the file contains no text.
+// findHeader reads lines until it finds the header, which is the first line that contains all required columns.
+// The header also determines the delimiter. If no flag names a column, findHeader guesses the header from the
+// structure of the first rows. It returns nil if the file contains no text.
 func findHeader(in *textfile.Reader, m *mapper) (*header, error) {
 	candidates := delimiters
 	if m.Delimiter != 0 || m.format.hasBackslashes() {
@@ -228,7 +229,8 @@ func (h *header) lacks(m *mapper) error {
 	return nil
 }
 
-// check returns an error for a header that would make every row fail or lose a cell.
+// check returns an error if the header is unusable, because with this header every row would be rejected or
+// would lose a cell.
 func (h *header) check(in *textfile.Reader, m *mapper) error {
 	if err := checkEncoding(in, h.text); err != nil {
 		return malformed(h.line, nil, err)

@@ -13,12 +13,12 @@ import (
 // This file chooses the delimiter when no flag identifies the header. It splits the start of the file with
 // each candidate delimiter and compares the resulting outlines.
 
-// maxPeekedLines is the maximum number of lines read for an outline. It is large enough for rows with
-// multi-line cells.
+// maxPeekedLines is the maximum number of lines that are read ahead to guess the header. It allows for rows
+// whose cells span several lines.
 const maxPeekedLines = 1000
 
-// guessHeader guesses which line is the header, and reads up to and including it. first is the first
-// non-empty line, which has just been read.
+// guessHeader guesses which line is the header, and consumes the input up to and including that line. The caller
+// passes the file's first non-empty line, which it has just read.
 func guessHeader(in *textfile.Reader, first textfile.Piece, candidates string, m *mapper) (*header, error) {
 	best, err := chooseDialect(peekLines(in, first), candidates, m)
 	if err != nil {
@@ -53,8 +53,8 @@ func guessHeader(in *textfile.Reader, first textfile.Piece, candidates string, m
 	return h, h.check(in, m)
 }
 
-// peekLines returns line, which has just been read, and the lines that follow it. It unreads all of them, and
-// the result is valid only until they are read again.
+// peekLines returns the given line, which the caller has just read, together with the lines that follow it. It
+// pushes all these lines back to the reader. The result is valid only until they are read again.
 func peekLines(in *textfile.Reader, line textfile.Piece) (lines []textfile.Piece) {
 	var err error // ignored here; the reader returns it again at that position
 	for size := 0; err == nil; line, err = in.Line(maxLine) {
@@ -72,8 +72,8 @@ func peekLines(in *textfile.Reader, line textfile.Piece) (lines []textfile.Piece
 	return lines
 }
 
-// outlineOf splits lines into the rows of an outline. A line that is not a valid row yields a row without
-// cells.
+// outlineOf splits the first lines of a file into rows and cells, for guessing the header. A line that is not a
+// valid row yields a row without cells.
 func outlineOf(lines []textfile.Piece, s splitter, candidates string) (o outline) {
 	gap := false
 	for len(lines) > 0 && len(o) < outlineRows {

@@ -172,9 +172,11 @@ func (s *splitter) filled(text []byte) int {
 	return n
 }
 
-// splitRow splits the row that starts with the given line, reading more lines while a quoted cell is open. It
-// returns all of the row's lines as one piece, which can be passed to unreadExtraLines. The first error (fault)
-// means that the text is not a valid row, and the second (err) means that the file cannot be read.
+// splitRow splits the row that starts with the given line. While a quoted cell is unclosed, it reads further
+// lines. It returns all of the row's lines as one piece, which can be passed to unreadExtraLines.
+//
+// There are two error results. The first is non-nil if the text is not a valid row, and the second is non-nil if
+// the file cannot be read.
 func (s *splitter) splitRow(in *textfile.Reader, first textfile.Piece) (whole textfile.Piece, fault, err error) {
 	s.reset()
 	whole = first
@@ -209,9 +211,9 @@ func (s *splitter) splitRow(in *textfile.Reader, first textfile.Piece) (whole te
 	}
 }
 
-// unreadExtraLines returns the first line of a multi-line piece and pushes the remaining lines back to the
-// reader. The last two parameters are the length and the line ending of the first line. As a result, a stray
-// quote causes only one row to be rejected, rather than every row up to the next quote.
+// unreadExtraLines returns the first line of a multi-line piece, and pushes the remaining lines back to the
+// reader. This limits the damage from a stray quote: only one row is rejected, rather than every row up to the
+// next quote. The parameters n and "end" are the length and the line ending of the first line.
 func unreadExtraLines(in *textfile.Reader, whole textfile.Piece, n int, end string) textfile.Piece {
 	if len(whole.Text) > n && len(whole.Text) >= n+len(end) {
 		in.Unread(textfile.Piece{Line: whole.Line + 1, Text: whole.Text[n+len(end):], End: whole.End})

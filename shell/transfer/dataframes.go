@@ -14,9 +14,10 @@ import (
 const wholeFrameWarning = "the file is a single JSON object that looks like a whole data frame, " +
 	`but is read as one row; write it with orient="records"`
 
-// looksLikeFrame reports whether a row has the "columns", "index" or "split" layout of pandas's to_json. The
-// first two layouts consist of objects with identical member names, but so can an ordinary document. A document
-// that has a key therefore matches only if it uses row numbers as names.
+// looksLikeFrame reports whether a JSON row looks like a whole pandas data frame, written by to_json in the
+// "columns", "index" or "split" layout. In the first two layouts, all values are objects with identical member
+// names. An ordinary document can have that structure too, so a row that has a key matches only if it uses row
+// numbers as member names.
 func (r *row) looksLikeFrame(hasKey bool) bool {
 	if len(r.cells) == 0 {
 		return false

@@ -136,8 +136,8 @@ func (r *csvRows) hasEscapes(text []byte) bool {
 	return slices.ContainsFunc(r.byteCells(text, make([][]byte, 0, 4)), hasEscapes)
 }
 
-// decideEscapes decides whether the file uses escapes, by examining first (the row that has just been split)
-// and the rows that follow. It unreads all of them afterwards.
+// decideEscapes decides whether the file uses backslash escapes. It examines the given row, which has just been
+// split, and the rows that follow. Afterwards it pushes all these rows back to the reader.
 func (r *csvRows) decideEscapes(first textfile.Piece) escapeMode {
 	if !r.mayBeFromArion() {
 		r.in.Unread(first)
@@ -175,9 +175,9 @@ func (r *csvRows) hasExportHeader() bool {
 		r.m.Model == setting.ModelOrdered && slices.EqualFunc(r.header.cells, orderedHeader, same)
 }
 
-// mayBeFromArion reports whether the header could have been written by export or -o csv. For an ordered
-// table, both write more columns than key and value. For bins, neither writes a CSV file that can be
-// imported.
+// mayBeFromArion reports whether the header could have been written by Arion's export command or by -o csv. For
+// an ordered table, the header must have more columns than the key and the value. For the bins model the result
+// is always false, because Arion writes no importable CSV file for that model.
 func (r *csvRows) mayBeFromArion() bool {
 	own := func(c cell) bool { return c.folded == "indexes" || c.folded == "modifications" }
 	return r.m.Model == setting.ModelRecords || r.m.Model == setting.ModelOrdered && slices.ContainsFunc(r.header.cells, own)
@@ -234,8 +234,9 @@ func isForm(cell []byte) bool {
 	return err == nil
 }
 
-// weighEscapes updates the evidence from the backslashes in a cell. Export writes \\, \n, \r, \t and \xHH
-// with upper-case digits. Only \xHH is rare in other text, apart from paths such as C:\x86.
+// weighEscapes examines the backslashes in a cell, and records whether they suggest that Arion's export command
+// wrote the file. That command writes \\, \n, \r, \t, and \xHH with upper-case digits. Only \xHH is good
+// evidence, because it is rare in other text, except in paths such as C:\x86.
 func (e *evidence) weighEscapes(cell []byte) {
 	const capitals = "0123456789ABCDEF"
 	exported, allEscaped := false, len(cell) == len(`\xHH`)*bytes.Count(cell, []byte(`\x`))

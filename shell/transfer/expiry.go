@@ -35,9 +35,9 @@ var (
 	}
 )
 
-// parseTime parses an expiry time. It returns the zero time for "never". A date without a time of day means
-// the start of that day. zoned reports whether text includes a time zone; if it does not, the time is
-// interpreted in zone.
+// parseTime parses an expiry time. It returns the zero time for "never". A date without a time of day means the
+// start of that day. The boolean result is true if the text includes a time zone. Otherwise the time is
+// interpreted in the given zone.
 func parseTime(text string, zone *time.Location, order string) (t time.Time, zoned bool, err error) {
 	return parseTimeWith(unixTime, text, zone, order)
 }
@@ -80,7 +80,8 @@ func (o *Options) withFullYear(text string) (string, error) {
 	return date[:at] + strconv.Itoa(year) + rest, nil
 }
 
-// unixReader converts a Unix timestamp to a time. n is text parsed as a float, and may have lost precision.
+// unixReader converts a Unix timestamp to a time. It receives the timestamp both as the original text and as the
+// float n, which may have lost precision.
 type unixReader func(n float64, text string) (time.Time, error)
 
 // parseTimeWith is like parseTime, but uses unix to interpret Unix timestamps.

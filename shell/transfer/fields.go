@@ -46,7 +46,7 @@ type FieldWriter struct {
 	cells   []fieldCell
 }
 
-// Indexes of the record's own columns.
+// The indexes of the columns that come from the record itself, which precede the columns for document fields.
 const (
 	hashKeyPlace = iota
 	sortKeyPlace
@@ -102,8 +102,8 @@ func NewFieldWriter(f Format, out io.Writer, fields []string) (_ *FieldWriter, e
 	return w, nil
 }
 
-// pathOfName converts a column name such as Product line, with or without double quotes, to a field path.
-// Other text is returned unchanged.
+// pathOfName converts a column name to a field path if the name is in double quotes, or if it contains a space
+// and is not a valid path. Any other text is returned unchanged.
 func pathOfName(text string) string {
 	name, err := strconv.Unquote(text)
 	if err != nil || text[0] != '"' {

@@ -62,8 +62,8 @@ func (h *header) isCloserThan(other *header) bool {
 	return len(h.cells) > 1 && len(other.cells) < 2
 }
 
-// chooseSplit picks one of several ways to split the header line, all of which satisfy the flags. fitting
-// must not be empty. It returns an error if the choice is ambiguous.
+// chooseSplit chooses among several interpretations of the header line, each of which uses a different delimiter
+// and satisfies the flags. The slice must not be empty. It returns an error if the choice is ambiguous.
 func (m *mapper) chooseSplit(fitting []*header) (*header, error) {
 	for _, h := range fitting {
 		if m.prefers(h.delimiter) {

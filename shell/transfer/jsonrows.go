@@ -199,8 +199,9 @@ func decodeBase64(quoted []byte) ([]byte, error) {
 	return base64.StdEncoding.AppendDecode([]byte{}, digits)
 }
 
-// bytesObject returns the utf8 and b64 members, still quoted, of an object that contains only those string
-// members. mixed is true if the object has one of those names but is not of that form.
+// bytesObject parses a JSON object that represents bytes. Such an object has a string member "utf8", a string
+// member "b64", or both, and no other members. It returns the values of the two members, still quoted. The
+// boolean is true if the object has a member with one of these names, but is not of the required form.
 func bytesObject(object []byte) (plain, b64 []byte, mixed bool) {
 	const usual = `{"utf8":"`
 	if bytes.HasPrefix(object, []byte(usual)) && bytes.IndexByte(object[len(usual):], '"') == len(object)-len(usual)-len(`"}`) {

@@ -15,7 +15,8 @@ import (
 
 // A key comes from one column, is joined from several, or is generated.
 
-// wantKey is like want, for a key flag that may list several columns, as in "city,day".
+// wantKey is like mapper.want, but for a flag that names a key column. Such a flag may list several columns, as
+// in "city,day".
 func (m *mapper) wantKey(name, usual, flag string) *wanted {
 	w := m.want(name, usual, flag)
 	if strings.Contains(name, ",") && m.Model != setting.ModelBins {

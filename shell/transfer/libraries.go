@@ -92,8 +92,9 @@ const (
 	parquetMagic = "PAR1\x15"
 )
 
-// openByContent detects a binary format from the first bytes of in, and returns a reader for it. It returns
-// nil if the input appears to be text. r is the raw input, and in is its decompressed content.
+// openByContent detects a binary format from the first bytes of the input, and returns a reader for that format.
+// It returns nil if the input appears to be text. The input is passed twice: the io.Reader is the raw file, and
+// the bufio.Reader yields its decompressed content.
 func openByContent(f Format, r io.Reader, in *bufio.Reader, o Options) (Reader, error) {
 	var found Format
 	switch {
@@ -138,9 +139,9 @@ type libraryReader struct {
 	formerLimit int64
 }
 
-// libraryMemory is the process's soft memory limit while a library reads a file. The library's buffers can
-// use half of the 256 MB allowed for an import, and without a limit the garbage collector would let the heap
-// grow to twice their size.
+// libraryMemory is the process's soft memory limit while a third-party library reads a workbook or Parquet file.
+// An import may use 256 MB, and the library's buffers can take half of that. Without a soft limit, the garbage
+// collector would let the heap grow to twice the size of those buffers.
 const libraryMemory = 176 << 20
 
 func openWithLibrary(f Format, r io.Reader, in *bufio.Reader, o Options) (_ Reader, err error) {

@@ -85,8 +85,9 @@ func newMapper(o Options, f Format) *mapper {
 	return m
 }
 
-// want returns a description of a column to look for. The name parameter is the value of the given flag; if it
-// is empty, the usual column name is used instead. The result is nil if both names are empty.
+// want returns a description of a column to look for in the rows. Its parameters are the column name that the
+// user gave, a default name to use if the user's name is empty, and the flag that supplied the user's name. The
+// result is nil if both names are empty.
 func (m *mapper) want(name, usual, flag string) *wanted {
 	if name+usual == "" {
 		return nil
@@ -98,9 +99,9 @@ func (m *mapper) want(name, usual, flag string) *wanted {
 	return w
 }
 
-// exportColumnName takes a column name that the export command writes, and returns it unchanged unless flags
-// name the columns. In that case it returns "", because the file is not an export, and a column called
-// "expires", for example, is ordinary data.
+// exportColumnName takes the name of a column that the export command writes. It returns that name if the file
+// may be an export, and "" if the user's flags specify the columns. In the second case, a column with a name
+// such as "expires" is ordinary data.
 func (m *mapper) exportColumnName(name string) string {
 	if m.named() {
 		return ""

@@ -18,8 +18,8 @@ const unnamedPrefix = "column"
 // --column_names, where an empty name omits the column.
 func (m *mapper) generatesNames() bool { return m.takesAll() && len(m.ColumnNames) == 0 }
 
-// nameColumns assigns the final names to the header's columns, and adds unnamed columns until there are width
-// of them. It then counts how many of the required columns are present.
+// nameColumns assigns the final names to the header's columns, and appends unnamed columns until the header has
+// the given width. It then counts how many of the required columns are present.
 func (h *header) nameColumns(m *mapper, width int) {
 	h.taken = map[string]int{}
 	for _, c := range h.cells {
@@ -46,9 +46,9 @@ func (h *header) nameColumns(m *mapper, width int) {
 	}
 }
 
-// flagNames reports whether a flag refers to column c, for example to use it as the key or to ignore it.
-// Duplicate columns with such a name are not renamed, because the flag is then either ambiguous or ignores all
-// of them.
+// flagNames reports whether a flag refers to column c, for example to use it as the key or to ignore it. If
+// several columns have the name that a flag refers to, they are not renamed to make them unique. The flag then
+// either is ambiguous or ignores all of these columns.
 func (m *mapper) flagNames(c *column) bool {
 	roles := append([]*wanted{m.sortKey, m.set, m.expires, m.ttl}, m.ignore...)
 	if !m.KeyChosen && m.KeyPrefix == "" {
@@ -86,8 +86,8 @@ func (h *header) newName(base string) *column {
 	return c
 }
 
-// lastNamedPlace returns the highest column position that a flag refers to by a generated name such as
-// column7. This is needed because a sheet's header does not show how many columns its rows have.
+// lastNamedPlace returns the highest column number that a flag refers to by a generated name, such as 7 for
+// "column7". The number is needed because the rows of a sheet may have more columns than its header.
 func (m *mapper) lastNamedPlace() (last int) {
 	for _, w := range m.given {
 		digits, found := strings.CutPrefix(w.folded, unnamedPrefix)
@@ -98,9 +98,9 @@ func (m *mapper) lastNamedPlace() (last int) {
 	return last
 }
 
-// admits reports whether a cell of column c should be included in its row. The first time, it also emits any
-// warning about the column's name. Blank cells in unnamed columns are omitted, because such columns are often
-// just margins.
+// admits reports whether a cell of column c should be included in its row. A blank cell in an unnamed column is
+// omitted, because such a column is often just an empty margin. If there is a warning about the column's name,
+// admits emits it once.
 func (m *mapper) admits(c *column, blank bool) bool {
 	if c.unnamed && blank {
 		return false

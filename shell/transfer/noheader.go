@@ -28,8 +28,9 @@ func headerOf(names []string, line int64, m *mapper) *header {
 	return h
 }
 
-// givenHeader returns the header specified by --column_names. first is the file's first non-empty line, and
-// determines the delimiter. That line is unread so that it is imported as data, unless it is itself a header.
+// givenHeader returns the header specified by --column_names. The caller passes the file's first non-empty line,
+// which determines the delimiter. Unless that line is itself a header, givenHeader pushes it back to the reader,
+// so that it is imported as data.
 func givenHeader(in *textfile.Reader, first textfile.Piece, candidates string, m *mapper) (*header, error) {
 	first.Text = bytes.Clone(first.Text)
 	h, want := headerOf(m.ColumnNames, first.Line, m), len(m.ColumnNames)
@@ -87,9 +88,9 @@ func (m *mapper) isReplacedHeader(first, given *header) bool {
 	return same || m.Header
 }
 
-// mayBeTitle reports whether the first row may be a title: it has only a key cell, and that cell does not
-// look like a key. It is false for database dumps (formats that distinguish NULL from empty), which never
-// have titles.
+// mayBeTitle reports whether the file's first row may be a title. That is the case if the row's only cell is in
+// the key column and does not look like a key. The result is always false for formats that distinguish NULL from
+// an empty string, because such files are database dumps, which never have titles.
 func (m *mapper) mayBeTitle(first, given *header) bool {
 	if len(first.cells) != 1 || len(given.cells) <= 2 || given.cells[0].folded != m.key.folded || m.hasNulls() {
 		return false
@@ -156,10 +157,12 @@ func (m *mapper) warnOfDataAsHeader(line int64) {
 		"and --header confirms it", line, adviceOnNoHeader))
 }
 
-// looksLikeData reports whether row i looks like data rather than a header. A data row contains a number, a
-// date, or a string that occurs again in the same column. It also has no name above a column of numbers or
-// dates. In a row that contains a name, a year or date may be a column heading, so it counts as data only if the
-// cells below it are years or dates too.
+// looksLikeData reports whether row i looks like data rather than a header. The row must contain a number, a
+// date, or a string that occurs again in the same column. In addition, the row must not have a text label above
+// a column of numbers or dates.
+//
+// A year or date can also be a column heading. In a row that contains a text label, a year or date therefore
+// counts as data only if the cells below it are years or dates too.
 func (o outline) looksLikeData(i int) bool {
 	r := o[i]
 	if r.cell(0) == "" || o.headsValues(i) { // R and pandas leave the first name empty
@@ -184,7 +187,7 @@ func (o outline) recursBelow(i, at int) bool {
 	})
 }
 
-// longestShaped is the maximum length of a cell whose shape is compared.
+// longestShaped is the maximum length of a cell, in bytes, that shapeOf and the other heuristics examine.
 const longestShaped = 100
 
 var (

@@ -18,7 +18,8 @@ import (
 var IDColumns = []string{"id", "_id"}
 
 // outlineRows is the number of rows that are examined to guess the header. It is twice the maximum number of
-// title lines, so that even the lowest candidate header has as many rows below it as above it.
+// title lines. Even a header that follows that many title lines can thus be compared with about as many data
+// rows.
 const outlineRows = 2 * maxTitleLines
 
 // outline holds the first non-empty rows of a CSV file or sheet. It is used to guess the header.
@@ -95,8 +96,9 @@ func (o outline) findHeader(m *mapper, withRivals bool) int {
 	return first
 }
 
-// namesKey reports whether row i, which contains a key column name such as ID, is the header. It could
-// instead be data: ID is also the code for Idaho.
+// namesKey reports whether row i is the header. The row must contain the name of a key column, such as "ID".
+// That alone does not prove that the row is a header, because the same text can be data: ID is also the code for
+// Idaho.
 func (o outline) namesKey(i int, m *mapper) bool {
 	at := o[i].keyIndex(m)
 	needsKey := !m.Document && m.KeyPrefix == ""
@@ -119,9 +121,9 @@ func (o outline) namesKey(i int, m *mapper) bool {
 	return !o.isInsideTable(i) && (o.isSetOff(i) || o.headsValues(i))
 }
 
-// isInsideTable reports whether the rows above row i look like a header and data rows with the same width as
-// row i. Preambles often have two columns too, so for that width the second column must contain values both
-// above and below row i.
+// isInsideTable reports whether row i appears to be in the middle of a table: the rows above it look like a
+// header and data rows of the same width. Introductory "label,value" lines also have two columns. If the width
+// is two, the second column must therefore contain numbers or dates both above and below row i.
 func (o outline) isInsideTable(i int) bool {
 	width := len(o[i].cells)
 	if i < 2 || o[0].hasValues() || o[0].filled() < width || o[1].filled() < width {
@@ -141,9 +143,9 @@ func (o outline) skipWarning(m *mapper) string {
 	return aboveHeader + "; --header_line names another line"
 }
 
-// isAmongCodes reports whether the cell in the given row and column looks like a value in a column of codes,
+// isAmongCodes reports whether the cell at the given row and column index looks like one of a column of codes,
 // such as state abbreviations. The cell must have the same letter case as the other cells in the column. It must
-// also have the same length, unless those cells are all upper case.
+// also have the same length as the other cells, unless they are all in upper case.
 func (o outline) isAmongCodes(i, at int) bool {
 	isLower := func(text string) bool { return text == strings.ToLower(text) }
 	name := o[i].cells[at]
@@ -153,8 +155,9 @@ func (o outline) isAmongCodes(i, at int) bool {
 	})
 }
 
-// followsTitles reports whether row i, the first row with several cells, is a header below title lines. If it
-// is not, the file has a single named column, and row i just happens to contain a delimiter or a remark.
+// followsTitles reports whether row i is a header below title lines. Row i must be the first row that has
+// several cells. A false result means that the file has a single column with a header, and that row i is a data
+// row which happens to contain a delimiter or a remark.
 func (o outline) followsTitles(i int) bool {
 	r, below := o[i], o[i+1:]
 	switch {
@@ -194,7 +197,8 @@ func (o outline) isSetOff(i int) bool {
 	return i+1 < len(o) && ((o[i].afterGap && !o[i+1].afterGap) || o[:i].count(outlineRow.isComment) == i)
 }
 
-// headsValues reports whether row i has a name above a column of numbers or dates.
+// headsValues reports whether row i has a text label in a column that contains only numbers or dates below that
+// row.
 func (o outline) headsValues(i int) bool {
 	for at, name := range o[i].cells {
 		if name != "" && !isValue(name) && o[i+1:].columnHasOnly(at, isValue) {

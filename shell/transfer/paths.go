@@ -104,8 +104,8 @@ func hasOneValue(value []byte) bool {
 	return child != nil && child[0] != '{' && child[0] != '['
 }
 
-// adviceOnPath returns advice, with an example path, for the error that an object cannot be used as a key. It
-// returns "" if c is not an object.
+// adviceOnPath returns advice to append to the error for a JSON object that was used as a key. The advice shows
+// an example of a path to a value inside the object. The result is "" if the cell is not an object.
 func adviceOnPath(c *cell) (advice string) {
 	if c.text[0] == '{' {
 		eachChild(c.text, func(name string, _ []byte) bool {

@@ -18,9 +18,9 @@ var (
 		`(?i)^(\w*[ -]?name|title|label|description|e-?mail|address|city|country|category|status|value|comment)$`)
 )
 
-// signsOfPreamble counts the indications that row i is a header with introductory lines above it. The row must
-// contain the name of a key column at the given column index. There are two possible indications: a caption in
-// the file's first row, and another common column name in row i.
+// signsOfPreamble counts the indications that row i is a header with introductory lines above it. The caller
+// passes the index of the column in which row i has the name of a key column. There are two possible
+// indications: the file's first row starts with a caption, and row i contains another commonly used column name.
 func (o outline) signsOfPreamble(i, at int) (signs int) {
 	listsFields := o[i+1:].count(func(r outlineRow) bool { return commonName.MatchString(r.cell(at)) }) > 0
 	if listsFields || i+1 == len(o) || o[i].hasValues() || o.isInsideTable(i) {

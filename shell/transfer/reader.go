@@ -116,8 +116,8 @@ type Options struct {
 	DecimalComma bool
 }
 
-// named reports whether the options specify their own column mapping, in which case export's column names
-// have no special meaning.
+// named reports whether the options specify how columns are mapped to records. If they do, the column names that
+// the export command writes have no special meaning.
 func (o *Options) named() bool {
 	return o.Spread || o.Document || o.HashKey+o.SortKey+o.Value+o.KeyPrefix != ""
 }
@@ -143,8 +143,8 @@ func (o *Options) check() error {
 	return nil
 }
 
-// refuseCellFlags returns an error if any flag that applies only to CSV files and workbooks is set. kind
-// describes the actual file, for the message.
+// refuseCellFlags returns an error if the options include a flag that applies only to CSV files and workbooks.
+// The argument describes the file's actual format for the error message.
 func (o *Options) refuseCellFlags(kind string) error {
 	if len(o.ColumnNames) > 0 || o.Null != nil {
 		return fmt.Errorf("--column_names and --null are for CSV and workbooks, and this file is %s", kind)
@@ -198,8 +198,9 @@ func NewReader(f Format, r io.Reader, o Options) (Reader, error) {
 	return t, err
 }
 
-// jsonStart is the prefix of every JSON export. It takes precedence over the file extension, because earlier
-// releases wrote JSON for every extension except lower-case .csv, .bin and .arion.
+// jsonStart is the prefix of every file that the export command writes as JSON. A file with this prefix is read
+// as JSON regardless of its extension, because earlier releases wrote JSON for every extension except the
+// lower-case .csv, .bin and .arion.
 const jsonStart = `{"`
 
 func isBinary(in *bufio.Reader, name string) bool {

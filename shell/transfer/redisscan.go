@@ -119,8 +119,8 @@ func (r *RedisServer) describe(names [][]byte) (keys []RedisKey, err error) {
 	return keys, nil
 }
 
-// Lacks checks the named keys on the server. lacked lists the keys that are missing or are neither strings
-// nor hashes. elsewhere lists the keys that belong to another server of the cluster.
+// Lacks looks up the named keys on the server. The first result lists the keys that are missing or are neither
+// strings nor hashes. The second result lists the keys that belong to another server of the Redis cluster.
 func (r *RedisServer) Lacks(names [][]byte) (lacked, elsewhere [][]byte, err error) {
 	for _, name := range names {
 		err = cmp.Or(err, r.conn.Send("TYPE", name))
@@ -165,8 +165,9 @@ func keyError(name []byte, err error) error {
 // isReplaced reports whether err means that the key's type has changed since describe read it.
 func isReplaced(err error) bool { return isReply(err) && strings.Contains(err.Error(), "WRONGTYPE") }
 
-// receive reads the pipelined values of the first keys, up to about redisPageBytes. It returns the keys that
-// it has read and that still exist, and the keys that remain to be read.
+// receive reads the replies to the pipelined requests for the keys' values. It processes the keys in order, and
+// stops after about redisPageBytes. The first result holds the keys that were read, except those that no longer
+// exist. The second result holds the keys whose replies have not been read yet.
 func (r *RedisServer) receive(keys []RedisKey) (read, rest []RedisKey, err error) {
 	var pairs [][][]byte // alternating field names and values, for each key in read
 	for size := 0; len(keys) > 0 && size < redisPageBytes; keys = keys[1:] {

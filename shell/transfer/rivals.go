@@ -11,15 +11,15 @@ import (
 // rows from being skipped as a preamble. A table and a preamble can have exactly the same shape, so the field
 // names of the documents already stored are checked first.
 
-// preambleLabel matches labels that occur only in a preamble. Unlike caption, it excludes words that are also
-// column names, such as "date" and "author".
+// preambleLabel matches labels that occur only in the introductory lines above a header. Unlike the pattern
+// named caption, it does not match words that are also used as column names, such as "date" and "author".
 var preambleLabel = regexp.MustCompile(`(?i)(:| by| on| at| of| balance)$|^((export|print)(ed)?|generated|report)\b`)
 
 // statementLabel matches the labels of the period and totals above the rows of a bank statement.
 var statementLabel = regexp.MustCompile(`(?i)^(from|to|start|end|period|total)\b|\bbalance\b`)
 
-// rivalOf looks for a better header than row i among the rows with indexes in [first, i). It returns the index
-// of the better row, or i if there is none.
+// rivalOf looks above row i for a row that is more likely to be the header. The parameter "first" is the index
+// of the topmost row to consider. It returns the index of the better row, or i if there is none.
 func (o outline) rivalOf(first, i int, m *mapper) int {
 	if o[first : i+1].isOneBlock() {
 		return o.chooseByFields(first, i, o[first].outranks(o[i:]), m)
@@ -35,8 +35,9 @@ func (o outline) rivalOf(first, i int, m *mapper) int {
 	return i
 }
 
-// chooseByFields returns whichever of the rows upper and lower contains more field names of the stored
-// documents. In a tie, it returns upper if prefersUpper is true.
+// chooseByFields chooses between two candidate header rows, given by their indexes. It returns the index of the
+// row that contains more field names of the documents already stored in the table. In a tie, it chooses the
+// upper row if prefersUpper is true, and otherwise the lower row.
 func (o outline) chooseByFields(upper, lower int, prefersUpper bool, m *mapper) int {
 	lead := 0
 	if m.StoredFields != nil {
@@ -64,8 +65,8 @@ func (o outline) isOneBlock() bool {
 	return o[1:].count(fits) == len(o)-1
 }
 
-// outranks reports whether r is the header for the given lower rows, even though r starts with # or an empty
-// line separates it from them. The lower rows have the same width as r.
+// outranks reports whether row r is the header of the given rows, which lie below r and have the same width. It
+// is called if r might instead be a comment or title, because r starts with # or is followed by an empty line.
 func (r outlineRow) outranks(lower outline) bool {
 	if strings.HasPrefix(r.cell(0), "# ") || caption.MatchString(r.cell(0)) || slices.ContainsFunc(r.cells, isValue) {
 		return false
@@ -84,9 +85,11 @@ func (r outlineRow) outranks(lower outline) bool {
 
 func isDate(text string) bool { return sortedDate.MatchString(text) || unsortedDate.MatchString(text) }
 
-// isTable reports whether o looks like a table: a row of names above several rows of the same width, with a
-// column of numbers or dates. A table that contains only text could be confused with a two-column preamble. It
-// must therefore have more than two columns, or at least as many rows as the outline below it.
+// isTable reports whether the rows in o look like a table: a row of names above several rows of the same width,
+// with a column of numbers or dates. The argument holds the rows that follow o.
+//
+// Rows that contain only text could also be introductory "label,value" lines. They count as a table only if they
+// have more than two columns, or are at least as numerous as the rows that follow.
 func (o outline) isTable(below outline) bool {
 	names := o[0]
 	rows := slices.DeleteFunc(slices.Clone(o[1:]), func(r outlineRow) bool {
@@ -107,12 +110,13 @@ func (o outline) isTable(below outline) bool {
 	return rows.count(isCaption) == 0 && (len(names.cells) > 2 || len(rows) >= max(3, len(below)))
 }
 
-// longestSummary is the maximum length of a summary, as a multiple of the length of its table. It applies to
-// tables with more than two rows.
+// longestSummary is used to decide whether the rows below a table are only a summary of that table. A summary
+// has at most this many times as many rows as the table. The factor applies only to tables with more than two
+// data rows.
 const longestSummary = 3
 
-// describes reports whether the table o is only a preamble to the rows below it, like the balances at the top of
-// a bank statement.
+// describes reports whether the table in o is only an introduction to the rows below it, which are passed as the
+// argument. An example is the list of balances at the top of a bank statement.
 func (o outline) describes(below outline) bool {
 	hasCaption := preambleLabel.MatchString(o[0].cell(0)) && !o[1:].columnHasOnly(0, isValue)
 	longest := len(o) - 1

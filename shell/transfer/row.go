@@ -128,8 +128,9 @@ func (r *row) need(w *wanted) (*cell, error) {
 	return c, err
 }
 
-// wrapped returns an error if a JSON row that lacks column w appears to be a wrapper such as {"data":[{…}]}.
-// That is the case if the row has an array of objects that is its only field or that contains w.
+// wrapped returns an error if a JSON row appears to be a wrapper around the real rows, such as {"data":[{…}]}.
+// It is called for a row that lacks column w. The row counts as a wrapper if it has a field whose value is an
+// array of objects, and either that is the row's only field or the array contains the name of column w.
 func (r *row) wrapped(w *wanted) error {
 	for _, c := range r.cells {
 		objects := r.json && isArrayOfObjects(c.text)

@@ -14,7 +14,8 @@ import (
 const adviceOnShortHeader = "the rows have one cell more than the header; " +
 	"--header --column_names a,b,c names all columns in their order"
 
-// spacedNames matches the header that write.table writes by default.
+// spacedNames matches a header of quoted names separated by spaces, which R's write.table function writes by
+// default.
 var spacedNames = regexp.MustCompile(`^"[^"]+"( "[^"]+")+$`)
 
 // allowForRowNames adds an unnamed first column to the header if the rows start with row names. It does not
@@ -37,8 +38,9 @@ func (h *header) allowForRowNames(in *textfile.Reader, m *mapper) {
 	}
 }
 
-// peekWiderRows returns the next rows if every one of them has one more cell than the header, and that cell
-// is non-empty in most of them. quoted is true if the first row starts with a quote.
+// peekWiderRows returns the next rows, without consuming them, if each has exactly one more cell than the header
+// and most have a non-empty last cell. Otherwise it returns nil. The boolean is true if the first of these rows
+// starts with a quote.
 func (h *header) peekWiderRows(in *textfile.Reader, m *mapper) (rows outline, quoted bool) {
 	line, err := in.Line(maxLine)
 	if err != nil {

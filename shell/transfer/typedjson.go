@@ -59,8 +59,8 @@ func (r *jsonRows) makePlain() error {
 	return t.convertDocument(&r.row)
 }
 
-// itemOf returns the attributes of the DynamoDB item that row r is or wraps. It returns nil if r is not such
-// an item.
+// itemOf returns the attributes of the DynamoDB item in row r. The row may be the item itself, or an object that
+// contains the item. It returns nil if the row holds no DynamoDB item.
 func (t *typedJSON) itemOf(r *row) ([]byte, error) {
 	key := t.m.key
 	if len(key.parts) > 0 {
@@ -131,9 +131,10 @@ func isExpiryName(folded string) bool {
 	return strings.Contains(folded, "ttl") || strings.Contains(folded, "expir")
 }
 
-// convertDocument converts a row of MongoDB Extended JSON to plain JSON. Extended JSON is also valid JSON,
-// and an application may expect it unchanged. A row that is stored as a whole document is therefore converted
-// only if its key also has a wrapper, or if the format was given explicitly.
+// convertDocument converts a row of MongoDB Extended JSON to plain JSON. Extended JSON is also valid JSON, and
+// an application may expect to read it back unchanged. If the row is stored as a whole document, it is therefore
+// converted only if --format requests that, or if a key or the expiry column has a type wrapper such as
+// {"$oid":…}.
 func (t *typedJSON) convertDocument(r *row) error {
 	m := t.m
 	if t.format == "" && (m.takesAll() && !m.Document || hasWrapper(r, m.key) || hasWrapper(r, m.sortKey) || hasWrapper(r, m.expires)) {
@@ -188,7 +189,8 @@ func hasWrapper(r *row, w *wanted) bool {
 	return isWrapper(c.text) || isCompoundID(c) && bytes.Contains(c.text, []byte(`"$`))
 }
 
-// convert converts the cells for which applies returns true, using appendPlain.
+// convert replaces the text of some of the row's cells with plain JSON. The first callback selects the cells,
+// and the second callback converts the text of one cell.
 func (t *typedJSON) convert(r *row, applies func(*cell) bool, appendPlain func(dst, value []byte) (out []byte, binary bool, err error)) (err error) {
 	if len(r.text) > maxTypedRow {
 		return errTypedRowSize

@@ -113,7 +113,8 @@ func (s *TypeSurvey) observe(m *mapper, r *row, c *cell) {
 	}
 }
 
-// maxWordKeys is the maximum number of entries in wordKeys.
+// maxWordKeys is the maximum number of entries in TypeSurvey.wordKeys, the set of keys such as "NA" that could
+// be mistaken for a missing value.
 const maxWordKeys = 10_000
 
 // observeAny records facts about a cell that are needed to avoid suggesting a flag that would corrupt the cell.
@@ -186,8 +187,8 @@ func (c *surveyedColumn) observeText(r *row, content []byte) {
 	}
 }
 
-// observeMissing reports whether a cell equals the text that appears to mark missing values in this column,
-// and counts it if so.
+// observeMissing reports whether a cell holds the column's apparent marker for missing values, such as "NA". If
+// so, it counts the cell as missing.
 func (c *surveyedColumn) observeMissing(r *row, seen *cell) bool {
 	if c.missing == 0 && mayMeanMissing(seen.text) {
 		c.missingText, c.nullable = string(seen.text), true
@@ -207,8 +208,9 @@ func (c *surveyedColumn) tryConversions(r *row, content []byte, kind cellType) {
 	}
 }
 
-// column returns the survey state for a column, creating it if necessary. It returns nil for a new JSON field
-// if the documents appear to use data as member names.
+// column returns the survey state for a column, and creates the state if necessary. It returns nil for a new
+// JSON field if there are too many fields or the field's name is very long. Both suggest that the documents use
+// data values as member names.
 func (s *TypeSurvey) column(m *mapper, id columnID) *surveyedColumn {
 	if s.byName == nil {
 		s.byName, s.spellings = map[columnID]*surveyedColumn{}, map[string]int{}
@@ -262,8 +264,8 @@ func inferType(content []byte, decimalComma bool) cellType {
 	return typeText
 }
 
-// commonType returns the type whose cell count in this column equals the given number, or typeText if there is
-// no such type.
+// commonType returns the type that exactly the given number of the column's cells have. It returns typeText if
+// no other type has that count.
 func (c *surveyedColumn) commonType(cells int64) cellType {
 	for kind, count := range c.counts {
 		if count == cells && kind != typeText {
@@ -286,8 +288,8 @@ func (s *TypeSurvey) Found() (types InferredTypes, items []string) {
 	return types, items
 }
 
-// Flags returns the command-line flags that specify the inferred types explicitly. Columns that --types
-// cannot refer to are left to auto.
+// Flags returns the command-line flags that specify the inferred types explicitly. If --types cannot refer to a
+// column by name, the flag's value includes "auto", so that the column's type is still inferred.
 func (s *TypeSurvey) Flags() []string {
 	var items []string
 	for _, c := range s.columns {

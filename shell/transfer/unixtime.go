@@ -34,8 +34,8 @@ func unixTimeOfField(n float64, text string) (time.Time, error) {
 // lastDay is midnight at the start of 31 December 9999, in Unix seconds.
 const lastDay = 253402214400
 
-// unitOfUnixTime guesses the unit of the Unix timestamp n. It returns the unit that puts n between 3 and 317
-// years from 1970, or 0 if the unit is ambiguous.
+// unitOfUnixTime guesses the unit of the Unix timestamp n. It chooses the unit for which the resulting time is 3
+// to 317 years before or after 1970. It returns 0 if the unit is ambiguous.
 func unitOfUnixTime(n float64) time.Duration {
 	for _, unit := range []time.Duration{time.Second, time.Millisecond, time.Microsecond} {
 		seconds := n / float64(time.Second/unit)

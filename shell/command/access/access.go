@@ -134,8 +134,8 @@ func changeAccess(ctx context.Context, c *cli.Run, p cli.Plan, change acl.Change
 
 func summaryOK() render.Summary { return render.Summary{Text: "OK", Local: true} }
 
-// changeRules is like changeAccess, but for a change that involves no password or token. act describes the
-// change in the plan.
+// changeRules is like changeAccess, but for a change that involves no password or token. The string parameter is
+// the description of the change that the plan shows to the user.
 func changeRules(ctx context.Context, c *cli.Run, act string, change acl.Change) error {
 	return changeAccess(ctx, c, cli.Plan{Act: act}, change, func(a *admin.Admin) (render.Summary, error) { return summaryOK(), a.ChangeAccess(ctx, change) })
 }
@@ -144,9 +144,9 @@ func partFlag(f *pflag.FlagSet) {
 	f.String("part", "", "only this hash key, set or key, depending on the table's model; a trailing * matches a prefix")
 }
 
-// runGrant returns the run function of the grant or revoke command. Its parameters are the kind of acl.Change
-// and the word that describes the change in the plan. If the command has no table pattern, the role applies to
-// everything.
+// runGrant returns the run function of the grant or revoke command. The "do" parameter is the kind of
+// acl.Change, and "word" is the verb that describes the change to the user. If the user gives no table pattern,
+// the role applies to all tables.
 func runGrant(do, word string) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
 		g := acl.Granted{Role: c.Text(1), Tables: c.Optional(2, "*"), Part: c.FlagText("part")}

@@ -143,8 +143,9 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// runBackupPlans prints one row per backup plan. The state column shows a running backup in preference to an
-// earlier failure. The last, ended and bytes columns always describe the most recently finished backup.
+// runBackupPlans prints one row per backup plan. If a backup is running, the "state" column shows it, even if
+// the previous backup failed. The columns "last", "ended" and "bytes" always describe the most recently finished
+// backup.
 func runBackupPlans(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	plans, err := a.BackupPlans(ctx)
 	if err != nil {

@@ -221,15 +221,15 @@ func clearDataFlags(f *pflag.FlagSet) {
 	f.BoolP("force", "f", false, "same as --yes, for compatibility with the Pegasus shell")
 }
 
-// clockLeeway is how far --before may be ahead of the local clock, since the time may come from another
-// machine.
+// clockLeeway is how far in the future the time given with --before may be. It allows for clock skew, because
+// the time may have been taken on another machine.
 const clockLeeway = 5 * time.Minute
 
-// clearing returns a description of the records that clear_data will delete. If wipe.All is set, the servers can
-// delete them without a scan.
+// clearing returns a description of the records that clear_data will delete, and the options for a wipe, which
+// is a server-side deletion that needs no scan. A wipe is possible only if wipe.All is set.
 //
-// A resumed run never sets wipe.All, so that the scope check can reject the run if the user forgot to repeat the
-// filters. --before requires wipe.All, because a scan does not return write times.
+// A resumed run never sets wipe.All. If the user forgot to repeat the filters, walk.CheckScope can then reject
+// the run. The flag --before requires a wipe, because a scan does not return write times.
 func clearing(ctx context.Context, c *cli.Run, selected walk.Selection) (what string, wipe client.Wipe, err error) {
 	what = "the matching records"
 	if wipe.All = !slices.ContainsFunc(walk.ScopeFlags, c.Flags.Changed) && !c.Flags.Changed("resume"); wipe.All {
@@ -253,12 +253,12 @@ func clearing(ctx context.Context, c *cli.Run, selected walk.Selection) (what st
 	return what, wipe, err
 }
 
-// runClearData deletes records in one of two ways. Without filters, the servers wipe the table themselves.
-// With filters, or if the servers do not support wipes, the shell scans the keys and deletes them in batches.
-// Each delete is conditional on the record still matching the value filters.
+// runClearData deletes records in one of two ways. If there are no filters, it asks the servers to wipe the
+// table. If there are filters, or the servers do not support wipes, the shell scans the keys and deletes the
+// records in batches. A record is deleted only if it still matches the value filters.
 //
-// The deletion may take much longer than the command timeout, so it uses the command's context instead of the
-// context that Change passes to the callback.
+// The deletion may take much longer than the session timeout. It therefore uses ctx, and not the context with a
+// timeout that cli.Run.Change passes to its callback.
 func runClearData(ctx context.Context, c *cli.Run) error {
 	selected, err := walk.ReadSelection(c, walk.PegasusFilter)
 	if err != nil {

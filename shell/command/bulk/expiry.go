@@ -27,9 +27,9 @@ type expiryRules struct {
 	defaulted  int64
 }
 
-// apply removes the expiry of a record that expires after latestExpiry, since dates such as 9999-12-31
-// usually mean "never". If the table has a default TTL, it sets the expiry to latestExpiry instead, because
-// the default TTL would expire the record early.
+// apply handles a record whose expiry time is later than latestExpiry. It normally removes the expiry, because
+// dates such as 9999-12-31 usually mean "never". However, if the table has a default TTL, a record without an
+// expiry would get that TTL and expire early. In that case, apply sets the expiry to latestExpiry.
 func (e *expiryRules) apply(r *transfer.Record) {
 	switch {
 	case r.Expires.After(latestExpiry):

@@ -283,9 +283,9 @@ func createExport(path string, overwrite bool) (*output, error) {
 	return file, nil
 }
 
-// run writes all records of w to the output. It flushes the header and records its length before the first
-// page, because a resumed run does not write the header again. The end marker is written only if the export
-// completes.
+// run writes all records of the table scan w to the output. A resumed export does not write the header again, so
+// run flushes the header and saves the output's length before it scans the first page. The format's end marker
+// is written only if the export completes.
 func (e *exporter) run(ctx context.Context, w *walk.Walk, format transfer.Format, to io.Writer) (err error) {
 	if e.packed, err = textfile.NewCompressor(to, w.Command.Text(0)); err != nil {
 		return err

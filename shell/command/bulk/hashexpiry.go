@@ -28,8 +28,9 @@ import (
 // succeed, but the fields would still expire. The expiry of a hash can only be set through the Redis
 // protocol, so the import writes the records without the expiry and then sends PEXPIREAT.
 
-// hashExpiries sets the expiry times of imported Redis hashes. This is possible only if the table is served to
-// Redis clients. In other tables, each field gets its hash's expiry time as its own TTL.
+// hashExpiries sets the expiry times of imported Redis hashes. A hash can have its own expiry time only in a
+// table that is accessible through the Redis protocol. In any other table, the hash's expiry time is stored as
+// the TTL of each field.
 type hashExpiries struct {
 	c     *cli.Run
 	table *client.Table
@@ -95,8 +96,8 @@ func (h *hashExpiries) dial(ctx context.Context, database int) (redis.Conn, erro
 	return conn, nil
 }
 
-// pin binds conn to h.table, so that its commands never reach another table that takes over the Redis
-// database number.
+// pin binds the Redis connection to h.table. If the Redis database number is later assigned to a different
+// table, the connection's commands then cannot reach that other table.
 func (h *hashExpiries) pin(ctx context.Context, conn redis.Conn) error {
 	number, err := h.table.Identify(ctx, 0)
 	if err != nil || number == 0 {

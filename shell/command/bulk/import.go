@@ -250,8 +250,9 @@ func (m *importer) partOfCurrent() (part float64, known bool) {
 	return float64(at) / float64(info.Size()), true
 }
 
-// read consumes up to size records from the input, and returns a batch of those that are well formed and not
-// expired. The returned count includes all consumed records, because a resumed run must skip that many.
+// read consumes at most the given number of records from the input. It returns a batch of the records that are
+// well formed and have not expired. The returned count also includes the other consumed records, because a
+// resumed import must skip all of them.
 func (m *importer) read(size int) (batch *importBatch, read int, err error) {
 	batch = &importBatch{}
 	now := time.Now().Add(m.clockAhead) // take the time before reading, or a one-second TTL could appear expired

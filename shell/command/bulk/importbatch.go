@@ -39,9 +39,11 @@ func (b *importBatch) add(r transfer.Record, line int64) {
 	}
 }
 
-// splitRepeats removes duplicate keys from the batch. last contains the last record for each key, and
-// replaced maps an index in last to the earlier records with that key. The writes of a batch run
-// concurrently, so without this step the last line of a file might not win.
+// splitRepeats removes records with duplicate keys from the batch. The writes of a batch run concurrently, so an
+// earlier line of the file could otherwise overwrite a later line.
+//
+// The returned batch contains the last record for each key. The returned map is keyed by an index in that batch,
+// and holds the earlier records with the same key.
 func (b *importBatch) splitRepeats() (last *importBatch, replaced map[int]*importBatch) {
 	last, replaced = &importBatch{}, map[int]*importBatch{}
 	places := make(map[string]int, len(b.records))

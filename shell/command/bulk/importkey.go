@@ -13,9 +13,13 @@ import (
 
 // This file chooses the key column for imported documents when no flag specifies it.
 
-// chooseKey chooses the key column for an import of documents. It prefers the default key column, and next an id
-// column that is unique across all rows. Failing that, it accepts an id column if the table already stores these
-// documents with those ids as keys. If no column qualifies, the returned plan generates keys.
+// chooseKey chooses the key column for an import of documents. It uses the first of these that applies:
+//
+//   - The default key column.
+//   - An id column whose values are unique across all rows.
+//   - An id column with missing or duplicate values, if the table already stores these documents under those ids.
+//
+// If no column qualifies, the returned plan specifies generated keys.
 func (m *importer) chooseKey(ctx context.Context) (*importPlan, error) {
 	trial := m.options
 	trial.Types = transfer.Types{} // a cell with the wrong type must not affect the choice of key
@@ -65,8 +69,8 @@ func (m *importer) yieldsRecords(ctx context.Context, o transfer.Options) (found
 // limit is documented in docs/reference/limits.md.
 const maxComparedKeys = 5_000_000
 
-// keyCensus records the missing and duplicate values of a candidate key column. The zero value reports no
-// duplicates.
+// keyCensus records whether a candidate key column has missing values, and which of its values are duplicates. A
+// zero keyCensus has no duplicates.
 type keyCensus struct {
 	lacking       bool // some row has no key
 	keys, repeats int
@@ -77,8 +81,8 @@ type keyCensus struct {
 	ahead    []int32
 }
 
-// takeCensus reads the input and looks for missing and duplicate keys. The "done" parameter is the number of
-// records at the start of the input to exclude from the search for duplicates.
+// takeCensus reads the input and looks for missing and duplicate keys. The search for duplicates skips the first
+// records of the input; the "done" parameter gives their number.
 func (m *importer) takeCensus(ctx context.Context, o transfer.Options, done int64) keyCensus {
 	c := keyCensus{seed: maphash.MakeSeed()}
 	var hashes []uint64

@@ -81,8 +81,8 @@ func (m *importer) storedFields(ctx context.Context) []string {
 	return m.state.StoredFields
 }
 
-// refreshesTable reports whether the import would update existing documents, that is, whether the table
-// stores an earlier version of at least one row under that row's key.
+// refreshesTable reports whether the import would update existing documents. That is the case if, for at least
+// one input row, the table already stores a similar document under the same key.
 func (m *importer) refreshesTable(ctx context.Context, o transfer.Options) (found bool, _ error) {
 	values, err := m.sample(ctx, 1)
 	if len(values) > 0 {
@@ -141,9 +141,10 @@ func (m *importer) lookUp(ctx context.Context, r transfer.Record) (result func()
 	}
 }
 
-// areAlike reports whether two documents, given as lists of field names, look like versions of the same
-// document. Unrelated documents may have the same id by chance, so the two must share a field other than the
-// key. Sharing the key is enough only if the first document has no other field.
+// areAlike reports whether two documents look like versions of the same document. Each document is given as a
+// list of its field names. Unrelated documents may have the same id by chance, so the documents must have a
+// field in common besides the key column. The exception is a first document that consists only of the key
+// column.
 func areAlike(a, b []string, keyColumn string) bool {
 	return slices.ContainsFunc(a, func(name string) bool {
 		return slices.Contains(b, name) && (!strings.EqualFold(name, keyColumn) || len(a) == 1)

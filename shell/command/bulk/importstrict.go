@@ -34,9 +34,9 @@ func (m *importer) strictDryRun(ctx context.Context, resumes bool) error {
 	return err
 }
 
-// strictWarnings returns the warnings that stop a strict import. It must be called after all files have been read.
-// Warnings about an empty file or the table's expiry rules, and the readers' notices, are excluded because
-// they involve no guessing.
+// strictWarnings returns the warnings that stop an import in strict mode. It must be called after all files have
+// been read. It omits messages that involve no guess by the importer: warnings about an empty file, warnings
+// about the table's expiry rules, and the notices from transfer.NoticesOf.
 func (m *importer) strictWarnings() []string {
 	m.keepWarnings()
 	all := slices.Concat(m.warnings, m.planWarnings(), m.fileWarnings, m.repeats.warnings())

@@ -23,9 +23,10 @@ import (
 // sampleRows is the number of rows that are sampled for the hint about column types.
 const sampleRows = 1000
 
-// importPlan holds the choices that depend on all rows of all input files. A dry run shows the plan, and the
-// resume file stores it. The delimiter, header and column names are not part of the plan: they depend only on
-// the beginning of each file, never on the key or the types.
+// importPlan holds the import decisions that depend on all rows of all input files, such as the key column and
+// the column types. A dry run shows the plan, and the resume file stores it. The plan does not include a file's
+// delimiter, header or column names, because these are determined from the beginning of that file alone,
+// regardless of the key and the types.
 type importPlan struct {
 	KeyColumn     string `json:"key_column,omitempty"` // empty unless the import chose the key column itself
 	GeneratesKeys bool   `json:"generates_keys,omitempty"`
@@ -149,8 +150,8 @@ func (m *importer) isPipe(path string) bool {
 	return path == cli.StdStream || !isRegular(path)
 }
 
-// spoolPipes copies inputs that can be read only once to temporary files. flag names the option that needs a
-// second pass, for use in errors.
+// spoolPipes copies each input that can be read only once, such as a pipe, to a temporary file. The argument is
+// the name of the flag that requires a second pass over the input, and is used in error messages.
 func (m *importer) spoolPipes(flag string) error {
 	for _, path := range m.files {
 		if !m.isPipe(path) {

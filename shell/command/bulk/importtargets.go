@@ -16,8 +16,9 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// importTarget writes a batch of records with distinct keys to a table. refused maps the index of each record
-// that the table will never accept to the reason. If err is not nil, the whole batch must be retried.
+// importTarget is a function that writes a batch of records with distinct keys to a table. The returned map
+// holds the records that the table has permanently rejected: each key is an index in the batch, and each value
+// is the reason. If err is not nil, the whole batch must be retried.
 type importTarget func(ctx context.Context, batch []transfer.Record) (refused map[int]error, err error)
 
 // isPermanentRejection reports whether err means that the record itself is invalid or too large, so that

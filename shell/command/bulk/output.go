@@ -66,7 +66,8 @@ func createBeside(path string) (*os.File, error) {
 	return file, nil
 }
 
-// reopenOutput reopens the output of an interrupted command, to continue writing after its first size bytes.
+// reopenOutput reopens the output file of an interrupted command, so that writing continues at the byte offset
+// given by size. The "staged" parameter is the file's temporary name, or empty if it has none.
 func reopenOutput(path, staged string, size int64) (o *output, err error) {
 	o = &output{path: path, staged: staged, keep: true}
 	if staged != "" && isRegular(path) {

@@ -123,8 +123,9 @@ func (r *redisCopy) sourceError(address string, err error) error {
 // of large keys.
 type keyVisitor func(ctx context.Context, server *transfer.RedisServer, keys []transfer.RedisKey) error
 
-// scanServer calls visit for the keys of one source server, starting at the server's entry in cursors. After
-// each page it updates that entry and then calls progressed.
+// scanServer passes the keys of one source server to the "visit" callback. It starts from the server's scan
+// cursor in the cursors map. After each page, it updates that cursor and calls the "progressed" callback with
+// the number of keys in the page.
 func (r *redisCopy) scanServer(ctx context.Context, address string, cursors map[string]string, visit keyVisitor, progressed func(keys int) error) error {
 	server, err := r.source.Open(ctx, address)
 	if err != nil {

@@ -54,9 +54,9 @@ func (r *redisCopy) planRemoval(ctx context.Context, p *cli.Plan) error {
 	return err
 }
 
-// findSurplus counts the keys that exist in the table but not in the source, and lists or removes them if the
-// flags request it. These keys count as differences only with --compare_only, because several sources may be
-// copied into the same table.
+// findSurplus counts the surplus keys, which exist in the table but not in the Redis source. It also lists or
+// removes them if the flags request that. A surplus key may have been copied into the same table from another
+// source, so it is reported as a difference only with --compare_only.
 func (r *redisCopy) findSurplus(ctx context.Context) error {
 	list, err := createOutput(cmp.Or(r.FlagText("surplus_file"), os.DevNull), true)
 	if err != nil {
@@ -142,8 +142,8 @@ func (r *redisCopy) belongsInSource(row *client.Row) bool {
 	return r.source.Match == "" || glob.Match([]byte(r.source.Match), row.HashKey)
 }
 
-// missingFromSource returns the names that do not exist in the source. It queries the servers in turn, until each name
-// has been checked by the server that owns it.
+// missingFromSource returns those of the given keys that do not exist in the Redis source. It queries the
+// source's servers one after another, until every key has been checked on the server that owns the key.
 func (r *redisCopy) missingFromSource(servers []*transfer.RedisServer, names [][]byte) (all [][]byte, _ error) {
 	for i, server := range servers {
 		lacked, elsewhere, err := server.Lacks(names)

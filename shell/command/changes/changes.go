@@ -72,9 +72,9 @@ type sink interface {
 	io.Closer
 }
 
-// runChanges follows a table's change feed. The cursor file has a default name only if the destination is a
-// file. Without a saved cursor, the feed starts at the current time, or with a copy of the existing records
-// if --copy is set.
+// runChanges follows a table's change feed. If the destination is a file, the name of the cursor file defaults
+// to the destination's name plus ".cursor". Other destinations have no default cursor file. If there is no saved
+// cursor, the feed starts at the current time or, with --copy, starts with a copy of the existing records.
 func runChanges(ctx context.Context, c *cli.Run) error {
 	defer c.Session.UseTable(c.Optional(0, c.Session.Table))()
 	where, mistake := c.Where()
@@ -127,13 +127,13 @@ func runChanges(ctx context.Context, c *cli.Run) error {
 // file, but a longer interval means that more changes are repeated after a crash.
 const keepEvery = time.Second
 
-// followChanges delivers changes to out until --count is reached or the feed ends. kept is the path of the
-// cursor file, or empty.
+// followChanges delivers changes to the sink until --count is reached or the feed ends. The "kept" parameter is
+// the path of the cursor file, or empty if there is none.
 //
-// The first checkpoint is taken before the first line, so that an output file never has content without a
-// cursor. Later checkpoints are taken only between pages, so that none falls in the middle of an atomic
-// write. For the same reason, the current page is finished even after --count is reached. No checkpoint is
-// taken after the sink fails.
+// The first checkpoint is saved before the first line is written, so that a non-empty output file always has a
+// cursor. Later checkpoints are saved only between pages of the feed, so that a checkpoint never separates the
+// changes of one atomic write. For the same reason, the current page is finished even after --count is reached.
+// No checkpoint is saved after the sink fails.
 func followChanges(ctx context.Context, c *cli.Run, follower *client.Changes, out sink, kept string) error {
 	at := checkpoint{File: filepath.Base(c.FlagText("to"))}
 	var last time.Time
@@ -183,9 +183,9 @@ func deliver(ctx context.Context, out sink, c *client.Change) error {
 	return out.put(ctx, c, line)
 }
 
-// openSink opens the destination named by --to. A file is truncated to the length saved in the checkpoint. It
-// is an error if the file is shorter than that, or if it is not empty and the checkpoint belongs to another
-// file.
+// openSink opens the destination named by --to. If the destination is a file, openSink truncates it to the
+// length saved in the checkpoint. It returns an error if the file is shorter than the saved length. It also
+// returns an error for a non-empty file if the checkpoint was saved for a different file.
 func openSink(c *cli.Run, to string, from checkpoint) (sink, error) {
 	if isNATS(to) {
 		return connectNATS(c, to)

@@ -18,12 +18,13 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// natsSink publishes changes to an existing NATS JetStream stream. A change that is repeated after a restart
-// has the same message ID, so the stream discards it if it arrives within the stream's duplicate window.
+// natsSink publishes changes to an existing NATS JetStream stream. A change that is published again after a
+// restart keeps its message ID, so JetStream discards the duplicate if it arrives within the stream's duplicate
+// window.
 //
-// Any message may fail or be retried while later messages are stored. To preserve the order within a hash
-// key, a change is therefore sent only after the previous change to that key has been acknowledged. A wipe or
-// drop affects many keys, so no other message is in flight with it.
+// A message may fail or be retried while later messages are already being stored. To preserve the order within a
+// hash key, the sink sends a change only after the previous change to the same hash key has been acknowledged. A
+// wipe or drop affects many keys, so it is sent with no other message in flight.
 type natsSink struct {
 	conn      *nats.Conn
 	js        jetstream.JetStream
@@ -137,8 +138,9 @@ func (s *natsSink) send(ctx context.Context, m *natsMessage) (err error) {
 	return nil
 }
 
-// sendWithoutValue handles a message that exceeds the size limit described by limit. With --omit_large it
-// resends the change without its value; otherwise it returns an error.
+// sendWithoutValue handles a message that is too large. With --omit_large, it resends the change without the
+// record's value. Otherwise it returns an error. The string parameter describes the exceeded size limit for the
+// error message.
 func (s *natsSink) sendWithoutValue(ctx context.Context, m *natsMessage, limit string) (err error) {
 	if !s.omitLarge || m.omitted {
 		return &cli.Refusal{Code: "TOO_LARGE", Exit: cli.ExitFailed,

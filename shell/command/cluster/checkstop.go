@@ -19,9 +19,9 @@ func checkStopFlags(f *pflag.FlagSet) {
 	f.Duration("wait_for", 0, "like --wait, but wait at most this long")
 }
 
-// runCheckStop lists the raft groups that would lose their quorum if a server were stopped. If stopping is
-// unsafe, the exit status is ExitNotFound, as for a stuck drain. This aborts a script before it stops the
-// server.
+// runCheckStop lists the raft groups that would lose their quorum if a server were stopped. If stopping the
+// server is unsafe, the command exits with ExitNotFound, the status that is also used for a drain that cannot
+// finish. A script is then aborted before it stops the server.
 func runCheckStop(ctx context.Context, c *cli.Run) error {
 	addr, patience := c.Optional(0, ""), c.FlagDuration("wait_for")
 	switch {

@@ -81,8 +81,9 @@ var levelMeanings = map[admin.Level]string{
 	admin.LevelLively:  "repair and balancing: replicas will move",
 }
 
-// runLevel shows or sets the meta level. It accepts the prefix fl_ that the Pegasus shell uses. Levels below
-// steady disable repair, so they must be confirmed at the prompt.
+// runLevel shows or sets the meta level, which controls whether the meta servers repair and balance shards. It
+// accepts level names with the Pegasus shell's prefix "fl_". The levels lower than "steady" disable repair, so
+// an interactive user must confirm a change to one of them.
 func runLevel(ctx context.Context, c *cli.Run) error {
 	if len(c.Args) == 0 {
 		return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {

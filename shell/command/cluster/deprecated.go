@@ -52,8 +52,9 @@ func placeOfArgument(ctx context.Context, c *cli.Run, a *admin.Admin) (location,
 	return at, err
 }
 
-// recoverShards recovers the shards selected by the first argument, which names a partition in the deprecated
-// command and a shard otherwise. Unless really is set, it only reports what it would do.
+// recoverShards recovers the shards that the command's first argument selects. That argument names a shard,
+// except in the deprecated command, where it names a partition. If the boolean parameter is false, recoverShards
+// only reports what it would do.
 func recoverShards(ctx context.Context, c *cli.Run, a *admin.Admin, really bool) (string, error) {
 	switch {
 	case !namesPartition(c):

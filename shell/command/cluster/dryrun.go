@@ -20,8 +20,9 @@ type dryRun struct{ *cli.Run }
 // servers, including that one.
 type nodeCheck func(d dryRun, p *cli.Plan, named admin.Server, all []admin.Server) error
 
-// node finds the server whose id is the command's first argument, or else the server that advertises addr. It
-// runs the given nodeCheck on that server, unless the check is nil.
+// node finds the server that a command refers to, and runs the given nodeCheck on it unless the check is nil. It
+// looks first for a server whose id equals the command's first argument, and then for a server whose advertised
+// address is addr.
 func (d dryRun) node(ctx context.Context, a *admin.Admin, p *cli.Plan, addr string, then nodeCheck) error {
 	all, err := a.Servers(ctx)
 	if err != nil {

@@ -72,9 +72,10 @@ func eventsOf(ctx context.Context, a *admin.Admin, events []ops.Event, subject s
 	}
 }
 
-// concerns reports whether an event is about subject. Besides the event's own subject, it searches the text
-// for a node's address as a whole word, because the removal of a replica from a node is logged under the
-// table. It also searches for a table's shard names, because a leader change is logged under the node.
+// concerns reports whether an event is about the given node or table. It checks the event's Subject field, and
+// also searches the event's text for the node's address as a whole word, or for the table's shard names. The
+// search is needed because the Subject of a replica's removal is the table and not the node, and the Subject of
+// a leader change is the node and not the table.
 func concerns(e ops.Event, subject string) bool {
 	names := func(word string) bool {
 		word = strings.Trim(word, "().:;")

@@ -11,8 +11,9 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// JobVerbs returns the commands that manage the cluster's background jobs of all kinds. A job is named by its
-// kind and its object, which is unique because an object has at most one job of each kind at a time.
+// JobVerbs returns the commands that manage all kinds of background job in the cluster. A job's name consists of
+// its kind and the object that it works on, as in "split:temp.0". The name is unique, because an object has at
+// most one job of each kind at a time.
 func JobVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -125,8 +126,9 @@ func runJobWait(ctx context.Context, c *cli.Run, kind, object string) error {
 	})
 }
 
-// awaitSplit waits for the split of a shard and prints the shard's slots. Finished splits leave no record, so
-// if no split is in progress it cannot report whether one has happened.
+// awaitSplit waits for a shard's split to finish, and prints the slots that the shard has afterwards. The
+// cluster keeps no history of finished splits. If no split is in progress, awaitSplit therefore cannot tell
+// whether the shard was split earlier.
 func awaitSplit(ctx context.Context, c *cli.Run, a *admin.Admin, name string) error {
 	s, ran, err := a.WaitSplit(ctx, name)
 	switch {

@@ -206,8 +206,9 @@ func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, check 
 	return c.ChangeFor(ctx, cli.JobWait, look, then)
 }
 
-// runDrain takes a node out of service until node resume is run, even if the shell exits. With --wait, a
-// stuck drain has the status ExitNotFound and, unlike other unmet conditions, stops a script.
+// runDrain takes a node out of service. The node stays out of service, even after the shell exits, until someone
+// runs "node resume". With --wait, the command exits with ExitNotFound if the drain cannot make progress. This
+// stops a script, although ExitNotFound for an unmet condition normally does not.
 func runDrain(ctx context.Context, c *cli.Run) error {
 	node, act := c.Text(0), "move all replicas off"
 	if c.FlagOn("leaders") {
@@ -254,8 +255,9 @@ func nodeVerb(act string, asking bool, check nodeCheck, change func(*admin.Admin
 	}
 }
 
-// runDrainStatus prints the status of drains as text. Each line ends with one of the states of admin.Drains,
-// or with "active". Unlike waiting for a drain, it succeeds even if the drain is stuck.
+// runDrainStatus prints the status of node drains as text. Each line ends with the word "active" or with one of
+// the states described at admin.Drains. The command succeeds even if a drain is stuck, unlike the commands that
+// wait for a drain.
 func runDrainStatus(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	drains, err := admin.Call(ctx, a, metacmd.NodeDrainStatus, c.Texts(0)...)
 	if err != nil {

@@ -19,8 +19,9 @@ import (
 // stores partitions in shards, so a proposal moves the whole shard that holds the partition. Success means
 // that the meta servers have accepted the proposal, not that the move is complete.
 
-// ProposalVerbs returns the Pegasus shell's commands for moving partitions. The meta servers execute the
-// proposals. At the level lively, the balancer may undo them.
+// ProposalVerbs returns the Pegasus shell's commands for moving the replicas of partitions. These commands
+// propose a move, which the meta servers then carry out. If the meta level is "lively", the balancer may undo
+// the move.
 func ProposalVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -101,8 +102,9 @@ func (l location) has(addr string) bool {
 	return l.Leader == addr || slices.Contains(l.Followers, addr)
 }
 
-// nodeAddr converts a node name typed by the user to the form of address used in l. Shards list their nodes by
-// name, whereas partitions list them by IP address. If l already contains the typed name, no lookup is made.
+// nodeAddr converts a node name typed by the user to the kind of address that the location uses. A shard's
+// location lists nodes by name, whereas a partition's location lists them by IP address. If the location already
+// contains the typed name, nodeAddr returns that name without a lookup.
 func (l location) nodeAddr(ctx context.Context, a *admin.Admin, typed string) (string, error) {
 	if l.has(typed) {
 		return typed, nil
@@ -126,9 +128,9 @@ func placeOfPartition(ctx context.Context, a *admin.Admin, name string) (locatio
 const accepted = "the meta servers have accepted the change; shard list shows the progress"
 
 // proposeSteps plans and submits a change to a replica set, and does not wait for the change to complete. The
-// find function locates the partition or shard, and the steps function builds the proposal from the current
-// placement. The string parameter describes the change; its first %s is replaced by the name of the partition or
-// shard.
+// "find" callback locates the partition or shard. The "steps" callback computes the steps of the change from the
+// current placement. The "what" parameter describes the change to the user; its first %s is replaced by the name
+// of the partition or shard.
 func proposeSteps(ctx context.Context, c *cli.Run, find func(context.Context, *admin.Admin) (location, error), what string, steps func(location) ([]admin.Step, error)) error {
 	var p location
 	var todo []admin.Step

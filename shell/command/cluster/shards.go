@@ -78,8 +78,8 @@ func runShardSplit(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// changeShard returns the run function of a command whose arguments are a shard and a node. what is a format
-// string for the plan, with one %s for the shard.
+// changeShard returns the run function of a command whose arguments are a shard and a node. The first parameter
+// describes the change to the user, and contains one %s for the shard's name.
 func changeShard(what string, change func(admin.Placement, string) ([]admin.Step, error)) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
 		var node string

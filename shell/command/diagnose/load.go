@@ -64,8 +64,9 @@ func chosenShards(ctx context.Context, c *cli.Run, a *admin.Admin) (func(shard s
 	return func(shard string) bool { return shard == s.Name }, err
 }
 
-// gather calls fetch and returns the items that belong to the shards selected by the first argument. shardOf
-// returns a pointer to an item's shard field, which gather rewrites to the display name, such as "users.7".
+// gather calls the "fetch" callback, and returns the items that belong to the shards selected by the command's
+// first argument. The shardOf callback must return a pointer to an item's shard field. In each returned item,
+// that field is rewritten to the shard's display name, such as "users.7".
 func gather[T any](ctx context.Context, c *cli.Run, fetch func(*admin.Admin, context.Context) ([]T, error), shardOf func(*T) *string) (all []T, err error) {
 	err = c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		chosen, err := chosenShards(ctx, c, a)
@@ -104,8 +105,8 @@ func runRates(ctx context.Context, c *cli.Run) error {
 	return c.Done(render.Summary{})
 }
 
-// runHotKeys lists the hot keys. It sorts them by request count rather than by share, so that the only active
-// key of a quiet shard does not come first.
+// runHotKeys lists the hot keys, sorted by request count. It does not sort by each key's share of its shard's
+// requests, because the only active key of a nearly idle shard would then come first.
 func runHotKeys(ctx context.Context, c *cli.Run) error {
 	all, err := gather(ctx, c, (*admin.Admin).HotKeys, func(x *admin.HotKey) *string { return &x.Shard })
 	if err != nil {

@@ -75,9 +75,9 @@ type server struct{ role, addr string }
 // userSpecified is the role shown for a server whose address was given on the command line.
 const userSpecified = "user-specified"
 
-// isListed reports whether addr belongs to a member of the session's cluster. It returns true if the meta
-// servers cannot be queried. A user who gives a member's address means that member, even if a server of another
-// cluster now listens at the address.
+// isListed reports whether addr is the address of a member of the session's cluster. It also returns true if the
+// meta servers cannot be queried. The shell assumes that a user who types a member's address wants to reach that
+// member, even if a server of another cluster now listens at the address.
 func isListed(ctx context.Context, a *admin.Admin, addr string) bool {
 	nodes, err := a.NamedNodes(ctx)
 	isNode := slices.ContainsFunc(nodes, func(n admin.NamedNode) bool { return n.Has(addr) })
@@ -96,8 +96,9 @@ func otherAddress(ctx context.Context, a *admin.Admin, typed string, failure err
 	return node.Target(), node.Target() != typed
 }
 
-// askOtherCluster runs a text command on a server that the session's client rejects as belonging to another
-// cluster, such as a server that has lost its catalog.
+// askOtherCluster runs a text command on a server through a separate client. It is for a server that the
+// session's client refuses to use because the server appears to belong to another cluster. One example is a
+// server that has lost its catalog.
 func askOtherCluster(ctx context.Context, c *cli.Run, addr, command string, args []string) (string, error) {
 	c.PrintWarnings([]string{addr + " belongs to another cluster"})
 	other, err := c.Session.Open(ctx, []string{addr}, c.Session.Proof)

@@ -86,8 +86,8 @@ func takeSnapshot(ctx context.Context, c *cli.Run) (now *ops.Cluster, err error)
 	return now, err
 }
 
-// PageOf renders one page of top, with a table of nodes and a table of tables. printer is a copy of the
-// session's printer, and PageOf redirects it to a buffer.
+// PageOf renders one screen of the "top" command: a list of the nodes, followed by a list of the tables. It
+// redirects the given printer, which is a copy of the session's printer, to a buffer.
 func PageOf(printer render.Printer, before, after *ops.Cluster) (title, text string) {
 	var out bytes.Buffer
 	printer.Out, printer.Err, printer.Terminal, printer.Quiet, printer.View = &out, &out, false, true, render.View{}
@@ -170,9 +170,9 @@ func Milliseconds(seconds float64) any {
 	return math.Round(seconds*1e5) / 100
 }
 
-// tableLoads returns one row for each table in the later snapshot. The rows are in the snapshot's order, which
-// the function tableTable relies on. The "replicas" cell is the number of replicas that the reported shards
-// should have, not the actual number.
+// tableLoads returns one row for each table in the later snapshot. The rows are in the same order as the
+// snapshot's tables; the function tableTable depends on this order. The "replicas" cell is the expected number
+// of replicas of the shards that the nodes have reported, not the actual number.
 func tableLoads(before, after *ops.Cluster) []Load {
 	var all []Load
 	sizes, requests, loads := ops.Sizes(after.Nodes), ops.RequestRates(before, after, "read", "write"), ops.TableLoads(before, after)
@@ -221,7 +221,8 @@ func Widest(text string) int {
 	return most
 }
 
-// nodeTable renders the nodes of top. Like tableTable, it ignores write errors because it writes to memory.
+// nodeTable renders the list of nodes for the "top" command. Like tableTable, it ignores write errors, because
+// it writes to memory.
 func nodeTable(p *render.Printer, before, after *ops.Cluster) {
 	r := p.Begin(render.Shape{Columns: render.Columns("node", "state", "leaders", "replicas", "reads", "writes", "scans", "failed", "read_p99_ms", "write_p99_ms", "cpu_percent", "memory", "disk_free")})
 	for _, l := range NodeLoads(before, after) {

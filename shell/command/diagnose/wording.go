@@ -24,8 +24,9 @@ func commentOutProse(next string, verbOf func(words []string) string) string {
 	return strings.Join(steps[:prose], "; ") + " # " + strings.Join(steps[prose:], "; ")
 }
 
-// explainEvidence adds a note that a replica with a DAMAGED file stays closed, so that the operator does not
-// wait for it to reopen. It also removes the trailing newline of that file's text.
+// explainEvidence extends the evidence text of a finding if the text mentions a replica's DAMAGED file. It adds
+// a note that such a replica is not reopened automatically, so that the operator does not wait for that to
+// happen. It also removes the newline that comes from the file's content.
 func explainEvidence(evidence string) string {
 	if !strings.Contains(evidence, "/DAMAGED") {
 		return evidence

@@ -90,10 +90,10 @@ func dupSwitchFlags(f *pflag.FlagSet) {
 		"cluster has, including those undone here by a restore")
 }
 
-// otherCluster resolves --to, which is a profile name or a list of meta servers. proof holds the credentials
-// with which the shell connects to that cluster: the profile's certificate and cluster id, or else the
-// session's certificate. It is unrelated to --certs, which selects the certificate that the sending servers
-// use.
+// otherCluster resolves --to, which is a profile name or a list of meta servers. It returns the other cluster's
+// meta servers and the credentials that the shell uses to connect to them. For a profile, the credentials are
+// the profile's certificate and cluster id. For a list, they are the session's certificate. The flag --certs
+// does not affect them, because it selects the certificate for the sending servers, not for the shell.
 func otherCluster(c *cli.Run) (metas []string, proof cli.Proof, err error) {
 	to := c.FlagText("to")
 	if to == "" {
@@ -179,8 +179,9 @@ func runListDups(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	return c.Done(render.Summary{})
 }
 
-// onDuplication applies change to the table's duplication that --to and --as select, or to its only
-// duplication. act is the verb phrase to show in the plan.
+// onDuplication calls the "change" callback for one duplication of a table. The flags --to and --as select the
+// duplication, and may be omitted if the table has only one. The "act" parameter is a verb phrase that describes
+// the change to the user.
 func onDuplication(ctx context.Context, c *cli.Run, act string, change func(context.Context, *admin.Admin, admin.Duplication) error) error {
 	var d admin.Duplication
 	look := func(ctx context.Context, a *admin.Admin) (_ cli.Plan, err error) {
@@ -245,9 +246,9 @@ func runRemoveDup(ctx context.Context, c *cli.Run) error {
 		})
 }
 
-// otherOptions returns the client options for connecting to a duplication's destination. The connection uses
-// only the credentials in proof, and no certificate for Apache Pegasus. The session's token and password are
-// never sent to another cluster.
+// otherOptions returns the client options for connecting to the destination cluster of a duplication. The
+// options contain only the given credentials, so the session's token and password are never sent to another
+// cluster. If the destination is Apache Pegasus, the certificate is omitted.
 func otherOptions(c *cli.Run, to admin.Destination, proof cli.Proof) []client.Option {
 	if to.ToPegasus() {
 		proof.Cert = ""

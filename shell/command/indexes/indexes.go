@@ -120,8 +120,9 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// checkDirectionWords detects SQL's asc and desc among the paths, which is probably a mistake. They are also
-// valid field names, so this is an error at the prompt but only a warning in a script.
+// checkDirectionWords detects the SQL keywords "asc" and "desc" in an index's list of field paths, where they
+// are probably a mistake. Both words are also valid field names, so it returns an error only at the prompt. In a
+// script, it prints a warning.
 func checkDirectionWords(c *cli.Run, paths []string) error {
 	for _, path := range paths[1:] {
 		if !strings.EqualFold(path, "asc") && !strings.EqualFold(path, "desc") {

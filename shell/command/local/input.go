@@ -35,8 +35,8 @@ func inputVerbs() []cli.Verb {
 	}
 }
 
-// runSource runs a script in the current session and takes over its exit status. The script's commands report
-// their own errors.
+// runSource runs a script in the current session, and uses the script's exit status as the command's exit
+// status. The commands in the script print their own errors.
 func runSource(ctx context.Context, c *cli.Run) error {
 	s := c.Session
 	if s.Source == nil {

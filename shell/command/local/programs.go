@@ -48,8 +48,9 @@ func expandHome(path string) string {
 	return home + path[len("~"):]
 }
 
-// runProgram runs line, a command line from an environment variable such as EDITOR, on the terminal. It takes
-// no context, because Ctrl-C should go to that program instead of cancelling it.
+// runProgram runs an external program on the terminal. The program's command line comes from an environment
+// variable such as EDITOR. There is no context parameter, because the program should handle Ctrl-C itself
+// instead of being killed by a cancelled context.
 func runProgram(line string, stdin io.Reader, args ...string) error {
 	script := `trap : INT; ` + line + ` "$@"` // without the trap, Ctrl-C could make sh exit before the program does
 	cmd := exec.Command("sh", append([]string{"-c", script, "sh"}, args...)...)

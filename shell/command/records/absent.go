@@ -14,8 +14,9 @@ import (
 // Tables have no schema, so a misspelt field name is not an error. Instead, the shell warns if no row of a
 // result has a value for the field.
 
-// checkablePaths returns the paths of the selected columns and the sort order whose absence can be detected,
-// that is, the document fields that the servers include in their replies.
+// checkablePaths returns the field paths for which the shell can check whether any returned record has the
+// field. It starts from the paths in the query's columns and sort order, and keeps only the document fields that
+// the servers include in their replies.
 func (r *request) checkablePaths() []string {
 	return slices.DeleteFunc(r.namedPaths(), func(path string) bool {
 		isRaw := slices.Contains([]string{"$hash_key", "$sort_key", "$value"}, path)

@@ -56,8 +56,9 @@ func BinVerbs() []cli.Verb {
 	}
 }
 
-// binKey returns the record identified by the set and key arguments. The key is digest:HEX, int:N, or
-// otherwise a string. The key's type is part of the digest, so 7 and int:7 are different records.
+// binKey returns a BinRecord that identifies a record, built from the command's first two arguments: an
+// Aerospike set name and a key. The key is written as digest:HEX, as int:N, or as a plain string. The digest
+// depends on the key's type, so the string 7 and int:7 identify different records.
 func binKey(c *cli.Run) (*client.BinRecord, error) {
 	r := &client.BinRecord{Set: c.Text(0)}
 	text := c.Args[1] // keeps the quoting marker, so that a quoted key is never parsed as digest: or int:
@@ -174,8 +175,8 @@ var binOperations = map[string]byte{
 	"write": bins.OpWrite, "add": bins.OpAdd, "append": bins.OpAppend, "prepend": bins.OpPrepend, "read": bins.OpRead, "remove": bins.OpWrite, "touch": bins.OpTouch,
 }
 
-// binOps parses the operations that follow the set and key arguments. touch takes no argument, read and
-// remove take NAME, and the others take NAME=VALUE.
+// binOps parses the operations that follow the set name and the key in the command's arguments. The operation
+// "touch" takes no argument, "read" and "remove" take NAME, and all other operations take NAME=VALUE.
 func binOps(c *cli.Run) (ops []bins.Op, err error) {
 	for words := c.Args[2:]; len(words) > 0; {
 		word := parse.Text(words[0])

@@ -111,8 +111,9 @@ func readChangeQuery(c *cli.Run, where string) (client.Query, error) {
 	return q, cmp.Or(hashErr, prefixErr, cursorErr, c.RefuseEmpty("index"))
 }
 
-// confiningKey returns the value of a flag that restricts a change. The value must not be empty, even if it
-// comes from a file or from hex:.
+// confiningKey returns the decoded value of a flag, such as --hash_key, that restricts which records a command
+// changes. It returns a usage error if the flag is given but its decoded value is empty, for example because it
+// names an empty file or is just "hex:".
 func confiningKey(c *cli.Run, flag string) ([]byte, error) {
 	key, err := c.FlagBytes(flag)
 	if err == nil && len(key) == 0 && c.Flags.Changed(flag) {
@@ -161,9 +162,11 @@ func changeWhere(ctx context.Context, c *cli.Run, where string, ch change) error
 	return ch.report(c, result, err)
 }
 
-// approve reports whether the change may proceed. In a dry run it prints the plan and returns false. Deletes
-// and unfiltered updates need confirmation. Counting the matches for the confirmation prompt also pins the
-// table, so that the change cannot affect a table that later takes over its name.
+// approve reports whether the change may proceed. In a dry run, it prints the plan and returns false. A delete,
+// or an update without a filter, needs confirmation.
+//
+// For the confirmation prompt, approve counts the matching records. This also binds the handle t to the table
+// that was counted. If another table takes over the name afterwards, the change cannot affect that other table.
 func (ch change) approve(c *cli.Run, t *client.Table, q client.Query) (bool, error) {
 	dry := c.FlagOn("dry_run")
 	if !dry && !c.Deletes && !ch.unfiltered {

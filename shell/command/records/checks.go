@@ -18,8 +18,10 @@ import (
 )
 
 // CheckVerbs returns the conditional write commands. The server evaluates the check and applies the writes
-// atomically. As in the Pegasus shell, -o sets the check's operand. It sets the output format only if the
-// check already has an operand or does not take one.
+// atomically.
+//
+// As in the Pegasus shell, the flag -o of these commands sets the check's operand. The flag selects the output
+// format only if the check already has an operand or does not take one.
 func CheckVerbs() []cli.Verb {
 	return []cli.Verb{
 		{

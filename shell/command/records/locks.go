@@ -55,8 +55,8 @@ func OrderedTable(ctx context.Context, c *cli.Run) (*client.Ordered, error) {
 	return t.Ordered(), nil
 }
 
-// openSession starts a session whose timeout is the value of the flag timeoutFlag. The session sends
-// heartbeats until the caller closes or abandons it.
+// openSession starts a client session on an ordered table. The timeoutFlag parameter names the flag that holds
+// the session's timeout. The session sends heartbeats until the caller closes or abandons it.
 func openSession(c *cli.Run, o *client.Ordered, timeoutFlag string) (*client.Session, error) {
 	identity := c.FlagText("identity")
 	if identity == "" {

@@ -16,9 +16,10 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// OrderedVerbs returns the variants of commands for ordered tables, whose records have a single key. They are
-// not registered: the session substitutes a variant for the command of the same name. Keys are UTF-8 text, so
-// prefixes such as hex: apply only to values.
+// OrderedVerbs returns the variants of commands for ordered tables, whose records have a single key. The
+// variants are not registered under names of their own. Instead, when the table is ordered, the session runs a
+// variant in place of the regular command with the same name. Keys are UTF-8 text, so encoding prefixes such as
+// "hex:" apply only to values.
 func OrderedVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -164,8 +165,8 @@ func runOrderedSet(ctx context.Context, c *cli.Run) error {
 }
 
 // orderedRecords starts a result for the records of an ordered table, and returns a function that prints one
-// record. Human-readable output has one line per record, and machine-readable output has all columns. The last
-// two parameters set the Alone and Line fields of render.Shape.
+// record. Human-readable output has one line per record, and machine-readable output has all columns. The
+// parameters "alone" and "line" are copied to render.Shape.Alone and render.Shape.Line.
 func orderedRecords(c *cli.Run, alone int, line func(p *render.Printer, row []any) string) (show func(client.OrderedRecord) error) {
 	noValue := c.FlagOn("no_value")
 	c.Result = c.Session.Printer.Begin(render.Shape{

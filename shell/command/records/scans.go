@@ -192,8 +192,9 @@ func scanRows(ctx context.Context, c *cli.Run, noValue bool) (func(client.Row) e
 
 // eachRow calls f for each row of the scanner until f returns an error, and then closes the scanner.
 //
-// If singly is set, it takes rows from the scanner one at a time, so that the cursor is positioned exactly
-// after the last row shown. This does not change the size of the pages fetched from the server.
+// If the "singly" parameter is true, eachRow takes rows from the scanner one at a time, so that the scanner's
+// cursor always points just after the last row passed to f. This does not change the size of the pages fetched
+// from the server.
 func eachRow(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.Selection, singly bool, f func(client.Row) error) error {
 	defer s.Close()
 	most := 0

@@ -52,9 +52,9 @@ var unsupportedInSelect = []sqlFeature{
 	{`^\s*\d+\s*$`, "numbered databases", "switch tables with use <table>"},
 }
 
-// explainUnsupportedSQL improves the parse error err by naming the unsupported SQL feature that text appears to use, if
-// any. The keywords of these features are also valid field names, so it is called only for statements that
-// failed to parse.
+// explainUnsupportedSQL improves the parse error of a statement. If the statement's text appears to use one of
+// the given unsupported SQL features, it returns an error that names the feature. Otherwise it returns err. Call
+// it only after parsing has failed, because the keywords of these features are also valid field names.
 func explainUnsupportedSQL(features []sqlFeature, text string, err error) error {
 	for _, feature := range features {
 		if regexp.MustCompile("(?i)" + feature.pattern).MatchString(cli.MaskQuoted(text)) {
@@ -64,8 +64,9 @@ func explainUnsupportedSQL(features []sqlFeature, text string, err error) error 
 	return err
 }
 
-// splitClauses matches text against the pattern clauses, and returns the text of each clause, keyed by the
-// name of its capture group. form is the syntax to show in errors.
+// splitClauses splits a statement into clauses, using a regular expression that has a named capture group for
+// each clause. It returns a map from group name to clause text. The "form" parameter is the statement's syntax,
+// which is shown in error messages.
 func splitClauses(clauses *regexp.Regexp, form, text string) (map[string]string, error) {
 	at := clauses.FindStringSubmatchIndex(cli.MaskQuoted(text))
 	if at == nil {
@@ -167,8 +168,8 @@ func argumentOf(aggregate string) string {
 	return argument
 }
 
-// resolve returns the source of the column whose name or 1-based number is item. Any other item is returned
-// in canonical form.
+// resolve looks up a result column by its name or its 1-based position, and returns the path or aggregate that
+// the column shows. If the argument does not refer to a column, resolve returns the argument in canonical form.
 func (r *request) resolve(item string) string {
 	for i, col := range r.columns {
 		if col.name == strings.Trim(item, `"`) || item == strconv.Itoa(i+1) {

@@ -105,7 +105,8 @@ func nextInSteps(args []string) []string {
 	return stepNames()
 }
 
-// step is a parsed step of a transaction. It has a check if its form is "if", and otherwise a mutation.
+// step is a parsed step of a transaction. An "if" step uses the check field, and other steps use the mutation
+// field.
 type step struct {
 	form stepForm
 	client.Key

@@ -15,10 +15,11 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// TransactionVerbs returns the commands for atomic transactions across hash keys. All steps are arguments of
-// a single command, which backslashes can continue over several lines. If steps were separate lines, they
-// would be valid commands themselves, and a script that continues after an error would run them without their
-// conditions.
+// TransactionVerbs returns the commands for atomic transactions across hash keys.
+//
+// All steps of a transaction are arguments of a single command, which can be continued over several lines with
+// backslashes. This is for safety. A step on a separate line would also be a valid command, so a script that
+// continues after an error would run the step without the transaction's conditions.
 func TransactionVerbs() []cli.Verb {
 	return []cli.Verb{
 		{

@@ -85,7 +85,8 @@ func countRecords(ctx context.Context, t *client.Table, hashKey []byte, where *e
 	}
 }
 
-// filterCheck parses the operand of a "where" check in a transaction. place names the step in error messages.
+// filterCheck parses the operand of a "where" check in a transaction. The "place" parameter identifies the
+// transaction step in error messages.
 func filterCheck(p *cli.Parameters, place string, sortKey []byte, arg string) (client.Check, error) {
 	filter, err := p.Filter(place, parse.Text(arg))
 	if err != nil {
@@ -94,8 +95,8 @@ func filterCheck(p *cli.Parameters, place string, sortKey []byte, arg string) (c
 	return client.Matches(sortKey, filter.String()), nil
 }
 
-// updateMutation parses the changes of an "update" step in a transaction. place names the step in error
-// messages.
+// updateMutation parses the changes of an "update" step in a transaction. The "place" parameter identifies the
+// step in error messages.
 func updateMutation(p *cli.Parameters, place string, sortKey []byte, arg string) (client.Mutation, error) {
 	changes, err := p.Update(place, parse.Text(arg))
 	if err != nil {

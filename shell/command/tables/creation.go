@@ -16,8 +16,9 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// wholeTimeout is how long create waits for all replicas to start before it accepts a table that is merely
-// available. A replica placed on a server that has just died does not start until it is replaced.
+// wholeTimeout is how long the create command waits for all replicas of a new table to start. After that, the
+// command succeeds if the table is available, even with some replicas missing. The wait is limited because a
+// replica that was assigned to a failed server does not start until it is replaced.
 const wholeTimeout = 3 * time.Second
 
 // checkCreation performs the dry run of create. If the table already exists, it updates p to show that
@@ -48,9 +49,9 @@ func checkCreation(ctx context.Context, c *cli.Run, p *cli.Plan, name string, o 
 	return nil
 }
 
-// onlyAsGiven returns o with the existing table's partition and replica counts in place of any count that the
-// user did not specify. The partition count is copied only if the data models match. If the table is nil, o is
-// returned unchanged.
+// onlyAsGiven fills in the options that the user did not specify, and returns the result. It takes the missing
+// partition count and replica count from the existing table. The partition count is copied only if the data
+// models match. If there is no existing table (nil), o is returned unchanged.
 func onlyAsGiven(c *cli.Run, o admin.CreateOptions, existing *admin.Table) admin.CreateOptions {
 	if existing != nil && !c.Flags.Changed("partition_count") && existing.Model() == cmp.Or(o.Envs[setting.ModelName], cli.ModelRecords) {
 		o.Partitions = existing.Partitions
@@ -61,9 +62,9 @@ func onlyAsGiven(c *cli.Run, o admin.CreateOptions, existing *admin.Table) admin
 	return o
 }
 
-// createToFit is like createTable, but falls back to one replica on a standalone server if the user did not
-// specify a replica count. It requests the default count first, because the meta servers then wait for nodes
-// that are still starting.
+// createToFit is like createTable, but retries with one replica if the cluster is a standalone server and the
+// user did not specify a replica count. It tries the default replica count first, because that request makes the
+// meta servers wait for any nodes that are still starting.
 func createToFit(ctx context.Context, c *cli.Run, name string, o admin.CreateOptions) (id int32, whole bool, err error) {
 	id, whole, err = createTable(ctx, c, name, o)
 	var refused *admin.Error
@@ -95,9 +96,11 @@ func standalone(ctx context.Context, c *cli.Run) bool {
 	return err == nil && addr.Addr().IsLoopback()
 }
 
-// createTable creates a table and waits until it serves requests. whole reports whether all its replicas are
-// also running. On a busy cluster the request may time out although the creation continues, so after a
-// timeout createTable looks for a table that matches the request, and keeps waiting if it finds one.
+// createTable creates a table and waits until the table serves requests. The boolean result is true if all of
+// the table's replicas are running too.
+//
+// On a busy cluster, the request may time out although the creation continues. After a timeout, createTable
+// therefore looks for a table that matches the request, and keeps waiting if it finds one.
 func createTable(ctx context.Context, c *cli.Run, name string, o admin.CreateOptions) (id int32, whole bool, err error) {
 	err = c.AdministerFor(ctx, createCalls*c.Session.Timeout, func(ctx context.Context, a *admin.Admin) error {
 		id, err = a.CreateTable(ctx, name, o)
@@ -150,9 +153,9 @@ func findLiveTable(ctx context.Context, c *cli.Run, name string) (found *admin.T
 	return found
 }
 
-// unfinished translates an error from waiting for a new table. The meta servers have already accepted the
-// creation, so "not found" means that they have abandoned it, and a timeout means that it is still in
-// progress.
+// unfinished explains an error that occurred while waiting for a new table to become ready. At that point, the
+// meta servers have already accepted the request. A "not found" error therefore means that they have abandoned
+// the creation, and a timeout means that the creation is still in progress.
 func unfinished(ctx context.Context, c *cli.Run, name string, err error) error {
 	switch {
 	case errors.Is(err, client.ErrTableNotFound):

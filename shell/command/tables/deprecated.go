@@ -25,8 +25,8 @@ func splitCancelFlags(f *pflag.FlagSet) {
 	f.IntP("old_partition_count", "p", 0, "the previous partition count to revert to")
 }
 
-// runSplitStatus shows the state of a partition split. Arion never has one in progress, but it queries the
-// servers because Apache Pegasus may.
+// runSplitStatus shows the state of a partition split. An Arion cluster never has a partition split in progress,
+// but the command still queries the servers, because they may be Apache Pegasus servers.
 func runSplitStatus(ctx context.Context, c *cli.Run, a *admin.Admin, table string) error {
 	t, err := a.GetTable(ctx, table)
 	if err != nil {

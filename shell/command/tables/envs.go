@@ -174,8 +174,9 @@ func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []str
 	return table, keys, nil
 }
 
-// causesPermanentLoss reports whether deleting the settings keys would cause a loss that setting them again cannot
-// undo: removing records, or disabling a change feed, an index or a protection.
+// causesPermanentLoss reports whether deleting the named settings from envs would cause a loss that restoring
+// the settings cannot undo. That is the case if the deletion removes records, or disables a change feed, an
+// index or a protection.
 func causesPermanentLoss(envs map[string]string, keys []string) bool {
 	named := func(key string) bool { return slices.Contains(keys, key) }
 	// even if it does not parse: it may come from a later release
@@ -222,8 +223,9 @@ func runClearEnvs(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// deletedEnvsText formats the result of deleting settings. hint is the server's reply, which lists the deleted keys
-// one per line, and pegasus is the message for Pegasus-compatible output.
+// deletedEnvsText returns the message to print after settings have been deleted. The "hint" parameter is the
+// server's reply, which lists the deleted settings one per line. The "pegasus" parameter is the Pegasus shell's
+// message, which is used for compatible output.
 func deletedEnvsText(c *cli.Run, pegasus, hint string) string {
 	text := c.Wording("OK", pegasus)
 	if strings.HasPrefix(hint, "deleted keys") {
@@ -235,12 +237,12 @@ func deletedEnvsText(c *cli.Run, pegasus, hint string) string {
 	return text
 }
 
-// onEnvs runs f as a change to the settings of the current table, and prints the text that f returns. Features
-// that the change disables are listed in the plan and again afterwards.
+// onEnvs changes the settings of the current table by calling f, and prints the text that f returns. If the
+// change disables any features, they are listed both in the plan and after the change.
 //
-// The string parameter describes the change in the plan. The map holds the settings that get a new value, and
-// the predicate matches the settings that are removed. If the boolean is true, an interactive user must confirm
-// by typing the table's name.
+// The "what" parameter describes the change to the user. The "sets" map holds the settings that get a new value,
+// and the "deletes" predicate matches the settings that are removed. If "naming" is true, an interactive user
+// must confirm by typing the table's name.
 func onEnvs(ctx context.Context, c *cli.Run, what string, sets map[string]string, deletes func(key string) bool, naming bool,
 	f func(ctx context.Context, a *admin.Admin, table string) (string, error),
 ) error {

@@ -26,8 +26,9 @@ func permanentRecordsExpire(ttlSeconds uint32) string {
 	return "all permanent records get the default_ttl, and expire after " + (time.Duration(ttlSeconds) * time.Second).String()
 }
 
-// beforeAndAfter returns the parsed settings of a table before and after a change. The change starts from envs,
-// removes the settings that match the predicate, and assigns the values in the second map.
+// beforeAndAfter returns the parsed settings of a table before and after a change. The "envs" map holds the
+// current settings. The change removes the settings that match the "deletes" predicate, and then assigns the
+// values in the "sets" map.
 func beforeAndAfter(envs, sets map[string]string, deletes func(key string) bool) (before, after setting.Values) {
 	changed := map[string]string{}
 	maps.Copy(changed, envs)

@@ -16,8 +16,9 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// factTimeout is the timeout for fetching each detail of table show. It is short because the command is often
-// run when a server is unresponsive. A long session timeout extends it.
+// factTimeout is the timeout for each additional request that the "table show" command makes. It is short
+// because users often run the command while a server is unresponsive. If the session timeout is long, a longer
+// timeout is used.
 const factTimeout = time.Second
 
 // showTable describes a table. Output formats that scripts read by position include only the basic properties

@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// swapTimeout is longer than the internal timeout of admin.ApplySwap.
+// swapTimeout is the timeout for swapping two tables. It is longer than the internal timeout of admin.ApplySwap.
 const swapTimeout = 2 * time.Minute
 
 // buildTimeout limits the wait for index builds, which may be blocked indefinitely, for example by a full
@@ -63,9 +63,9 @@ func runSwap(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// awaitBuilds waits for the index builds that are known to be in progress on either table. An unresponsive
-// table must not block the swap that replaces it, so errors are ignored, and the plan's notes report any
-// unfinished index.
+// awaitBuilds waits for the running index builds of the two tables that are about to be swapped. It ignores
+// errors, because it must remain possible to replace an unresponsive table. Any index that is still unfinished
+// is reported in the notes of the swap's plan.
 func awaitBuilds(ctx context.Context, c *cli.Run) error {
 	var builds []admin.Job
 	for _, table := range c.Texts(0) {

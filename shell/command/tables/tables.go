@@ -277,7 +277,8 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 	return c.Done(render.Summary{Text: c.Wording("table "+cli.Quoted(name)+state, fmt.Sprintf("create table %s succeed", cli.Quoted(name))), Fields: fields})
 }
 
-// addEnvOfFlag copies the value of flag to the table setting name in envs, if the flag is set.
+// addEnvOfFlag copies a flag's value into the map of table settings, under the given setting name. It does
+// nothing if the user did not specify the flag.
 func addEnvOfFlag(c *cli.Run, envs map[string]string, flag, name string) error {
 	if !c.Flags.Changed(flag) {
 		return nil
@@ -396,9 +397,10 @@ func runRecall(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// droppedID returns the id of the dropped table named by the first argument. A number is always treated as an
-// id, and is checked only in a dry run, as in needsTable. If several dropped tables have the name, it returns
-// an error that lists their ids instead of choosing one.
+// droppedID returns the id of the dropped table that the command's first argument names. A numeric argument is
+// always treated as an id. Only a dry run checks that a dropped table has this id; a real run leaves the check
+// to the meta servers. If several dropped tables have the given name, droppedID returns an error that lists
+// their ids.
 func droppedID(ctx context.Context, c *cli.Run) (int32, error) {
 	name := c.Text(0)
 	id, notID := strconv.ParseInt(name, 10, 32)

@@ -30,8 +30,9 @@ func HasBounds(c *cli.Run) bool {
 	return slices.ContainsFunc(boundNames, c.Flags.Changed)
 }
 
-// ReadBounds returns the range given by the flags of BoundFlags. An empty key would mean "unbounded", so
-// commands that delete records reject it. --below must never be empty.
+// ReadBounds returns the range of sort keys given by --from, --to and --below. An empty value for --from or --to
+// means "unbounded", and is a usage error in commands that delete records. An empty value for --below is always
+// a usage error.
 func ReadBounds(c *cli.Run) (*client.Range, error) {
 	from, fromErr := c.FlagBytes("from")
 	to, toErr := c.FlagBytes("to")

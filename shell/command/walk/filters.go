@@ -15,8 +15,8 @@ import (
 // prefix --sort_key_filter_pattern a", while scan follows the pegic client with "--prefix a". Filters on
 // values are combined with --where into one expression; see where.go.
 
-// Selection describes the records that a command selects. A pattern may come from standard input, so a
-// command must read its selection only once.
+// Selection describes the records that a command selects. A command must build its Selection only once, because
+// a filter pattern may be read from standard input, which cannot be read again.
 type Selection struct {
 	client.ScanOptions
 	where *expr.Filter      // filter evaluated by the servers, or nil
@@ -49,9 +49,9 @@ var filterTypes = map[string]client.FilterType{
 	"": client.NoFilter, "anywhere": client.MatchAnywhere, "prefix": client.MatchPrefix, "postfix": client.MatchPostfix,
 }
 
-// ReadSelection parses a command's filters. The callback, which is PegasusFilter or PegicFilter, is called once
-// each for the hash key, the sort key and the value. A part of the record that has no filter flags is not
-// filtered.
+// ReadSelection parses a command's filter flags. It calls the callback, which is PegasusFilter or PegicFilter,
+// three times: for the hash key, for the sort key and for the value. If no flag is given for one of the three,
+// no filter is applied to it.
 func ReadSelection(c *cli.Run, spelling func(c *cli.Run, part string) (kind string, pattern []byte, err error)) (s Selection, err error) {
 	if s.where, err = c.Where(); err != nil {
 		return s, err

@@ -77,9 +77,10 @@ func ResumeFile(c *cli.Run, table string) string {
 	return filepath.Join(os.TempDir(), fmt.Sprintf("arion-%s-%s-%.10s.resume", strings.ReplaceAll(c.Verb, " ", "-"), table, rand.Text()))
 }
 
-// ScopeFlags lists the flags that select records, select which parts of them are read, or set their
-// destination. Every such flag must be listed here. Otherwise it could be changed on --resume, and clear_data
-// with only that filter would wipe the whole table.
+// ScopeFlags lists the flags that determine which records a command processes, which parts of the records it
+// reads, and where it writes them. Every such flag must be listed here. A user could change an unlisted flag
+// when resuming with --resume. Worse, if an unlisted flag were the only filter, clear_data would wipe the whole
+// table.
 var ScopeFlags = []string{
 	"hash_key_filter_type", "hash_key_filter_pattern", "sort_key_filter_type", "sort_key_filter_pattern", "value_filter_type", "value_filter_pattern",
 	"prefix", "suffix", "contains", "hash_prefix", "hash_suffix", "hash_contains", "value_prefix", "value_suffix", "value_contains", "value_equals",
@@ -123,8 +124,9 @@ func scopeWith(c *cli.Run, values func(c *cli.Run, name string) []string) string
 	return strings.Join(words, " ")
 }
 
-// CheckScope returns an error if the command's scope differs from begun, the scope of the interrupted run. In
-// particular, it prevents clear_data from resuming without its filter.
+// CheckScope returns an error if a resumed command has different arguments or filters than the interrupted run.
+// The string parameter is the value that Scope returned for the interrupted run. In particular, the check
+// prevents clear_data from resuming without its filter.
 func CheckScope(c *cli.Run, begun string) error {
 	if begun != Scope(c) && begun != scopeWith(c, printedValue) {
 		return cli.Usagef("--resume needs the same filters and target as the interrupted run; the run began as: " + begun)
@@ -132,9 +134,9 @@ func CheckScope(c *cli.Run, begun string) error {
 	return nil
 }
 
-// New prepares a new walk, or loads the walk saved in the --resume file. extra is nil, or points to
-// command-specific state that is saved and restored with the cursors. The command must update that state only
-// for pages that succeed, because failed pages are processed again.
+// New prepares a new walk, or loads the walk saved in the --resume file. The "extra" parameter is nil, or points
+// to command-specific state that is saved and restored with the cursors. The command must update that state only
+// after a page has been processed successfully, because a failed page is processed again.
 func New(ctx context.Context, c *cli.Run, selected Selection, extra any) (*Walk, error) {
 	t, err := c.Session.CurrentTable(ctx)
 	if err != nil {
@@ -231,9 +233,12 @@ func (w *Walk) Run(ctx context.Context, f func(ctx context.Context, rows []clien
 	return Checkpoint(w.Path, w.State, w.State.Records, err)
 }
 
-// Checkpoint saves state to path if err is not nil, and returns err wrapped with instructions for resuming.
-// If err is nil, it removes the file instead. It returns err unchanged if path is empty, err is a usage
-// error, or the file cannot be written, so that the instructions never name an unusable file.
+// Checkpoint finishes a resumable run whose outcome is err. If err is nil, it removes the resume file at path.
+// Otherwise it saves the state in that file, and returns err wrapped with instructions for resuming.
+//
+// It returns err unchanged if the path is empty, err is a usage error, or the file cannot be written, so that
+// the instructions never name an unusable file. If the table has been replaced, it saves nothing and only adds
+// the record count to err.
 func Checkpoint(path string, state any, records int64, err error) error {
 	if err == nil {
 		_ = os.Remove(path) // the file may not exist

@@ -71,8 +71,9 @@ func (s *Selection) Query() client.Query {
 // HasWhere reports whether the selection has an expression for the servers to evaluate.
 func (s *Selection) HasWhere() bool { return s.where != nil }
 
-// Narrow applies the selection's expression to scanner. If err is not nil it is returned unchanged, so that
-// Narrow can wrap the call that creates the scanner.
+// Narrow adds the selection's server-side filter expression to the scanner. Its parameters match the results of
+// a function that creates a scanner, so that such a call can be passed to it directly. If err is not nil, Narrow
+// returns its arguments unchanged.
 func (s *Selection) Narrow(scanner *client.Scanner, err error) (*client.Scanner, error) {
 	if err != nil || s.where == nil {
 		return scanner, err

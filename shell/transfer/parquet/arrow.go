@@ -65,7 +65,8 @@ type arrowSchema struct {
 	leaves []arrowType
 }
 
-// number reads a little-endian unsigned integer with the given byte position and size.
+// number reads a little-endian unsigned integer from the buffer. The parameters are the integer's offset and
+// size, both in bytes.
 func (s *arrowSchema) number(at int64, size int) int64 {
 	if at < 0 || at > int64(len(s.data)-size) {
 		s.err = errArrowSchema
@@ -117,8 +118,8 @@ func (s *arrowSchema) addLeaves(fields int64, parent arrowType, depth int) bool 
 	return count > 0
 }
 
-// typeOf returns the type of a field, given its parent's type t. The field inherits the parent's Arrow extension
-// type unless it declares one itself.
+// typeOf returns the type of a field, given the type t of the field's parent. If the field does not declare an
+// Arrow extension type, it inherits the extension type of its parent.
 func (s *arrowSchema) typeOf(field int64, t arrowType) arrowType {
 	t.unit, t.bits = s.unitOf(field), s.bitsOf(field)
 	entries := s.follow(s.field(field, fieldMetadata))

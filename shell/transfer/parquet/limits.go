@@ -25,8 +25,8 @@ const (
 	maxPageFiles = 1 << 30
 )
 
-// spoolFrom is the memory requirement at which a column is spooled to disk, if its encoding allows that. It
-// is a variable so that tests can lower it.
+// spoolFrom is a memory threshold in bytes. A column that would need at least this much memory is read through
+// temporary files instead, if its encoding allows that. The threshold is a variable so that tests can lower it.
 var spoolFrom int64 = 8 << 20
 
 const adviceOnPages = "write the file with smaller row groups or pages, or leave columns out with --ignore_columns"
@@ -261,9 +261,10 @@ func (p *page) encodedValues() (data []byte, err error) {
 	return s.rest, s.err
 }
 
-// deltaExpansion verifies that delta-encoded data contains at most the given number of values. If prefixes is
-// true, each value shares a prefix with the previous one, and the result is the total length of those
-// prefixes. Otherwise the result is 0.
+// deltaExpansion checks that delta-encoded data contains no more than the given number of values, and returns
+// the number of bytes that decoding adds. The boolean parameter is true if each value is stored without the
+// prefix that it shares with the previous value. The result is then the total length of the omitted prefixes.
+// Otherwise the result is 0.
 func deltaExpansion(data []byte, values uint64, prefixes bool) (bytes int64, err error) {
 	if len(data) == 0 {
 		return 0, nil

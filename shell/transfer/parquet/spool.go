@@ -109,7 +109,8 @@ func (c *spooledColumn) load(buffer *[]byte) (*parquetgo.Value, error) {
 	return new(parquetgo.ByteArrayValue(*buffer)), nil
 }
 
-// lengthBytes is the size of the length prefix of a plain value, and of the levels in a version 1 page.
+// lengthBytes is the size of a length prefix. Such a prefix precedes each value in the PLAIN encoding, and the
+// repetition and definition levels in a version 1 page.
 const lengthBytes = 4
 
 func readLength(in io.Reader) (int64, error) {

@@ -43,8 +43,9 @@ func (n *node) markVariant() {
 	}
 }
 
-// isPair reports whether group n is a valid pair of the fields "value" and "typed_value". The only other child
-// allowed is the node passed as the argument, which may be nil.
+// isPair reports whether group n is a valid pair of the fields "value" and "typed_value", which together store a
+// value of Parquet's variant type. The group may have one additional child, which the caller passes as the
+// argument. If the argument is nil, no additional child is allowed.
 func (n *node) isPair(besides *node) bool {
 	for _, c := range n.children {
 		pairs := c.children
@@ -123,7 +124,8 @@ func (v *variantAssembly) element(n *node) error {
 	return err
 }
 
-// pair writes the value of a value/typed_value pair, and reports whether there was one.
+// pair writes the variant value that is stored in the "value" and "typed_value" fields of group n. It reports
+// whether a value was present.
 func (v *variantAssembly) pair(n *node) (bool, error) {
 	if !n.variant { // the top-level variant is known to be present, and its metadata has been consumed
 		if present, err := v.isPresent(n); !present {

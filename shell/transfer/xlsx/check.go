@@ -14,8 +14,8 @@ import (
 	"github.com/xuri/excelize/v2"
 )
 
-// Limits on the XML in a part of the workbook. A unit is the amount that the library holds in memory at once:
-// a row, a shared string, or a whole small part.
+// Limits on the XML in each file of the workbook's ZIP archive. In these names, a "unit" is the XML that the
+// excelize library holds in memory at once: a row, a shared string, or the whole of a small file.
 const (
 	maxUnitBytes    = 8 << 20
 	maxUnitElements = 200_000
@@ -45,9 +45,9 @@ func isLongInteger(text string) bool {
 	return len(digits) > 15 && strings.Trim(digits, "0123456789") == ""
 }
 
-// walkPart calls visit for each XML token of a part, with the depth of the innermost open element. part may
-// be nil. It returns an error if the part is malformed or exceeds a limit. The size limits apply to each
-// element at unitDepth.
+// walkPart reads an XML file in the workbook's ZIP archive, and calls the visit function with each token and the
+// depth of the innermost open element. It does nothing if the file is nil. It returns an error if the XML is
+// malformed or exceeds a limit. The size limits apply separately to each element whose depth is unitDepth.
 func walkPart(part *zip.File, unitDepth int, visit func(token xml.Token, depth int) error) error {
 	if part == nil {
 		return nil

@@ -27,7 +27,8 @@ const (
 	linksStart = `<Relationships xmlns="` + schemas + `package/2006/relationships">`
 )
 
-// frame contains the parts that are identical in every copy, by name.
+// frame holds the archive files that are identical in every validated copy of a workbook. It maps each file's
+// name to its content.
 var frame = map[string]string{
 	"[Content_Types].xml":        `<Types xmlns="` + schemas + `package/2006/content-types"/>`,
 	"_rels/.rels":                linksStart + `<Relationship Id="rId1" Type="` + linkTypes + `/officeDocument" Target="xl/workbook.xml"/></Relationships>`,

@@ -14,7 +14,8 @@ import (
 // replacement for a time format only adds a marker to the number, and times.go formats it. Numbers with
 // leading zeros are marked in the same way for numbers.go.
 
-// The replacement formats. With noFormat, a number keeps all its digits.
+// The lossless number formats that replace a workbook's own formats. The empty format, noFormat, leaves a number
+// with all its digits.
 const (
 	noFormat       = ""
 	dateFormat     = `"` + dateMark + days
@@ -25,8 +26,8 @@ const (
 	days = `"0.0000000000`
 )
 
-// maxFormats limits the number of replacement formats, because the library compares each one with all styles.
-// Excel itself allows about 250.
+// maxFormats limits how many of a workbook's number formats are replaced by lossless formats. Each replacement
+// is expensive, because the excelize library compares it with all styles. Excel itself allows about 250 formats.
 const maxFormats = 1000
 
 func simplifyFormats(book *excelize.File, numbers numberFormats) error {

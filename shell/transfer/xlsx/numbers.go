@@ -12,8 +12,8 @@ import (
 // in the number format. This file restores those zeros. It never rounds, and warns about formats that display
 // text which it cannot restore.
 
-// numberMark is the marker for a number with a format in numberFormats. It is followed by the format's ID and
-// a colon.
+// numberMark is the prefix that marks the text of a cell whose number format is listed in numberFormats. The
+// prefix is followed by the format's ID and a colon.
 const numberMark = mark + "n"
 
 // numberFormats holds the formats that add leading zeros or need a warning, by ID.
@@ -51,8 +51,8 @@ const (
 	longestFormat = 255
 )
 
-// add registers a format that is not a date or time format, and returns its replacement. It returns noFormat
-// if the format needs neither padding nor a warning.
+// add registers a number format that is not a date or time format, and returns the format code to use in its
+// place. It returns noFormat if the format adds no leading zeros and needs no warning.
 func (all numberFormats) add(id int, custom map[int]string) string {
 	f := &numberFormat{}
 	code, isCustom := custom[id]

@@ -84,8 +84,9 @@ type link struct {
 	Target string `xml:"Target,attr"`
 }
 
-// linksOf returns the relationships of a part, or of the archive itself if part is empty. In the result, Type
-// is reduced to its last path element, and Target is a key of the archive map.
+// linksOf returns the relationships of the named file in the workbook's ZIP archive. If the name is empty, it
+// returns the relationships of the archive itself. In each returned link, Type is reduced to its last path
+// element, and Target is a key of the archive map.
 func (a archive) linksOf(part string) ([]link, error) {
 	dir, name := path.Split(part)
 	var list struct {

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// Markers that the replacement formats put before a number of days. They start with a character that is not
-// allowed in XML, so they cannot occur in cell text.
+// Prefixes that mark a cell's number as a date, time or duration, measured in days. The replacement number
+// formats add these prefixes. Each prefix starts with a character that XML does not allow, so it cannot occur in
+// a cell's own text.
 const (
 	mark         = "\uffff"
 	dateMark     = mark + "d"
@@ -29,9 +30,9 @@ const (
 	leapDay = 60
 )
 
-// writeTime converts a marked number to a date, time or duration with millisecond precision, which is all
-// that a spreadsheet keeps. It includes any parts that the cell's format hides. Any other text is returned
-// unchanged.
+// writeTime formats a cell as a date, time or duration if the cell's text is a number with a prefix such as
+// dateMark. Any other text is returned unchanged. The result has millisecond precision, which is the precision
+// of a spreadsheet. It includes any components that the cell's original format would hide.
 func writeTime(text string, from1904 bool) string {
 	marked, negative := strings.CutPrefix(text, "-")
 	if !strings.HasPrefix(marked, mark) || len(marked) < len(dateMark) {
