@@ -14,7 +14,7 @@ const outsideRights = acl.Read | acl.Write | acl.List | acl.Script
 
 // ErrOutside is returned for an administrative request from a caller whose address Guard.IsOutside reports as
 // external.
-var ErrOutside = fmt.Errorf("%w: this onebox is administered only from its own machine or container, "+
+var ErrOutside = fmt.Errorf("%w: this onebox accepts administrative requests only from its own host or container, "+
 	"unless it is started with --remote-admin or ARION_ONEBOX_REMOTE_ADMIN=true", acl.ErrRefused)
 
 // Restricts reports whether any access control applies to the caller.

@@ -208,7 +208,7 @@ func (s *Shard) since(all []archived) (line []archived, untilMS uint64, err erro
 	for next := s.Slots.From; next < s.Slots.To; {
 		i := slices.IndexFunc(line, func(a archived) bool { return a.Slots.Has(uint16(next)) })
 		if i < 0 || line[0].Shard != s.Number {
-			return nil, 0, fmt.Errorf("%w: the changes of shard %d, slot %d, since the backup are not in this location; "+
+			return nil, 0, fmt.Errorf("%w: this location lacks the changes made to shard %d, slot %d, after the backup; "+
 				"check the table's changes.archive setting", ErrNotArchived, s.Number, next)
 		}
 		next = line[i].Slots.To

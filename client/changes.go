@@ -327,7 +327,7 @@ func feedFilter(text string, args []any, departures bool) (*expr.Filter, error) 
 		return nil, err
 	}
 	if departures && len(encoded) == 0 {
-		return nil, errors.New("reporting departures requires a filter")
+		return nil, errors.New("the Departures option requires a filter")
 	}
 	return expr.DecodeFilter(encoded)
 }

@@ -110,7 +110,7 @@ func (t *Table) changes(ctx context.Context, q changesCall) (changesReply, error
 	return r, err
 }
 
-var errNoDepartures = errors.New("the shard's leader runs an older release that cannot report departures")
+var errNoDepartures = errors.New("the shard's leader runs an older release that cannot report records that stop matching the filter")
 
 func decodeChanges(c *pendingCall, body []byte) (changesReply, error) {
 	resp := arion.NewChangesResponse()
@@ -232,7 +232,7 @@ func (f *follower) step() error {
 	return nil
 }
 
-var errOtherParts = errors.New("the parts of the table that the user can read have changed since the table was copied")
+var errOtherParts = errors.New("the user's read access to parts of the table has changed since the table was copied")
 
 // checkParts notes which parts of the table a mirror begins with, and fails at a page that was read with other rights.
 // An older server does not name them.

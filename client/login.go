@@ -95,4 +95,4 @@ func readReply(r io.Reader) ([]byte, error) {
 }
 
 // ErrNeedsTLS is the failure of Open with a token or password, but without TLS.
-var ErrNeedsTLS = errors.New("a token or password is sent over TLS only: add WithAuthority or WithTLS")
+var ErrNeedsTLS = errors.New("a token or password can only be sent over TLS: add WithAuthority or WithTLS")

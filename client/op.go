@@ -188,9 +188,9 @@ var invalidCauses = map[*opSpec]error{
 	&opCheckAndSet:    errors.New(textInNumericCheck),
 	&opCheckAndMutate: errors.New(textInNumericCheck),
 	&opUpdateFields: errors.New(
-		"the update cannot be applied to the stored value, or it reads more data than one operation may"),
+		"the update cannot be applied to the stored value, or it exceeds the read limit for one operation"),
 	&opTxn: errors.New(textInNumericCheck + "; or an increment found a non-numeric value or overflowed; " +
-		"or the transaction reads or deletes more data than one operation may"),
+		"or the transaction exceeds the limit on data read or deleted by one operation"),
 }
 
 // check returns the error for a body that could not be decoded or has a status other than success.

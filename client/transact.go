@@ -95,7 +95,7 @@ func (tx *Tx) GetRecord(ctx context.Context, hashKey, sortKey []byte) (Versioned
 	k := txKey{string(hashKey), string(sortKey)}
 	if tx.computed[k] {
 		err := invalid(opTransaction.name, tx.t.name,
-			"%.64q %.64q cannot be read after an increment or a field update in the same transaction; read it first", hashKey,
+			"%.64q %.64q cannot be read after an increment or a field update in the same transaction; read the record before changing it", hashKey,
 			sortKey)
 		tx.Abort(err)
 		return Versioned{}, err

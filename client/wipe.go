@@ -86,7 +86,7 @@ func (t *Table) Wipe(ctx context.Context, w Wipe) error {
 // partlyWiped marks the failure at one shard after others were wiped, so that nobody takes it for
 // a refusal that has changed nothing.
 func partlyWiped(e Error) error {
-	const done = "the shards before this one have already been wiped"
+	const done = "the preceding shards have already been wiped"
 	if e.Unknown = true; e.Cause == nil {
 		e.Cause = errors.New(done)
 	} else {

@@ -64,7 +64,7 @@ func (c *Config) ValidateMeta() error {
 	var p Problems
 	p.check(slices.Contains(c.Meta.Servers, c.RPCAddress()), "meta.servers",
 		"%v does not contain this server's own address %s", c.Meta.Servers, c.RPCAddress())
-	const derived = "must be empty on a meta server, because other servers derive it from meta.servers"
+	const derived = "must be empty on a meta server, because other servers derive this address from meta.servers"
 	p.check(c.Raft.Listen == "", "raft.listen", derived)
 	p.check(c.Raft.Advertise == "", "raft.advertise", derived)
 	return p.orNil()

@@ -70,7 +70,7 @@ func TestCheckNamesTheDefectOfATransaction(t *testing.T) {
 	for text, parts := range map[string][]Part{
 		"is empty":             nil,
 		"101 hash keys":        many,
-		"two parts":            {many[0], many[0]},
+		"more than one part":   {many[0], many[0]},
 		"must not be empty":    {{Do: put}},
 		"bytes, and the limit": {{HashKey: []byte("a"), Do: put}},
 		"mixes object":         {{HashKey: []byte("a"), Do: put, Ops: sampleParts()[1].Ops}},

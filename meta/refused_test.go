@@ -23,7 +23,7 @@ func TestRefused(t *testing.T) {
 		hint    string // empty: it is accepted
 		blocks  bool
 	}{
-		"name of another cluster": {cluster: "other", data: data, hint: `this is cluster "test"`},
+		"name of another cluster": {cluster: "other", data: data, hint: `the meta servers belong to cluster "test"`},
 		"another cluster, no tables here": {data: data, claim: func(p *arion.CatalogPosition) { p.ClusterID++ },
 			hint: "a different cluster with the same name", blocks: true},
 		"another cluster": {tables: true, data: data, claim: func(p *arion.CatalogPosition) { p.ClusterID++ },

@@ -79,7 +79,7 @@ func openRollbackCheck(dir string) (*rollbackCheck, error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf(
-			"cannot read %s (%w): remove the file, provided that no meta server was restored from a backup", path, err)
+			"cannot read %s (%w): if no meta server was restored from a backup, remove the file", path, err)
 	}
 	return w, nil
 }
@@ -269,7 +269,7 @@ func (s *Server) otherMetas() []string {
 func (s *Server) stepOut(refusal error) {
 	err := s.olderCopy(refusal)
 	s.refusal.Store(&err)
-	s.log.WithError(err).Error("this meta server must no longer take part in the group")
+	s.log.WithError(err).Error("this meta server has stopped participating in the meta group")
 	s.group.NoteRemoved()
 	if err := s.group.Close(); err != nil {
 		s.log.WithError(err).Warn("failed to close the catalog's raft group")

@@ -40,7 +40,7 @@ func (s *Server) refuseWiped(replicaID uint64) error {
 	if at < 0 {
 		return nil
 	}
-	return fmt.Errorf("meta server %s is starting without data, but %s has it on record as a member with node id "+
+	return fmt.Errorf("meta server %s is starting without data, but %s lists it as a member with node id "+
 		"%016x: it must not vote without its raft log. Is the disk for %s mounted? If the directory is lost, run `arion "+
 		"cluster remove_meta %[1]s`, wait until `arion cluster metas` shows it as removed, run `arion cluster add_meta "+
 		"%[1]s`, and start the server with meta.join = true. These commands need a majority of the meta servers; "+

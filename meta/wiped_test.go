@@ -22,7 +22,7 @@ func TestEmptyServerStartsOnlyIfNoPeerKnowsAnotherInItsPlace(t *testing.T) {
 		"it has not recorded the node": {members: members{{ReplicaID: 1}, {ReplicaID: 3, NodeID: 103}}},
 		"it has recorded this node":    {members: members{{ReplicaID: 1, NodeID: 101}}},
 		"it has recorded another": {members: members{{ReplicaID: 1, NodeID: 0xbad}}, refusal: metaAt(3) +
-			" has it on record as a member with node id 0000000000000bad"},
+			" lists it as a member with node id 0000000000000bad"},
 		"its group has no such member": {members: members{{ReplicaID: 4}},
 			refusal: "not a member of the running group that includes " + metaAt(3), takes: formTimeout},
 		"only meta.json was lost": {members: members{{ReplicaID: 4}}, hasLog: true},

@@ -101,7 +101,8 @@ func OpenAuthority(dir string) (*Authority, error) {
 			return &Authority{dir: dir, cert: pair.Leaf, key: pair.PrivateKey}, nil
 		}
 	}
-	return nil, fmt.Errorf("%s: %s is not the key of any certificate in %s; restore both from a copy", dir, AuthorityKeyFile, AuthorityFile)
+	return nil, fmt.Errorf("%s: %s is not the key of any certificate in %s; restore both files from a "+
+		"backup", dir, AuthorityKeyFile, AuthorityFile)
 }
 
 // Request says what a certificate is for.

@@ -78,7 +78,7 @@ func (a *Admin) whyInvalid(ctx context.Context, steps []Step) string {
 			return fmt.Sprintf("no replica server has the address %q", s.Node)
 		}
 	}
-	return "the steps do not match the shard's replicas or the state of the nodes, or another change is in progress"
+	return "the proposed change is invalid for the shard's current replicas or node states, or another change is in progress"
 }
 
 func (c operation) invalid(err error) error {

@@ -156,7 +156,7 @@ func (h *handover) stopped(err error) error {
 	giveUp := "or run envs del " + setting.DenyClients + " --table " + word(h.from.Name) +
 		" to abandon the switch"
 	if errors.Is(err, client.ErrDenied) {
-		giveUp += "; both may have to be run by a user who has the missing right"
+		giveUp += "; both commands may require a user with the missing right"
 	}
 	return &Failure{Kind: ErrHalfSwitched,
 		What: fmt.Sprintf("the switch is not finished, and table %q may be denying writes: %v", h.from.Name, err), Cause: err,

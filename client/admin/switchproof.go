@@ -50,7 +50,7 @@ func (h *handover) proveEqual(ctx context.Context, deniedBefore bool) error {
 	}
 	f := &Failure{Kind: ErrTablesDiffer, What: fmt.Sprintf("nothing was switched, and table %q %s: %v", h.from.Name, state, err), Cause: err,
 		Advice: "to make the tables equal, run dup rm, drop or rename the other cluster's table, and run dup add; to " +
-			"copy its writes and deletes to this cluster, use --keep_later_writes"}
+			"copy that table's writes and deletes to this cluster, use --keep_later_writes"}
 	if !errors.Is(err, ErrTablesDiffer) {
 		f.Kind, f.Advice = ErrNotCompared,
 			"the comparison has to scan both tables; use --keep_later_writes to switch without it"

@@ -59,7 +59,7 @@ const (
 )
 
 // ErrLocked: only one process may write a copy.
-var ErrLocked = errors.New("another process writes this directory: open it with the option Shared, read it with OpenReadOnly, or choose another one")
+var ErrLocked = errors.New("another process is writing to this directory: open it with the Shared option or with OpenReadOnly, or choose another directory")
 
 // openWriterOf opens the directory for a table, unless it has a copy of another one.
 func openWriterOf(dir, table string) (*writer, error) {

@@ -78,9 +78,10 @@ func newRescue(cmd *cobra.Command, run func(ctx context.Context, out io.Writer, 
 // starting it meanwhile. A dry run needs it too, since recovery opens the raft log to read it.
 func rescue(out io.Writer, cfg *config.Config, f func(deps meta.Deps) (meta.Survivor, error)) (meta.Survivor, error) {
 	if checkFormat(cfg, identity.RoleMeta, false) != nil {
-		return meta.Survivor{}, usageError{fmt.Errorf("%w. Nothing was changed. Either recover with the earlier release and upgrade afterwards, "+
-			"or stop every server, start this one and the replica servers with --convert, stop this one again, and run `arion meta recover`. "+
-			"`arion meta rebuild` needs an empty directory. See docs/reference/retired-builds.md", raft.ErrNotConverted)}
+		return meta.Survivor{}, usageError{fmt.Errorf("%w. Nothing was changed. You can recover with the earlier release and upgrade afterwards. "+
+			"To recover with this release instead: (1) stop every server, (2) start this meta server and the replica "+
+			"servers with --convert, (3) stop this meta server, (4) run `arion meta recover`. "+
+			"To use `arion meta rebuild` instead, give it an empty directory. See docs/reference/retired-builds.md", raft.ErrNotConverted)}
 	}
 	lock, err := takeDir(cfg.Node.Dir)
 	if err != nil {

@@ -104,7 +104,7 @@ func TestNoFlagOfTheProgramTakesDryRunAsItsValue(t *testing.T) {
 	for _, line := range []string{
 		"--table --dry-run ctx list", "ctx list --cert --dry-run", "shell --table --dry-run --table a -e version",
 	} {
-		expect(t, line, statusUsage, "has no value before --dry-run")
+		expect(t, line, statusUsage, "requires a value, but is followed by the flag --dry-run")
 	}
 }
 
@@ -114,7 +114,7 @@ func TestNoFlagOfTheProgramSwallowsAnother(t *testing.T) {
 		"--table --ctx=trial ctx list", "--table --ctx trial ctx list", "-q --user --meta=a:1 ctx list",
 		"--table -h ctx list", "ctx list --cert --ctx=trial", "shell --var --ctx=trial -e version",
 	} {
-		expect(t, line, statusUsage, "has no value before -")
+		expect(t, line, statusUsage, "requires a value, but is followed by the flag -")
 	}
 	expect(t, "--table --other stray ctx list", statusUsage, `argument "stray" before the command`)
 	for _, line := range []string{"--table=--ctx ctx list", "--table -old ctx list", "--table shell ctx list"} {

@@ -133,7 +133,7 @@ func (s *session) becomeDeputy(_ *view, q *question) string {
 	}
 	j, err := s.front.restoreJob(text)
 	if err == nil && (j.deputyOf == 0 || j.done.Load() != nil) {
-		err = errors.New("the job is not an unfinished job owned by another server")
+		err = errors.New("the job has already finished, or is not owned by another server")
 	}
 	if err != nil {
 		return infoError(aerospike.Parameter, err)

@@ -28,7 +28,8 @@ var openQuestions = map[string]bool{"status": true, "build": true}
 func (s *session) mayRead(length int) error {
 	switch guard := s.front.o.Guard; {
 	case length > auth.StrangerBytes && guard.Stranger(s.who):
-		return fmt.Errorf("%w: %d bytes before a login", aerospike.ErrFrame, length)
+		return fmt.Errorf("%w: a request of %d bytes is too large for a client that has not logged "+
+			"in", aerospike.ErrFrame, length)
 	case guard.Lapsed(s.who):
 		return errLapsed
 	}

@@ -176,7 +176,7 @@ func (r *feedRequest) fetch(ctx context.Context, at *group.Range) (changefeed.Ch
 		err = errNotSupported.because("the shard's leader runs an older release that cannot filter changes")
 	}
 	if err == nil && r.departures && a.Changes.Place == nil {
-		err = errNotSupported.because("the shard's leader runs an older release that cannot report departures")
+		err = errNotSupported.because("the shard's leader runs an older release that does not support the \"departures\" parameter")
 	}
 	return a.Changes, err
 }

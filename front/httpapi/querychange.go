@@ -99,7 +99,7 @@ func (r *request) checkChange(s *selection) error {
 // delays the write instead of rejecting it.
 func (r *request) writeMatch(ctx context.Context, txn *kv.Txn) (query.Outcome, error) {
 	if len(txn.HashKey) == 0 && !release.UnhashedUpdates.In(r.gate.ReleaseLevel()) {
-		return query.Rejected, errNotSupported.because("a record without a hash key requires release level %d",
+		return query.Rejected, errNotSupported.because("changing a record that has no hash key requires release level %d",
 			release.UnhashedUpdates.Level())
 	}
 	c := route.Call{Op: load.Txn, Stage: gate.Resumed, Write: txn}

@@ -53,7 +53,7 @@ func (s *service) GetShardAssignments(q *wire.ShardAssignmentsRequest, stream gr
 		n, err := s.present(ctx, name, told.table, maxAge)
 		switch {
 		case errors.Is(err, errNoNamespace):
-			return failure(codes.NotFound, noNamespace, "there is no ordered table "+name+"; `table list` in the shell shows the model of each table, and `table create NAME --model ordered` makes one", nil)
+			return failure(codes.NotFound, noNamespace, "there is no ordered table "+name+"; `table list` in the shell shows the model of each table, and `table create NAME --model ordered` creates an ordered table", nil)
 		case err != nil && told.table == 0:
 			return failure(codes.Unavailable, notInitialized, err.Error(), nil)
 		case err == nil && !slices.Contains(n.leaders, ""):

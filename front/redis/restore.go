@@ -49,7 +49,7 @@ func planRestore(q *request, args [][]byte) string {
 		r.planString(q, fields[0].Value)
 		return ""
 	case t != rdb.Hash:
-		return fmt.Sprintf("ERR a key of type %s is not supported by Arion, which has strings and hashes", t)
+		return fmt.Sprintf("ERR a key of type %s is not supported by Arion, which supports only strings and hashes", t)
 	case len(fields) == 0:
 		return "ERR Bad data format: the hash has no fields"
 	}

@@ -13,10 +13,10 @@ import (
 // uses whichever table currently has the number. A command that needs several calls pins the table instead,
 // and restarts if the table is replaced before anything has been written.
 
-const errReplaced replyError = "ERR another table has taken this database's place; nothing was applied"
+const errReplaced replyError = "ERR this database number now refers to another table; nothing was applied"
 
 const (
-	errReplacedCursor = "ERR invalid cursor: another table has taken this database's place; scan again from 0"
+	errReplacedCursor = "ERR invalid cursor: this database number now refers to another table; scan again from 0"
 
 	// tableTries is the maximum number of attempts at a command whose table keeps being replaced.
 	tableTries = 4

@@ -21,8 +21,8 @@ type replyError string
 func (e replyError) Error() string { return string(e) }
 
 const (
-	errKeyTooLarge replyError = "ERR the key is too large for a script or a command like RENAME, which need to copy " +
-		"it; nothing was applied"
+	errKeyTooLarge replyError = "ERR the key is too large to be copied by a script or by a command such as " +
+		"RENAME; nothing was applied"
 	errDiverged replyError = "PARTIAL one write failed at the leader, but the others were applied"
 )
 

@@ -34,7 +34,7 @@ func (l *Life) UnmarshalText(b []byte) (err error) {
 		l.Log, err = strconv.ParseUint(log, 10, 64)
 	}
 	if err != nil || l.Number <= 0 {
-		return fmt.Errorf("%q is not a valid id for a run (life) of a node", b)
+		return fmt.Errorf("%q is not a valid node incarnation id", b)
 	}
 	return nil
 }

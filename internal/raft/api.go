@@ -53,7 +53,7 @@ var (
 	// ErrDisputed means that the leader and this replica disagree about committed entries.
 	ErrDisputed = core.ErrDisputed
 	// ErrDataLost means that the state machine is missing entries that have already been removed from the log.
-	ErrDataLost = errors.New("the data ends before the raft log begins")
+	ErrDataLost = errors.New("there is a gap between the stored data and the start of the raft log")
 )
 
 // errTryLater is wrapped by errors from Sync that are harmless. Log truncation is then postponed until the

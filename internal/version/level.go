@@ -19,7 +19,8 @@ type Gated interface {
 // Check refuses an entry that some server of a cluster at this level might not be able to read.
 func Check(entry any, clusterLevel int32) error {
 	if g, ok := entry.(Gated); ok && g.ReleaseLevel() > clusterLevel {
-		return fmt.Errorf("this needs release level %d and the cluster is at %d: upgrade all servers, then run cluster finalize",
+		return fmt.Errorf("this operation needs release level %d, but the cluster is at level "+
+			"%d: upgrade all servers, then run cluster finalize",
 			g.ReleaseLevel(), clusterLevel)
 	}
 	return nil

@@ -164,7 +164,7 @@ func (p *parser) against(n node) node {
 	case p.peek() == '$':
 		n.other = new(p.path())
 	case p.called() != "":
-		p.failAt(start, "a function is only allowed on the left side; nocase(a) = b ignores case on both sides")
+		p.failAt(start, "a function is only allowed on the left side of a comparison; nocase(a) = b ignores case on both sides")
 	case word != "" && !isReserved(word):
 		p.failAt(start, "write %.40q for a string, or $value.%.40s for a member", word, word)
 	default:

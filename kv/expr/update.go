@@ -73,7 +73,7 @@ var faultTexts = [...]string{
 	NotArray:   "a field to append to is not an array",
 	OutOfRange: "an increment is out of range: " + errNumberRange.Error(),
 	Ambiguous:  "a member in a path occurs twice in its object",
-	NoElements: "a field to add an element to or remove an element from is not an array",
+	NoElements: "the target field of \"add\" or \"remove\" is not an array",
 }
 
 func (f Fault) String() string {

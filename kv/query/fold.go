@@ -52,7 +52,7 @@ func (f *fold) check() error {
 	case f.groupBy.Len() > MaxGroupPaths:
 		return fmt.Errorf("a query can group by at most %d paths", MaxGroupPaths)
 	case expr.Multivalued(f.groupBy) > 1:
-		return errors.New("only one of the paths to group by can have [*]")
+		return errors.New("only one \"group by\" path can have [*]")
 	case len(f.functions) > MaxAggregates:
 		return fmt.Errorf("a query can have at most %d aggregates", MaxAggregates)
 	}

@@ -133,7 +133,7 @@ func parseGroupOrder(q *Query, columns []column) ([]column, []groupTerm, error) 
 			columns = append(columns, c)
 		default:
 			return nil, nil,
-				fmt.Errorf("order by %.80q: groups can only be ordered by the paths to group by, or by aggregates", text)
+				fmt.Errorf("order by %.80q: groups can only be ordered by \"group by\" paths or by aggregates", text)
 		}
 		terms = append(terms, groupTerm{slices.Index(columns, c), descending != q.Reverse})
 	}
@@ -147,7 +147,7 @@ func parseGroupOrder(q *Query, columns []column) ([]column, []groupTerm, error) 
 // Query.GroupBy is empty, there is exactly one group.
 func (r *Run) Groups(ctx context.Context) ([]Group, error) {
 	if r.fold == nil {
-		return nil, refuse(ErrInvalid, "the query has neither aggregates nor paths to group by")
+		return nil, refuse(ErrInvalid, "the query has neither aggregates nor \"group by\" paths")
 	}
 	// a plain count may be answered from an index alone
 	if r.fold.groupBy == nil && bytes.Equal(r.fold.functions, []byte{countRecords}) {

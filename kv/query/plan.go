@@ -113,7 +113,7 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 			q.Index, c.paths()[0])
 	case c.skip > 0 && len(c.Spans)*SizeOfSpan(q.Positions) > maxCursorBytes:
 		p.Answer.Obstacle = kv.Unanswerable
-		p.Answer.Reason = fmt.Sprintf("keys of %d bytes are too long to resume in %d ranges of index %s; list fewer values",
+		p.Answer.Reason = fmt.Sprintf("the cursor cannot hold keys of %d bytes for %d ranges of index %s; list fewer values",
 			SizeOfSpan(q.Positions), len(c.Spans), c.index.Name)
 	default:
 		p.adopt(c, declared)

@@ -274,7 +274,7 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 		"no single value":             {OrderBy: []string{"tags[*]"}},
 		"is not an aggregate":         {Aggregates: []string{"median(at)"}},
 		"count the groups":            {Aggregates: []string{"count(distinct at)"}},
-		"by the paths to group by":    {GroupBy: email, OrderBy: []string{"at"}},
+		"groups can only be ordered":  {GroupBy: email, OrderBy: []string{"at"}},
 		"cannot use a cursor":         {GroupBy: email, Cursor: "x"},
 	} {
 		require.ErrorContains(t, tb.refusal(q), says)

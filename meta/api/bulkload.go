@@ -143,7 +143,7 @@ func controlled(l setting.BulkLoad, order LoadOrder) (setting.BulkLoad, error) {
 		l.Paused = order == LoadPause
 	case order == LoadCancel && l.State == setting.LoadIngesting:
 		return l, fault.Errorf(fault.WrongState,
-			"some shards may already be loaded and would keep that data, so only a forced cancel can stop the load now")
+			"only a forced cancel can stop the load now: some shards may already be loaded and would keep that data")
 	case order == LoadCancel || order == LoadForceCancel:
 		l.State, l.Paused = setting.LoadCancelled, false
 	default:

@@ -15,7 +15,7 @@ import (
 // skipped.
 func CheckID(t *catalog.Table, id int32) error {
 	if id != 0 && (t == nil || !t.KnownAs(id)) {
-		return fault.Errorf(fault.NoTable, "table %d no longer has this name", id)
+		return fault.Errorf(fault.NoTable, "the table name no longer refers to table id %d", id)
 	}
 	return nil
 }

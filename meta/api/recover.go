@@ -176,7 +176,7 @@ func (s *Service) survivor(state *catalog.State, v track.View, answering map[int
 	case best.ID == 0:
 		return best, nil, errors.New("no replica is running; bring back one of the nodes that hold this shard")
 	case 2*there > voters:
-		return best, nil, errors.New("a majority of its replicas is running, so a leader will be elected")
+		return best, nil, errors.New("a majority of the shard's replicas is running, so a leader will be elected")
 	}
 	return best, copies, nil
 }

@@ -108,7 +108,7 @@ func checkRestorable(t *backup.Table, level int32) error {
 		}
 	}
 	if level < needed {
-		return invalid("the saved table has indexes, which need release level %d: "+upgradeAdvice, needed)
+		return invalid("the table in the backup has indexes, which need release level %d: "+upgradeAdvice, needed)
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ func TestWhichTablesCanBeRedisDatabases(t *testing.T) {
 	state.Settings.ReleaseLevel = release.RedisDatabases.Level()
 	require.NoError(t, check(""))
 	require.NoError(t, check("records"))
-	require.ErrorContains(t, check("bins"), "has the bins model")
+	require.ErrorContains(t, check("bins"), "data model is bins")
 }
 
 func TestModelsThatAreDuplicated(t *testing.T) {
@@ -39,7 +39,7 @@ func TestWhichNewTablesCanHaveDetailsInTheirFeed(t *testing.T) {
 		require.ErrorContains(t, checkNewSettings(state, map[string]string{name: "true"}), "cluster finalize")
 		state.Settings.ReleaseLevel = release.ChangeDetails.Level()
 		require.NoError(t, checkNewSettings(state, map[string]string{name: "true"}))
-		require.ErrorContains(t, checkNewSettings(state, map[string]string{name: "true", setting.ModelName: "ordered"}), "has the ordered model")
+		require.ErrorContains(t, checkNewSettings(state, map[string]string{name: "true", setting.ModelName: "ordered"}), "data model is ordered")
 	}
 }
 

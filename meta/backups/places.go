@@ -219,7 +219,7 @@ func (w *watcher) catchUp(ctx context.Context, state *catalog.State, p plan.Plan
 	for _, t := range state.Tables() {
 		if t.Status == catalog.StatusAvailable && covers(p, t.Name) && w.lacks(last, p, t) {
 			w.k.o.Log.WithField("plan", p.Name).WithField("table", t.Name).Info("starting an extra backup: the last backup " +
-				"does not contain the table that now has this name, or predates its archive")
+				"lacks the table that now has this name, or was made before archiving of the table began")
 			return w.k.change(ctx, p, p.BeginExtra(now))
 		}
 	}

@@ -71,7 +71,8 @@ func (c *RegisterNode) check(s *State) Result {
 		return refuse(fault.LimitExceeded, "the limit of %d nodes has been reached", len(s.nodes))
 	}
 	if holder := s.certHolder(&n); old == nil && holder != nil {
-		return refuse(fault.Inconsistent, "the certificate of %q belongs to the server at %s: issue this server its own "+
+		return refuse(fault.Inconsistent, "the certificate of %q belongs to the server at %s: issue this server its "+
+			"own certificate "+
 			"with `arion cert node`, or run `node forget` for the other server if it is permanently gone", n.Cert,
 			holder.RPCAddress)
 	}

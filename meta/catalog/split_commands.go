@@ -69,7 +69,7 @@ func (c *DoublePartitions) apply(s *State) Result {
 		return refuse(fault.Invalid,
 			"table %q must keep its %d partitions, because clients of its model rely on that count", c.Name, t.PartitionCount)
 	case c.Count != 2*t.PartitionCount:
-		return refuse(fault.Invalid, "the new partition count must be twice the old one: %d", 2*t.PartitionCount)
+		return refuse(fault.Invalid, "the new partition count must be %d, twice the current count", 2*t.PartitionCount)
 	case c.Count > MaxPartitions:
 		return refuse(fault.Invalid, "a table can have at most %d partitions", MaxPartitions)
 	}

@@ -181,7 +181,7 @@ func (c *CreateTable) checkPlacement(s *State) Result {
 		for j, n := range nodes {
 			node := s.nodes[n]
 			if node == nil || node.State != NodeActive || slices.Contains(nodes[:j], n) {
-				return refuse(fault.WrongState, "placement of shard %d names an unusable node", i)
+				return refuse(fault.WrongState, "the placement of shard %d includes an unknown, inactive or duplicate node", i)
 			}
 		}
 	}

@@ -81,7 +81,7 @@ func TestRecover(t *testing.T) {
 		formedBy int64 // replica
 	}{
 		{name: "a leader is at work", dead: []int64{3}, says: "all of these shards have a leader"},
-		{name: "a majority is at work", dead: []int64{1}, says: "a majority of its replicas is running"},
+		{name: "a majority is at work", dead: []int64{1}, says: "a majority of the shard's replicas is running"},
 		{name: "a missing node answers", dead: []int64{1, 2}, answers: 2, says: "responds but is not reporting"},
 		{name: "one is left", dead: []int64{1, 2}, says: "rebuilt from replica 3 on 10.0.0.3:9001 (index 30)", formedBy: 3},
 		{name: "one is left and does not confirm", dead: []int64{1, 2}, silent: true,

@@ -28,7 +28,8 @@ func (s *Server) bindCert(ctx context.Context, state *catalog.State, n *catalog.
 		n.Cert = old.Cert
 	case old.Cert != "" && old.Cert != name:
 		return code.Errorf(code.InconsistentState,
-			"the node is registered with the certificate of %q, but now presents that of %q: install its original certificate",
+			"the node is registered with the certificate of %q, but now presents the certificate of "+
+				"%q: install its original certificate",
 			old.Cert, name)
 	}
 	return nil
@@ -40,7 +41,8 @@ func (s *Server) bindCert(ctx context.Context, state *catalog.State, n *catalog.
 func (s *Server) soleHolder(ctx context.Context, state *catalog.State, n *catalog.Node) error {
 	taken := func(addr string) error {
 		return code.Errorf(code.InconsistentState,
-			"the certificate of %q belongs to the server at %s: issue this server its own with `arion cert node`", n.Cert, addr)
+			"the certificate of %q belongs to the server at %s: issue this server its own certificate "+
+				"with `arion cert node`", n.Cert, addr)
 	}
 	for _, o := range state.Nodes() {
 		if o.Cert == n.Cert && o.RPCAddress == n.RPCAddress && s.runs(ctx, o) {

@@ -38,7 +38,8 @@ func (s *Server) judge(state *catalog.State, q *arion.SyncRequest) *nodeRefusal 
 	switch {
 	case q.ClusterName != name:
 		return &nodeRefusal{text: fmt.Sprintf(
-			"this is %s, but according to its node.cluster the node belongs to cluster %q (id %016x)", ours, q.ClusterName,
+			"the meta servers belong to %s, but the node is configured (node.cluster) "+
+				"for cluster %q (id %016x)", ours, q.ClusterName,
 			obeyed.ClusterID)}
 	case len(q.Replicas) == 0 && !partial(q) && (obeyed.ClusterID != state.Settings.ClusterID || len(state.TablesOn(q.Node.NodeID)) == 0):
 		return nil // the node has no data to lose, and a stale catalog cannot make it re-create a live shard
@@ -46,7 +47,8 @@ func (s *Server) judge(state *catalog.State, q *arion.SyncRequest) *nodeRefusal 
 		return judgePosition(state, q.Node.NodeID, catalog.Position{Era: obeyed.Era, Version: uint64(obeyed.Version)})
 	case obeyed.ClusterID != 0:
 		return &nodeRefusal{fmt.Sprintf(
-			"this is %s, but the node holds tables of a different cluster with the same name (id %016x)", ours,
+			"the meta servers belong to %s, but the node "+
+				"holds tables of a different cluster with the same name (id %016x)", ours,
 			obeyed.ClusterID), len(state.Tables()) == 0}
 	}
 	for _, r := range q.Replicas {
@@ -70,8 +72,8 @@ func judgePosition(state *catalog.State, node int64, p catalog.Position) *nodeRe
 	case catalog.Followed:
 		return nil
 	case catalog.TooOld:
-		return &nodeRefusal{text: "the node was offline for too long, so the meta servers cannot verify that this " +
-			"is the catalog that it last followed"}
+		return &nodeRefusal{text: "the node was offline for too long, so the meta servers cannot verify that their " +
+			"catalog is the one that the node last used"}
 	case catalog.Ahead:
 		return &nodeRefusal{fmt.Sprintf("this catalog is an older copy: the node has seen version %d, but this catalog "+
 			"only reached version %d in the same era", p.Version, state.EndOf(p.Era)), true}
@@ -99,7 +101,7 @@ func (s *Server) refuse(state *catalog.State, q *arion.SyncRequest, d *nodeRefus
 	q.Replicas = reconcile.Ours(state, held)
 	s.Tracker.Refused(q, track.Refusal{Node: q.Node, Replicas: len(held), Why: d.text, Blocks: d.blocks})
 	s.throttle.Log(s.Log.WithFields(logrus.Fields{"node": q.Node.RPCAddress, "node_id": fmt.Sprintf("%016x", q.Node.NodeID), "replicas": len(held)}),
-		logrus.ErrorLevel, "refused "+q.Node.RPCAddress, "refusing a replica server, which keeps its data: "+d.text)
+		logrus.ErrorLevel, "refused "+q.Node.RPCAddress, "rejecting a replica server (its data is kept): "+d.text)
 	return code.Errorf(code.InconsistentState, "%s", d.text)
 }
 

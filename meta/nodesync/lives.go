@@ -61,7 +61,7 @@ func (s *Server) registered(ctx context.Context, state *catalog.State, q *arion.
 	log.Info("node registered")
 	if c.Outdated {
 		log.Error("node is running on an older copy of its directory: its replicas stay closed, and are rebuilt from " +
-			"the other replicas wherever those form a majority")
+			"the other replicas in each shard that still has a quorum")
 	}
 	if state = s.Group.State(); state.Node(n.ID) == nil {
 		return nil, code.Errorf(code.TryAgain, "the node was removed from the catalog while it was registering")

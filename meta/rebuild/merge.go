@@ -190,7 +190,7 @@ func (m *merger) table(c *arion.TableConfig, h *arion.HoldingsResponse) {
 		m.d.Tables[t.ID] = t
 	case t.Number != c.Number:
 		m.note(SameID,
-			"table %d is %q in the catalog but %q on %s: the data of the latter table is kept on that server and stays closed",
+			"table %d is %q in the catalog but %q on %s: that server keeps its replicas of the table but does not open them",
 			t.ID, t.Name, c.Name, h.Node.RPCAddress)
 		return
 	case t.Version >= uint64(c.Version):

@@ -36,7 +36,7 @@ func (s *State) NoteKeyExpiry(b *engine.Batch, ms uint64) {
 
 func decodeTime(b []byte) (uint64, error) {
 	if len(b) != 8 {
-		return 0, errors.New("a time must have 8 bytes")
+		return 0, errors.New("a timestamp must be 8 bytes long")
 	}
 	return binary.BigEndian.Uint64(b), nil
 }

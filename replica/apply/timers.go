@@ -67,7 +67,7 @@ func timerName(stored []byte, expire uint32) []byte {
 
 func decodeTimers(b []byte) (*Timers, error) {
 	if len(b) < 8 || uint64(binary.BigEndian.Uint32(b[4:])) > uint64(len(b)-8) {
-		return nil, errors.New("the position of the timers is cut short")
+		return nil, errors.New("the stored timer position is truncated")
 	}
 	end := 8 + int(binary.BigEndian.Uint32(b[4:]))
 	return &Timers{Sec: binary.BigEndian.Uint32(b), Key: append([]byte(nil), b[8:end]...), Search: append([]byte(nil), b[end:]...)}, nil

@@ -16,7 +16,7 @@ func (c *Console) addDiskCommand(args []string) (string, error) {
 func (c *Console) removeDisk(args []string) (string, error) {
 	giveUp := len(args) == 2 && args[1] == "give-up"
 	if len(args) != 1 && !giveUp {
-		return "", errors.New("expected a disk tag, followed by give-up if the disk's replicas are lost")
+		return "", errors.New("expected a disk tag, followed by the keyword \"give-up\" if the disk's replicas are lost")
 	}
 	left, err := c.o.Host.RemoveDisk(args[0], giveUp)
 	return strconv.Itoa(left), err

@@ -219,9 +219,9 @@ func (s *sending) probe(ctx context.Context) error {
 var errReplaced = errAnew{"the destination table was replaced, or was recovered from a replica that was missing " +
 	"changes"}
 
-var errRestored = errors.New("the destination table was restored from a backup, and a full copy of this table, " +
-	"which accepts no writes, would undo the restore; run dup rm here to end the duplication, then dup add if you " +
-	"want to copy anyway")
+var errRestored = errors.New("the destination table was restored from a backup, and a full copy from this table " +
+	"(which accepts no writes) would undo the restore; run `dup rm` on this cluster to end the duplication, " +
+	"then `dup add` if you want to copy anyway")
 
 // spareRestored keeps a standby from copying itself into a restored table that has replaced its
 // destination. That is the way back to the active side, where somebody has rolled back bad writes which

@@ -22,7 +22,7 @@ var errNoWipe = fmt.Errorf(
 	"%w: the table is duplicated to Apache Pegasus, which does not support wipes; delete the records individually",
 	kv.ErrInvalid)
 
-var errDenied = fmt.Errorf("%w: see its "+setting.DenyClients, kv.ErrDenied)
+var errDenied = fmt.Errorf("%w: see the table setting "+setting.DenyClients, kv.ErrDenied)
 
 // RightsFor returns the rights that an operation requires. Writes whose result can reveal stored data
 // require the right to read as well.

@@ -59,7 +59,7 @@ var (
 	ErrNoMemory  = Unavailable.Because("the server has no memory available for more requests; try again")
 	ErrOutOfTime = Unavailable.Because("the request timed out before this step, so the step was not executed")
 	ErrReplaced  = TableReplaced.Because(
-		"the table has been swapped, renamed or dropped, and another table has taken its place; restart the operation")
+		"the table has been swapped, renamed or dropped, and its name now refers to a different table; restart the operation")
 )
 
 var codeOfClass = map[error]Code{

@@ -87,7 +87,7 @@ type refusal struct {
 
 func (r *refusal) Error() string { return r.why }
 
-var errKept = errors.New("kept closed: the meta servers have neither assigned it to this node nor removed it")
+var errKept = errors.New("kept closed: the meta servers have neither assigned the replica to this node nor removed it")
 
 // obey acts on an answer of the metas. The answer must confirm that they compared their catalog
 // with the newest position that this node has seen; a lost or outdated catalog could otherwise

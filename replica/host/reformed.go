@@ -52,7 +52,7 @@ func (h *Host) prepareSource(a *arion.ReplicaAssignment) {
 	}
 	h.awaitReplay(p, end.CommandIndex)
 	log.WithField("applied", p.AppliedIndex()).WithField("logged",
-		end.CommandIndex).Warn("closing replica for shard recovery, which continues from its data")
+		end.CommandIndex).Warn("closing the surviving replica so that the shard can be recovered from its data")
 	if err := p.Close(); err != nil {
 		log.WithError(err).Error("shard recovery failed to close the surviving replica")
 	}

@@ -48,7 +48,7 @@ func configAdvice(failure error) string {
 	var remote *net.OpError
 	switch {
 	case hasCode(failure, code.ACLDeny), hasCode(failure, code.Unauthenticated):
-		return "the meta servers require a server's certificate: set tls.certs to a directory made by `arion cert node`, with a tls.mode other than accept"
+		return "the meta servers require a server's certificate: set tls.certs to a directory made by `arion cert node`, and tls.mode to a value other than \"accept\""
 	case errors.As(failure, new(tls.RecordHeaderError)):
 		return "the meta servers do not use TLS: give them certificates too, or clear tls.certs on this server"
 	case errors.As(failure, new(x509.UnknownAuthorityError)):

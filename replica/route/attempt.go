@@ -47,7 +47,7 @@ const (
 
 var (
 	errFenced         = fmt.Errorf("%w: an attempt at the transaction took too long and was aborted", kv.ErrBusy)
-	errOutcomeExpired = errors.New("the transaction's outcome is too old to be determined")
+	errOutcomeExpired = errors.New("the transaction is too old for its outcome to be determined")
 	errResultsLost    = fmt.Errorf("%w: the transaction was committed, but its results were lost with the leader's reply",
 		kv.ErrTimeout)
 )

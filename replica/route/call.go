@@ -393,7 +393,7 @@ func (c *Call) awaitTable() {
 
 // errReplaced fails a wipe, query, transaction or timed-out write whose table was replaced by another while
 // the operation was in progress.
-var errReplaced = fmt.Errorf("%w: another table has taken its place", kv.ErrOutdated)
+var errReplaced = fmt.Errorf("%w: the table has been replaced by another table", kv.ErrOutdated)
 
 // dispatch runs the call locally if this server leads its shard or is about to, and otherwise forwards it.
 func (c *Call) dispatch(t *Description, now time.Time, b *gate.Burst) {

@@ -35,7 +35,7 @@ const (
 // InDoubt returns the error for a write that may have been applied, regardless of the error from its last
 // attempt.
 func InDoubt(last error) error {
-	return fmt.Errorf("%w: the write may have been done (last attempt: %s)", kv.ErrTimeout, fmt.Sprint(last))
+	return fmt.Errorf("%w: the write may have been applied (last attempt: %s)", kv.ErrTimeout, fmt.Sprint(last))
 }
 
 // ErrNoReply is returned for a read whose last attempt got no reply. Its class is kv.ErrBusy, because clients

@@ -42,7 +42,7 @@ func TestNoTransactionCommitsDuringACut(t *testing.T) {
 	_, resp = s.step(8, backup.StepHold)
 	require.Equal(t, code.Busy, resp.Err.Code())
 	_, resp = s.step(8, backup.StepRelease)
-	require.Contains(t, resp.Hint, "pause of commits ended early")
+	require.Contains(t, resp.Hint, "commits resumed too early")
 
 	for _, step := range []string{backup.StepPin, backup.StepRelease} {
 		_, resp = s.step(7, step)

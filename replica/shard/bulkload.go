@@ -23,7 +23,7 @@ import (
 
 // ErrNotStaged stops a replica in front of the entry of a bulk load whose files it lacks. The metas
 // replace it by one that begins with a snapshot.
-var ErrNotStaged = errors.New("replica has not staged the bulk load that the others have ingested, it must be replaced by a new one")
+var ErrNotStaged = errors.New("replica lacks the bulk load files that the other replicas have ingested, and must be replaced")
 
 // loadTruncateRetry is the pause between attempts to get the entry of a load out of the log.
 const loadTruncateRetry = time.Second

@@ -21,7 +21,7 @@ const holdLimit = 5 * time.Second
 
 var (
 	errHeld     = fmt.Errorf("%w: commits are already paused by another backup", kv.ErrBusy)
-	errHoldLost = errors.New("the backup's pause of commits ended early: it timed out, or the leader changed")
+	errHoldLost = errors.New("commits resumed too early for the backup: the pause timed out, or the leader changed")
 )
 
 // commitHold delays the writes that commit transactions.

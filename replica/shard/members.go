@@ -273,7 +273,7 @@ func (p *Shard) TransferLeader(ctx context.Context, replicaID int64) error {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrStopped):
 		return kv.ErrNotLeader
 	}
-	return fmt.Errorf("%w: replica %d did not take over", kv.ErrTimeout, replicaID)
+	return fmt.Errorf("%w: replica %d did not take over as leader", kv.ErrTimeout, replicaID)
 }
 
 // handOver transfers leadership before closing. If that fails the others elect a

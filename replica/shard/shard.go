@@ -112,11 +112,11 @@ const (
 var (
 	// ErrDataLost: the raft log knows the replica, its data is gone. It must
 	// not start under its old id again; it has to be replaced.
-	ErrDataLost = errors.New("replica lost its data directory, it must be replaced by a new one")
+	ErrDataLost = errors.New("replica lost its data directory and must be replaced")
 	// ErrLogLost: the data is there, the raft log has never heard of the
 	// replica or ends before the data. It may have promised what it does not
 	// remember.
-	ErrLogLost = errors.New("replica lost its raft log, it must be replaced by a new one")
+	ErrLogLost = errors.New("replica lost its raft log and must be replaced")
 )
 
 // Shard is one open replica. All methods are safe for concurrent use.
@@ -431,7 +431,7 @@ func (p *Shard) Submit(op kv.Write, terms *kv.Terms, ticket overload.Ticket, t *
 // thousand records under the longest hash key.
 const maxRepeatedKeyBytes = 64 << 20
 
-var errLongKeys = fmt.Errorf("%w: its keys take over %d MB when stored; write fewer records at a time",
+var errLongKeys = fmt.Errorf("%w: the request's keys need more than %d MB of storage; write fewer records at a time",
 	kv.ErrTooLarge, maxRepeatedKeyBytes>>20)
 
 // propose puts an entry of its own into the log.

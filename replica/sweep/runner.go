@@ -152,7 +152,7 @@ func (r *Runner) finish(p *pass, err error) {
 	if err != nil && p.ctx.Err() == nil {
 		p.next = time.Now().Add(retryDelay)
 		log := r.log.WithFields(logrus.Fields{"table": p.Table, "shard": p.Shard})
-		log.WithError(err).Info("sweep by compaction rules interrupted")
+		log.WithError(err).Info("the sweep that applies compaction rules was interrupted")
 	}
 }
 

@@ -106,7 +106,7 @@ func (w *Work) compactWithin(ctx context.Context, r *Replica, run compactFunc, o
 	if errors.Is(err, engine.ErrNoSpace) {
 		r.Disk.Measure()
 		_, available = r.Disk.Space()
-		return fmt.Errorf("%w: %d MB are free, of which compactions must leave %d MB unused", engine.ErrNoSpace,
+		return fmt.Errorf("%w: %d MB are free, and compactions cannot use the reserved %d MB", engine.ErrNoSpace,
 			available>>20, w.o.LogDisk.Reserve()>>20)
 	}
 	return err

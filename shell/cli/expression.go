@@ -108,7 +108,7 @@ func parseExpression[T any](
 	}
 	n := expr.Parameters(text)
 	if n > len(p.left) {
-		return nil, Usagef(place + " has a ? without a value; give an --arg for each")
+		return nil, Usagef(place + " has a ? placeholder without a value; pass one --arg per placeholder")
 	}
 	parsed, err := parser(text, p.left[:n]...)
 	if p.left = p.left[n:]; err != nil {

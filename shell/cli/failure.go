@@ -108,7 +108,7 @@ func failureOf(err error, verb string) render.Failure {
 		return failureOfServer(remote, verb)
 	case errors.As(err, &syntax):
 		return render.Failure{What: syntax.Error(), Code: "SYNTAX",
-			Try: "put text in single quotes to have it taken literally", Exit: ExitUsage}
+			Try: "put text in single quotes to pass it literally", Exit: ExitUsage}
 	case isCanceled(err):
 		return interrupted(err, verb)
 	case errors.As(err, &refused):
@@ -122,7 +122,7 @@ func failureOf(err error, verb string) render.Failure {
 func interrupted(err error, verb string) render.Failure {
 	f := render.Failure{What: verb + ": interrupted", Code: "INTERRUPTED", Exit: ExitInterrupted}
 	if client.IsUnknownOutcome(err) || admin.IsUnknownOutcome(err) && Changes(strings.Fields(verb)) {
-		f.Cause = "the request had been sent: it may have been executed"
+		f.Cause = "the request was already sent and may have been executed"
 	}
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Unknown && e.TransactionID != "" {
 		f.Try = askForOutcome(e.TransactionID)
@@ -160,8 +160,8 @@ func failureOfCall(e *client.Error) render.Failure {
 	}
 	if e.Unknown {
 		f.Exit = ExitInDoubt
-		f.Cause += "; the request had been sent, so it may or may not have been executed"
-		f.Try = "read the record back before repeating"
+		f.Cause += "; the request was already sent, so it may or may not have been executed"
+		f.Try = "read the record back to check the outcome before retrying"
 	}
 	if e.Unknown && e.TransactionID != "" {
 		f.Try = askForOutcome(e.TransactionID)
@@ -194,10 +194,10 @@ func refusedBecause(e *client.Error) string {
 		return e.Cause.Error()
 	}
 	if e.Op == "incr" {
-		return "the value is not a decimal number, or the sum does not fit into 64 bits"
+		return "the value is not a decimal number, or the sum would overflow a 64-bit integer"
 	}
 	if e.Op == "operate" {
-		return "an operation does not fit the type of its bin, or a name or value is not allowed"
+		return "an operation is not valid for the bin's type, or a name or value is not allowed"
 	}
 	return "the server has rejected the arguments as invalid"
 }
@@ -237,7 +237,7 @@ var refusals = []struct {
 	{ops: "propose", fits: Unexplained, cause: "the node is unknown, already has a replica of the shard, or has none",
 		try: "node list shows the nodes, and shard list shows where the replicas are"},
 	{ops: "recall-table", fits: Unexplained, cause: "the name is in use, or is not a valid table name",
-		try: "give table recall a new name for the table"},
+		try: "specify a new name: table recall <table> <new_name>"},
 	{ops: "create-table", fits: Unexplained,
 		cause: "the meta servers cannot place the table: its replica count exceeds the number of nodes in service",
 		try:   "check node list, and node drain_status for nodes taken out of service; -r sets a lower replica count"},
@@ -277,7 +277,7 @@ func FailureOfAdmin(e *admin.Error, verb string) render.Failure {
 	}
 	if e.Unknown && (e.Op != "remote-command" || Changes(strings.Fields(verb))) {
 		f.Exit = ExitInDoubt
-		f.Cause += "; it may have been done, or may still be done"
+		f.Cause += "; the operation may have taken effect, or may take effect later"
 		f.Try = "check whether it took effect before you repeat it"
 		if strings.HasSuffix(e.Op, "-table") {
 			f.Try += ": table list -s all"
@@ -370,7 +370,7 @@ func other(err error, verb string) render.Failure {
 			f.Try += " Do not restart any replica server until one is running. " + metasLost
 		}
 	case errors.Is(err, client.ErrInvalidArgument):
-		f.Try = "--meta takes host:port, several separated by commas"
+		f.Try = "--meta takes a comma-separated list of host:port addresses"
 	}
 	return f
 }

@@ -78,7 +78,7 @@ func ReadCursor(path string, to any) error {
 		err = d.Decode(to)
 	}
 	if err != nil {
-		return fmt.Errorf("cursor of an earlier run: %w; use another file, or delete %s to start from scratch", err, path)
+		return fmt.Errorf("cannot read the cursor of an earlier run: %w; use another file, or delete %s to start from scratch", err, path)
 	}
 	return nil
 }

@@ -133,7 +133,7 @@ func (g *givenFlag) merge(deletes bool) (warning string, err error) {
 	case slices.Contains(listFlags, g.Name):
 		g.args = []string{strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), ",")}
 	case g.Value.Type() == "string" && isOperand:
-		return "", fmt.Errorf("--%s is given more than once, and takes one value", g.typed)
+		return "", fmt.Errorf("--%s is given more than once, but takes only one value", g.typed)
 	default:
 		warning = Overridden("--" + g.typed)
 	}

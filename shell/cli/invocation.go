@@ -149,7 +149,7 @@ func (s *Session) adviseOnSize(err error) string {
 		return split
 	}
 	return fmt.Sprintf("the table's size limit is %d bytes; envs set %s <bytes> allows up to %d; a write above 8 MB "+
-		"also needs a node.memory of over 20 times its size",
+		"also requires node.memory to be more than 20 times the size of the write",
 		limits.MaxValueSize, setting.MaxValueSize, setting.LargestValue)
 }
 
@@ -230,7 +230,7 @@ func (c *Run) Bytes(n int) ([]byte, error) { return c.Decode(c.Args[n]) }
 // a remote session, where it would expose the server's files.
 func (c *Run) Decode(arg string) ([]byte, error) {
 	if c.Session.Allow != nil && strings.HasPrefix(arg, "file:") {
-		return nil, Usagef("file: is not available here, because it would read a file on the server; enter the bytes " +
+		return nil, Usagef("the file: prefix is not allowed here, because it would read a file on the server; enter the bytes " +
 			"directly, or quote the argument to use it literally")
 	}
 	b, err := parse.Bytes(arg, c.Session.Stdin)

@@ -25,6 +25,6 @@ func TestAFlagThatChoosesRecordsIsNotTakenAsAValue(t *testing.T) {
 		flags.String("arg", "", "")
 		flags.String(name, "", "")
 		_, err := parseFlags(flags, []string{"--arg", "--" + name + "=a"}, true)
-		require.ErrorContains(t, err, "--arg has no value before --"+name)
+		require.ErrorContains(t, err, "--arg requires a value, but is followed by the flag --"+name)
 	}
 }

@@ -66,7 +66,7 @@ func (c *Run) CheckStrict(pending []string) error {
 		Code:  "NOT_CONFIRMED",
 		What:  c.Verb + ": strict mode stops at " + plural.Count(len(stopping), "warning") + ", so nothing was changed",
 		Cause: cause,
-		Try:   "correct the command or, if it is right, add " + flags + "; --strict=false accepts all warnings",
+		Try:   "correct the command, or to run it unchanged, add " + flags + "; --strict=false accepts all warnings",
 	}
 }
 

@@ -40,7 +40,7 @@ func TestOperationsRunInOrder(t *testing.T) {
 		s.ok("bins operate users ada write s=b append s=c prepend s=a add n=2 add n=-5 write old=1")
 		s.ok("bins operate users ada remove old")
 		require.Equal(t, `"users" "ada" : {"n":-3,"s":"abc"}`, s.ok("bins get users ada"))
-		require.Contains(t, s.ends(ExitFailed, "bins operate users ada add s=1"), "type of its bin")
+		require.Contains(t, s.ends(ExitFailed, "bins operate users ada add s=1"), "not valid for the bin's type")
 		s.ends(ExitNotFound, "bins operate users bob touch")
 	})
 }
@@ -71,7 +71,7 @@ func TestMistakesAboutBins(t *testing.T) {
 			"bins operate s k write a=1 read":    "name of a bin",
 			"bins operate s k touch --ttl soon":  "soon",
 			"bins del s k --if_generation 65536": "65535",
-			"bins import -":                      "name a file",
+			"bins import -":                      "specify a file",
 		})
 		require.Empty(t, s.ok("bins scan"))
 	})
@@ -233,7 +233,7 @@ func TestImportOfBinsRejectsAndResumes(t *testing.T) {
 		resume := s.advisedFlags(ExitBusy, line)
 		requests, _ := server.received()
 		require.Len(t, requests, 3)
-		require.Contains(t, s.ends(ExitUsage, line+resume+" --set other"), "began as")
+		require.Contains(t, s.ends(ExitUsage, line+resume+" --set other"), "was started with")
 
 		require.Contains(t, s.ends(ExitFailed, line+resume), `3 records imported into "temp", 1 rejected`)
 		requests, _ = server.received()

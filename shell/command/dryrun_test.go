@@ -75,7 +75,7 @@ func TestNoFlagTakesDryRunAsItsValue(t *testing.T) {
 		flags.VisitAll(func(f *pflag.Flag) {
 			if f.NoOptDefVal == "" && flags.Lookup("dry_run") != nil {
 				_, err := parsed(v, "--"+f.Name, "--dry-run")
-				assert.ErrorContains(t, err, "--"+f.Name+" has no value before --dry-run", v.Use)
+				assert.ErrorContains(t, err, "--"+f.Name+" requires a value, but is followed by the flag --dry-run", v.Use)
 			}
 		})
 	})
@@ -85,9 +85,9 @@ func TestNoFlagTakesDryRunAsItsValue(t *testing.T) {
 		s.rejects(map[string]string{
 			remove + "--arg --dry_run":                      "write --arg=--dry_run",
 			remove + "--arg --dry-run=true":                 "--arg has no value",
-			remove + "--arg --limit=1":                      "--arg has no value before --limit",
-			remove + "--arg -h":                             "--arg has no value before -h",
-			remove + "--arg --rate=1":                       "--arg has no value before --rate",
+			remove + "--arg --limit=1":                      "--arg requires a value, but is followed by the flag --limit",
+			remove + "--arg -h":                             "--arg requires a value, but is followed by the flag -h",
+			remove + "--arg --rate=1":                       "--arg requires a value, but is followed by the flag --rate",
 			remove + "-qo --dry-run -o table --arg x":       "--output has no value",
 			"copy_redis 127.0.0.1:1 --match --compare_only": "--match has no value",
 		})

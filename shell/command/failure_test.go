@@ -49,10 +49,10 @@ func TestFailureOfAdmin(t *testing.T) {
 		"never sent": {admin.Error{Op: "propose", Kind: client.ErrInvalidArgument, Cause: errors.New("no address")}, "",
 			ExitUsage, "no address", ""},
 		"in doubt": {admin.Error{Op: "drop-table", Kind: client.ErrTimeout, Unknown: true}, "", ExitInDoubt,
-			"it may have been done", "table list -s all"},
+			"may have taken effect", "table list -s all"},
 		"text that asks": {admin.Error{Op: "remote-command", Target: "m1", Kind: client.ErrTimeout, Unknown: true},
 			"cluster status", ExitUnreachable, "", "is the server at m1 running?"},
-		"text that changes": {admin.Error{Op: "remote-command", Target: "m1", Kind: client.ErrTimeout, Unknown: true}, "node drain", ExitInDoubt, "it may have been done", "check whether"},
+		"text that changes": {admin.Error{Op: "remote-command", Target: "m1", Kind: client.ErrTimeout, Unknown: true}, "node drain", ExitInDoubt, "may have taken effect", "check whether"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := cli.FailureOfAdmin(&tc.err, tc.verb)

@@ -221,7 +221,7 @@ func TestResumedImportKeepsItsFlags(t *testing.T) {
 		s.failCallAfter("PUT", 1)
 		line := "import x.csv" + s.advisedFlags(ExitBusy, "import x.csv -b 1")
 		for _, flag := range []string{"--spread", "--hash_key_column x", "--sort_key_column x", "--value_column x", "--no_escapes", "--no_ttl", "-F jsonl"} {
-			require.Contains(t, s.ends(ExitUsage, line+" "+flag), "began as: import x.csv")
+			require.Contains(t, s.ends(ExitUsage, line+" "+flag), "was started with: import x.csv")
 		}
 		s.ok(line + " -b 7 --rate 100 --max_errors 3")
 		require.Equal(t, "a,1 b,2", s.cells("hash_key,value", "scan --sort value"))

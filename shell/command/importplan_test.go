@@ -70,7 +70,7 @@ func TestRefusedResumeNamesACommandThatKeepsThePlan(t *testing.T) {
 		s.write("x.csv", file)
 		s.failCallAfter("PUT", 1)
 		resume := s.advisedFlags(ExitBusy, importDocuments+` --types '"a, b=text"' -b 1`)
-		_, begun, _ := strings.Cut(s.ends(ExitUsage, "import x.csv"+resume), "began as: ")
+		_, begun, _ := strings.Cut(s.ends(ExitUsage, "import x.csv"+resume), "was started with: ")
 		begun, _, _ = strings.Cut(begun, "\n")
 
 		s.write("x.csv", file+"2,4,05\n") // a new plan would have generated keys, and n as text

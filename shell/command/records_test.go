@@ -99,7 +99,7 @@ func TestStatusOfEveryRecordVerbUnderFaults(t *testing.T) {
 func TestIncrementAtTheBoundsOf64Bits(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		require.Equal(t, "9223372036854775807", s.ok("incr k s 9223372036854775807"))
-		require.Contains(t, s.ends(ExitFailed, "incr k s"), "64 bits")
+		require.Contains(t, s.ends(ExitFailed, "incr k s"), "64-bit integer")
 		s.rejects(map[string]string{"incr k s 9223372036854775808": "64-bit", "incr k s 1.0": "integer"})
 		require.Equal(t, "-1", s.ok("incr k s -9223372036854775808"))
 	})

@@ -84,7 +84,7 @@ func TestHabitsFromSQLGetAdvice(t *testing.T) {
 			"select x from a limit 5 offset 5":              "no offset",
 			"select x * 2 from a":                           "no computed",
 			"select count(distinct x) from a":               "no distinct within",
-			"select x, count(*) from a":                     "add it to group by",
+			"select x, count(*) from a":                     "add it to the GROUP BY clause",
 			"select x from a limit 0":                       "at least 1",
 			"select x from a where ":                        "empty",
 			"select 1":                                      "use <table>",

@@ -114,7 +114,7 @@ func TestNoPartOfAStatementIsIgnored(t *testing.T) {
 			`update -q temp set n = "1"`:          "flags at the end",
 			`delete -q from temp where id != "1"`: "flags at the end",
 			"update temp set where id = 1":        "empty",
-			"update temp set n = ?":               "give an --arg",
+			"update temp set n = ?":               "pass one --arg",
 			"delete from where id = 1":            "empty",
 			`delete from ""`:                      "table",
 		})

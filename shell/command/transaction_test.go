@@ -54,13 +54,13 @@ func TestMistakeInATransactionIsExplained(t *testing.T) {
 			_, _ = fmt.Fprint(&many, " del ", i, " s")
 		}
 		s.rejects(map[string]string{
-			valid + "put b s v":                 `step 2 begins with "put"`,
+			valid + "put b s v":                 `step 2 begins with the unknown keyword "put"`,
 			valid + "if b s":                    "step 2 is not complete",
 			valid + "if b s bytes_equal":        "step 2 is not complete",
-			valid + "if b s equal v":            `the check is "equal"`,
-			valid + "if b s version ''":         `the version is ""`,
-			valid + "if b s exist v":            `step 3 begins with "v"`,
-			valid + "incr b s del b s":          `the increment is "del"`,
+			valid + "if b s equal v":            `unknown check type "equal"`,
+			valid + "if b s version ''":         `invalid version ""`,
+			valid + "if b s exist v":            `step 3 begins with the unknown keyword "v"`,
+			valid + "incr b s del b s":          `invalid increment "del"`,
 			valid + "1x":                        "ttl_in_seconds",
 			valid + "del '' s":                  "must not be empty",
 			valid + "if b s match_prefix hex:z": "hex",

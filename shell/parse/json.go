@@ -20,7 +20,7 @@ var ErrOpenJSON error = openJSONError{}
 
 type openJSONError struct{}
 
-func (openJSONError) Error() string { return "a JSON value lacks its closing bracket" }
+func (openJSONError) Error() string { return "a JSON value is missing its closing bracket" }
 func (openJSONError) Unwrap() error { return ErrIncomplete }
 
 const (
@@ -107,7 +107,7 @@ func (s *scanner) measureJSON(start int) (end int, _ error) {
 	}
 	end = start + len(value)
 	if !s.endsWord(end) {
-		return end, s.invalidJSON(end, "text follows the closing bracket")
+		return end, s.invalidJSON(end, "unexpected text after the closing bracket")
 	}
 	return end, nil
 }

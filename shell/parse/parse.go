@@ -168,7 +168,7 @@ func (s *scanner) word() (Word, error) {
 		}
 		quote := s.text[s.at] == '"' || s.text[s.at] == '\''
 		if quote && typed != "" && !(flag && strings.HasSuffix(typed, "=")) {
-			return Word{}, &SyntaxError{At: s.at, Text: "a quote inside a word; quote the whole word, as in '{\"a\":1}', or put a \\ before the quote"}
+			return Word{}, &SyntaxError{At: s.at, Text: "unexpected quote inside a word; quote the whole word, as in '{\"a\":1}', or put a \\ before the quote"}
 		}
 		if !protected && !strings.HasPrefix(s.text[s.at:], "\\\n") {
 			word.protect(string(out))

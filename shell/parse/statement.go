@@ -226,7 +226,7 @@ func (s *scanner) statementVariable(quoted bool) (out []byte, _ error) {
 		return value, err
 	}
 	if !quoted {
-		return nil, &SyntaxError{At: start, Text: "this variable is not a number or a name, so put it in double quotes"}
+		return nil, &SyntaxError{At: start, Text: "the variable's value is not a number or a name; put the variable in double quotes"}
 	}
 	for _, b := range value {
 		out = fmt.Appendf(out, `\x%02x`, b)

@@ -47,7 +47,7 @@ func TestJSONOverSeveralLines(t *testing.T) {
 	atPrompt(t, "never closed", func(t *testing.T, y *typist) {
 		require.Equal(t, command.ExitUsage, y.runsFile("set k s {\n\"a\": 1\n"))
 		require.Equal(t, command.ExitUsage, y.runsFile("set k s {\n\"a\": 1\nset b s v\nls\n"))
-		require.Equal(t, 2, strings.Count(y.shown.String(), "file:2: a JSON value lacks its closing bracket"))
+		require.Equal(t, 2, strings.Count(y.shown.String(), "file:2: a JSON value is missing its closing bracket"))
 		require.Equal(t, command.ExitUsage, y.runsFile("set k s {\n\"a\": 1,\nb: 2}\n"))
 		require.Contains(t, y.shown.String(), "file:3: not valid JSON")
 		require.Zero(t, y.kv.Len("temp"))

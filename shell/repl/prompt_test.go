@@ -266,8 +266,8 @@ func TestAdviceForHabitsOfOtherShells(t *testing.T) {
 			`db.t.find()`:                 "in Arion, use select",
 			`\conninfo`:                   "in Arion, use config show",
 			`set k s {a:"b"}`:             "the name of a field in double quotes",
-			`backup create a"b"`:          "a quote inside a word",
-			`insert; get a"b"`:            "a quote inside a word",
+			`backup create a"b"`:          "unexpected quote inside a word",
+			`insert; get a"b"`:            "unexpected quote inside a word",
 		} {
 			require.Contains(t, y.sees(line), want, line)
 		}

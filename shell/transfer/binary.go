@@ -138,7 +138,7 @@ func (r *binaryReader) end() error {
 	if _, err := r.in.ReadByte(); err != nil {
 		return err
 	}
-	return r.damaged(errors.New("unexpected bytes after the end mark"))
+	return r.damaged(errors.New("unexpected bytes after the end marker"))
 }
 
 // damaged returns a fatal error for the current position. It never wraps io.EOF, which callers
@@ -147,7 +147,7 @@ func (r *binaryReader) damaged(cause error) error {
 	if errors.Is(cause, io.EOF) {
 		cause = errCut
 	}
-	return fmt.Errorf("record %d at byte %d: damaged: %w", r.count+1, r.offset, cause)
+	return fmt.Errorf("record %d at byte %d is damaged: %w", r.count+1, r.offset, cause)
 }
 
 // record reads what follows a record's mark. The lengths have to be used before the checksum can be

@@ -34,7 +34,7 @@ func newJSONRows(in *textfile.Reader, m *mapper) *jsonRows {
 
 func (r *jsonRows) atEnd() error {
 	if r.skipped {
-		return errors.New("the file has nothing but comments")
+		return errors.New("the file contains only comments")
 	}
 	return nil
 }

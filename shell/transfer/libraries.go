@@ -190,7 +190,7 @@ func (l *libraryReader) randomAccess(r io.Reader, in *bufio.Reader) (_ *io.Secti
 	size, err := io.Copy(l.spooled, io.LimitReader(in, maxSpooled+1))
 	if err == nil && size > maxSpooled {
 		err = fmt.Errorf(
-			"it is larger than the limit of %d MiB for a pipe or a compressed file; save it as an uncompressed file first",
+			"the input exceeds the limit of %d MiB for a pipe or a compressed file; save it as an uncompressed file first",
 			maxSpooled>>20)
 	}
 	return io.NewSectionReader(l.spooled, 0, size), err

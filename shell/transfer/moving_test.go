@@ -166,7 +166,7 @@ func TestFilesWithoutAHeader(t *testing.T) {
 		{"given names", "\n1;\"A\nda\"\n2;Bob\n3\n", named, "1/name=A\nda | 2/name=Bob | " +
 			"line 5: it has 1 cell, and --column_names has 2 names; --allow_short_rows reads missing last cells as empty", ""},
 		{"an empty last cell", "1,\n2,Bob\n", named, "1/name= | 2/name=Bob", ""},
-		{"too few names", "1,Ada,London\n", named, "refused: line 1 has 3 cells, and --column_names has 2 names", ""},
+		{"too few names", "1,Ada,London\n", named, "refused: line 1 has 3 cells, but --column_names has 2 names", ""},
 		{"a header after all", "ID,Name\n1,Ada\n", named, "1/name=Ada", "line 1: skipped, because it is a header"},
 		{"a title", "Report,,\n1,a,b\n", with(byID, func(o *Options) { o.ColumnNames = []string{"id", "x", "y"} }), "Report/x= | …", "may be a title"},
 		{"a key alone", "u1,,\n", with(byID, func(o *Options) { o.ColumnNames = []string{"id", "x", "y"} }), "u1/x= | u1/y=", ""},

@@ -57,9 +57,9 @@ func givenHeader(in *textfile.Reader, first textfile.Piece, candidates string, m
 	if len(splits) == 0 {
 		advice := adviceOnWidth(most, want)
 		if most == 1 && len(candidates) > 1 {
-			advice = "; --delimiter names what separates the columns"
+			advice = "; use --delimiter to set the column separator"
 		}
-		return nil, fmt.Errorf("line %d has %s, and --column_names has %s%s", first.Line,
+		return nil, fmt.Errorf("line %d has %s, but --column_names has %s%s", first.Line,
 			plural.Count(most, "cell"), plural.Count(want, "name"), cmp.Or(m.adviceOnCommas(first.Text), advice))
 	}
 	fitting, err := m.chooseSplit(splits)

@@ -25,7 +25,7 @@ var otherFormats = map[string]error{
 	"--\n-- PostgreSQL database ":     errPostgresDump,
 	"--\r\n-- PostgreSQL database ":   errPostgresDump,
 	"PGDMP\x01":                       errPostgresDump,
-	"PGCOPY\n\xff":                    errors.New("the file is PostgreSQL's binary COPY; write it again as text, for --format postgres"),
+	"PGCOPY\n\xff":                    errors.New("the file is in PostgreSQL's binary COPY format; export it as text, and use --format postgres"),
 	"-- MySQL dump ":                  errMySQLDump,
 	"-- MariaDB dump ":                errMySQLDump,
 	`/*M!999999\- enable the sandbox`: errMySQLDump,

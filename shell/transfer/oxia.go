@@ -174,7 +174,7 @@ func (o *Oxia) find(ctx context.Context) error {
 // to one of them: a record's hash is unknown, so a shard cannot be divided.
 func (o *Oxia) assign(shards []*wire.ShardAssignment) error {
 	if len(shards) == 0 {
-		return errors.New("it has no shards")
+		return errors.New("the namespace has no shards")
 	}
 	if o.Count != 1 && o.Count != len(shards) {
 		return fmt.Errorf("the table must have one partition, or as many partitions as the namespace has shards (%d), but has %d",
@@ -187,7 +187,7 @@ func (o *Oxia) assign(shards []*wire.ShardAssignment) error {
 			return fmt.Errorf("shard %d has an empty hash range", a.Shard)
 		}
 		if partition(hashes.MinHashInclusive) != partition(hashes.MaxHashInclusive) {
-			return errors.New("its shards differ in size: create the table with one partition")
+			return errors.New("the source's shards differ in size: create the table with one partition")
 		}
 		leader, err := o.dial(a.Leader)
 		if err != nil {
@@ -202,9 +202,9 @@ func (o *Oxia) assign(shards []*wire.ShardAssignment) error {
 func (o *Oxia) checkOrder(told wire.KeySorting) error {
 	switch {
 	case told == wire.KeySorting_KEY_SORTING_NATURAL && !o.Natural:
-		return errors.New("its keys are in the natural order: create the table with --envs storage.key_order=natural")
+		return errors.New("the source sorts its keys in natural order: create the table with --envs storage.key_order=natural")
 	case told == wire.KeySorting_KEY_SORTING_HIERARCHICAL && o.Natural:
-		return errors.New("its keys are in the hierarchical order: create the table without storage.key_order")
+		return errors.New("the source sorts its keys in hierarchical order: create the table without storage.key_order")
 	}
 	return nil
 }
@@ -313,7 +313,7 @@ func (s oxiaShard) get(ctx context.Context, q *wire.GetRequest) (*wire.GetRespon
 	}
 	page, err := stream.Recv()
 	if err != nil || len(page.Gets) == 0 {
-		return nil, errors.Join(err, errors.New("the source did not reply to a get"))
+		return nil, errors.Join(err, errors.New("the source did not reply to a Get request"))
 	}
 	return page.Gets[0], nil
 }
@@ -323,7 +323,7 @@ func (s oxiaShard) get(ctx context.Context, q *wire.GetRequest) (*wire.GetRespon
 // them, which leaves their records for the time ownerLess.
 func (o *Oxia) put(ctx context.Context, s oxiaShard, k string, r *wire.GetResponse) error {
 	if r.Version == nil {
-		return errors.New("the source sent no version")
+		return errors.New("the source returned a record with no version")
 	}
 	if err := o.skipPast(ctx, r.Version.GetVersionId()); err != nil {
 		return err

@@ -136,7 +136,7 @@ func TestDocuments(t *testing.T) {
 		{"an element that is no object", "[\n7, {\"sku\":\"k\",\"v\":1},\n[{}],\n]", bySKU, "line 2: it is not a JSON object; --format names another format | k/v=1 | line 3: it is not a JSON…", ""},
 		{"a cut array", `[{"sku":"k","v":1},`, bySKU, "k/v=1 | the array that begins in line 1 is not closed…", ""},
 		{"an empty array", " [ ]\n", bySKU, "", ""},
-		{"only a comment", "// nothing\n", bySKU, "the file has nothing but comments", "line 1: skipped"},
+		{"only a comment", "// nothing\n", bySKU, "the file contains only comments", "line 1: skipped"},
 	})
 }
 

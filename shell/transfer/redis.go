@@ -119,7 +119,7 @@ func (r *RedisServer) probe() (err error) {
 		return err
 	}
 	if r.infoField("redis_mode") == "sentinel" || r.infoField("server_mode") == "sentinel" {
-		return errors.New("it is a sentinel; give the address that SENTINEL GET-MASTER-ADDR-BY-NAME returns")
+		return errors.New("the server is a Redis Sentinel; use the address that SENTINEL GET-MASTER-ADDR-BY-NAME returns")
 	}
 	// Probe for HPTTL. Without arguments it reads nothing, and the error reply shows whether the command
 	// exists.
@@ -161,9 +161,9 @@ func (r *RedisServer) RunID() string { return r.infoField("run_id") }
 func (r *RedisServer) CheckIntact(runID string) error {
 	switch {
 	case r.RunID() != runID:
-		return errors.New("it has restarted or been replaced during the copy, and may have lost keys")
+		return errors.New("the source server was restarted or replaced during the copy, and may have lost keys")
 	case r.infoField("master_link_status") == "down":
-		return errors.New("it is a replica that is cut off from its primary, and may lack keys")
+		return errors.New("the source server is a replica that is cut off from its primary, and may be missing keys")
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func TestEndMarkInsideAFile(t *testing.T) {
 	flipped[len(binaryMagic)+2] = markEnd
 	for _, file := range [][]byte{flipped, append(whole, whole...)} {
 		_, err := readAll(file)
-		require.ErrorContains(t, err, "after the end mark")
+		require.ErrorContains(t, err, "after the end marker")
 	}
 }
 

@@ -84,7 +84,7 @@ func conditionsInTransact(h hashKey) {
 		tx.Incr(h.key, b("sales"), 1)
 		_, err := tx.Get(h.Context(), h.key, b("sales"))
 		return err
-	}), "read it first")
+	}), "read the record before changing it")
 	require.Equal(h, `{"stock":1} 1`, string(h.record("s").Value)+" "+string(h.record("sales").Value))
 }
 

@@ -194,7 +194,7 @@ func TestKeptCopyThatWouldLoseWritesIsRefused(t *testing.T) {
 	withDamagedShard(t, 2, func(d *damagedShard) {
 		command, mendLeader := d.loseTheSource()
 		d.write(snapshotEntries)
-		require.Contains(d.t, d.shell(d.site, "%s", command).output, "the raft log can continue only from")
+		require.Contains(d.t, d.shell(d.site, "%s", command).output, "the raft log requires a copy that ends between")
 		mendLeader()
 	})
 }

@@ -131,7 +131,7 @@ func TestPinnedRedisConnectionNeverReachesTheOtherTable(t *testing.T) {
 
 			s.shell("table swap users other")
 			for _, line := range []string{"PEXPIREAT h 1", "DEL h g", `EVAL "redis.call('DEL',KEYS[1])" 1 h`, pin} {
-				require.Contains(t, do(line), "another table has taken", line)
+				require.Contains(t, do(line), "now refers to another table", line)
 			}
 			require.Equal(t, "+OK", do("SELECT 5"))
 			require.Equal(t, ":-1", do("TTL h"))

@@ -130,7 +130,7 @@ func checkIdentity(ctx context.Context, a *admin.Admin, name string, want identi
 	now, err := a.GetTable(ctx, name)
 	if err == nil && identityOf(now) != want {
 		return &admin.Error{Op: "get-table", Target: name, Kind: client.ErrTableNotFound, Cause: client.ErrTableReplaced,
-			Hint: "its name has been given to another table since the copy was planned"}
+			Hint: "the table name was reassigned to a different table after the copy was planned"}
 	}
 	return err
 }

@@ -30,7 +30,7 @@ func Check(dir string) error {
 	}
 	for _, node := range nodes {
 		if hasPartitions(node) {
-			return fmt.Errorf(`%s: %w. Nothing was changed. Serve it with the release that wrote it, and copy it into a new cluster `+
+			return fmt.Errorf(`%s: %w. Nothing was changed. Start the release that wrote this directory, and copy the data to a new cluster `+
 				`with "arion copy_cluster": see "From 849759f" in docs/reference/retired-builds.md`, dir, ErrPartitions)
 		}
 	}

@@ -100,7 +100,7 @@ func (b *box) convert() error {
 // start brings the servers up, metas first: replica servers register with them.
 func (b *box) start(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout,
-		fmt.Errorf("not ready after %s, see the log", startTimeout))
+		fmt.Errorf("the onebox was not ready after %s; see the log", startTimeout))
 	defer cancel()
 	begin := time.Now()
 	var err error

@@ -50,7 +50,7 @@ func Drain(ctx context.Context, cfg *config.Config) (status string, err error) {
 	if len(drains.Jobs()) > 0 {
 		return drains.Text(), nil
 	}
-	until := "its next start or "
+	until := "it restarts or "
 	if durable.ReplaceFile(hookPath(cfg), nil) != nil { // on a full disk, for example, the leaders should still move
 		until = ""
 	}
@@ -62,7 +62,8 @@ func Drain(ctx context.Context, cfg *config.Config) (status string, err error) {
 			_, failed = cluster.ResumeNode(context.WithoutCancel(ctx), addr)
 		}
 		if failed != nil {
-			failed = fmt.Errorf("the node may get no leaders until %s`arion node resume %s`: %w", until, addr, failed)
+			failed = fmt.Errorf("the node may not lead any shards until %syou run `arion node resume "+
+				"%s`: %w", until, addr, failed)
 			err = errors.Join(err, failed)
 		} else if until != "" {
 			err = errors.Join(err, os.Remove(hookPath(cfg)))

@@ -44,7 +44,7 @@ func (p Port) ephemeral() bool {
 }
 
 // ErrOutgoing explains a taken port for which MayBeOutgoing holds.
-var ErrOutgoing = errors.New("if no other server uses the port, some program's outgoing connection is using it " +
+var ErrOutgoing = errors.New("if no other server is listening on the port, an outgoing connection is using it " +
 	"temporarily: Linux assigns ports in this range to outgoing connections unless they are listed in " +
 	"net.ipv4.ip_local_reserved_ports; see docs/reference/cluster.md, Ports")
 

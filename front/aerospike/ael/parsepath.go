@@ -27,7 +27,7 @@ func (p *parser) suffixes() (declared typeSet, flags suffixes) {
 		case t.kind != nameToken:
 			p.expected("a type, such as INT, or a flag")
 		case flags.has(t.text) || len(flags) == most:
-			failAt(t.span, "repeated or surplus flag :%s", t.text)
+			failAt(t.span, "duplicate or extra flag :%s", t.text)
 		default:
 			flags = append(flags, t)
 		}
@@ -207,7 +207,7 @@ func (p *parser) byPosition(s *step, on *axis) {
 	case !hasStart && !hasEnd:
 		p.expected("an integer")
 	case hasEnd && (start < 0) != (end < 0):
-		failAt(at, "expected a range whose bounds are both negative or both not negative")
+		failAt(at, "expected a range whose bounds are both negative or both non-negative")
 	}
 	if hasEnd && !count.IsInt64() {
 		failAt(at, "expected a range of at most %d elements", int64(math.MaxInt64))

@@ -38,8 +38,8 @@ func (s *front) startBulkLoad(ctx context.Context, state *catalog.State, q *admi
 		return err
 	}
 	if folder.Partitions != t.PartitionCount || !t.KnownAs(folder.TableID) {
-		return fault.Errorf(fault.Inconsistent, "the files were generated for table id %d with %d partitions, not %d "+
-			"with %d; use `arion bulk_load start` to load them anyway",
+		return fault.Errorf(fault.Inconsistent, "the files were generated for table id %d with %d partitions, "+
+			"but this table has id %d and %d partitions; use `arion bulk_load start` to load them anyway",
 			folder.TableID, folder.Partitions, t.ID, t.PartitionCount)
 	}
 	return s.BeginLoad(ctx, t, l)

@@ -92,7 +92,7 @@ func (c *Core) validate(m *proto.Message) error {
 		}
 	case proto.MsgPreVote, proto.MsgVote:
 		if m.LogTerm >= m.Term {
-			return invalid("a candidate for term %d whose log ends in term %d", m.Term, m.LogTerm)
+			return invalid("the candidate requests votes for term %d, but its log already ends in term %d", m.Term, m.LogTerm)
 		}
 	case proto.MsgSnapshot:
 		return invalid("a snapshot without data")
@@ -138,7 +138,8 @@ func (c *Core) validateAppend(m *proto.Message) error {
 // membership change is uncommitted.
 func (c *Core) validateEntries(m *proto.Message) error {
 	if (m.Index == 0) != (m.LogTerm == 0) || m.LogTerm > m.Term {
-		return invalid("entries after entry %d of term %d, in term %d", m.Index, m.LogTerm, m.Term)
+		return invalid("inconsistent append request (previous index %d, previous term %d, message term "+
+			"%d)", m.Index, m.LogTerm, m.Term)
 	}
 	term, changes := max(m.LogTerm, 1), 0
 	for i := range m.Entries {
@@ -204,7 +205,7 @@ func (c *Core) validateSnapshot(m *proto.Message, s proto.Snapshot) error {
 		return err
 	}
 	if m.Kind != proto.MsgSnapshot || s.Term == 0 || s.Term > m.Term || s.Index > maxNumber || max(s.DataIndex, s.Members.Index) > s.Index {
-		return invalid("a snapshot of entry %d of term %d, with data up to entry %d", s.Index, s.Term, s.DataIndex)
+		return invalid("inconsistent snapshot metadata (index %d, term %d, data index %d)", s.Index, s.Term, s.DataIndex)
 	}
 	for _, members := range []map[uint64]proto.Target{s.Members.Voting, s.Members.NonVoting} {
 		for id, target := range members {

@@ -210,7 +210,7 @@ func eachEntry(it item, f func(e *proto.Entry) bool) (err error) {
 		}
 		n := uint64(binary.LittleEndian.Uint32(payload))
 		if n > uint64(len(payload)-4) {
-			return errors.New("entry longer than its item")
+			return errors.New("the entry's length exceeds the remaining data")
 		}
 		if e, err = decode(payload[4 : 4+n]); err != nil {
 			return err

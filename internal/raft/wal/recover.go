@@ -223,7 +223,7 @@ func (s *Store) checkNewer(n string, seq uint64) error {
 	if err == nil {
 		var data []byte
 		if data, err = readSegment(&segment{file: f, seq: seq, size: size}, nil); err == nil && nextRecord(data, seq, headerLen, 0) >= 0 {
-			err = s.damage(manifestFile, -1, "it is an old copy, because it does not list %s, which is in use", n)
+			err = s.damage(manifestFile, -1, "the list of segments is an old copy: it omits %s, which is in use", n)
 		}
 	}
 	return closeFile(f, err)
@@ -390,7 +390,7 @@ func (s *Store) findLast() ([]byte, error) {
 	}
 	for _, g := range s.segs[:n] {
 		if g.end == 0 {
-			return nil, s.damage(manifestFile, -1, "it does not record where segment %x ends", g.seq)
+			return nil, s.damage(manifestFile, -1, "the list of segments does not record where segment %x ends", g.seq)
 		}
 	}
 	return data, nil
@@ -563,7 +563,8 @@ func (s *Store) checkReplicas() error {
 	}
 	for id, r := range s.replicas {
 		if r.state.Commit > max(r.last, r.snapIndex) {
-			return s.damage(segmentName(s.cur.seq), -1, "%s has committed %d, but its log ends at %d", name(id), r.state.Commit, r.last)
+			return s.damage(segmentName(s.cur.seq), -1, "%s has committed entry %d, but its log ends at entry "+
+				"%d", name(id), r.state.Commit, r.last)
 		}
 	}
 	return nil

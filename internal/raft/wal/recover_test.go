@@ -115,7 +115,7 @@ func TestManifestWithAGoodChecksumMustMatchTheSegments(t *testing.T) {
 		"where segment 1 ends":  func(m *manifest) { m.Segments[0].End = 0 },
 		"continues for 8 bytes": func(m *manifest) { m.Segments[0].End += 8 },
 		"Lost: entries 2 to 2":  func(m *manifest) { m.Segments = slices.Delete(m.Segments, 1, 2) },
-		"it is an old copy":     func(m *manifest) { m.Segments = m.Segments[:3] },
+		"is an old copy":        func(m *manifest) { m.Segments = m.Segments[:3] },
 	} {
 		d, m := whole.clone(), s.listLocked()
 		spoil(&m)

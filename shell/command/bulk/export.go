@@ -244,7 +244,7 @@ func plainJSONWarnings(c *cli.Run) []string {
 // only records.
 func exportStream(ctx context.Context, c *cli.Run, format transfer.Format, w *walk.Walk, e *exporter) error {
 	if c.Flags.Changed("resume") {
-		return cli.Usagef("an export to standard output cannot be resumed; export to a file to resume")
+		return cli.Usagef("an export to standard output cannot be resumed; only exports to files can be resumed")
 	}
 	w.Path = "" // not resumable, so write no resume file
 	if err := e.run(ctx, w, format, c.Session.Printer.Out); err != nil {

@@ -122,10 +122,10 @@ func (m *importer) openInput(path string) (in io.Reader, err error) {
 		}
 		in = m.file
 	case in == nil:
-		return nil, cli.Usagef("standard input is the terminal or the script itself; name a file, or run: arion " +
+		return nil, cli.Usagef("cannot import from standard input when it is the terminal or the script itself; specify a file, or run: arion " +
 			m.c.Verb + " - < FILE")
 	case m.c.Flags.Changed("resume"):
-		return nil, cli.Usagef("an import from standard input cannot be resumed; import a file to resume")
+		return nil, cli.Usagef("an import from standard input cannot be resumed; only imports from files can be resumed")
 	}
 	if isFileAt(in, m.rejectsPath) { // every reject would be read and rejected again until the disk is full
 		return nil, cli.Usagef("the rejects would be appended to the input file; choose a different file with --rejects")

@@ -128,7 +128,7 @@ func writeOrdered(ctx context.Context, c *cli.Run, o *client.Ordered, partitions
 		r := batch[i]
 		if n := r.Ordered.Partitions; n != 0 && n != partitions && partitions != 1 {
 			refused[i] = fmt.Errorf("the record was placed by a partition key in a table of %d partitions; import it into "+
-				"a table with the same number of partitions, or with one", n)
+				"a table with the same number of partitions, or with a single partition", n)
 			continue
 		}
 		group.Go(func() error {

@@ -43,7 +43,7 @@ type OxiaCursor struct {
 }
 
 func anotherCopy(path, what string) error {
-	return cli.Usagef(path + " is the cursor file of another copy (" + what + "); name another file")
+	return cli.Usagef(path + " is the cursor file of another copy (" + what + "); specify a different file")
 }
 
 // runCopyOxia copies an Oxia namespace; see transfer.Oxia. The cursor file is kept after a successful copy,

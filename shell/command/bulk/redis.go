@@ -205,7 +205,7 @@ func (r *redisCopy) conclude() error {
 		if r.FlagOn("compare_only") {
 			try = "if no client writes to the table yet, copy again without --compare_only and with a new --cursor_file"
 		} else if r.cursor.Verified {
-			try = "the cursor file belongs to a finished copy, so this run only compared; if no client writes to the table " +
+			try = "the cursor file belongs to a finished copy, so this run only compared the data; if no client writes to the table " +
 				"yet, copy again with a new --cursor_file"
 		} else if r.cursor.Copied, r.cursor.Servers = false, nil; r.saveCursor() != nil {
 			try += "; delete the cursor file first"

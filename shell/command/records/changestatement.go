@@ -31,9 +31,9 @@ var (
 // unsupportedInChanges lists the SQL features that update and delete do not support.
 var unsupportedInChanges = []sqlFeature{
 	sqlComments, subqueries,
-	{`\sreturning\b`, "returning", "use select to see the records before or after the change"},
-	{`\s(join|using)\s|=.*\sfrom\s`, "joins", "select from the other table first, and pass the values to the in operator"},
-	{`\s(order\s+by|offset)\s`, "order by or offset in an update or delete", "select the records with where"},
+	{`\sreturning\b`, "returning", "use SELECT to see the records before or after the change"},
+	{`\s(join|using)\s|=.*\sfrom\s`, "joins", "select from the other table first, and pass the values to the IN operator"},
+	{`\s(order\s+by|offset)\s`, "order by or offset in an update or delete", "select the records with a WHERE clause"},
 }
 
 // updatesAll reports whether an update statement has no where clause.

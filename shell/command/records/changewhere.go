@@ -75,7 +75,7 @@ func deleteWhere(ctx context.Context, c *cli.Run, where string) error {
 
 func updateWhere(ctx context.Context, c *cli.Run, where string, actions *expr.Update) error {
 	if len(c.Args) == 2 {
-		return cli.Usagef("--where selects the records, so it takes no keys; use --if for a condition on one record")
+		return cli.Usagef("--where cannot be combined with key arguments; use --if for a condition on one record")
 	}
 	if err := c.RefuseFlags("applies to one record, and cannot be combined with --where", "if", "create",
 		"show"); err != nil {

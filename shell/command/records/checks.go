@@ -184,7 +184,7 @@ func parseMutations(c *cli.Run, args []string) ([]client.Mutation, error) {
 // parseMutation parses one mutation from the start of args, and returns the number of arguments that it
 // consumed. The word after the value of a set is treated as a TTL only if it starts with a digit.
 func parseMutation(c *cli.Run, args []string) (m client.Mutation, used int, err error) {
-	const form = "a mutation is: set <sort_key> <value> [ttl], or del <sort_key>"
+	const form = "invalid mutation; expected set <sort_key> <value> [ttl], or del <sort_key>"
 	switch verb := parse.Text(args[0]); {
 	case verb == "del" && len(args) >= 2:
 		sortKey, err := c.Decode(args[1])
@@ -233,7 +233,7 @@ func askMutations(c *cli.Run) ([]client.Mutation, error) {
 		all, mistake = append(all, more...), cmp.Or(mistake, err)
 	}
 	return nil, cmp.Or(mistake,
-		cli.Usagef("no mutations were given; pass them as arguments, or on the following lines and end with ok"))
+		cli.Usagef("no mutations were given; pass them as arguments, or on the following lines, ending with the line 'ok'"))
 }
 
 // checked prints the outcome of a conditional write.

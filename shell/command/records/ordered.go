@@ -262,7 +262,7 @@ func runOrderedExist(ctx context.Context, c *cli.Run) error {
 func runOrderedDel(ctx context.Context, c *cli.Run) error {
 	options := writeOptions(c)
 	if len(c.Args) == 2 && c.Text(1) == "" {
-		return cli.Usagef("the end of the range is empty, so nothing would be deleted; give the first key to keep")
+		return cli.Usagef("the end of the range is empty, so nothing would be deleted; specify an end key (exclusive)")
 	}
 	if len(c.Args) == 2 && len(options) > 0 {
 		return cli.Usagef(

@@ -33,19 +33,19 @@ type sqlFeature struct{ pattern, what, try string }
 var (
 	sqlComments = sqlFeature{`--\s|/\*`, "comments within quotes or between /* and */", "remove the comment"}
 	subqueries  = sqlFeature{`\(\s*select\b`, "subqueries",
-		"run the inner select first, and pass its values to the in operator"}
+		"run the inner SELECT first, and pass its values to the IN operator"}
 )
 
 // unsupportedInSelect lists the SQL features that select does not support.
 var unsupportedInSelect = []sqlFeature{
 	sqlComments, subqueries,
-	{`\b(union|intersect|except)\b`, "union, intersect or except", "combine the filters with the operators or, and, not"},
+	{`\b(union|intersect|except)\b`, "union, intersect or except", "combine the filters with the operators OR, AND and NOT"},
 	{`\bjoin\b|\bfrom\s+[^\s,]+(\s+\w+)?\s*,`, "joins",
 		"a select reads only one table; store related records under one hash key"},
 	{`\bhaving\b`, "having", "order by the aggregate and add a limit"},
 	{`\boffset\b|\blimit\s+\d+\s*,`, "offset", "use --cursor to continue after a limit"},
-	{`\bover\s*\(`, "window functions", "use group by, which returns one row per group"},
-	{`\(\s*distinct\b`, "distinct within an aggregate", "use select distinct to list the values"},
+	{`\bover\s*\(`, "window functions", "use GROUP BY, which returns one row per group"},
+	{`\(\s*distinct\b`, "distinct within an aggregate", "use SELECT DISTINCT to list the values"},
 	{`\b(case|cast)\b|\|\||[\w)]\s*[-+*/]\s*[\w(]`, "computed values",
 		"select supports only fields, count, sum, min, max and avg"},
 	{`\binto\b`, "into", "add -o csv, or use export or copy_data"},
@@ -114,7 +114,7 @@ func (r *request) readStatement(c *cli.Run, text string) error {
 
 func readTable(text, form string) (string, error) {
 	if !tableName.MatchString(text) {
-		return "", cli.Usagef("from takes the name of one table, not " + cli.Quoted(text) + "; " + form)
+		return "", cli.Usagef("FROM takes the name of one table, not " + cli.Quoted(text) + "; " + form)
 	}
 	return strings.Trim(text, "\"'`"), nil
 }
@@ -137,7 +137,7 @@ func (r *request) readColumns(list string) error {
 		}
 		name = strings.Trim(name, `"`)
 		if slices.ContainsFunc(r.columns, func(other column) bool { return other.name == name }) {
-			return cli.Usagef("two columns are named " + cli.Quoted(name) + "; rename one with the as keyword")
+			return cli.Usagef("two columns are named " + cli.Quoted(name) + "; rename one with the AS keyword")
 		}
 		r.columns = append(r.columns, column{name: name, source: canonical(item)})
 	}
@@ -194,7 +194,7 @@ func (r *request) readGroups(distinct bool) error {
 	}
 	switch {
 	case distinct && r.grouped():
-		return cli.Usagef("distinct cannot be combined with group by or aggregates; remove it")
+		return cli.Usagef("DISTINCT cannot be combined with GROUP BY or aggregates; remove DISTINCT")
 	case len(r.columns) == 0 && (distinct || r.grouped()):
 		return cli.Usagef("* cannot be used with grouping; list the fields")
 	case distinct:
@@ -202,7 +202,7 @@ func (r *request) readGroups(distinct bool) error {
 	}
 	for _, source := range plain {
 		if r.grouped() && !slices.Contains(r.GroupBy, source) {
-			return cli.Usagef(source + " is neither grouped nor an aggregate; add it to group by")
+			return cli.Usagef(source + " is neither grouped nor an aggregate; add it to the GROUP BY clause")
 		}
 	}
 	return nil

@@ -160,7 +160,7 @@ func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []str
 	case isTable && ((c.Session.Interactive && !given) || causesPermanentLoss(envs[table], keys)):
 		command := "envs del " + strings.Join(cli.Mapped(keys[1:], cli.AsWord), " ") + " --table "
 		return "", nil, &cli.UsageError{
-			Text: fmt.Sprintf("%q is a table, but %q is in use", first, table),
+			Text: fmt.Sprintf("the argument %q is ambiguous: it names a table, but the current table is %q", first, table),
 			Try:  command + cli.AsWord(first) + ", or " + command + cli.AsWord(table),
 		}
 	case isTable:

@@ -41,7 +41,7 @@ func unknownEnv(name string) error {
 	if best != "" {
 		advice = "did you mean " + best + "? " + advice
 	}
-	return &cli.UsageError{Text: "there is no env " + cli.Quoted(name), Try: advice}
+	return &cli.UsageError{Text: "unknown table setting " + cli.Quoted(name), Try: advice}
 }
 
 // checkEnvs validates table settings before they are sent. It also normalises durations in envs; see

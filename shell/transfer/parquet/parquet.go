@@ -82,7 +82,7 @@ func Open(input *io.SectionReader, ignored func(column string) bool) (_ transfer
 		rows -= max(0, group.NumRows())
 	}
 	if rows > 0 { // the footer has no checksum, and a row count that is too low would silently drop rows
-		return nil, corrupt("its row groups have fewer rows than the file")
+		return nil, corrupt("the row groups contain fewer rows than the footer declares")
 	}
 	return r, nil
 }

@@ -102,10 +102,10 @@ func stringLengths(part *zip.File, found *findings) (lengths []int32, err error)
 				break
 			}
 			if depth != stringDepth {
-				return corrupt("a shared string is inside another")
+				return corrupt("a shared string is nested in another shared string")
 			}
 			if lengths = append(lengths, 0); len(lengths) > maxStrings {
-				return fmt.Errorf("the workbook has more than the limit of %d different texts; save the sheet as CSV", maxStrings)
+				return fmt.Errorf("the workbook exceeds the limit of %d distinct strings; save the sheet as CSV", maxStrings)
 			}
 		case xml.CharData:
 			found.needsRewrite = found.needsRewrite || escapedPair.Match(t)
