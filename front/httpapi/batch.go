@@ -138,7 +138,7 @@ func guard(txn *kv.Txn, c kv.Condition) error {
 	}
 	if !holds {
 		return errPrecondition.because(
-			"an earlier write in the same batch made a condition fail; nothing was written")
+			"a condition does not hold after an earlier write in the same batch; nothing was written")
 	}
 	return nil
 }

@@ -87,7 +87,7 @@ func (p *parser) like(left path) node {
 			openEnd = len(text) > 0
 		case openEnd, !escaped && b == '_':
 			p.failAt(start,
-				`\"like\" supports %% only at the ends of the pattern, and _ only as \\_; use begins_with, ends_with and contains`)
+				`"like" supports %% only at the ends of the pattern, and _ only as \\_; use begins_with, ends_with and contains`)
 			return node{}
 		case !escaped && b == '\\':
 			escaped = true

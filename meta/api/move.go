@@ -40,7 +40,8 @@ func (s *Service) MoveShard(ctx context.Context, state *catalog.State, t *catalo
 func (s *Service) changeMembers(ctx context.Context, state *catalog.State, t *catalog.Table, index int32, m Move) error {
 	switch v := s.Tracker.Shard(t, index); {
 	case state.Settings.Level <= catalog.LevelFreezed:
-		return fault.Errorf(fault.Frozen, "replicas cannot be moved while the meta level is %s", state.Settings.Level)
+		return fault.Errorf(fault.Frozen, "replicas cannot be added, removed or moved while the meta level is %s",
+			state.Settings.Level)
 	case m.To != nil:
 		replaces := cmp.Or(m.From, &catalog.Replica{}).ID
 		return s.apply(ctx, &catalog.AddReplica{TableID: t.ID, Shard: index, NodeID: m.To.ID, Replaces: replaces, Why: catalog.ForOperator})

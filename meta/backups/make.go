@@ -442,7 +442,7 @@ func (k *Scheduler) probe(ctx context.Context, at store.Store, url, node string)
 	return nil
 }
 
-var errOwnRequest = errors.New("the meta leader cannot access the backup location")
+var errOwnRequest = errors.New("the meta leader's own request to the backup location failed")
 
 // ownRequest marks an error of a probe for which the probed node is not to blame. It returns nil for nil.
 func ownRequest(err error) error {

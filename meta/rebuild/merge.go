@@ -190,7 +190,7 @@ func (m *merger) table(c *arion.TableConfig, h *arion.HoldingsResponse) {
 		m.d.Tables[t.ID] = t
 	case t.Number != c.Number:
 		m.note(SameID,
-			"table %d is %q in the catalog but %q on %s: that server keeps its replicas of the table but does not open them",
+			"table %d is %q in the catalog but %q on %s: that server keeps its replicas of %[3]q but does not open them",
 			t.ID, t.Name, c.Name, h.Node.RPCAddress)
 		return
 	case t.Version >= uint64(c.Version):

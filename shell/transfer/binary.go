@@ -147,7 +147,7 @@ func (r *binaryReader) damaged(cause error) error {
 	if errors.Is(cause, io.EOF) {
 		cause = errCut
 	}
-	return fmt.Errorf("record %d at byte %d is damaged: %w", r.count+1, r.offset, cause)
+	return fmt.Errorf("the file is damaged at record %d, byte %d: %w", r.count+1, r.offset, cause)
 }
 
 // record reads what follows a record's mark. The lengths have to be used before the checksum can be
