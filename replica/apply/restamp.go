@@ -10,7 +10,7 @@ import (
 // clusters order the writes in the same way.
 //
 // A deleted record gets a tombstone even if no row is stored for the record. Its original tombstone was removed
-// when the clock was set back, but the delete still has to reach the other clusters.
+// when the clock was set back, but the delete with the future timestamp still has to reach the other clusters.
 func (o *op) correctTimes(body []byte) error {
 	r, err := command.DecodeRestamp(body)
 	if err != nil {
