@@ -33,7 +33,7 @@ func TestJudge(t *testing.T) {
 		{"is behind", "c", place(id, now.Era, now.Version-1), own, "", false},
 		{"is new and empty", "c", nil, nil, "", false},
 		{"is empty and comes from another catalog", "c", place(id+1, 5, 9), nil, "", false},
-		{"is of another cluster", "d", place(id, now.Era, now.Version), own, `belongs to cluster "d"`, false},
+		{"is of another cluster", "d", place(id, now.Era, now.Version), own, `(node.cluster) for cluster "d"`, false},
 		{"has seen more than this catalog", "c", place(id, now.Era, now.Version+1), own, "this catalog is an older copy", true},
 		{"has seen a later era", "c", place(id, now.Era+1, 1), own, "does not contain the era", true},
 		{"holds tables of a cluster of the same name", "c", place(id+1, now.Era, now.Version), own,

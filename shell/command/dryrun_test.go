@@ -84,12 +84,12 @@ func TestNoFlagTakesDryRunAsItsValue(t *testing.T) {
 		s.ok("set h s v")
 		s.rejects(map[string]string{
 			remove + "--arg --dry_run":                      "write --arg=--dry_run",
-			remove + "--arg --dry-run=true":                 "--arg has no value",
+			remove + "--arg --dry-run=true":                 "--arg requires a value",
 			remove + "--arg --limit=1":                      "--arg requires a value, but is followed by the flag --limit",
 			remove + "--arg -h":                             "--arg requires a value, but is followed by the flag -h",
 			remove + "--arg --rate=1":                       "--arg requires a value, but is followed by the flag --rate",
-			remove + "-qo --dry-run -o table --arg x":       "--output has no value",
-			"copy_redis 127.0.0.1:1 --match --compare_only": "--match has no value",
+			remove + "-qo --dry-run -o table --arg x":       "--output requires a value",
+			"copy_redis 127.0.0.1:1 --match --compare_only": "--match requires a value",
 		})
 		for _, value := range []string{"--arg=--dry-run", "--arg '--dry-run'", "--arg --other", "--arg --yes", "--arg -hi"} {
 			assert.Contains(t, s.ok(remove+value+" --dry-run"), "dry run: would delete", value)

@@ -223,7 +223,7 @@ func TestBoundsMeanTheSameEverywhere(t *testing.T) {
 		}
 		s.rejects(map[string]string{
 			"multi_del_range k": "missing", "multi_del_range k a": "incomplete", "multi_del_range k --to ''": "empty",
-			"hash_scan k a b --to c": "twice", "scan k --to a --below b": "exclude",
+			"hash_scan k a b --to c": "twice", "scan k --to a --below b": "cannot be combined",
 		})
 	})
 }

@@ -87,7 +87,7 @@ func TestCopyOfRedis(t *testing.T) {
 	do("SET", "elsewhere", 1)
 	require.Contains(t, s.ok(run+" --dry-run"), `list: 1 ("queue")`)
 	out = s.ends(ExitFailed, run+" --remove_surplus")
-	for _, want := range []string{"3 keys verified, but 1 left", `list: 1 ("queue")`, "the table is not empty", `only in the table: 1 ("text")`, "database 2 has 1 key"} {
+	for _, want := range []string{"3 keys verified, but 1 of the source's keys cannot be copied", `list: 1 ("queue")`, "the table is not empty", `only in the table: 1 ("text")`, "database 2 has 1 key"} {
 		require.Contains(t, out, want)
 	}
 	require.Equal(t, "b", s.cells("sort_key", "scan small"))
@@ -110,7 +110,7 @@ func TestCopyOfRedisTakesNoKeyInPart(t *testing.T) {
 	do("HSET", large...)
 	do("SET", strings.Repeat("k", 1<<16), 1)
 	run := "copy_redis " + address + " --source_password_file password"
-	require.Contains(t, s.ends(ExitFailed, run), "0 keys verified, but 3 left")
+	require.Contains(t, s.ends(ExitFailed, run), "0 keys verified, but 3 of the source's keys cannot be copied")
 	require.Zero(t, s.kv.Len("temp"))
 
 	do("HSET", "heavy", "a", 1, "b", strings.Repeat("x", 2<<20))
@@ -178,7 +178,7 @@ func TestRepeatedCopyOfRedisFindsDeletedKeys(t *testing.T) {
 	require.EqualValues(t, 2, s.object(sessions + " --cursor_file another --remove_surplus")["removed"])
 	require.Equal(t, `"c"`, s.ok("get user:1 ''"))
 	do("RPUSH", "user:1", "now a list")
-	require.Contains(t, s.ends(ExitFailed, run+" --remove_surplus"), "2 keys verified, but 1 left")
+	require.Contains(t, s.ends(ExitFailed, run+" --remove_surplus"), "2 keys verified, but 1 of the source's keys cannot be copied")
 	require.Equal(t, 3, s.kv.Len("temp"))
 }
 

@@ -42,5 +42,5 @@ func TestScriptsAsEditorsSaveThem(t *testing.T) {
 func TestScriptInAnUnknownEncodingStops(t *testing.T) {
 	exit, records, errs := play(t, Options{KeepGoing: true}, strings.NewReader("set a s v\nset b s \xcc\xee\xf1\xea\xe2\xe0\nset c s v\n"))
 	require.Equal(t, []int{command.ExitUsage, 1}, []int{exit, records})
-	require.Contains(t, errs, "f:2: it is not valid UTF-8; --encoding")
+	require.Contains(t, errs, "f:2: it is not valid UTF-8; set the encoding with --encoding")
 }

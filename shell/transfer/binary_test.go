@@ -63,7 +63,7 @@ func TestDamagedBinary(t *testing.T) {
 func TestClaimedLength(t *testing.T) {
 	head := []byte(binaryMagic + "\x01\x00")
 	_, err := readAll(append(head, markRecord, 1, 0, 0xff, 0xff, 0xff, 0x1f, 0)) // a value of 64 MB that is not there
-	require.ErrorContains(t, err, "record 1 at byte")
+	require.ErrorContains(t, err, "record 1, byte")
 	_, err = readAll(append(head, markRecord, 0xff, 0xff, 0xff, 0xff, 0x0f))
 	require.ErrorContains(t, err, "length 4294967295")
 	_, err = readAll([]byte(binaryMagic + "\x02\x00"))

@@ -102,9 +102,8 @@ func (m *Metas) Learn(ctx context.Context) []string {
 
 // adopt updates the set of meta servers. The second argument is the cluster's current list of meta servers. adopt
 // adds the addresses in the first argument that are in this list, and removes previously discovered addresses that
-// are not.
-// The Boolean argument is true if no server in the old set responded. In that case, later calls try members[0]
-// first.
+// are not. The Boolean argument is true if no server in the old set responded. In that case, later calls try
+// members[0] first.
 func (m *Metas) adopt(members, named []string, lost bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -97,7 +97,7 @@ $.l.[0].‸update(1) == [] → expected MAP
 $.l.[#0].‸setTo(1) == [] → a map key or a list index
 $.m.k.‸setTo(1):ADD_UNIQUE == {} → expected a list
 $.l.append(1):‸PARTIAL == [] → misplaced flag
-$.l.append(1):NO_FAIL:‸NO_FAIL == [] → repeated
+$.l.append(1):NO_FAIL:‸NO_FAIL == [] → duplicate
 $.l.‸sort():NO_FAIL == [] → needs a path
 $.s.‸upper():NO_FAIL == '' → needs a path
 $.l:‸SORTED.[0] == 1 → misplaced flag

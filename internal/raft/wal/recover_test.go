@@ -30,7 +30,7 @@ func TestRecordsWithGoodChecksumsMustMakeSense(t *testing.T) {
 		"snapshot record cannot be decoded":              appendBlob(nil, itemSnapshot, flagFormat2, 1, 2, 1, []byte{1}),
 		"bootstrap record of format 1 cannot be decoded": appendBlob(nil, itemBootstrap, 0, 1, 2, 0, []byte{0x0a, 9}),
 		"item of kind 99":                                appendBlob(nil, 99, 0, 1, 2, 0, nil),
-		"committed 3, but its log ends at 2":             appendState(nil, 1, 2, proto.State{Term: 3, Commit: 3}, 0),
+		"committed entry 3, but its log ends at entry 2": appendState(nil, 1, 2, proto.State{Term: 3, Commit: 3}, 0),
 	} {
 		d := newMemDisk()
 		s := openUnkept(t, d)

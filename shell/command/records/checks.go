@@ -184,7 +184,7 @@ func parseMutations(c *cli.Run, args []string) ([]client.Mutation, error) {
 // parseMutation parses one mutation from the start of args, and returns the number of arguments that it
 // consumed. The word after the value of a set is treated as a TTL only if it starts with a digit.
 func parseMutation(c *cli.Run, args []string) (m client.Mutation, used int, err error) {
-	const form = "invalid mutation; expected set <sort_key> <value> [ttl], or del <sort_key>"
+	const form = "a mutation must be set <sort_key> <value> [ttl], or del <sort_key>"
 	switch verb := parse.Text(args[0]); {
 	case verb == "del" && len(args) >= 2:
 		sortKey, err := c.Decode(args[1])

@@ -129,7 +129,7 @@ func scopeWith(c *cli.Run, values func(c *cli.Run, name string) []string) string
 // prevents clear_data from resuming without its filter.
 func CheckScope(c *cli.Run, begun string) error {
 	if begun != Scope(c) && begun != scopeWith(c, printedValue) {
-		return cli.Usagef("--resume needs the same filters and target as the interrupted run, which was started with: " + begun)
+		return cli.Usagef("--resume needs the same filters and target as the interrupted run; that run was started with: " + begun)
 	}
 	return nil
 }
