@@ -9,6 +9,18 @@
     <spring-data.version>5.1.1</spring-data.version>
     <oxia.version>0.9.5</oxia.version>
   </properties>
+  <!-- The clients share one class path, on which all of Netty's modules must have the same version. -->
+  <dependencyManagement>
+    <dependencies>
+      <dependency>
+        <groupId>io.netty</groupId>
+        <artifactId>netty-bom</artifactId>
+        <version>4.1.139.Final</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+    </dependencies>
+  </dependencyManagement>
   <dependencies>
     <dependency>
       <groupId>com.aerospike</groupId>
@@ -24,13 +36,6 @@
       <groupId>io.github.oxia-db</groupId>
       <artifactId>oxia-client</artifactId>
       <version>${oxia.version}</version>
-      <!-- The clients share one class path, on which all of Netty's modules must have the same version. -->
-      <exclusions>
-        <exclusion>
-          <groupId>io.netty</groupId>
-          <artifactId>*</artifactId>
-        </exclusion>
-      </exclusions>
     </dependency>
   </dependencies>
 </project>
