@@ -7,7 +7,7 @@
   <properties>
     <aerospike.version>9.2.0</aerospike.version>
     <spring-data.version>5.1.1</spring-data.version>
-    <oxia.version>0.9.5</oxia.version>
+    <oxia.version>0.10.4</oxia.version>
   </properties>
   <!-- The clients share one class path, on which all of Netty's modules must have the same version. -->
   <dependencyManagement>
