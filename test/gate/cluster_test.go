@@ -331,7 +331,7 @@ func TestConsole(t *testing.T) {
 	require.Contains(t, command("replica.rates"), "writes_per_sec")
 	require.Equal(t, "Flush done.", command("flush-log"))
 	require.Contains(t, command("reset-log-start-level", "LOG_LEVEL_ERROR"), "error")
-	require.Contains(t, command("reset-log-start-level", "fatal"), "error: want")
+	require.Contains(t, command("reset-log-start-level", "fatal"), "error: the log level must be")
 	require.Contains(t, command("help"), "perf-counters-by-substr")
 
 	var doc struct {
