@@ -150,7 +150,8 @@ func (s *Server) bringIn(ctx context.Context, id uint64, m catalog.Meta, members
 	}
 	r := &catalogReports(ctx, s.pool, m.Address)[0]
 	if !serves(r, id) {
-		return code.Errorf(code.InvalidState, "%s is unreachable, or is not running as replica %d of the meta group", m.Address, id)
+		return code.Errorf(code.InvalidState,
+			"%s is unreachable, or is not running as replica %d of the meta group", m.Address, id)
 	}
 	if index := uint64(r.AppliedIndex); index+closeEnough < state.Index {
 		return code.Errorf(code.TryAgain, "the joining server has applied only %d of %d log entries", index, state.Index)

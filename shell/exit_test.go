@@ -28,7 +28,8 @@ func TestFailures(t *testing.T) {
 		{"denied", "get a b", fails("GET", "ERR_ACL_DENY"), command.ExitRefused, []string{"(ERR_ACL_DENY)"}},
 		{"read not answered", "get a b", silent("GET", false), command.ExitUnreachable, []string{"timeout <ms>"}},
 		{"incr not answered", "incr a b", silent("INCR", true), command.ExitInDoubt, []string{"may or may not have been executed", "read the record back"}},
-		{"create not answered", "create t", silent("CREATE_APP", false), command.ExitInDoubt, []string{"may have taken effect", "table list -s all"}},
+		{"create not answered", "create t", silent("CREATE_APP", false), command.ExitInDoubt,
+			[]string{"may have taken effect", "table list -s all"}},
 		{"recall not finished", "create t; drop t; recall t", fails("RECALL_APP", "ERR_TIMEOUT"), command.ExitInDoubt, []string{"table list -s all"}},
 		{"list not answered", "ls", silent("LIST_APPS", false), command.ExitUnreachable, nil},
 		{"no leader", "get a b", func(c *fakekv.Cluster) {

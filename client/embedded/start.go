@@ -61,7 +61,8 @@ func Open(ctx context.Context, metas []string, table, dir string, o Options) (*R
 		}
 		if late {
 			return nil,
-				errors.Join(fmt.Errorf("the local copy, maintained by another process, has not caught up after %v", o.StartTimeout), err)
+				errors.Join(fmt.Errorf(
+					"the local copy, maintained by another process, has not caught up after %v", o.StartTimeout), err)
 		}
 		select {
 		case <-time.After(lookAgain):

@@ -116,7 +116,8 @@ func TestWhatRedisDumpsIsRestored(t *testing.T) {
 		ttl := strings.TrimPrefix(source.do("PTTL", key).text, "-1")
 		r := target.do("RESTORE", key, cmp.Or(ttl, "0"), source.do("DUMP", key).text)
 		if is != "string" && is != "hash" {
-			require.Equal(t, "-ERR a key of type "+is+" is not supported by Arion, which supports only strings and hashes", r.String())
+			require.Equal(t,
+				"-ERR a key of type "+is+" is not supported by Arion, which supports only strings and hashes", r.String())
 			continue
 		}
 		require.Equal(t, "+OK", r.String(), key)

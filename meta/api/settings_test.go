@@ -39,7 +39,8 @@ func TestWhichNewTablesCanHaveDetailsInTheirFeed(t *testing.T) {
 		require.ErrorContains(t, checkNewSettings(state, map[string]string{name: "true"}), "cluster finalize")
 		state.Settings.ReleaseLevel = release.ChangeDetails.Level()
 		require.NoError(t, checkNewSettings(state, map[string]string{name: "true"}))
-		require.ErrorContains(t, checkNewSettings(state, map[string]string{name: "true", setting.ModelName: "ordered"}), "data model is ordered")
+		require.ErrorContains(t, checkNewSettings(state, map[string]string{name: "true", setting.ModelName: "ordered"}),
+			"data model is ordered")
 	}
 }
 

@@ -31,7 +31,8 @@ func (s *Server) stopped(ctx context.Context, q *arion.SyncRequest, cert string)
 	state, n := s.Group.State(), s.registration(q)
 	old := state.Node(n.ID)
 	if old == nil || old.Position.Life != n.Position.Life {
-		return s.syncFailure(code.Errorf(code.InvalidState, "the report is not from the process that is currently registered for this node"))
+		return s.syncFailure(code.Errorf(code.InvalidState,
+			"the report is not from the process that is currently registered for this node"))
 	}
 	if err := s.bindCert(ctx, state, &n, cert); err != nil {
 		return s.syncFailure(err)

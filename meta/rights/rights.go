@@ -87,7 +87,8 @@ func (c *Change) checkControl(s *setting.Setting) error {
 	if c.OwnsDenial && s.Name == setting.DenyClients {
 		return nil
 	}
-	why := fmt.Sprintf("this change weakens %s for the records of %q, and meta.protect_controls is on", s.Name, c.Before.Name)
+	why := fmt.Sprintf("this change weakens %s for the records of %q, and meta.protect_controls is on",
+		s.Name, c.Before.Name)
 	return c.demand(acl.Control, cluster, why)
 }
 

@@ -85,7 +85,8 @@ func (j *job) newOutput(ctx context.Context, dir string) *output {
 	}
 }
 
-var errDiskLow = fmt.Errorf("%w: a bulk load must leave free space of at least 2 x replica.disk_low_water", kv.ErrNoSpace)
+var errDiskLow = fmt.Errorf(
+	"%w: a bulk load must leave free space of at least 2 x replica.disk_low_water", kv.ErrNoSpace)
 
 // goOn precedes a write of so many bytes, and paces the conversion. It returns an error if that must
 // stop, because it was cancelled or is using up disk space that client writes need.

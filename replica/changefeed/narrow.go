@@ -11,7 +11,8 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-var errFilterModel = fmt.Errorf("%w: changes can only be filtered in tables with the \"records\" data model", kv.ErrInvalid)
+var errFilterModel = fmt.Errorf(
+	"%w: changes can only be filtered in tables with the \"records\" data model", kv.ErrInvalid)
 
 // narrow applies f.Filter and f.PieceBytes to a page, reserves memory for the result, and charges the quota.
 // The quota is also charged for the changes that the filter removed.

@@ -60,5 +60,6 @@ func TestReadyWithFailedReplicas(t *testing.T) {
 	h.o.Disk.Measure()
 	require.NoError(t, h.Ready(), "reads are served")
 	require.Len(t, h.Failed(), 1)
-	require.Regexp(t, `^writes are refused: the disk that holds `+h.o.Dir+` is nearly full, \d+ bytes available; replica.disk_low_water is \d+.B$`, h.Failed()[0])
+	require.Regexp(t, `^writes are refused: the disk that holds `+h.o.Dir+
+		` is nearly full, \d+ bytes available; replica.disk_low_water is \d+.B$`, h.Failed()[0])
 }

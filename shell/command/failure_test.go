@@ -52,7 +52,8 @@ func TestFailureOfAdmin(t *testing.T) {
 			"may have taken effect", "table list -s all"},
 		"text that asks": {admin.Error{Op: "remote-command", Target: "m1", Kind: client.ErrTimeout, Unknown: true},
 			"cluster status", ExitUnreachable, "", "is the server at m1 running?"},
-		"text that changes": {admin.Error{Op: "remote-command", Target: "m1", Kind: client.ErrTimeout, Unknown: true}, "node drain", ExitInDoubt, "may have taken effect", "check whether"},
+		"text that changes": {admin.Error{Op: "remote-command", Target: "m1", Kind: client.ErrTimeout, Unknown: true},
+			"node drain", ExitInDoubt, "may have taken effect", "check whether"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := cli.FailureOfAdmin(&tc.err, tc.verb)

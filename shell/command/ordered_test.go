@@ -86,7 +86,8 @@ func TestOrderedReads(t *testing.T) {
 			assert.Equal(t, want, s.cells("key", line), line)
 		}
 		require.Equal(t, "2", s.ok("count_data /j/1 /j/5"))
-		s.rejects(map[string]string{"scan /j/ --to /k": "twice", "scan --to /j//": "--below", "scan --to a --below b": "cannot be combined"})
+		s.rejects(map[string]string{"scan /j/ --to /k": "twice", "scan --to /j//": "--below",
+			"scan --to a --below b": "cannot be combined"})
 		require.Contains(t, s.ok("del /j/ /j// --dry-run"), "3 records")
 		require.Equal(t, "5", s.ok("count_data"))
 		s.ok("del /j/ /j//")

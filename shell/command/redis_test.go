@@ -87,7 +87,8 @@ func TestCopyOfRedis(t *testing.T) {
 	do("SET", "elsewhere", 1)
 	require.Contains(t, s.ok(run+" --dry-run"), `list: 1 ("queue")`)
 	out = s.ends(ExitFailed, run+" --remove_surplus")
-	for _, want := range []string{"3 keys verified, but 1 of the source's keys cannot be copied", `list: 1 ("queue")`, "the table is not empty", `only in the table: 1 ("text")`, "database 2 has 1 key"} {
+	for _, want := range []string{"3 keys verified, but 1 of the source's keys cannot be copied",
+		`list: 1 ("queue")`, "the table is not empty", `only in the table: 1 ("text")`, "database 2 has 1 key"} {
 		require.Contains(t, out, want)
 	}
 	require.Equal(t, "b", s.cells("sort_key", "scan small"))
@@ -178,7 +179,8 @@ func TestRepeatedCopyOfRedisFindsDeletedKeys(t *testing.T) {
 	require.EqualValues(t, 2, s.object(sessions + " --cursor_file another --remove_surplus")["removed"])
 	require.Equal(t, `"c"`, s.ok("get user:1 ''"))
 	do("RPUSH", "user:1", "now a list")
-	require.Contains(t, s.ends(ExitFailed, run+" --remove_surplus"), "2 keys verified, but 1 of the source's keys cannot be copied")
+	require.Contains(t, s.ends(ExitFailed, run+" --remove_surplus"),
+		"2 keys verified, but 1 of the source's keys cannot be copied")
 	require.Equal(t, 3, s.kv.Len("temp"))
 }
 

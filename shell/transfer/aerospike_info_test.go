@@ -51,7 +51,8 @@ func TestEachNodeIsVerifiedUnderItsOwnName(t *testing.T) {
 
 func TestCheckOfTheSource(t *testing.T) {
 	for answer, want := range map[string]string{
-		"test;shop": "", "shop2;workshop": "no namespace", "ERROR:80:not authenticated": "rejected the info command", "error=denied": "rejected the info command", "FAIL:4:no": "rejected the info command",
+		"test;shop": "", "shop2;workshop": "no namespace", "ERROR:80:not authenticated": "rejected the info command",
+		"error=denied": "rejected the info command", "FAIL:4:no": "rejected the info command",
 	} {
 		e := &aerospikeEnds{info: map[string]string{"namespaces": answer}}
 		c := AerospikeCluster{Seed: e.listen(t, nil).Addr().String(), Namespace: "shop"}

@@ -113,9 +113,10 @@ var damages = []damage{
 		// In the first block: what opening reads is in the last.
 		flip(t, newest(t, dir, "shards/*/db-*/*.sst"), 64)
 	}},
-	{name: "partition without its CURRENT file", says: "SST files but no CURRENT file", stored: true, long: true, do: func(t *testing.T, dir string) {
-		require.NoError(t, os.Remove(newest(t, dir, "shards/*/db-*/CURRENT")))
-	}},
+	{name: "partition without its CURRENT file", says: "SST files but no CURRENT file", stored: true, long: true,
+		do: func(t *testing.T, dir string) {
+			require.NoError(t, os.Remove(newest(t, dir, "shards/*/db-*/CURRENT")))
+		}},
 	{name: "partition without its data", says: "engine does not exist", long: true, do: func(t *testing.T, dir string) {
 		require.NoError(t, os.RemoveAll(filepath.Dir(newest(t, dir, "shards/*/db-*/CURRENT"))))
 	}},

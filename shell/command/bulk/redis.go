@@ -235,7 +235,8 @@ func (r *redisCopy) conclude() error {
 		}
 	}
 	if r.left.Total() > 0 {
-		return &cli.Refusal{Code: "COPY_INCOMPLETE", Exit: cli.ExitFailed, What: fmt.Sprintf("%s, but %d of the source's keys cannot be copied", verified, r.left.Total()),
+		return &cli.Refusal{Code: "COPY_INCOMPLETE", Exit: cli.ExitFailed,
+			What:  fmt.Sprintf("%s, but %d of the source's keys cannot be copied", verified, r.left.Total()),
 			Cause: r.left.String(),
 			Try:   "Arion supports only strings and hashes; move the other keys elsewhere, or exclude them with --match"}
 	}

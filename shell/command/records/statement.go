@@ -39,7 +39,8 @@ var (
 // unsupportedInSelect lists the SQL features that select does not support.
 var unsupportedInSelect = []sqlFeature{
 	sqlComments, subqueries,
-	{`\b(union|intersect|except)\b`, "union, intersect or except", "combine the filters with the operators OR, AND and NOT"},
+	{`\b(union|intersect|except)\b`, "union, intersect or except",
+		"combine the filters with the operators OR, AND and NOT"},
 	{`\bjoin\b|\bfrom\s+[^\s,]+(\s+\w+)?\s*,`, "joins",
 		"a select reads only one table; store related records under one hash key"},
 	{`\bhaving\b`, "having", "order by the aggregate and add a limit"},

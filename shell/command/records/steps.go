@@ -123,8 +123,9 @@ func parseSteps(c *cli.Run) (steps []step, err error) {
 		form, length := measureStep(args)
 		switch {
 		case length == 0:
-			return nil, &cli.UsageError{Text: fmt.Sprintf("step %d begins with the unknown keyword %s", len(steps)+1, cli.Quoted(parse.Text(args[0]))),
-				Try: "the steps are " + strings.Join(stepNames(), ", ") + "; help transaction shows their arguments"}
+			return nil, &cli.UsageError{
+				Text: fmt.Sprintf("step %d begins with the unknown keyword %s", len(steps)+1, cli.Quoted(parse.Text(args[0]))),
+				Try:  "the steps are " + strings.Join(stepNames(), ", ") + "; help transaction shows their arguments"}
 		case length > len(args):
 			return nil, &cli.UsageError{Text: fmt.Sprintf("step %d is not complete", len(steps)+1), Try: "usage: " + form.usage()}
 		}
@@ -166,7 +167,8 @@ func parseCondition(c *cli.Run, sortKey []byte, args []string) (check client.Che
 		return client.HasVersion(sortKey, version), nil
 	}
 	if check = (client.Check{SortKey: sortKey, Type: checkNamed(name)}); check.Type == client.NoCheck {
-		return check, cli.Usagef("unknown check type " + cli.Quoted(name) + "; the choices are " + strings.Join(stepChecks(), ", "))
+		return check, cli.Usagef(
+			"unknown check type " + cli.Quoted(name) + "; the choices are " + strings.Join(stepChecks(), ", "))
 	}
 	if len(args) > 1 {
 		check.Operand, err = c.Decode(args[1])
@@ -186,7 +188,8 @@ func parseStepMutation(c *cli.Run, name string, sortKey []byte, args []string) (
 	case "incr":
 		by, err := strconv.ParseInt(parse.Text(args[0]), 10, 64)
 		if err != nil {
-			return client.Mutation{}, cli.Usagef("invalid increment " + cli.Quoted(parse.Text(args[0])) + "; give a whole number")
+			return client.Mutation{}, cli.Usagef(
+				"invalid increment " + cli.Quoted(parse.Text(args[0])) + "; give a whole number")
 		}
 		return client.IncrMutation(sortKey, by), nil
 	}

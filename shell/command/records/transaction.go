@@ -83,7 +83,8 @@ func runTransaction(ctx context.Context, c *cli.Run) error {
 		}
 		if errors.Is(err, client.ErrCanceled) && ctx.Err() == nil { // cancelled on the server, not by Ctrl-C
 			return &cli.Refusal{Code: "CANCELLED", What: "transaction: not committed",
-				Cause: "the transaction with this id was cancelled by transaction_outcome", Try: "use another --id", Exit: cli.ExitFailed}
+				Cause: "the transaction with this id was cancelled by transaction_outcome",
+				Try:   "use another --id", Exit: cli.ExitFailed}
 		}
 		if err != nil {
 			return err
