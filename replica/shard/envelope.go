@@ -25,7 +25,7 @@ const (
 	envelopeLen     = 17
 )
 
-var errEnvelope = errors.New("log entry has an unrecognized header")
+var errEnvelope = errors.New("log entry has an unrecognised header")
 
 type envelope struct{ proposer, sequence uint64 }
 
