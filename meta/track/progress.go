@@ -44,6 +44,21 @@ type progress struct {
 	stall           stall
 }
 
+// boots detects the restarts of a node from its SYNCs. The reports alone do not show every restart, because a
+// replica can be serving again before the node's first SYNC.
+type boots struct {
+	last int64
+	// restarted is zero if the node has not restarted since this server became the leader.
+	restarted time.Time
+}
+
+func (b *boots) note(now time.Time, boot int64) {
+	if b.last != 0 && boot > b.last {
+		b.restarted = now
+	}
+	b.last = max(b.last, boot)
+}
+
 // noteProgressLocked adds r to the history of its replica. old is the previous report, or nil. The caller
 // must not have updated n.synced yet.
 func (t *Tracker) noteProgressLocked(n *node, old, r *arion.ReplicaReport) {
@@ -63,7 +78,8 @@ func (t *Tracker) noteProgressLocked(n *node, old, r *arion.ReplicaReport) {
 	case r.State != arion.ReplicaState_SERVING:
 		p.marks = nil
 		return
-	case old == nil || old.State != r.State || old.Group != r.Group || old.AppliedIndex > r.AppliedIndex:
+	case old == nil || old.State != r.State || old.Group != r.Group || old.AppliedIndex > r.AppliedIndex,
+		p.opened.Before(n.boots.restarted):
 		if p.marks = nil; watched {
 			p.opened = now
 		}
@@ -136,9 +152,10 @@ func (t *Tracker) lagLocked(table, index int32, shard *catalog.Shard, leader, fo
 		told = led.Lagging[at]
 	}
 	founding := shard.Initially(leader.ID) && shard.Initially(follower.ID) && !ahead.created.IsZero() && !behind.created.IsZero()
+	restarted := followerNode.boots.restarted.After(ahead.created)
 	switch {
 	case told.ReplicaID != 0:
-	case founding && now.Sub(ahead.created) < ops.MaxLag: // the shard is too new for a follower to be lagging
+	case founding && !restarted && now.Sub(ahead.created) < ops.MaxLag: // the shard is too new to have a lag
 		return nil
 	case leaderNode.synced.Before(behind.opened): // the leader has not reported since the follower was opened
 	case applied >= ahead.due(now, behind.opened):

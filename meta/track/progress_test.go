@@ -178,6 +178,76 @@ func TestOnlyTheFoundersOfANewShardCountAtOnce(t *testing.T) {
 	}
 }
 
+// tellAfterRestart reports the third replica from the second boot of its node.
+func (w *watched) tellAfterRestart(applied int64) {
+	w.pass(10 * time.Millisecond)
+	r := report(3, w.term, w.leader)
+	r.AppliedIndex = applied
+	w.Synced(request(13, 2, r))
+	w.pass(10 * time.Millisecond)
+}
+
+func TestRestartedFounderMustCatchUp(t *testing.T) {
+	for name, c := range map[string]struct {
+		before, after func(*watched) // the creation of the shard
+		caughtUp      bool
+	}{
+		"restart after its first report":  {after: func(w *watched) { w.tell(3, 1) }},
+		"restart before its first report": {},
+		"restart before the shard existed": {
+			before: func(w *watched) { w.sync(13, 2) }, caughtUp: true,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tr, clock := newTracker()
+			w := &watched{Tracker: tr, clock: clock, table: table(), term: 1, leader: 1}
+			w.table.Shards[0].Initial = w.table.Shards[0].Replicas
+			for node := int64(11); node <= 13; node++ {
+				w.sync(node, 1)
+			}
+			if c.before != nil {
+				c.before(w)
+			}
+			w.second(1, 1)
+			if c.after != nil {
+				c.after(w)
+			}
+			w.second(1000, 1000)
+			w.tellAfterRestart(1)
+			w.tell(1, 1000)
+			require.Equal(t, c.caughtUp, w.third().CaughtUp)
+
+			w.tellAfterRestart(1000)
+			require.True(t, w.third().CaughtUp)
+		})
+	}
+}
+
+func TestRestartIsNoticedWithoutAChangeOfState(t *testing.T) {
+	w := watch()
+	w.second(1100, 1100)
+	w.tellAfterRestart(100)
+	w.tell(1, 1100)
+	require.Equal(t, &ops.Lag{Entries: 1000}, w.third().Lag)
+
+	w.tellAfterRestart(1100)
+	require.True(t, w.third().CaughtUp)
+	w.tell(1, 1200)
+	w.tellAfterRestart(1100)
+	require.True(t, w.third().CaughtUp, "a restart suspends the allowance only once")
+}
+
+func TestRestartUnderAnotherMetaLeaderIsIgnored(t *testing.T) {
+	w := watch()
+	w.pass(time.Hour)
+	w.Lead()
+	for range 3 {
+		w.second(100, 100)
+		w.tellAfterRestart(100)
+		require.True(t, w.third().CaughtUp)
+	}
+}
+
 func TestStallsOfSuccessiveLeadersAddUp(t *testing.T) {
 	stalled := func(r *arion.ReplicaReport) { r.StalledSec = 1 }
 	turns := func(w *watched, gain int64) {

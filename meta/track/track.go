@@ -85,6 +85,7 @@ type node struct {
 	doubted  bool      // since its last SYNC, gossip has said that the process has ended
 	replicas map[replicaKey]*arion.ReplicaReport
 	progress map[replicaKey]*progress
+	boots    boots
 }
 
 type liveness uint8
@@ -118,7 +119,7 @@ func (t *Tracker) Lead() {
 	clear(t.refused)
 	for _, n := range t.nodes {
 		n.rumoured, n.refused, n.reportID = true, false, 0
-		n.strained = time.Time{}
+		n.strained, n.boots = time.Time{}, boots{}
 		clear(n.progress)
 	}
 	t.mu.Unlock()
@@ -273,6 +274,7 @@ func (t *Tracker) Synced(req *arion.SyncRequest) bool {
 		return false
 	}
 	news := !t.aliveLocked(n) || n.heard.Before(t.since) || n.version != req.KnownVersion
+	n.boots.note(t.now(), req.Node.Boot)
 	news = t.takeLocked(n, req) || news
 	t.setDoubtedLocked(n, false)
 	if req.Node.Boot > n.boot {
