@@ -11,11 +11,11 @@
 # and Thrift's libraries for Python and Java ($THRIFT_CLASSPATH, by default Debian's).
 #
 # The script requires bin/arion (or $ARION or $ARION_BIN), Go, and Node 20 or later with npm. PORT sets the
-# first port to use (default 35601). The server logs are kept after a failure.
+# first port to use (default 32001, below the ephemeral range). The server logs are kept after a failure.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
-port=${PORT:-35601}
+port=${PORT:-32001}
 work=$(mktemp -d)
 (($#)) || set -- go node redis thrift
 

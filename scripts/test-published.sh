@@ -11,13 +11,13 @@
 #   NEWEST=1     install the newest releases instead of the pinned ones
 #   ARION_BIN    the binary to test instead of bin/arion; ARION works too
 #   WHEELS       a directory with the IKV wheel; by default the wheel is built from the binary
-#   PORT         the first port to use; the default is 35701
+#   PORT         the first port to use; the default is 32301, below the ephemeral range
 #   PYTHON       Python 3.11 or 3.12, which the older packages require; the default is python3
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
 tests=$root/test/published
-port=${PORT:-35701}
+port=${PORT:-32301}
 python=${PYTHON:-python3}
 all_setups=(one three container tls)
 # aerospike-sdk runs last because it kills a server
