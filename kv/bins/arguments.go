@@ -13,6 +13,8 @@ type arguments struct {
 	level1 bool
 	// level12 is Env.level12.
 	level12 bool
+	// level13 is Env.level13.
+	level13 bool
 	// maxBytes is the size of the largest record, for the operations that make bytes and text.
 	maxBytes int
 	// cause receives the subcode of a failure. It may be nil.

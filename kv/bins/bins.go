@@ -67,6 +67,9 @@ type Env struct {
 	// Level12 selects the rules of release levels 2 to 12, which lack everything in release.Aerospike82. Level0 and
 	// Level1 imply it.
 	Level12 bool
+	// Level13 selects the rules of release level 13, which lack everything in release.OriginalResults. The earlier
+	// levels imply it.
+	Level13 bool
 	// Writes is set for a request that writes. Its reads then have a Result even if they have no value.
 	Writes bool
 
@@ -80,6 +83,9 @@ func (e *Env) maxBytes() int { return cmp.Or(e.MaxBytes, MaxBytes) }
 
 // level12 reports whether the rules from before release.Aerospike82 apply.
 func (e *Env) level12() bool { return e.Level12 || e.Level1 || e.Level0 }
+
+// level13 reports whether the rules from before release.OriginalResults apply.
+func (e *Env) level13() bool { return e.Level13 || e.level12() }
 
 // Result is a value that an operation has returned. An operation without a value has no Result, except
 // as Env.Writes says. Op lets a front fill the gaps if the client wants a result for every operation.

@@ -8,7 +8,7 @@ func compile(b []byte, left *budget) (compiled, bool) { return compileIn(b, left
 func (s *scope) compile(b []byte) (compiled, bool) { return compileIn(b, &s.left, &s.env) }
 
 func compileIn(b []byte, left *budget, env *Env) (compiled, bool) {
-	c := compiler{left: left, meter: env.Meter, level12: env.level12()}
+	c := compiler{left: left, meter: env.Meter, level12: env.level12(), level13: env.level13()}
 	e := c.expression(b)
 	return compiled{e, c.variables, len(b), c.metadata, c.mistyped}, !c.bad
 }
@@ -19,6 +19,7 @@ type compiler struct {
 	left      *budget
 	meter     *Meter
 	level12   bool // see Env
+	level13   bool
 	bad       bool
 	depth     int
 	visible   []variable // the innermost last

@@ -163,8 +163,8 @@ func (x *Index) Entries(stored []byte, do func(entry [IndexValueLen]byte, data [
 }
 
 // env returns the rules under which the index's entries are made. They must never change, or existing entries could not
-// be found again. A later level that changes results must therefore select the rules of level 13 here.
-func (x *Index) env() Env { return Env{Level0: !x.Revised} }
+// be found again.
+func (x *Index) env() Env { return Env{Level0: !x.Revised, Level13: true} }
 
 // source is the value that is indexed, or whose elements are; none if the record has none.
 func (x *Index) source(stored []byte) (found value) {

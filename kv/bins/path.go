@@ -35,7 +35,8 @@ func (s *scope) parse(b []byte) (q request) {
 	a := &q.args
 	a.bad = a.bad || q.badPath || q.number < 0
 	a.level0, a.level1 = s.env.Level0, s.env.Level0 || s.env.Level1
-	a.level12, a.maxBytes = s.env.level12(), s.env.maxBytes()
+	a.level12, a.level13 = s.env.level12(), s.env.level13()
+	a.maxBytes = s.env.maxBytes()
 	a.cause = &s.cause
 	return q
 }

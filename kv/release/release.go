@@ -145,10 +145,17 @@ const (
 	LastSecond Feature = 13
 	// FewerDeltas lets a put to a sequence omit trailing deltas, which then count as 0.
 	FewerDeltas Feature = 13
+	// OriginalResults gives the operations of the bins model Aerospike's results where earlier levels differ from
+	// them, and makes patterns in text expressions and string operations follow ICU. New indexes follow the same rules.
+	OriginalResults Feature = 14
+	// ForgottenRules lets a duplicated table forget a wipe or truncation that can no longer affect any write.
+	ForgottenRules Feature = 14
+	// ClockBackEntries makes setting a shard's clock back remove the index entries of the rows that it deletes.
+	ClockBackEntries Feature = 14
 )
 
 // Latest is the highest release level that this build supports.
-const Latest = 13
+const Latest = 14
 
 // In reports whether the feature is available in a cluster at the given release level.
 func (f Feature) In(level int32) bool { return level >= int32(f) }

@@ -132,6 +132,7 @@ func (r *Row) env(stored []byte, rec *kv.Record, nowMS uint64, level int32) bins
 	env := bins.Env{NowMS: nowMS, UpdatedMS: rec.WriteTimeMS, Set: string(r.Set), Digest: stored[key.SlotLen:], Key: r.UserKey}
 	env.MaxBytes = max(len(r.Bins), bins.MaxBytes) // what has been written can be read, whatever the table allows now
 	env.Level12 = !release.Aerospike82.In(level)
+	env.Level13 = !release.OriginalResults.In(level)
 	if rec.Expire > 0 {
 		env.ExpiresMS = (uint64(r.Expiry(rec.Expire)) + key.EpochUnix) * 1000
 	}
