@@ -34,6 +34,7 @@ type findingView struct {
 	What     string     `json:"what"`
 	Evidence string     `json:"evidence"`
 	Next     []stepView `json:"next"`
+	Code     string     `json:"code"`
 }
 
 // stepView is a step to take: a command that the console runs, or words.
@@ -176,7 +177,8 @@ func viewOf(before, now *ops.Cluster) clusterView {
 	v.Zones = viewOfZones(now.Topology)
 	addStrain(&v, now)
 	for _, f := range found {
-		v.Findings = append(v.Findings, findingView{f.Severity.String(), f.Subject, f.What, f.Evidence, stepsOf(f.Next)})
+		v.Findings = append(v.Findings,
+			findingView{f.Severity.String(), f.Subject, f.What, f.Evidence, stepsOf(f.Next), f.Code})
 	}
 	if len(found) > 0 && found[0].Severity != ops.Note {
 		v.State = found[0].Severity.String()

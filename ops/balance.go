@@ -58,10 +58,11 @@ func (d *doctor) balance() {
 	evidence := fmt.Sprintf("each node has %v replicas and %v leaders; planned moves: %d for replicas, %d for leaders",
 		replicas, leaders, b.Replicas, b.Leaders)
 	if b.Level == "lively" {
-		d.find(Note, "cluster", "the nodes are not balanced yet", evidence,
+		d.find(codeBalancePending, Note, "cluster", "the nodes are not balanced yet", evidence,
 			"cluster plan; balancing resumes automatically, 30 s after a node changes and 10 minutes after a manual move")
 		return
 	}
-	d.find(Note, "cluster", "the nodes are not balanced, and the meta level "+b.Level+" disables automatic balancing",
+	d.find(codeBalanceDisabled, Note, "cluster",
+		"the nodes are not balanced, and the meta level "+b.Level+" disables automatic balancing",
 		evidence, "cluster plan; cluster level lively")
 }

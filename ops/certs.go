@@ -24,10 +24,12 @@ func (d *doctor) certs() {
 			continue
 		}
 		severity, what := Warning, "its certificate expires soon, after which all connections to it will fail"
+		kind := codeCertificateExpiring
 		if left <= 0 {
+			kind = codeCertificateExpired
 			severity, what = Critical, "its certificate has expired"
 		}
-		d.find(severity, subject, what,
+		d.find(kind, severity, subject, what,
 			"the expiry time is "+end.UTC().Format(time.RFC3339),
 			"arion cert node NAME, and copy the directory over the old one")
 	}
@@ -44,7 +46,8 @@ func (d *doctor) uncertified() {
 		}
 	}
 	for _, machine := range slices.Sorted(maps.Keys(machines)) {
-		d.find(Warning, "machine "+machine, "its replica server is refused, because it does not present a server certificate",
+		d.find(codeNodeWithoutCertificate, Warning, "machine "+machine,
+			"its replica server is refused, because it does not present a server certificate",
 			"it has tried to report to the meta servers in the last minute",
 			"create a certificate with arion cert node NAME; on that machine, point tls.certs to it, set tls.mode to a "+
 				"value other than accept, and restart the server")
@@ -60,7 +63,7 @@ func (d *doctor) unproven() {
 		}
 	}
 	if len(clients) > 0 {
-		d.find(Note, "cluster", "some clients are served without authentication",
+		d.find(codeClientsUnauthenticated, Note, "cluster", "some clients are served without authentication",
 			"in the last hour: "+strings.Join(slices.Sorted(maps.Keys(clients)), ", "),
 			"give these clients certificates or tokens, then revoke the rights that they no longer need; user list")
 	}

@@ -22,7 +22,8 @@ func (d *doctor) shardClocks() {
 	for _, n := range d.now.Nodes {
 		// The greatest lead of the clock of a shard on the server.
 		if lead := seconds(n.Metrics.Sum("arion_replica_shard_clock_ahead_seconds")); lead > aheadWarning {
-			d.find(Critical, "node "+n.Addr, "a shard's clock is ahead, so records with a TTL expire early or immediately",
+			d.find(codeShardClockAhead, Critical, "node "+n.Addr,
+				"a shard's clock is ahead, so records with a TTL expire early or immediately",
 				difference(lead.Round(time.Second)), "remote_command -l "+n.Advertised()+" replica.clock")
 		}
 	}
@@ -46,9 +47,10 @@ func (d *doctor) clocks() {
 		}
 	}
 	if 2*len(wrong) > clocks {
-		d.find(Warning, "cluster", "most clocks differ from the cluster's time, as happens after all machines were "+
-			"paused or with a faulty time server; the cluster's time converges on them at six minutes per hour, so that no "+
-			"record with a TTL expires early",
+		d.find(codeClusterTimeDiffers, Warning, "cluster",
+			"most clocks differ from the cluster's time, as happens after all machines were "+
+				"paused or with a faulty time server; the cluster's time converges on them at six minutes per hour, so that no "+
+				"record with a TTL expires early",
 			fmt.Sprintf("%d of %d clocks, %s: %s", len(wrong), clocks, wrong[0].Subject, wrong[0].Evidence),
 			"check the clocks; if they are correct, wait, or adopt their time immediately: remote_command -t meta-server "+
 				"clock.follow")
@@ -60,7 +62,7 @@ func (d *doctor) clocks() {
 			"records may expire early or late"
 	}
 	for _, w := range wrong {
-		d.find(Warning, w.Subject, what, w.Evidence, "check its time synchronisation")
+		d.find(codeClockWrong, Warning, w.Subject, what, w.Evidence, "check its time synchronisation")
 	}
 }
 

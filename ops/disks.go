@@ -85,7 +85,7 @@ func (d *doctor) failedDisk(n *Node, disk *Disk) {
 			evidence += d.consequences(n)
 		}
 	}
-	d.find(Critical, "node "+n.Addr, "disk "+disk.Tag+" has failed or is not mounted", evidence,
+	d.find(codeDiskFailed, Critical, "node "+n.Addr, "disk "+disk.Tag+" has failed or is not mounted", evidence,
 		"mount it again, or node remove_disk "+n.Advertised()+" "+disk.Tag+" --give-up")
 }
 
@@ -115,14 +115,15 @@ func (d *doctor) eachDisk(n *Node) {
 			d.failedDisk(n, &disk)
 		case len(n.Disks) == 1 || disk.Capacity == 0:
 		case disk.State == DiskFull && disk.Tag != LogDisk && n.Metrics.Has(refusingMetric) && n.Metrics.Sum(refusingMetric) == 0:
-			d.find(Warning, subject, "disk "+disk.Tag+" is full", evidence+". It holds no replicas, so no writes are rejected",
+			d.find(codeDiskFull, Warning, subject, "disk "+disk.Tag+" is full",
+				evidence+". It holds no replicas, so no writes are rejected",
 				"free space on it, or stop using it; node remove_disk "+n.Advertised()+" "+disk.Tag)
 		case disk.State == DiskFull:
-			d.find(Critical, subject, "disk "+disk.Tag+" is full",
+			d.find(codeDiskFull, Critical, subject, "disk "+disk.Tag+" is full",
 				evidence+". Replicas whose data or raft log is on this disk accept only deletes. The node's disks are used by "+
 					describeUses(d.usage(n)), roomAdvice(n, &disk))
 		case percent < diskWarning:
-			d.find(Warning, subject, "disk "+disk.Tag+" is filling up", evidence, roomAdvice(n, &disk))
+			d.find(codeDiskFilling, Warning, subject, "disk "+disk.Tag+" is filling up", evidence, roomAdvice(n, &disk))
 		}
 	}
 }
@@ -142,16 +143,16 @@ func (d *doctor) disks() {
 			float64(n.Free)/(1<<30), float64(n.Capacity)/(1<<30), percent, describeUses(uses))
 		switch {
 		case n.Metrics.Sum(refusingMetric) > 0 && !partlyFull(n):
-			d.find(Critical, subject, "it rejects writes because it is out of disk space", evidence+
+			d.find(codeDiskFull, Critical, subject, "it rejects writes because it is out of disk space", evidence+
 				"; the limit is replica.disk_low_water. Deletes and drops still work, see docs/operating/alerts.md",
 				spaceAdvice(uses))
 		case percent < diskCritical:
-			d.find(Critical, subject, "the disk is filling up", evidence, spaceAdvice(uses))
+			d.find(codeDiskFilling, Critical, subject, "the disk is filling up", evidence, spaceAdvice(uses))
 		case percent < diskWarning:
-			d.find(Warning, subject, "the disk is filling up", evidence, spaceAdvice(uses))
+			d.find(codeDiskFilling, Warning, subject, "the disk is filling up", evidence, spaceAdvice(uses))
 		}
 		if waiting := n.Metrics.Sum("arion_replica_compactions_without_space"); waiting > 0 {
-			d.find(Warning, subject,
+			d.find(codeCompactionNeedsSpace, Warning, subject,
 				"compactions do not have enough disk space to run, so the space of deleted records is not freed",
 				plural.Count(int(waiting), "replica"),
 				"delete more data, drop a table with -r 1, or enlarge the disk; compactions then resume automatically")
@@ -171,7 +172,7 @@ func (d *doctor) waitingBuilds() {
 	sizes := Sizes(d.now.Nodes)
 	for _, t := range d.now.Tables {
 		if sizes[t.ID].Parts().BuildsWait {
-			d.find(Warning, "table "+t.Name, "an index build is waiting for disk space",
+			d.find(codeIndexNeedsSpace, Warning, "table "+t.Name, "an index build is waiting for disk space",
 				"a replica's free space is less than twice replica.disk_low_water", "node disk; free space, or drop the index")
 		}
 	}

@@ -17,7 +17,8 @@ func (d *doctor) disputedCopies(n *Node) {
 		if _, err := fmt.Sscanf(path.Base(dir), "%d.%d.", &table, &shard); err == nil {
 			subject = "shard " + d.shardName(table, shard)
 		}
-		d.find(Critical, subject, "acknowledged writes may be lost: a replica has entries that its leader lacks",
+		d.find(codeWritesDisputed, Critical, subject,
+			"acknowledged writes may be lost: a replica has entries that its leader lacks",
 			"the copy with those writes is in "+dir+" on node "+n.Addr,
 			"read that copy as docs/operating/recovery.md describes, and then delete the file DISPUTED in its directory")
 	}

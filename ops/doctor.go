@@ -24,6 +24,9 @@ type Finding struct {
 	// HashKey is the key that causes it, escaped, if that is known. It is kept apart from the texts
 	// because keys are often names or tokens, which not every reader may see.
 	HashKey string
+	// Code identifies the kind of finding, such as "disk-full". Unlike the texts, it is the same in every release.
+	// FindingCodes lists the codes.
+	Code string
 }
 
 // Severity of a finding, the worst first.
@@ -66,7 +69,8 @@ func Findings(before, now *Cluster) []Finding {
 	d.cutLinks()
 	d.metas()
 	if now.Err != nil && !now.QuorumLost() {
-		d.find(Critical, "cluster", "cannot get the list of nodes and tables from the meta servers", now.Err.Error(),
+		d.find(codeCatalogUnavailable, Critical, "cluster",
+			"cannot get the list of nodes and tables from the meta servers", now.Err.Error(),
 			"cluster metas; check the logs of the meta servers")
 	}
 	if now.Nodes != nil {
@@ -133,8 +137,9 @@ type doctor struct {
 	found       []Finding
 }
 
-func (d *doctor) find(s Severity, subject, what, evidence, next string) {
-	d.found = append(d.found, Finding{Severity: s, Subject: subject, What: what, Evidence: evidence, Next: next})
+func (d *doctor) find(c code, s Severity, subject, what, evidence, next string) {
+	d.found = append(d.found,
+		Finding{Code: c.name, Severity: s, Subject: subject, What: what, Evidence: evidence, Next: next})
 }
 
 // metas reports meta servers that are down or idle, and a quorum that is lost or at risk. With a
@@ -151,19 +156,24 @@ func (d *doctor) metas() {
 	for _, m := range d.now.Metas {
 		switch {
 		case m.Err != nil && lost:
-			d.find(Warning, "meta "+m.Addr, "it does not respond", d.silence(m), "start it, using its most recent directory")
+			d.find(codeMetaDown, Warning, "meta "+m.Addr, "it does not respond", d.silence(m),
+				"start it, using its most recent directory")
 		case m.Err != nil && d.now.Topology.hasCut():
-			d.find(Warning, "meta "+m.Addr, "it does not respond, possibly because the link to its zone is down",
+			d.find(codeMetaDown, Warning, "meta "+m.Addr,
+				"it does not respond, possibly because the link to its zone is down",
 				causeOf(m.Err), "cluster metas")
 		case m.Err != nil:
-			d.find(Warning, "meta "+m.Addr, "it does not respond", d.silence(m), fmt.Sprintf("start it; if it refuses to "+
-				"start or its directory is lost: cluster remove_meta %s; when cluster metas shows it as removed, delete the "+
-				"directory, then: cluster add_meta %[1]s; then start it with meta.join = true", m.Addr))
+			d.find(codeMetaDown, Warning, "meta "+m.Addr, "it does not respond", d.silence(m),
+				fmt.Sprintf("start it; if it refuses to "+
+					"start or its directory is lost: cluster remove_meta %s; when cluster metas shows it as removed, delete the "+
+					"directory, then: cluster add_meta %[1]s; then start it with meta.join = true", m.Addr))
 		case d.now.cutOffByRelease(m):
-			d.find(Warning, "meta "+m.Addr, "it is cut off from the meta group, because its release cannot replicate with "+
-				"the release of the other meta servers", "it runs "+m.Release, convertAdvice)
+			d.find(codeMetaIncompatible, Warning, "meta "+m.Addr,
+				"it is cut off from the meta group, because its release cannot replicate with "+
+					"the release of the other meta servers", "it runs "+m.Release, convertAdvice)
 		case m.Idle != "":
-			d.find(Warning, "meta "+m.Addr, "it is running, but does not take part in the meta group", m.Idle,
+			d.find(codeMetaIdle, Warning, "meta "+m.Addr, "it is running, but does not take part in the meta group",
+				m.Idle,
 				"follow the advice in its message; cluster metas")
 		default:
 			continue
@@ -174,14 +184,15 @@ func (d *doctor) metas() {
 	alive := fmt.Sprintf("%d of %d meta servers are running, and %d are needed", all-len(dead), all, all/2+1)
 	switch {
 	case lost:
-		d.find(Critical, "cluster",
+		d.find(codeMetaQuorumLost, Critical, "cluster",
 			"the meta servers have lost their quorum: administrative commands fail, and dead nodes are not replaced",
 			alive+". The shards were not checked: each keeps serving as long as a majority of its replicas is running",
 			"start "+some(dead)+" with their most recent directories; do not restart replica servers in the meantime; if "+
 				"the directories are permanently lost: arion meta recover")
 		return
 	case all == 2 && len(dead) == 0:
-		d.find(Warning, "cluster", "there are only two meta servers, so the loss of either stops administration", alive,
+		d.find(codeTwoMetas, Warning, "cluster",
+			"there are only two meta servers, so the loss of either stops administration", alive,
 			"cluster add_meta ADDR, and start a third meta server at that address with meta.join = true")
 	case 2*(len(dead)+1) >= all:
 		for i := first; i < len(d.found); i++ {
@@ -190,11 +201,13 @@ func (d *doctor) metas() {
 	}
 	for _, m := range d.now.Metas {
 		if n := m.Metrics.Sum("arion_meta_shards_differing"); n > 0 {
-			d.find(Critical, "cluster", "replicas of the same shard do not hold the same records", plural.Count(int(n), "shard"), "cluster status")
+			d.find(codeReplicasDiffer, Critical, "cluster", "replicas of the same shard do not hold the same records",
+				plural.Count(int(n), "shard"), "cluster status")
 		}
 	}
 	if d.now.NoRepair != "" {
-		d.find(Warning, "cluster", "the meta level disables repair", "level "+d.now.NoRepair, "cluster level steady")
+		d.find(codeRepairDisabled, Warning, "cluster", "the meta level disables repair", "level "+d.now.NoRepair,
+			"cluster level steady")
 	}
 }
 
@@ -218,16 +231,18 @@ func (d *doctor) refusals() {
 	d.refused = map[string]bool{}
 	for _, r := range d.now.Refusals {
 		if ConcernsCertificate(r.Why) {
-			d.find(Critical, "node "+r.Addr, "it is refused, because it presents another server's certificate", r.Why,
+			d.find(codeNodeWrongCertificate, Critical, "node "+r.Addr,
+				"it is refused, because it presents another server's certificate", r.Why,
 				"correct its tls.certs and restart it; arion cert show DIR shows the owner of a certificate")
 			continue
 		}
 		if r.What == "waits" {
-			d.find(Warning, "node "+r.Addr, "it started with an empty directory, so no replicas are assigned to it yet", r.Why,
+			d.find(codeNodeEmpty, Warning, "node "+r.Addr,
+				"it started with an empty directory, so no replicas are assigned to it yet", r.Why,
 				"bring its disk back and restart it; if the disk is lost: node replace "+r.Addr)
 			continue
 		}
-		d.find(Critical, "node "+r.Addr, "it is "+r.What, r.Why,
+		d.find(codeNodeRefused, Critical, "node "+r.Addr, "it is "+r.What, r.Why,
 			"bring the original meta servers back; if they are permanently lost: arion meta rebuild --config FILE")
 		if slices.ContainsFunc(d.now.Nodes, func(n *Node) bool { return n.Advertised() == r.Addr }) {
 			d.refused[r.Addr] = true
@@ -240,7 +255,8 @@ func (d *doctor) refusals() {
 // finding already, and so have those at a cut link.
 func (d *doctor) nodes() {
 	if d.now.Unreported != "" {
-		d.find(Warning, "cluster", "the state of nodes and shards is not known yet: the servers are still reporting", d.now.Unreported, "doctor")
+		d.find(codeReportsPending, Warning, "cluster",
+			"the state of nodes and shards is not known yet: the servers are still reporting", d.now.Unreported, "doctor")
 		return
 	}
 	for _, n := range d.now.Nodes {
@@ -249,12 +265,14 @@ func (d *doctor) nodes() {
 		case !n.Alive:
 			d.deadNode(n)
 		case n.Err != nil:
-			d.find(Warning, "node "+n.Addr, "it does not respond to status requests", causeOf(n.Err),
+			d.find(codeNodeUnresponsive, Warning, "node "+n.Addr, "it does not respond to status requests",
+				causeOf(n.Err),
 				"remote_command -l "+n.Advertised()+" server-stat")
 		}
 	}
 	if len(d.now.Nodes) < 3 {
-		d.find(Warning, "cluster", "there are too few nodes to survive the loss of one", plural.Count(len(d.now.Nodes), "replica server"), "node list")
+		d.find(codeTooFewNodes, Warning, "cluster", "there are too few nodes to survive the loss of one",
+			plural.Count(len(d.now.Nodes), "replica server"), "node list")
 	}
 }
 
@@ -265,7 +283,8 @@ func (d *doctor) drains() {
 		if j.State == "stuck" {
 			s = Warning
 		}
-		d.find(s, "node "+j.Object, "it is out of service, so it gets no leaders or new replicas", j.String(),
+		d.find(codeNodeDrained, s, "node "+j.Object, "it is out of service, so it gets no leaders or new replicas",
+			j.String(),
 			"node resume "+j.Object)
 	}
 }
@@ -288,14 +307,17 @@ func (d *doctor) backups() {
 		}
 		switch {
 		case p.Overdue(d.now.At):
-			d.find(Critical, "backups "+p.Name, "the planned backup is overdue", evidence, "backup plans; job list")
+			d.find(codeBackupOverdue, Critical, "backups "+p.Name, "the planned backup is overdue", evidence,
+				"backup plans; job list")
 		case p.Failed():
-			d.find(Warning, "backups "+p.Name, "the last backup failed", evidence,
+			d.find(codeBackupFailed, Warning, "backups "+p.Name, "the last backup failed", evidence,
 				"backup plans; a recurring plan retries automatically")
 		case p.Now != nil && p.Now.Trouble != "":
-			d.find(Note, "backups "+p.Name, "the running backup has had to retry after an error", evidence, "job list")
+			d.find(codeBackupRetrying, Note, "backups "+p.Name, "the running backup has had to retry after an error",
+				evidence, "job list")
 		case len(p.Last.Missing) > 0:
-			d.find(Note, "backups "+p.Name, "some tables in the plan no longer exist", strings.Join(p.Last.Missing, ", "),
+			d.find(codeBackupTablesMissing, Note, "backups "+p.Name, "some tables in the plan no longer exist",
+				strings.Join(p.Last.Missing, ", "),
 				"create the plan again with the remaining tables and the same --name")
 		}
 	}
@@ -309,13 +331,15 @@ const lateArchive = time.Minute
 func (d *doctor) changes() {
 	for _, n := range d.now.Nodes {
 		if behind := n.Metrics.Sum("arion_replica_archive_behind_seconds"); behind > lateArchive.Seconds() {
-			d.find(Warning, "node "+n.Addr, "changes are not being archived, so a restore would miss the latest writes",
+			d.find(codeArchiveLagging, Warning, "node "+n.Addr,
+				"changes are not being archived, so a restore would miss the latest writes",
 				fmt.Sprintf("the oldest change has waited for %.0f s", behind),
 				"check the node's log, and check that the location in changes.archive has a backup, is mounted on the node "+
 					"and accepts writes")
 		}
 		if behind := n.Metrics.Sum("arion_replica_duplication_behind_seconds"); behind > lateArchive.Seconds() {
-			d.find(Warning, "node "+n.Addr, "a duplication is lagging, so the other cluster is missing recent writes",
+			d.find(codeDuplicationLagging, Warning, "node "+n.Addr,
+				"a duplication is lagging, so the other cluster is missing recent writes",
 				fmt.Sprintf("the oldest change has waited for %.0f s", behind),
 				"dup ls; usually the other cluster is unreachable, or a write has a timestamp from a clock that was ahead")
 		}
@@ -340,14 +364,16 @@ func (d *doctor) changesCutShort(node string, m metrics.Set) {
 		evidence += " of " + tables
 	}
 	const problem = "changes are deleted before changes.keep has passed, so a lagging consumer has to copy the table again"
-	d.find(Warning, "node "+node, problem, evidence, "raise changes.max_bytes of "+tables+", or lower changes.keep")
+	d.find(codeChangesTrimmed, Warning, "node "+node, problem, evidence,
+		"raise changes.max_bytes of "+tables+", or lower changes.keep")
 }
 
 // pausedDuplications are named at once, before any lag shows.
 func (d *doctor) pausedDuplications() {
 	for _, t := range d.now.Tables {
 		for _, to := range t.PausedTo {
-			d.find(Warning, "table "+t.Name, "its duplication is paused, so the other cluster is falling behind", "to "+to,
+			d.find(codeDuplicationPaused, Warning, "table "+t.Name,
+				"its duplication is paused, so the other cluster is falling behind", "to "+to,
 				"dup resume "+t.Name+" --to "+to)
 		}
 	}
@@ -360,10 +386,11 @@ func (d *doctor) files() {
 	for subject, s := range d.now.servers() {
 		open, limit := s.Metrics.Sum("process_open_fds"), s.Metrics.Sum("process_max_fds")
 		if limit > 0 && 100*open > fewFilesPercent*limit {
-			d.find(Warning, subject, "it is running out of file descriptors", fmt.Sprintf("%.0f of %.0f open", open, limit), next)
+			d.find(codeFilesRunningOut, Warning, subject, "it is running out of file descriptors",
+				fmt.Sprintf("%.0f of %.0f open", open, limit), next)
 		}
 		if limit > 0 && limit < fewFiles {
-			d.find(Note, subject, "the limit on open files is low", fmt.Sprintf("%.0f", limit), next)
+			d.find(codeFileLimitLow, Note, subject, "the limit on open files is low", fmt.Sprintf("%.0f", limit), next)
 		}
 	}
 }
@@ -384,7 +411,7 @@ func (d *doctor) metaCalls() {
 		lately := metrics.SlowerThan(limit, before, n.Metrics, calls, "name", frame.RPCArionSync)
 		ever := metrics.SlowerThan(limit, metrics.Set{}, n.Metrics, calls, "name", frame.RPCArionSync)
 		if 2*lately.Count > lately.Of && ever.Count >= fewSlow {
-			d.find(Warning, "node "+n.Addr, "its calls to the meta servers are slow",
+			d.find(codeMetaCallsSlow, Warning, "node "+n.Addr, "its calls to the meta servers are slow",
 				fmt.Sprintf("calls during the check: %s; %.0f were slow since it started", lately, ever.Count),
 				"server_stat -t meta-server")
 		}
@@ -416,13 +443,13 @@ func (d *doctor) logSyncs() {
 		}
 		slow := metrics.SlowerThan(slowFsync, before, s.Metrics, syncMetric)
 		if slow.Count >= fewSlow && 100*slow.Count > slow.Of {
-			d.find(Warning, subject, "its disk syncs are slow, which delays every write",
+			d.find(codeDiskSyncSlow, Warning, subject, "its disk syncs are slow, which delays every write",
 				fmt.Sprintf("syncs during the check: %s", slow),
 				"check the disk; arion bench --sync-dir measures its latency")
 		}
 	}
 	if len(silent) > 0 {
-		d.find(Note, "cluster", "the latency of disk syncs is not measured",
+		d.find(codeDiskSyncUnmeasured, Note, "cluster", "the latency of disk syncs is not measured",
 			"these servers do not report "+syncMetric+": "+some(silent), "server_info")
 	}
 }
@@ -442,14 +469,16 @@ func (d *doctor) versions() {
 	for _, v := range slices.Sorted(maps.Keys(nodes)) {
 		parts = append(parts, v+" on "+plural.Count(nodes[v], "node"))
 	}
-	d.find(Note, "cluster", "the nodes run different versions", strings.Join(parts, ", "), "server_info")
+	d.find(codeVersionsDiffer, Note, "cluster", "the nodes run different versions", strings.Join(parts, ", "),
+		"server_info")
 }
 
 // stuck reports the shards that cannot elect a leader. The check in shards may miss these, because
 // the routing table keeps naming their last leader.
 func (d *doctor) stuck() {
 	if err := d.now.StuckErr; err != nil {
-		d.find(Warning, "cluster", "cannot get the list of stuck shards from the meta servers", err.Error(), "ddd_diagnose")
+		d.find(codeStuckShardsUnknown, Warning, "cluster", "cannot get the list of stuck shards from the meta servers",
+			err.Error(), "ddd_diagnose")
 		return
 	}
 	const shown = 5
@@ -471,10 +500,11 @@ func (d *doctor) stuck() {
 		case d.hasOldCopies(p):
 			next = "first restore the most recent directories, if they exist; then: shard recover " + name + " --dry-run"
 		}
-		d.find(Critical, "shard "+name, what, d.withFailures(p), next)
+		d.find(codeShardLeaderless, Critical, "shard "+name, what, d.withFailures(p), next)
 	}
 	if all := len(d.now.Stuck); all > shown {
-		d.find(Critical, "cluster", "more shards have no leader", fmt.Sprintf("%d in total", all), "ddd_diagnose")
+		d.find(codeShardLeaderless, Critical, "cluster", "more shards have no leader", fmt.Sprintf("%d in total", all),
+			"ddd_diagnose")
 	}
 }
 
@@ -483,7 +513,8 @@ func (d *doctor) stuck() {
 func (d *doctor) unserved() {
 	for _, s := range d.now.Shards {
 		if why := s.Unserved(); why != "" {
-			d.find(Critical, "shard "+d.nameOf(&s), "its split is stuck, so some of its records cannot be read or written", why,
+			d.find(codeSplitStuck, Critical, "shard "+d.nameOf(&s),
+				"its split is stuck, so some of its records cannot be read or written", why,
 				"look for \"no base\" in the logs of its nodes, and repair their disks; the split then "+
 					"resumes automatically")
 		}
@@ -520,7 +551,7 @@ func (d *doctor) names() {
 	for _, t := range d.now.Tables {
 		former, found := strings.CutSuffix(t.Name, fmt.Sprintf("-%d", t.ID))
 		if other, taken := ids[former]; found && taken {
-			d.find(Warning, "table "+t.Name,
+			d.find(codeTableRenamed, Warning, "table "+t.Name,
 				fmt.Sprintf("it was restored under this name, because a newer table is named %q", former),
 				fmt.Sprintf("table %d had the name before the meta servers lost their catalog, and table %d took it afterwards",
 					t.ID, other),
@@ -535,7 +566,8 @@ func (d *doctor) shards() {
 	for _, t := range d.now.Tables {
 		subject := "table " + t.Name
 		if t.PlacesErr != nil {
-			d.find(Critical, subject, "its shards cannot be located", t.PlacesErr.Error(), "cluster status")
+			d.find(codeShardsUnlocated, Critical, subject, "its shards cannot be located", t.PlacesErr.Error(),
+				"cluster status")
 		}
 		var leaderless, missing []string
 		for _, p := range t.Places {
@@ -549,7 +581,8 @@ func (d *doctor) shards() {
 			}
 		}
 		if len(leaderless) > 0 {
-			d.find(Critical, subject, "some shards have no leader, so their records cannot be read or written",
+			d.find(codeShardLeaderless, Critical, subject,
+				"some shards have no leader, so their records cannot be read or written",
 				fmt.Sprintf("%d of %d: %s", len(leaderless), len(t.Places), some(leaderless)), "cluster status; ddd_diagnose")
 		}
 		if len(missing) > 0 {
@@ -557,10 +590,12 @@ func (d *doctor) shards() {
 			if _, writable, _ := Health(t.Places); writable == len(t.Places) && !d.now.Topology.hasCut() {
 				evidence += ". All its records can be read and written"
 			}
-			d.find(Warning, subject, "shards are missing replicas", evidence+d.repairOf(&t, ""), d.adviceOnRepair(&t))
+			d.find(codeReplicasMissing, Warning, subject, "shards are missing replicas", evidence+d.repairOf(&t, ""),
+				d.adviceOnRepair(&t))
 		}
 		if n := len(t.Places); d.now.Shards != nil && n > 1 && n >= t.Partitions {
-			d.find(Note, subject, "its shards cannot be split: each holds a single partition", fmt.Sprintf("%d shards, %d partitions", n, t.Partitions), "table double "+t.Name)
+			d.find(codeShardsUnsplittable, Note, subject, "its shards cannot be split: each holds a single partition",
+				fmt.Sprintf("%d shards, %d partitions", n, t.Partitions), "table double "+t.Name)
 		}
 		if t.Replicas < 3 {
 			next := fmt.Sprintf("table replicas %s 3", t.Name)
@@ -571,7 +606,7 @@ func (d *doctor) shards() {
 			if d.now.deadNodes() > 0 && len(d.now.Nodes)-d.now.deadNodes() < 3 {
 				next = "once three nodes are alive: " + next
 			}
-			d.find(Note, subject, "it would not survive the loss of a node", evidence, next)
+			d.find(codeTooFewReplicas, Note, subject, "it would not survive the loss of a node", evidence, next)
 		}
 	}
 }
@@ -601,18 +636,19 @@ func (d *doctor) failed() {
 			}
 		}
 		for _, why := range slices.Sorted(maps.Keys(alone)) {
-			d.find(Critical, "node "+n.Addr, "the only replicas of these shards have failed: "+some(alone[why])+
-				"; the damaged data cannot be read", why,
+			d.find(codeAllReplicasFailed, Critical, "node "+n.Addr,
+				"the only replicas of these shards have failed: "+some(alone[why])+
+					"; the damaged data cannot be read", why,
 				"back up the readable data: export; then restore the table, see docs/operating/recovery.md")
 		}
 		for _, why := range slices.Sorted(maps.Keys(all)) {
 			what := "some of its replicas have failed: " + some(all[why]) + "; no other replica can take over"
-			d.find(Critical, "node "+n.Addr, what+", so the damaged data cannot be read", why,
+			d.find(codeAllReplicasFailed, Critical, "node "+n.Addr, what+", so the damaged data cannot be read", why,
 				"cluster status; if all replicas stay damaged and no copy is kept, "+
 					"restore the table, see docs/operating/restore.md")
 		}
 		for _, why := range slices.Sorted(maps.Keys(failed)) {
-			d.find(Warning, "node "+n.Addr, "some of its replicas have failed: "+some(failed[why])+
+			d.find(codeReplicaFailed, Warning, "node "+n.Addr, "some of its replicas have failed: "+some(failed[why])+
 				"; the other replicas are still serving", why,
 				"cluster status; check the node's log")
 		}
@@ -661,7 +697,8 @@ func (d *doctor) lags() {
 	for _, t := range d.now.Tables {
 		for _, index := range slices.Sorted(maps.Keys(sizes[t.ID])) {
 			if lag := sizes[t.ID][index].Lag(); lag > lagEntries {
-				d.find(Warning, "shard "+d.shardName(t.ID, int32(index)), "a follower is far behind its leader", fmt.Sprintf("%d log entries", lag), "table stat "+t.Name)
+				d.find(codeFollowerLagging, Warning, "shard "+d.shardName(t.ID, int32(index)),
+					"a follower is far behind its leader", fmt.Sprintf("%d log entries", lag), "table stat "+t.Name)
 			}
 		}
 	}
@@ -671,7 +708,7 @@ func (d *doctor) lags() {
 // cannot spread the load of a single hash key.
 func (d *doctor) hot() {
 	for _, h := range HotShards(d.before, d.now) {
-		d.find(Warning, "shard "+d.shardName(h.Table.ID, int32(h.Shard)),
+		d.find(codeShardHot, Warning, "shard "+d.shardName(h.Table.ID, int32(h.Shard)),
 			fmt.Sprintf("it is hot: it receives far more %ss than the other shards of table %s", h.Kind, h.Table.Name),
 			fmt.Sprintf("%.0f %ss/s, against an average of %.0f for the others", h.Rate, h.Kind, h.Others),
 			fmt.Sprintf("hot_keys %s.%d; if the load is spread over many keys, shard split %[1]s.%[2]d", h.Table.Name, h.Shard))

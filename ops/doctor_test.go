@@ -223,6 +223,7 @@ func requireFindings(t *testing.T, want []string, found []Finding) {
 	require.Len(t, found, len(want), "%v", found)
 	for i, f := range found {
 		require.NotEmpty(t, f.Next)
+		require.Contains(t, codeDescriptions, f.Code)
 		parts := strings.Split(want[i], "|")
 		for k, got := range []string{f.Severity.String(), f.Subject, f.What, f.Evidence}[:len(parts)] {
 			require.Contains(t, got, parts[k])

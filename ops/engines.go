@@ -18,7 +18,8 @@ func (d *doctor) engines() {
 			nodes[s.Labels["rocksdb"]] = append(nodes[s.Labels["rocksdb"]], n.Addr)
 		}
 		if slowed := n.Metrics.Sum("arion_shard_write_slowed"); slowed > 0 {
-			d.find(Warning, "node "+n.Addr, "its compactions are falling behind, so writes are throttled",
+			d.find(codeCompactionLagging, Warning, "node "+n.Addr,
+				"its compactions are falling behind, so writes are throttled",
 				plural.Count(int(slowed), "replica"),
 				"table rates; if this persists, and no backup or snapshot is pinning old files, raise replica.background_jobs "+
 					"or add a node")
@@ -31,6 +32,6 @@ func (d *doctor) engines() {
 	for _, version := range slices.Sorted(maps.Keys(nodes)) {
 		parts = append(parts, version+" on "+some(nodes[version]))
 	}
-	d.find(Note, "cluster", "the nodes use different versions of RocksDB", strings.Join(parts, "; "),
+	d.find(codeEnginesDiffer, Note, "cluster", "the nodes use different versions of RocksDB", strings.Join(parts, "; "),
 		"these versions can read each other's files; move all nodes to the same version when convenient")
 }

@@ -19,25 +19,30 @@ func (d *doctor) consumerGroups() {
 			facts := fmt.Sprintf("it is %.0f s behind with %s, and changes.keep is %.0f s", lag.Value, plural.Count(int(of("workers")), "worker"), keep)
 			switch {
 			case of("lost") > 0:
-				d.find(Warning, subject, "the consumer group "+group+" has lost changes and cannot continue", facts,
+				d.find(codeGroupLostChanges, Warning, subject,
+					"the consumer group "+group+" has lost changes and cannot continue", facts,
 					fmt.Sprintf("group reset %s --to copy --table %s; or group delete %[1]s --table %[2]s", group, table))
 				continue
 			case of("failing_workers") > 0:
-				d.find(Warning, subject, "the consumer group "+group+" is blocked by a change that its workers fail to process",
+				d.find(codeGroupBlocked, Warning, subject,
+					"the consumer group "+group+" is blocked by a change that its workers fail to process",
 					facts, "group list --table "+table+" shows the change and the error")
 			case of("stalled") > 0:
-				d.find(Warning, subject, "the consumer group "+group+" has workers, but is not advancing", facts,
+				d.find(codeGroupStalled, Warning, subject,
+					"the consumer group "+group+" has workers, but is not advancing", facts,
 					"group list -o wide --table "+table+
 						"; if fenced_commits is increasing, make the workers renew their leases; otherwise restart the hung worker")
 			}
 			switch {
 			case lag.Value > keep:
-				d.find(Warning, subject, "the consumer group "+group+" lags by more than changes.keep, and may have lost changes",
+				d.find(codeGroupPastRetention, Warning, subject,
+					"the consumer group "+group+" lags by more than changes.keep, and may have lost changes",
 					facts,
 					fmt.Sprintf("start its workers; if they report lost changes, group reset %s --to copy --table %s; or group "+
 						"delete %[1]s --table %[2]s", group, table))
 			case lag.Value > keep/2:
-				d.find(Warning, subject, "the consumer group "+group+" will lose changes unless it catches up", facts,
+				d.find(codeGroupLagging, Warning, subject,
+					"the consumer group "+group+" will lose changes unless it catches up", facts,
 					fmt.Sprintf(
 						"start more workers, or raise changes.keep; if the group is no longer needed, group delete %s --table %s",
 						group, table))

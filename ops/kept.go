@@ -34,7 +34,7 @@ func (d *doctor) keptCopies() {
 			if isCorruptCopy(n, dir) {
 				evidence, next = evidence+", and is damaged too", readKeptCopy
 			}
-			d.find(Critical, "shard "+name,
+			d.find(codeCopyKept, Critical, "shard "+name,
 				"no replica can serve as a source for repair, but a copy of a removed replica was kept",
 				evidence, next)
 		}

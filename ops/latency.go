@@ -94,7 +94,7 @@ func (d *doctor) slowNodes(kind string) {
 	usual := all[(len(all)-1)/2]
 	for _, n := range d.now.Nodes {
 		if m := medians[n.Addr]; m > usual && m >= max(slowFloor, slowFactor*usual) {
-			d.find(Warning, "node "+n.Addr, "its "+kind+"s are slow",
+			d.find(codeNodeRequestsSlow, Warning, "node "+n.Addr, "its "+kind+"s are slow",
 				fmt.Sprintf("the median latency is %s, compared with %s on other nodes", upTo(m), upTo(usual)), "slow_log")
 		}
 	}
@@ -113,7 +113,7 @@ func (d *doctor) lateNodes() {
 	now, usual := late(d.now.Nodes)
 	for _, n := range d.now.Nodes {
 		if before[n.Addr] > 0 && now[n.Addr] > 0 {
-			d.find(Warning, "node "+n.Addr, "it responds slowly",
+			d.find(codeNodeStatusSlow, Warning, "node "+n.Addr, "it responds slowly",
 				fmt.Sprintf("two status calls took %d and %d ms, compared with %s on other nodes", before[n.Addr].Milliseconds(),
 					n.Latency.Milliseconds(), usual.Round(10*time.Microsecond)),
 				"check its CPU, swap and network; to protect clients: node drain "+n.Advertised()+" --leaders")
@@ -158,7 +158,7 @@ func (d *doctor) upgrade() {
 		return n.Metrics.Sum("arion_build_release_level") <= n.Metrics.Sum("arion_cluster_release_level")
 	}
 	if len(d.now.Nodes) > 0 && !slices.ContainsFunc(d.now.Nodes, settled) {
-		d.find(Note, "cluster", "an upgrade is not finalized",
+		d.find(codeUpgradeNotFinalized, Note, "cluster", "an upgrade is not finalized",
 			"new features stay disabled, and the servers can still be downgraded", "cluster versions; cluster finalize")
 	}
 }

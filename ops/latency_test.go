@@ -49,7 +49,8 @@ func TestSlowNode(t *testing.T) {
 	require.Empty(t, found(100, 90, 60))
 	require.Empty(t, found(0, 0, 0), "no node stands out")
 	require.Equal(t, []Finding{{Severity: Warning, Subject: "node 2", What: "its writes are slow",
-		Evidence: "the median latency is up to 128ms, compared with up to 2ms on other nodes", Next: "slow_log"}},
+		Evidence: "the median latency is up to 128ms, compared with up to 2ms on other nodes", Next: "slow_log",
+		Code: "node-requests-slow"}},
 		found(100, 90, 10))
 }
 

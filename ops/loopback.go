@@ -14,7 +14,7 @@ func (d *doctor) loopbackNames() {
 		if n.Advertised() == n.Addr || local || !strings.HasPrefix(n.Addr, "127.") {
 			continue
 		}
-		d.find(Warning, "node "+n.Advertised(),
+		d.find(codeNodeLoopbackName, Warning, "node "+n.Advertised(),
 			"its host name resolves to a loopback address, so Pegasus clients on other machines cannot reach it",
 			fmt.Sprintf("the meta leader resolves %s to %s", n.Advertised(), n.Addr),
 			fmt.Sprintf("map %s to its network address in /etc/hosts on the meta servers, or remove its entry from that file",

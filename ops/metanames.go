@@ -20,7 +20,8 @@ func (d *doctor) unresolvedMetas() bool {
 	if lookup == nil || 2*(running+len(unresolved)) <= len(d.now.Metas) {
 		return false
 	}
-	d.find(Critical, "cluster", "cannot check the meta servers, because this machine cannot resolve their names",
+	d.find(codeMetaNamesUnresolved, Critical, "cluster",
+		"cannot check the meta servers, because this machine cannot resolve their names",
 		strings.Join(unresolved, ", ")+": "+causeOf(lookup),
 		"check DNS from this machine; if DNS lists only running servers, check that these meta servers are running")
 	return true

@@ -17,9 +17,10 @@ func (d *doctor) deadNode(n *Node) {
 	if len(d.refused) == 0 && !d.now.Topology.hasCut() {
 		evidence += d.consequences(n)
 	}
-	d.find(Critical, "node "+n.Addr, notAlive, evidence, "restart it on its machine, and check its log there to see "+
-		"why it stopped; if its disk is lost, start it with an empty directory, then: node replace "+n.Advertised()+
-		"; node list -d")
+	d.find(codeNodeDead, Critical, "node "+n.Addr, notAlive, evidence,
+		"restart it on its machine, and check its log there to see "+
+			"why it stopped; if its disk is lost, start it with an empty directory, then: node replace "+n.Advertised()+
+			"; node list -d")
 }
 
 // silence explains why a meta server does not respond, and mentions if the replica servers on its machine are

@@ -88,7 +88,7 @@ func (d *doctor) overloads() {
 			next = fmt.Sprintf("hot_keys %s; hot_clients %[1]s; cache that key or spread it over several keys, since a "+
 				"split cannot divide one hash key", shard)
 		}
-		d.find(Warning, "table "+o.Table, "it is overloaded", evidence, next)
+		d.find(codeTableOverloaded, Warning, "table "+o.Table, "it is overloaded", evidence, next)
 		d.found[len(d.found)-1].HashKey = d.now.HotKeys[o.Table]
 	}
 }
@@ -99,7 +99,7 @@ func (d *doctor) throttles() {
 	services := TableServices(d.before, d.now)
 	for _, t := range d.now.Tables {
 		if rate := services[t.Name].Rejections["throttle"]; rate >= minOverloadRate {
-			d.find(Note, "table "+t.Name, "its configured throttle is rejecting requests",
+			d.find(codeTableThrottled, Note, "table "+t.Name, "its configured throttle is rejecting requests",
 				fmt.Sprintf("%.0f requests/s are rejected as busy", rate),
 				"if the limit is no longer needed, delete it; envs get "+t.Name)
 		}

@@ -72,12 +72,14 @@ func (d *doctor) stalls() {
 		for _, l := range p.Lags {
 			evidence += fmt.Sprintf("; the replica on %s is catching up: %s", l.Node, l)
 		}
-		d.find(Critical, "shard "+d.shardName(p.Table, p.Shard), "it cannot commit, so its records cannot be written",
+		d.find(codeShardCannotCommit, Critical, "shard "+d.shardName(p.Table, p.Shard),
+			"it cannot commit, so its records cannot be written",
 			evidence,
 			"cluster status; bring back nodes that are down; check the leader's disk, and that large packets pass between the nodes")
 	}
 	if count > shownShards {
-		d.find(Critical, "cluster", "more shards cannot commit", fmt.Sprintf("%d in total", count), "cluster status")
+		d.find(codeShardCannotCommit, Critical, "cluster", "more shards cannot commit",
+			fmt.Sprintf("%d in total", count), "cluster status")
 	}
 }
 
@@ -91,7 +93,8 @@ func (d *doctor) catchingUp() {
 			switch {
 			case l.Obstacle != "" && hopeless < shownShards:
 				hopeless++
-				d.find(Warning, "shard "+name, "its replica on "+l.Node+" cannot catch up", l.String(),
+				d.find(codeReplicaCannotCatchUp, Warning, "shard "+name, "its replica on "+l.Node+" cannot catch up",
+					l.String(),
 					"check that node's disk and network; raise raft.snapshot_rate, or limit the table's writes with replica.write_throttling")
 			case !l.New:
 				if old := slowest[l.Node]; old.Node == "" || l.LeftSec > old.LeftSec || l.LeftSec == old.LeftSec && l.Entries > old.Entries {
@@ -103,8 +106,9 @@ func (d *doctor) catchingUp() {
 	}
 	for _, n := range d.now.Nodes {
 		if names := shards[n.Advertised()]; len(names) > 0 {
-			d.find(Warning, "node "+n.Addr, "some of its replicas are catching up, and do not count towards a quorum yet: "+
-				some(names),
+			d.find(codeReplicaCatchingUp, Warning, "node "+n.Addr,
+				"some of its replicas are catching up, and do not count towards a quorum yet: "+
+					some(names),
 				"the slowest: "+slowest[n.Advertised()].String(), "cluster status; do not stop any other node in the meantime")
 		}
 	}

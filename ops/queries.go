@@ -164,7 +164,7 @@ func (d *doctor) wastefulQueries(t *Table) {
 		if q.Request == RequestScan {
 			by, remedy = "in a scan", "scans never use an index, so replace the scan with a query on indexed fields"
 		}
-		d.find(Note, "table "+t.Name, "a query examines far more records than it returns",
+		d.find(codeQueryWasteful, Note, "table "+t.Name, "a query examines far more records than it returns",
 			fmt.Sprintf("%s: %d calls by user %s examined %d rows %s, and returned %d; the last call was %s ago",
 				q.Filter, q.Calls, q.User, q.Examined, by, q.Returned, q.Idle.Round(time.Second)),
 			"hot_queries "+t.Name+"; "+remedy+", or give the user a quota: see docs/operating/costly-queries.md")
@@ -180,7 +180,7 @@ func (d *doctor) unusedIndexes(t *Table) {
 		if use.Watched >= unusedAfter {
 			evidence = fmt.Sprintf("no query has read it for %.0f hours", use.Watched.Hours())
 		}
-		d.find(Note, "table "+t.Name, "the index "+use.Index+" is unused, and slows writes", evidence,
+		d.find(codeIndexUnused, Note, "table "+t.Name, "the index "+use.Index+" is unused, and slows writes", evidence,
 			fmt.Sprintf("index list %s; if no rare query needs it: index drop %[1]s %s", t.Name, use.Index))
 	}
 }
@@ -195,7 +195,8 @@ func (d *doctor) smallShards(t *Table, size TableSize) {
 		return q.TableID == t.ID && q.Request != RequestScan && !q.OneHashKey
 	})
 	if queried || shards > manyShards {
-		d.find(Note, "table "+t.Name, "it has many shards for its size, and every query reads all of them",
+		d.find(codeTooManyShards, Note, "table "+t.Name,
+			"it has many shards for its size, and every query reads all of them",
 			fmt.Sprintf("%d shards hold %.1f MB", shards, float64(bytes)/(1<<20)),
 			"unless it will grow, copy it to a table with fewer shards: see docs/operating/costly-queries.md")
 	}

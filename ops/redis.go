@@ -20,14 +20,16 @@ func (d *doctor) redisLimits() {
 		}
 	}
 	for _, t := range d.now.Tables {
-		report := func(kind, what, next string) {
+		report := func(c code, kind, what, next string) {
 			if n := failures[[2]string{t.Name, kind}]; n > 0 {
-				d.find(Warning, "table "+t.Name, what, fmt.Sprintf("%.0f so far, most recently within the last hour", n), next)
+				d.find(c, Warning, "table "+t.Name, what,
+					fmt.Sprintf("%.0f so far, most recently within the last hour", n), next)
 			}
 		}
-		report("transaction", "Redis transactions are being rejected, and some libraries hide the error",
+		report(codeRedisTransactionLimit, "transaction",
+			"Redis transactions are being rejected, and some libraries hide the error",
 			"the server logs show the client and the limit; send smaller batches")
-		report("script", "Redis scripts are failing because they exceed a limit",
+		report(codeRedisScriptLimit, "script", "Redis scripts are failing because they exceed a limit",
 			"the server logs show the client, the script and the limit")
 	}
 }
@@ -47,7 +49,8 @@ func (d *doctor) redisUnknownCommands() {
 	}
 	report := func(subject string, counts map[string]float64) {
 		if len(counts) > 0 {
-			d.find(Warning, subject, "Redis clients send unsupported commands, and some libraries hide the error",
+			d.find(codeRedisCommandUnsupported, Warning, subject,
+				"Redis clients send unsupported commands, and some libraries hide the error",
 				mostFrequentCommands(counts)+"; each was sent within the last hour",
 				"the server logs show the client; docs/reference/redis.md lists the libraries that work")
 		}

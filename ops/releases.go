@@ -29,7 +29,7 @@ func (d *doctor) mixedReleases() {
 		sortIn("node "+n.Addr, n.Version)
 	}
 	if len(earlier) > 0 && len(later) > 0 {
-		d.find(Warning, "cluster",
+		d.find(codeReleasesIncompatible, Warning, "cluster",
 			"its servers run releases that cannot replicate with each other, so replicas in the minority never catch up",
 			unconvertedRelease+" on "+strings.Join(earlier, ", ")+"; a later release on "+some(later), convertAdvice)
 	}

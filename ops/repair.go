@@ -85,7 +85,8 @@ func (d *doctor) repairsWithoutRoom() {
 		if len(fragile[n]) > 0 {
 			evidence += ". Only one replica of " + some(fragile[n]) + " is healthy, so pause writes if you can"
 		}
-		d.find(Warning, "node "+n.Addr, "repair is waiting for disk space on this node: "+some(waiting[n]), evidence,
+		d.find(codeRepairNeedsSpace, Warning, "node "+n.Addr,
+			"repair is waiting for disk space on this node: "+some(waiting[n]), evidence,
 			"node disk "+n.Advertised()+"; "+d.adviceOnRoom(n))
 	}
 }

@@ -69,7 +69,8 @@ func (d *doctor) compareSetting(s sharedSetting, role string, servers []*Server)
 	for _, value := range slices.Sorted(maps.Keys(having)) {
 		values = append(values, value+" on "+some(having[value]))
 	}
-	d.find(s.severity, "cluster", fmt.Sprintf("the %s servers have different values for the setting %s", role, s.name),
+	d.find(codeSettingsDiffer, s.severity, "cluster",
+		fmt.Sprintf("the %s servers have different values for the setting %s", role, s.name),
 		strings.Join(values, "; ")+". So "+s.effect,
 		"give all of them the same value, and restart the changed servers one at a time")
 }

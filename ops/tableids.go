@@ -13,7 +13,7 @@ func (d *doctor) tableIDs() {
 	for _, t := range d.now.Tables {
 		id, limit := max(t.ID, t.RouteID), frame.MaxTableID(int32(t.Partitions))
 		if id > limit && t.Model == "records" {
-			d.find(Note, "table "+t.Name,
+			d.find(codeTableIDTooLarge, Note, "table "+t.Name,
 				"Pegasus's Python and Node clients cannot use it, and the Python client reports no error",
 				fmt.Sprintf("its id is %d, but those clients support ids only up to %d; other clients work", id, limit),
 				"backup create file:move --wait; then restore that backup on a new volume, following the steps in "+

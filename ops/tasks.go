@@ -35,7 +35,8 @@ func (d *doctor) overdueTasks() {
 			if len(all) > shown {
 				evidence += fmt.Sprintf("; and %d more", len(all)-shown)
 			}
-			d.find(Warning, subject, "its task "+name+" is overdue: "+all[0].Effect, evidence, all[0].Advice)
+			d.find(codeTaskOverdue, Warning, subject, "its task "+name+" is overdue: "+all[0].Effect, evidence,
+				all[0].Advice)
 		}
 	}
 }

@@ -24,11 +24,11 @@ func (d *doctor) unexamined() {
 		}
 	}
 	for _, what := range slices.Sorted(maps.Keys(reasons)) {
-		d.find(Note, "cluster", "doctor could not fully examine the "+what, some(reasons[what]),
+		d.find(codeCheckSkipped, Note, "cluster", "doctor could not fully examine the "+what, some(reasons[what]),
 			"doctor; if this persists, raise --timeout, or log in with more rights if access is denied")
 	}
 	if len(d.refused) > 0 {
-		d.find(Note, "cluster", "doctor could not examine the shards, their load and their balance",
+		d.find(codeCheckSkipped, Note, "cluster", "doctor could not examine the shards, their load and their balance",
 			"the meta servers reject the reports of "+some(slices.Sorted(maps.Keys(d.refused))),
 			"bring the refused nodes back; doctor")
 	}

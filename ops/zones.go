@@ -93,7 +93,7 @@ func (d *doctor) cutLinks() {
 	}
 	for _, l := range d.now.Topology.Links {
 		if l.Cut {
-			d.find(severity, "cluster", l.describeCut(), evidence,
+			d.find(codeZoneLinkCut, severity, "cluster", l.describeCut(), evidence,
 				"repair the network; the servers in both zones are running, so do not replace them")
 		}
 	}
@@ -105,7 +105,8 @@ func (d *doctor) zones() {
 	all := d.now.Topology.Indispensable
 	for _, zone := range slices.Sorted(maps.Keys(all)) {
 		if all[zone] > 0 {
-			d.find(Warning, "zone "+zone, "its loss would leave shards without a majority", plural.Count(all[zone], "shard"),
+			d.find(codeZoneHoldsMajority, Warning, "zone "+zone, "its loss would leave shards without a majority",
+				plural.Count(all[zone], "shard"),
 				"node list; shard list; repair spreads the replicas once three zones have nodes that are in service and have "+
 					"free space")
 		}
@@ -116,7 +117,8 @@ func (d *doctor) zones() {
 	}
 	for _, t := range d.now.Tables {
 		if all != nil && len(t.LeaderZones) > 0 && !slices.ContainsFunc(t.LeaderZones, exists) {
-			d.find(Note, "table "+t.Name, "none of its preferred leader zones has a node", strings.Join(t.LeaderZones, ", "),
+			d.find(codeLeaderZonesEmpty, Note, "table "+t.Name, "none of its preferred leader zones has a node",
+				strings.Join(t.LeaderZones, ", "),
 				"change its placement.leader_zones")
 		}
 	}
@@ -126,12 +128,13 @@ func (d *doctor) zones() {
 func (d *doctor) hampered() {
 	for _, n := range d.now.Topology.Nodes {
 		if n.SlowTrip > 0 {
-			d.find(Warning, "node "+n.Addr, "its network is slow, so leadership is being moved to other nodes",
+			d.find(codeNodeNetworkSlow, Warning, "node "+n.Addr,
+				"its network is slow, so leadership is being moved to other nodes",
 				fmt.Sprintf("a round trip to its nearest peer takes %v", n.SlowTrip.Round(time.Millisecond)),
 				"check the network of its machine")
 		}
 		if n.Utilisation > 0 {
-			d.find(Note, "node "+n.Addr, "it has been short of CPU for over a minute",
+			d.find(codeNodeCPUShort, Note, "node "+n.Addr, "it has been short of CPU for over a minute",
 				fmt.Sprintf("CPU utilisation is %.0f %%", 100*n.Utilisation),
 				"cluster plan; if nothing is left to move, run hot_queries and hot_keys, or add nodes")
 		}
