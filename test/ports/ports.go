@@ -3,41 +3,58 @@ package ports
 
 import (
 	"fmt"
+	"io"
 	"net"
 	"os"
-	"path/filepath"
 	"sync/atomic"
-	"syscall"
 	"testing"
+	"time"
 )
 
-// Ports given to servers lie below the ephemeral ones, which the kernel hands out
-// to connections. Each rpc port brings a raft and a gossip port along, see
-// config.RaftAddress.
+// A server derives its raft and gossip ports from its rpc port; see config.RaftAddressOf.
+const raftOffset, gossipOffset = 10000, 20000
+
+// Fixtures is the first rpc port of the stored clusters in test/released. A data directory remembers its addresses,
+// so these clusters cannot use whichever ports are free.
+const Fixtures = 21080
+
+// The rpc ports lie below the ephemeral ones, which the kernel hands out to connections. Together with the fixtures'
+// ports they span raftOffset, so that the ports derived from one rpc port never belong to another.
 const (
-	firstPort = 21100
-	lastPort  = 31999
+	firstPort = Fixtures + 20
+	endPort   = Fixtures + raftOffset
 )
-
-var derived = [...]int{0, 10000, 20000}
 
 // tried counts the ports that this process has looked at. The search goes on where it ended: a
 // port that was just released may still be called by the other servers of its test.
 var tried atomic.Int64
 
-// Reserve returns the first of n consecutive rpc ports that are free together with those derived
-// from them. They stay reserved until the test ends, also while nothing listens on them.
-func Reserve(t testing.TB, n int) int {
-	t.Helper()
-	const span = lastPort - firstPort
+// Hold returns the first of n consecutive rpc ports that are free together with those derived from them. They stay
+// reserved until release is called or the process ends, also while nothing listens on them.
+func Hold(n int) (first int, release func(), err error) {
+	const span = endPort - firstPort
 	for range span / n {
-		first := firstPort + (os.Getpid()*61+int(tried.Add(int64(n)))-n)%span
-		if first+n <= lastPort && reserveAll(t, first, n) {
-			return first
+		first = firstPort + (os.Getpid()*61+int(tried.Add(int64(n)))-n)%span
+		if first+n > endPort {
+			continue
+		}
+		release, err = holdRange(first, n)
+		if err == nil {
+			return first, release, nil
 		}
 	}
-	t.Fatalf("no %d free ports", n)
-	return 0
+	return 0, nil, fmt.Errorf("found no %d consecutive free ports: %w", n, err)
+}
+
+// Reserve holds n consecutive rpc ports until the test ends, and returns the first.
+func Reserve(t testing.TB, n int) int {
+	t.Helper()
+	first, release, err := Hold(n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(release)
+	return first
 }
 
 // Address reserves one port and returns it as host:port.
@@ -46,57 +63,74 @@ func Address(t testing.TB) string {
 	return address(Reserve(t, 1))
 }
 
-func address(port int) string { return fmt.Sprint("127.0.0.1:", port) }
-
-func reserveAll(t testing.TB, first, n int) bool {
-	var locks []*os.File
-	for p := first; p < first+n; p++ {
-		for _, d := range derived {
-			lock := reserve(p - d)
-			locks = append(locks, lock)
-			if lock == nil || !free(p-d) {
-				closeAll(locks)
-				return false
-			}
+// ReserveFixtures waits until no other test uses the ports of the fixtures, and reserves n of them until the test
+// ends. It skips the test if another program listens on one of them.
+func ReserveFixtures(t testing.TB, n int) {
+	t.Helper()
+	const interval, timeout = 100 * time.Millisecond, 20 * time.Minute
+	deadline := time.Now().Add(timeout)
+	held, err := lock(Fixtures)
+	for err != nil && time.Now().Before(deadline) {
+		time.Sleep(interval)
+		held, err = lock(Fixtures)
+	}
+	if err != nil {
+		t.Fatalf("timed out waiting for the ports of the fixtures: %v", err)
+	}
+	t.Cleanup(func() { closeAll(held) })
+	for port := Fixtures; port < Fixtures+n; port++ {
+		err = checkFree(port)
+		if err != nil {
+			t.Skipf("another program uses a port of the fixtures: %v", err)
 		}
 	}
-	t.Cleanup(func() { closeAll(locks) })
-	return true
 }
 
-func closeAll(files []*os.File) {
-	for _, f := range files {
-		f.Close()
+func address(port int) string { return fmt.Sprint("127.0.0.1:", port) }
+
+func holdRange(first, n int) (release func(), err error) {
+	var locks []io.Closer
+	release = func() { closeAll(locks...) }
+	for port := first; port < first+n; port++ {
+		held, err := lock(port)
+		if err == nil {
+			locks = append(locks, held)
+			err = checkFree(port)
+		}
+		if err != nil {
+			release()
+			return nil, err
+		}
+	}
+	return release, nil
+}
+
+func closeAll(sockets ...io.Closer) {
+	for _, socket := range sockets {
+		_ = socket.Close() // nothing was written
 	}
 }
 
-// reserve locks a file that stands for the port. The lock ends with the process.
-func reserve(port int) *os.File {
-	dir := filepath.Join(os.TempDir(), "arion-test-ports")
-	if os.MkdirAll(dir, 0o777) != nil {
-		return nil
-	}
-	f, err := os.OpenFile(filepath.Join(dir, fmt.Sprint(port)), os.O_CREATE|os.O_RDWR, 0o666)
-	if err != nil {
-		return nil
-	}
-	if syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
-		f.Close()
-		return nil
-	}
-	return f
-}
+// lock reserves an rpc port by binding UDP on its raft port, where servers use only TCP. Unlike a lock file, a socket
+// excludes exactly the processes that share the network, whatever their user and temporary directory.
+func lock(port int) (io.Closer, error) { return net.ListenPacket("udp", address(port-raftOffset)) }
 
-func free(port int) bool {
-	l, err := net.Listen("tcp", address(port))
-	if err != nil {
-		return false
+// checkFree returns an error if a server could not listen on an rpc port or on the ports derived from it.
+func checkFree(port int) error {
+	for _, offset := range []int{0, raftOffset, gossipOffset} {
+		listener, err := net.Listen("tcp", address(port-offset))
+		if err != nil {
+			return err
+		}
+		closeAll(listener)
 	}
-	defer l.Close()
-	u, err := net.ListenPacket("udp", address(port))
-	if err != nil {
-		return false
+	// Some tests use the rpc port itself for gossip or for a name server.
+	for _, offset := range []int{0, gossipOffset} {
+		socket, err := net.ListenPacket("udp", address(port-offset))
+		if err != nil {
+			return err
+		}
+		closeAll(socket)
 	}
-	u.Close()
-	return true
+	return nil
 }

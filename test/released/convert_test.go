@@ -11,6 +11,10 @@ import (
 
 // TestSeparateServersConvertOnlyWhenTold takes the steps of docs/reference/retired-builds.md with a killed cluster of the first release.
 func TestSeparateServersConvertOnlyWhenTold(t *testing.T) {
+	inOwnNetwork(t, func() { checkConversion(t) })
+}
+
+func checkConversion(t *testing.T) {
 	s, want := unpackFixture(t, "testdata/0b606ae2/killed.tar.gz")
 	s.writeSettings("onebox")
 	require.NoError(t, os.RemoveAll(s.path("onebox/replica1/LOCK")))

@@ -15,13 +15,12 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/launch"
+	"github.com/arionkv/arion/test/ports"
 )
 
-// A directory remembers its addresses, so a fixture cannot take whichever ports are free. These lie below
-// the range of test/ports, and a lock keeps other test processes away from them.
 const (
-	metaPort    = 21080
-	replicaPort = 21081
+	metaPort    = ports.Fixtures
+	replicaPort = ports.Fixtures + 1
 	patience    = 2 * time.Minute
 )
 
@@ -40,16 +39,9 @@ type site struct {
 // ownNetworkVariable is set in a test process that has a network namespace to itself.
 const ownNetworkVariable = "ARION_TEST_OWN_NETWORK"
 
-func lockPorts(t *testing.T) {
-	lock, err := os.OpenFile(filepath.Join(os.TempDir(), "arion-test-fixture-ports"), os.O_CREATE|os.O_RDWR, 0o666)
-	require.NoError(t, err)
-	t.Cleanup(func() { lock.Close() })
-	require.NoError(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
-}
-
 func newSite(t *testing.T, dir, program string) *site {
 	if os.Getenv(ownNetworkVariable) == "" {
-		lockPorts(t)
+		ports.ReserveFixtures(t, 4)
 	}
 	s := &site{t: t, dir: dir, program: program}
 	s.env = []string{"ARION_PROFILES=" + s.path("profiles.json"), "ARION_BACKUP_DIR=" + s.path("backups"), launch.SmallDisk}
