@@ -290,9 +290,9 @@ test-migration: setup ## build commit 849759f, and copy a stopped and a killed c
 	  scripts/test.sh program migration ./test/released -run TestMigration -released.former="$$former"
 
 # The release from which `make test-upgrade` starts, and with which `make test-compare` compares.
-LAST_RELEASE ?= aaf793fb
-# Further releases from which `make test-upgrade` starts: 1.0.0.
-EARLIER_RELEASES ?= d190aee2
+LAST_RELEASE ?= 27172dca
+# Further releases from which `make test-upgrade` starts: 1.1.0 and 1.0.0.
+EARLIER_RELEASES ?= aaf793fb d190aee2
 
 .PHONY: test-compare
 test-compare: setup ## give generated files, statements, Python calls and Go programs to LAST_RELEASE and to this program, and compare the results
