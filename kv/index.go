@@ -69,8 +69,11 @@ func (x *Index) AppendTo(dst []byte) []byte {
 // ofFields begins the definition of an index of model records. No index of bins has this type.
 const ofFields = 0xff
 
-// isRevised is the highest bit of an encoded bins.Part, and stands for bins.Index.Revised.
-const isRevised bins.Part = 1 << 7
+// The two highest bits of an encoded bins.Part stand for bins.Index.Revised and bins.Index.Corrected.
+const (
+	isRevised   bins.Part = 1 << 7
+	isCorrected bins.Part = 1 << 6
+)
 
 // appendIndexDef encodes a definition, both for the log and for the stored Indexes. The lengths of
 // set and bin fit in a byte because bins.Index.Check has limited them.
@@ -81,6 +84,9 @@ func appendIndexDef(dst []byte, x *bins.Index, fields *fieldindex.Index) []byte 
 	of := x.Of
 	if x.Revised {
 		of |= isRevised
+	}
+	if x.Corrected {
+		of |= isCorrected
 	}
 	dst = append(dst, x.Type, byte(of), byte(len(x.Set)))
 	dst = append(append(append(dst, x.Set...), byte(len(x.Bin))), x.Bin...)
@@ -95,7 +101,8 @@ func (f *fields) indexDef() (bins.Index, *fieldindex.Index) {
 		return bins.Index{}, x
 	}
 	of := bins.Part(f.Byte())
-	x := bins.Index{Type: first, Of: of &^ isRevised, Revised: of&isRevised != 0}
+	x := bins.Index{Type: first, Of: of &^ (isRevised | isCorrected)}
+	x.Revised, x.Corrected = of&isRevised != 0, of&isCorrected != 0
 	x.Set = string(f.Bytes(uint64(f.Byte())))
 	x.Bin = string(f.Bytes(uint64(f.Byte())))
 	x.Context, x.Expression = string(f.block()), string(f.block())

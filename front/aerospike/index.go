@@ -46,10 +46,12 @@ func indexDefinition(q *question, level int32) (setting.Index, error) {
 	if err := bins.CheckOperands(expression); err != nil {
 		return setting.Index{}, err
 	}
-	return setting.IndexText{
+	x, err := setting.IndexText{
 		Name: q.keys["indexname"], Set: q.keys["set"], Bin: bin, Type: kind, Of: strings.ToLower(q.keys["indextype"]), Context: context, Expression: expression,
 		Revised: len(expression) > 0 && release.Aerospike82.In(level),
 	}.Parse()
+	x.AdoptRules(level)
+	return x, err
 }
 
 // Edit returns the new value of a setting that holds a list.

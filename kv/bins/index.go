@@ -23,17 +23,22 @@ type Index struct {
 	// Revised evaluates Expression under the rules of release.Aerospike82. Other indexes keep the rules of release
 	// level 0, under which their existing entries were made.
 	Revised bool
+	// Corrected evaluates Expression under the rules of release.OriginalResults instead. It requires Revised.
+	Corrected bool
 }
 
 // SameSource reports whether two definitions are equal apart from their rules.
 func (x *Index) SameSource(other Index) bool {
-	other.Revised = x.Revised
+	other.Revised, other.Corrected = x.Revised, x.Corrected
 	return *x == other
 }
 
 // ReleaseLevel returns the level that a cluster needs for the index.
 func (x *Index) ReleaseLevel() int32 {
-	if x.Revised {
+	switch {
+	case x.Corrected:
+		return release.OriginalResults.Level()
+	case x.Revised:
 		return release.Aerospike82.Level()
 	}
 	return 0
@@ -70,6 +75,8 @@ func (x *Index) Check() error {
 		return errors.New("an index needs either a bin with an optional context, or an expression, but not both")
 	case x.Revised && x.Expression == "":
 		return errors.New("only an index on an expression can be revised")
+	case x.Corrected && !x.Revised:
+		return errors.New("only a revised index can be corrected")
 	case x.Expression != "":
 		return x.checkExpression()
 	case x.Context != "" && len(x.path()) == 0:
@@ -117,10 +124,14 @@ func (x *Index) ID() uint64 {
 	if x.Revised {
 		h.Write([]byte{revisedMark})
 	}
+	if x.Corrected {
+		h.Write([]byte{revisedMark})
+	}
 	return h.Sum64()
 }
 
-// revisedMark distinguishes the ID of a revised index. No MessagePack value begins with this byte.
+// revisedMark distinguishes the ID of a revised index, and twice that of a corrected index. No MessagePack value
+// begins with this byte.
 const revisedMark = 0xc1
 
 // IndexValueLen is the length of what stands for a value in an index.
@@ -164,7 +175,7 @@ func (x *Index) Entries(stored []byte, do func(entry [IndexValueLen]byte, data [
 
 // env returns the rules under which the index's entries are made. They must never change, or existing entries could not
 // be found again.
-func (x *Index) env() Env { return Env{Level0: !x.Revised, Level13: true} }
+func (x *Index) env() Env { return Env{Level0: !x.Revised, Level13: !x.Corrected} }
 
 // source is the value that is indexed, or whose elements are; none if the record has none.
 func (x *Index) source(stored []byte) (found value) {

@@ -54,6 +54,9 @@ type IndexText struct {
 	Expression []byte `json:"exp,omitempty"`
 	Revised    bool   `json:"revised,omitempty"` // see bins.Index
 	Source     []byte `json:"source,omitempty"`
+	// CorrectedExpression replaces Expression for an index with bins.Index.Corrected. Earlier releases would
+	// ignore a flag, and build the index under their own rules. They reject an index without an expression.
+	CorrectedExpression []byte `json:"corrected_exp,omitempty"`
 }
 
 // TypeName returns the name of the indexed value type, such as "numeric", or "" if there is none.
@@ -79,6 +82,12 @@ func (t IndexText) Parse() (Index, error) {
 	}
 	x := bins.Index{Set: t.Set, Bin: t.Bin, Type: indexTypes[t.Type], Of: bins.Part(of), Context: string(t.Context), Expression: string(t.Expression)}
 	x.Revised = t.Revised
+	if len(t.CorrectedExpression) > 0 {
+		if x.Expression != "" {
+			return Index{}, fmt.Errorf("index %q: exp cannot be combined with corrected_exp", t.Name)
+		}
+		x.Expression, x.Corrected = string(t.CorrectedExpression), true
+	}
 	if err := x.Check(); err != nil {
 		return Index{}, fmt.Errorf("index %q: %w", t.Name, err)
 	}
@@ -93,6 +102,9 @@ func IndexesText(all []Index) string {
 		texts[i] = IndexText{
 			Name: x.Name, Set: x.Set, Bin: x.Bin, Type: x.TypeName(), Of: x.PartName(),
 			Context: []byte(x.Context), Expression: []byte(x.Expression), Revised: x.Revised, Source: []byte(x.Source),
+		}
+		if x.Corrected {
+			texts[i].Expression, texts[i].CorrectedExpression = nil, texts[i].Expression
 		}
 	}
 	b, _ := json.Marshal(texts) // plain texts always encode
