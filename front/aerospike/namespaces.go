@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/route"
 )
@@ -16,9 +17,13 @@ import (
 // node for the list of namespaces and their settings. The replies to those commands therefore also include
 // the other namespaces in the meta servers' catalog.
 
-// catalogWait is how long a request waits for the meta servers' list of namespaces before it falls back to
-// the cached list.
-const catalogWait = 300 * time.Millisecond
+const (
+	// catalogWait is how long a request waits for the meta servers' list of namespaces before it falls back to
+	// the cached list.
+	catalogWait = 300 * time.Millisecond
+	// catalogAge is the age at which the cached list is refreshed while clients poll this node.
+	catalogAge = 3 * time.Second
+)
 
 // ofCluster wraps a handler so that its view includes all namespaces in the cluster, not just the local ones.
 func ofCluster(a answer) answer {
@@ -35,6 +40,38 @@ func ofCluster(a answer) answer {
 	}
 }
 
+// ofWholeMap is ofCluster for the commands that make up a client's partition map. Aerospike's SDK refuses to
+// connect if any node lists no namespace. These commands are on the path of a failover, so they use the cached
+// list unless it has nothing for the caller.
+func ofWholeMap(a answer) answer {
+	return func(s *session, v *view, q *question) string {
+		whole := s.withNamespaces(*v, s.front.catalog.Last())
+		if len(whole.tables) == 0 {
+			whole, _ = s.withOtherNamespaces(*v) // the partition generation advances when the list arrives
+		}
+		return a(s, &whole, q)
+	}
+}
+
+// otherNamespaces returns the replica count of each namespace in the cached list that is not among held. It does
+// not block.
+func (f *Front) otherNamespaces(held []mapped) map[string]int32 {
+	tables, _ := f.catalog.Peek(catalogAge)
+	counts := map[string]int32{}
+	for _, t := range tables {
+		if isOtherNamespace(t, held) {
+			counts[t.Name] = t.ReplicaCount
+		}
+	}
+	return counts
+}
+
+// isOtherNamespace reports whether t is a namespace that is not among held.
+func isOtherNamespace(t *route.Description, held []mapped) bool {
+	same := func(m mapped) bool { return m.ID == t.ID || m.Name == t.Name }
+	return !t.Dropped && t.Settings.Model == setting.ModelBins && nameable(t.Name) && !slices.ContainsFunc(held, same)
+}
+
 var errNoCatalog = errors.New("this server has not yet received the list of namespaces from a meta server")
 
 // withOtherNamespaces returns v extended with the namespaces that have no replica on this node. It adds only
@@ -49,15 +86,22 @@ func (s *session) withOtherNamespaces(v view) (view, error) {
 			return v, errNoCatalog
 		}
 	}
+	return s.withNamespaces(v, tables), nil
+}
+
+// withNamespaces is like withOtherNamespaces, but takes the list of all tables as an argument.
+func (s *session) withNamespaces(v view, tables []*route.Description) view {
 	v.tables = slices.Clone(v.tables)
 	for _, t := range tables {
-		held := slices.ContainsFunc(v.tables, func(m mapped) bool { return m.ID == t.ID || m.Name == t.Name })
-		if !held && !t.Dropped && t.Settings.Model == setting.ModelBins && nameable(t.Name) && s.front.o.Guard.May(s.who, 0, t.Name) == nil {
-			v.tables = append(v.tables, mapped{ID: t.ID, Name: t.Name, Copies: int(t.ReplicaCount), DefaultTTL: t.Settings.DefaultTTL, elsewhere: t})
+		if isOtherNamespace(t, v.tables) && s.front.o.Guard.May(s.who, 0, t.Name) == nil {
+			v.tables = append(v.tables, mapped{
+				ID: t.ID, Name: t.Name, Copies: int(t.ReplicaCount), DefaultTTL: t.Settings.DefaultTTL,
+				copies: make([][]key.Slots, max(t.ReplicaCount, 1)-1), elsewhere: t,
+			})
 		}
 	}
 	slices.SortFunc(v.tables, func(a, b mapped) int { return cmp.Compare(a.Name, b.Name) })
-	return v, nil
+	return v
 }
 
 // settingsOf returns the settings of a namespace, whether or not this node holds a replica of it.

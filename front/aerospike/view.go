@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"fmt"
+	"maps"
 	"net"
 	"reflect"
 	"slices"
@@ -37,6 +38,8 @@ type view struct {
 	peers  []Peer
 	alumni []Peer // all that have been peers, up to maxAlumni
 	rules  *acl.Rules
+	// others has the replica count of each namespace that is not in tables. The partition map lists these too.
+	others map[string]int32
 
 	partitionGeneration, peersGeneration int
 }
@@ -82,6 +85,10 @@ func (f *Front) view() view {
 	tables := f.mapped()
 	if rules := f.o.Guard.Rules(); !reflect.DeepEqual(tables, v.now.tables) || rules != v.now.rules { // which decide what is shown
 		v.now.tables, v.now.rules = tables, rules
+		v.now.partitionGeneration++
+	}
+	if others := f.otherNamespaces(tables); !maps.Equal(others, v.now.others) {
+		v.now.others = others
 		v.now.partitionGeneration++
 	}
 	if peers := f.watches.up(f.o.Peers()); !slices.Equal(peers, v.now.peers) {

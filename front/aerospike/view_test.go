@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -74,6 +76,46 @@ func TestClientMayLimitTheColumnsOfTheMap(t *testing.T) {
 	none, all := encoded(strings.Repeat("\x00", 512)), encoded(strings.Repeat("\xff", 512))
 	for limit, columns := range map[string]int{"1": 1, "2": 2, "3": 3, "4": 3, "0": 3, "-1": 3, "many": 3} {
 		want := fmt.Sprintf("t:0,%d,%s%s", columns, all, strings.Repeat(","+none, columns-1))
-		require.Equal(t, want, offline().tell(&v, "replicas:max="+limit), limit)
+		require.Equal(t, want, replicas(nil, &v, new(parseQuestion("replicas:max="+limit))), limit)
 	}
+}
+
+// Aerospike's SDK does not connect to a cluster in which one node lists no namespace.
+func TestServerWithoutReplicasListsEveryNamespaceInItsMap(t *testing.T) {
+	s, c := alone(t)
+	var created atomic.Bool
+	s.catalog.Fetch = func() ([]*route.Description, error) {
+		tables, err := s.Links.Tables()
+		if created.Load() {
+			u, _ := s.Links.Tables()
+			u[0].ID, u[0].Name = gatetest.Table+1, "u"
+			tables = append(tables, u...)
+		}
+		return tables, err
+	}
+	s.Drain()
+	refresh := func() {
+		_, err := s.catalog.Fresh(t.Context(), 0)
+		require.NoError(t, err)
+	}
+	refresh()
+	none := encoded(strings.Repeat("\x00", 512))
+	for command, want := range map[string]string{
+		"replicas":        "t:0,3," + none + "," + none + "," + none,
+		"replicas:max=1":  "t:0,1," + none,
+		"replicas-all":    "t:3," + none + "," + none + "," + none,
+		"replicas-master": "t:" + none,
+		"rack-ids":        "t:0",
+	} {
+		require.Equal(t, want, c.ask(command), command)
+		require.Empty(t, s.dial("eve").ask(command), command)
+	}
+
+	generation := c.ask("partition-generation")
+	refresh()
+	require.Equal(t, generation, c.ask("partition-generation"), "the list has not changed")
+	created.Store(true)
+	refresh()
+	require.NotEqual(t, generation, c.ask("partition-generation"))
+	require.Equal(t, "t:"+none+";u:"+none, c.ask("replicas-master"))
 }
