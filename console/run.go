@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/repl"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // An administrative command takes two requests. The first has no Confirm field and is answered with
@@ -65,6 +66,8 @@ type runAnswer struct {
 	Next int `json:"next,omitempty"`
 	// Warnings describe the ambiguous arguments of a change that has run. Text includes them instead.
 	Warnings []string `json:"warnings,omitempty"`
+	// WarningCodes has the code of each of the Warnings.
+	WarningCodes []string `json:"warning_codes,omitempty"`
 }
 
 type plan struct {
@@ -119,19 +122,19 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 		s.Printer = &render.Printer{Out: out, Err: out, Format: render.Table, Width: req.Width, Cut: 1 << 10}
 	}
 	s.Printer.MaxSorted = maxOutput
-	var ambiguities []string
+	var ambiguities []warn.Warning
 	asksFirst := req.Text && req.At != nil && req.Confirm == nil // the Shell page; programs only get the warnings
-	s.AcceptAmbiguous = func(warnings []string) bool {
+	s.AcceptAmbiguous = func(warnings []warn.Warning) bool {
 		ambiguities = warnings
 		return !asksFirst
 	}
 	a := runAnswer{Exit: s.Run(ctx, words), Table: s.Table}
 	if asksFirst && len(ambiguities) > 0 {
-		answer(w, http.StatusOK, runAnswer{Table: s.Table, Plan: ambiguousPlan(words, ambiguities)})
+		answer(w, http.StatusOK, runAnswer{Table: s.Table, Plan: ambiguousPlan(words, warn.Texts(ambiguities))})
 		return
 	}
 	if !req.Text {
-		a.Warnings = ambiguities
+		a.Warnings, a.WarningCodes = warn.Texts(ambiguities), warn.CodesOf(ambiguities)
 	}
 	if req.At != nil && len(s.Queued) > 0 && !s.Stops(a.Exit) && !s.Quit() {
 		a.Next = *req.At + len(commands) - len(s.Queued) // check_and_mutate consumes the lines of its mutations

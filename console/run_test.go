@@ -250,5 +250,6 @@ func TestAmbiguousWriteAsksPeopleAndWarnsPrograms(t *testing.T) {
 	a := s.run("set autocommit = 0", nil)
 	require.Equal(t, command.ExitOK, a.Exit)
 	require.Len(t, a.Warnings, 1)
+	require.Len(t, a.WarningCodes, 1)
 	require.Equal(t, 1, s.kv.Len("temp"))
 }

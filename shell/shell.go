@@ -26,6 +26,7 @@ import (
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/repl"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Options are the settings of a shell, from whatever they come.
@@ -47,8 +48,8 @@ type Options struct {
 	File      string // -f
 	Variables map[string]string
 	KeepGoing bool
-	Encoding  string   // of a script; empty = detected
-	Warnings  []string // about the command line, printed before anything runs
+	Encoding  string         // of a script; empty = detected
+	Warnings  []warn.Warning // about the command line, printed before anything runs
 }
 
 // longestShown is what a terminal shows of one value; pipes get all of it.
@@ -106,7 +107,7 @@ func screenSize() (width, height int) {
 func Run(ctx context.Context, o Options) int {
 	s := session(o)
 	defer s.Close()
-	s.PrintWarnings(o.Warnings)
+	s.PrintWarnings(o.Warnings...)
 	if err := login(s); err != nil {
 		return s.Complain(err.Error(), "")
 	}
@@ -147,7 +148,7 @@ func isRegular(f *os.File) bool {
 func RunWords(ctx context.Context, o Options, words []string) int {
 	s := session(o)
 	defer s.Close()
-	s.PrintWarnings(o.Warnings)
+	s.PrintWarnings(o.Warnings...)
 	if err := login(s); err != nil {
 		return s.Complain(err.Error(), "")
 	}

@@ -6,14 +6,14 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // overrides collects a warning for each global flag that is given more than once with different values. Shell
 // commands check their own flags.
 type overrides struct {
 	values   map[string]string
-	warnings []string
+	warnings []warn.Warning
 }
 
 // noteOverrides wraps every single-valued string flag in flags so that conflicting repetitions are recorded.
@@ -39,7 +39,7 @@ type watchedValue struct {
 }
 
 func (w watchedValue) Set(text string) error {
-	warning := cli.Overridden("--" + w.name)
+	warning := warn.FlagRepeated.With("--" + w.name)
 	if first, given := w.by.values[w.name]; given && first != text && !slices.Contains(w.by.warnings, warning) {
 		w.by.warnings = append(w.by.warnings, warning)
 	}

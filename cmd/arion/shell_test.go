@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/profile"
+	"github.com/arionkv/arion/shell/warn"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -62,7 +63,7 @@ func TestRepeatedFlagsOfTheProgram(t *testing.T) {
 	o, err := parsedFlags(t, "--table a --table b --timeout 500 --meta a:1 --meta a:1").options()
 	require.NoError(t, err)
 	require.Equal(t, "b 500ms", fmt.Sprint(o.Table, " ", o.Timeout))
-	require.Equal(t, []string{"--table is given more than once, and only the last value counts"}, o.Warnings)
+	require.Equal(t, []warn.Warning{warn.FlagRepeated.With("--table")}, o.Warnings)
 	expect(t, "-o csv shell -o json -e version", 0, "--output is given more than once")
 	expect(t, "shell -e no_such_command -e version", statusUsage, "no_such_command")
 }

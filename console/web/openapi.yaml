@@ -278,6 +278,7 @@ components:
       type: object
       properties:
         severity: {enum: [critical, warning, note]}
+        code: {type: string, description: identifies the kind of finding in every release}
         subject: {type: string, description: "such as: node 10.0.0.1:34801"}
         what: {type: string}
         evidence: {type: string}
@@ -469,6 +470,7 @@ components:
         text: {type: string}
         next: {type: integer, description: "the at of the following command; absent after the last one, and after an error"}
         warnings: {type: array, items: {type: string}, description: the ambiguous arguments of a change that has run}
+        warning_codes: {type: array, items: {type: string}, description: the code of each warning}
         plan:
           type: object
           properties: {would: {type: string}, radius: {type: string}, confirm: {type: string, description: what to repeat}}

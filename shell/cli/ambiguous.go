@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/shell/parse"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Any word can be a key or a value, so unquoted JSON, a trailing comment or SQL's SET can form a valid
@@ -20,7 +21,7 @@ import (
 // and the user, when asked through Session.AcceptAmbiguous, chooses not to run the command.
 func (c *Run) checkAmbiguity(v *Verb) error {
 	warnings := c.ambiguities(v)
-	c.PrintWarnings(warnings)
+	c.PrintWarnings(warnings...)
 	s := c.Session
 	asks := s.AcceptAmbiguous != nil && s.ScriptLine == nil && !s.Yes // a script can also be run from the prompt
 	if len(warnings) == 0 || !v.changesData() || !asks || c.FlagOn("dry_run") {
@@ -32,7 +33,7 @@ func (c *Run) checkAmbiguity(v *Verb) error {
 	return &Refusal{Code: "NOT_CONFIRMED", What: c.Verb + ": not confirmed, nothing was sent"}
 }
 
-func (c *Run) ambiguities(v *Verb) []string {
+func (c *Run) ambiguities(v *Verb) []warn.Warning {
 	if (!v.changesData() && v.Model == "") || c.HasChangeStatement() {
 		return nil
 	}
@@ -43,7 +44,7 @@ func (c *Run) ambiguities(v *Verb) []string {
 	// On the command line, the system shell has already removed the quotes, so we cannot see which words were
 	// quoted.
 	hasQuotes := c.Session.Interactive || c.Session.ScriptLine != nil
-	var warnings []string
+	var warnings []warn.Warning
 	if hasQuotes {
 		warnings = append(warnings, trailingComment(words, c.Flags.ArgsLenAtDash(), v.Min))
 	}
@@ -56,7 +57,7 @@ func (c *Run) ambiguities(v *Verb) []string {
 	if c.Verb == "set" {
 		warnings = append(warnings, sqlSet(words))
 	}
-	return slices.DeleteFunc(warnings, func(warning string) bool { return warning == "" })
+	return slices.DeleteFunc(warnings, warn.Warning.IsZero)
 }
 
 func (c *Run) flagWords(name string) []parse.Word {
@@ -69,27 +70,23 @@ func (c *Run) flagWords(name string) []parse.Word {
 func isBare(w parse.Word) bool { return !w.Literal }
 
 // trailingComment returns a warning if the words after the required arguments look like an SQL or C comment,
-// and "" otherwise. dash is the number of arguments before "--", or -1 if there is no "--".
-func trailingComment(words []parse.Word, dash, required int) string {
-	warning := func(mark, otherwise string) string {
-		return "the words after " + mark + " are taken as arguments, not as a comment; " +
-			"begin a comment with #, or " + otherwise + " if they are arguments"
-	}
+// and the zero value otherwise. dash is the number of arguments before "--", or -1 if there is no "--".
+func trailingComment(words []parse.Word, dash, required int) warn.Warning {
 	if dash >= max(required, 1) && slices.ContainsFunc(words[dash:], isBare) {
 		if first := words[dash].Text; first == "-" || !strings.HasPrefix(first, "-") {
-			return warning("--", "leave out the --")
+			return warn.DashComment.With()
 		}
 	}
 	for i := required; i < len(words)-1; i++ {
 		closed := slices.ContainsFunc(words[i+1:], func(w parse.Word) bool { return strings.HasSuffix(w.Text, "*/") })
 		switch w := words[i]; {
 		case isBare(w) && w.Text == "//":
-			return warning("//", "put the // in quotes")
+			return warn.SlashComment.With()
 		case isBare(w) && strings.HasPrefix(w.Text, "/*") && closed:
-			return warning("/*", "put them in quotes")
+			return warn.BlockComment.With()
 		}
 	}
-	return ""
+	return warn.Warning{}
 }
 
 // opensBracket reports whether w is an unquoted word that starts with a bracket and does not close it.
@@ -107,29 +104,27 @@ func closesBracket(w parse.Word) bool {
 }
 
 // splitJSON returns a warning if an unquoted JSON value appears to have been split at its spaces into several
-// arguments, and "" otherwise.
-func splitJSON(words []parse.Word) string {
+// arguments, and the zero value otherwise.
+func splitJSON(words []parse.Word) warn.Warning {
 	first := slices.IndexFunc(words, opensBracket)
 	if first < 0 || !slices.ContainsFunc(words[first+1:], closesBracket) {
-		return ""
+		return warn.Warning{}
 	}
-	return "the words in brackets are taken as separate arguments, not as one JSON value; " +
-		"put the whole value in single quotes, or write " + Quoted(words[first].Text) + " for a separate argument"
+	return warn.SplitJSON.With(Quoted(words[first].Text))
 }
 
 // openJSON returns a warning if an argument looks like the first line of an unquoted multi-line JSON value,
-// and "" otherwise.
-func openJSON(words []parse.Word) string {
+// and the zero value otherwise.
+func openJSON(words []parse.Word) warn.Warning {
 	first := slices.IndexFunc(words, opensBracket)
-	if first < 0 || splitJSON(words) != "" {
-		return ""
+	if first < 0 || !splitJSON(words).IsZero() {
+		return warn.Warning{}
 	}
 	text := words[first].Text
 	if err := json.NewDecoder(strings.NewReader(text)).Decode(new(any)); !errors.Is(err, io.ErrUnexpectedEOF) {
-		return ""
+		return warn.Warning{}
 	}
-	return "an open bracket is taken as text, not as the start of a JSON value; " +
-		"put JSON of several lines in single quotes, or write " + Quoted(text) + " for the text"
+	return warn.UnclosedJSON.With(Quoted(text))
 }
 
 // sqlAssignment matches the arguments of a set command that was written like SQL's SET statement. The word "to"
@@ -138,7 +133,7 @@ var sqlAssignment = regexp.MustCompile(`(?i)^(\S+ [-+:]?= |(session|local|global
 	`((autocommit|search_path|client_\w+|timezone|datestyle|\w+_(timeout|mem)) to|time zone|character set) |` +
 	`(transaction read (only|write)|constraints all (deferred|immediate))$)`)
 
-func sqlSet(words []parse.Word) string {
+func sqlSet(words []parse.Word) warn.Warning {
 	masked := Mapped(words, func(w parse.Word) string {
 		// a word that contains spaces must have been quoted on the command line
 		if w.Literal || strings.ContainsAny(w.Text, " \t\r\n") {
@@ -147,8 +142,7 @@ func sqlSet(words []parse.Word) string {
 		return w.Text
 	})
 	if !sqlAssignment.MatchString(strings.Join(masked, " ")) {
-		return ""
+		return warn.Warning{}
 	}
-	return "set writes a record, and is not SQL's SET; remove the line or, if you do want to write this record, put " +
-		"the sort key and the value in quotes"
+	return warn.SQLSet.With()
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // FilterHelp summarises the filter syntax of --where and --if. It is meant for Verb.Details.
@@ -80,8 +81,7 @@ func (p *Parameters) Update(place, text string) (*expr.Update, error) {
 // shifted.
 func (p *Parameters) WarnOfShifts(u *expr.Update) {
 	if u.ShiftedRemoval() {
-		p.run.PrintWarnings([]string{"actions run in order, so the positions after a removed element have moved up; " +
-			"to mean the original positions, name the highest position first"})
+		p.run.PrintWarnings(warn.ShiftedPositions.With())
 	}
 }
 

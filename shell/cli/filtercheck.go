@@ -16,6 +16,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Tables have no schema, so the servers cannot detect a mistake such as a misspelt field in a filter. The
@@ -50,8 +51,8 @@ func (c *Run) takesFilterAsWritten() (bool, error) {
 
 // doubt is a likely mistake in a filter.
 type doubt struct {
-	cause string
-	fix   string
+	cause warn.Warning
+	fix   warn.Wording
 	stops bool // serious enough to block an update or delete
 }
 
@@ -81,7 +82,7 @@ func (c *Run) CheckRead(ctx context.Context, q client.Query) {
 	check.missingDollars(ctx, check.terms())
 	check.times(ctx)
 	check.singleQuotes()
-	c.PrintWarnings(check.warnings())
+	c.PrintWarnings(check.warnings()...)
 }
 
 // CheckChange is like CheckRead, but for a delete, or for an update of the paths in updated. It also warns
@@ -109,7 +110,7 @@ func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string)
 		if d.stops {
 			return &Refusal{
 				Code: "NOT_CONFIRMED", What: c.Verb + ": the filter seems to have a mistake, so nothing was changed",
-				Cause: d.cause, Try: d.fix + ", or add --as_written if the filter is right",
+				Cause: d.cause.Text, Try: d.fix.Text + ", or add --as_written if the filter is right",
 			}
 		}
 	}
@@ -118,13 +119,13 @@ func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string)
 	}
 	warnings := check.warnings()
 	if check.err != nil && !errors.Is(check.err, client.ErrTableNotFound) {
-		warnings = append(warnings, "the filter could not be checked against the records: "+check.err.Error())
+		warnings = append(warnings, warn.FilterUnchecked.With(check.err.Error()))
 	}
 	if err := c.CheckStrict(warnings); err != nil {
 		return err
 	}
 	c.doubts = check.doubts
-	c.PrintWarnings(warnings)
+	c.PrintWarnings(warnings...)
 	return nil
 }
 
@@ -143,8 +144,11 @@ func (f *filterCheck) note(d doubt) {
 	}
 }
 
-func (f *filterCheck) warnings() []string {
-	return Mapped(f.doubts, func(d doubt) string { return d.cause + "; " + d.fix })
+func (f *filterCheck) warnings() (all []warn.Warning) {
+	for _, d := range f.doubts {
+		all = append(all, d.cause.WithAdvice(d.fix))
+	}
+	return all
 }
 
 // search returns up to limit records in the query's key range that match where. The search has a short time
@@ -212,11 +216,11 @@ func (f *filterCheck) negatedFields(ctx context.Context, updated []string) {
 			continue
 		}
 		d := doubt{
-			cause: fmt.Sprintf("no sampled record has the field %s, and its test holds wherever it is missing", term.Path),
-			fix:   "check its spelling and case",
+			cause: warn.MissingField.With(term.Path),
+			fix:   warn.Plain("check its spelling and case"),
 		}
 		if meant, evident := likelyIntendedField(term.Path, f.c.Session.Table, known); meant != "" {
-			d.fix = "write " + meant
+			d.fix = warn.Plain("write " + meant)
 			deletes := len(updated) == 0
 			d.stops = !sets(updated, term.Path) && (evident || (deletes && f.suitsOperands(ctx, meant, term)))
 		}
@@ -235,8 +239,8 @@ func (f *filterCheck) missingDollars(ctx context.Context, terms []expr.Term) {
 		if len(f.search(ctx, "exists("+term.Path+")", 1)) == 0 && len(f.search(ctx, "", 1)) > 0 {
 			column := recordColumns[at]
 			f.note(doubt{
-				cause: "no sampled record has the field " + term.Path,
-				fix:   fmt.Sprintf("write $%s for the record's %s", column, strings.ReplaceAll(column, "_", " ")),
+				cause: warn.MissingDollar.With(term.Path),
+				fix:   warn.Plainf("write $%s for the record's %s", column, strings.ReplaceAll(column, "_", " ")),
 			})
 		}
 	}
@@ -252,7 +256,7 @@ func (f *filterCheck) qualifiedTargets(ctx context.Context, updated []string) {
 			continue
 		}
 		if len(f.search(ctx, "exists($value."+field+")", 1)) > 0 {
-			f.note(doubt{cause: "no sampled record has the field " + path, fix: "write " + field + " without the table"})
+			f.note(doubt{cause: warn.QualifiedField.With(path), fix: warn.Plain("write " + field + " without the table")})
 		}
 	}
 }

@@ -2,13 +2,13 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Some syntax means one thing in SQL or elsewhere in the shell, and another in an expression. Parsing
@@ -62,8 +62,8 @@ func (f *filterCheck) controlEscapes(quoted string) {
 	for _, found := range escape.FindAllString(quoted, -1) {
 		if quoted[0] == '\'' && strings.ContainsAny(found[1:], "bfnrt") {
 			f.note(doubt{
-				cause: found + " in single quotes is a control character in an expression",
-				fix:   fmt.Sprintf(`write \%s for a backslash and a letter, or use double quotes for that character`, found),
+				cause: warn.ControlEscape.With(found),
+				fix:   warn.Plainf(`write \%s for a backslash and a letter, or use double quotes for that character`, found),
 			})
 		}
 	}
@@ -73,8 +73,8 @@ func (f *filterCheck) keptVariables(quoted string) {
 	for _, found := range variableUse.FindAllStringSubmatch(quoted, -1) {
 		if _, defined := f.c.Session.Variables[found[1]]; defined {
 			f.note(doubt{
-				cause: "the variable " + found[0] + " is not replaced in single quotes",
-				fix:   fmt.Sprintf(`write ? with --arg=%s for its value, or \x24{%s} for these characters`, found[0], found[1]),
+				cause: warn.UnexpandedVariable.With(found[0]),
+				fix:   warn.Plainf(`write ? with --arg=%s for its value, or \x24{%s} for these characters`, found[0], found[1]),
 			})
 		}
 	}
@@ -101,11 +101,11 @@ func (f *filterCheck) fieldsAsTexts(ctx context.Context) {
 				return
 			}
 			d := doubt{
-				cause: operand + " is taken as a text, although records have a field of that name",
-				fix:   "put a text in single quotes; an update cannot copy a field",
+				cause: warn.FieldAsString.With(operand),
+				fix:   warn.QuoteAssignedString.With(),
 			}
 			if e.isFilter {
-				d.fix = "write $value[" + operand + "] for the field, or put a text in single quotes"
+				d.fix = warn.QuoteComparedString.With(operand)
 			}
 			f.note(d)
 		})
@@ -124,8 +124,8 @@ func (f *filterCheck) nullComparisons(ctx context.Context) {
 		required := slices.ContainsFunc(f.terms(), func(t expr.Term) bool { return t.Path == path && !t.IfMissing })
 		if len(page.Records) > 0 || (page.Cursor != "" && !required) {
 			f.note(doubt{
-				cause: path + " != null also holds for records that lack the field",
-				fix:   fmt.Sprintf("write %s is not null to leave them out", path),
+				cause: warn.NullComparison.With(path),
+				fix:   warn.UseIsNotNull.With(path),
 			})
 		}
 	}
@@ -157,8 +157,8 @@ func (f *filterCheck) misspeltFields(ctx context.Context, paths []string) {
 			continue
 		}
 		f.note(doubt{
-			cause: fmt.Sprintf("no sampled record has the field %s, but some have %s", written, meant),
-			fix:   "write " + meant + ", since names must match exactly",
+			cause: warn.MisspeltField.With(written, meant),
+			fix:   warn.Plain("write " + meant + ", since names must match exactly"),
 		})
 	}
 }
@@ -193,5 +193,5 @@ func (c *Run) ExplainNoMatch(ctx context.Context, q client.Query) {
 	}
 	check := filterCheck{c: c, query: q}
 	check.misspeltFields(ctx, Mapped(check.terms(), func(t expr.Term) string { return t.Path }))
-	c.PrintWarnings(check.warnings())
+	c.PrintWarnings(check.warnings()...)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Times are stored as strings and compared bytewise. If a bound is written in a different format from the
@@ -111,8 +112,8 @@ func (f *filterCheck) timelessBounds(ctx context.Context) {
 			selectsTime := fmt.Sprintf(`(%s) and %s and begins_with(%s, %q)`,
 				f.query.Where, testOf(term.Path, bound, term.Negated), term.Path, stored[0][:len("2031-")])
 			f.note(doubt{
-				cause: fmt.Sprintf("times compare as texts, and %q is no time like the stored %q", bound.Text, stored[0]),
-				fix:   "spell it in the same way",
+				cause: warn.NotATime.With(bound.Text, stored[0]),
+				fix:   warn.UseStoredFormat.With(),
 				stops: len(f.search(ctx, selectsTime, 1)) > 0,
 			})
 		}
@@ -153,15 +154,14 @@ func (f *filterCheck) checkTime(ctx context.Context, term expr.Term, written exp
 		return
 	}
 	d := doubt{
-		cause: fmt.Sprintf("times compare as texts, and %q is not spelled like the stored %q",
-			written.Text, stored.Format(stored.layout)),
-		fix: "spell it in the same way",
+		cause: warn.TimeFormat.With(written.Text, stored.Format(stored.layout)),
+		fix:   warn.UseStoredFormat.With(),
 	}
 	// a wrong equality test can only match too few records
 	mayStop := f.changes && (written.Operator != "=" || term.Negated)
 	switch {
 	case ok:
-		d.fix = "write " + testOf(term.Path, right, term.Negated)
+		d.fix = warn.Plain("write " + testOf(term.Path, right, term.Negated))
 		d.stops = mayStop && f.selectsWrongly(ctx, term, written, right)
 	// not an ISO date, so it sorts at an arbitrary position among the stored times
 	case !isoDate.MatchString(written.Text):

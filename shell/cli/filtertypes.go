@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Values of different types are never equal and have no order, so zip != 10115 matches every record if the
@@ -37,11 +38,11 @@ func (f *filterCheck) negatedTypes(ctx context.Context, updated []string) {
 			continue
 		}
 		d := doubt{
-			cause: fmt.Sprintf("no sampled record has a %s in %s, and its test holds for every other type", wanted, term.Path),
-			fix:   "check the type of the value",
+			cause: warn.TypeMismatch.With(wanted, term.Path),
+			fix:   warn.Plain("check the type of the value"),
 		}
 		if fix := fixOfType(term, operand, stored); fix != "" {
-			d.fix = fix
+			d.fix = warn.Plain(fix)
 			mayConvert := sets(updated, term.Path)
 			mayTestType := operand == 0.0 // for example, not (age >= 0) is a way to find non-numbers
 			d.stops = !mayConvert && !mayTestType

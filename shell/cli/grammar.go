@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/internal/duration"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // This file contains the flag parsing rules that all verbs share: the same option has the same name
@@ -69,7 +70,7 @@ type givenFlag struct {
 
 // parseFlags parses args into flags, and returns warnings about repeated or overridden flags. If there is an
 // error, the flags that precede it are still set.
-func parseFlags(flags *pflag.FlagSet, args []string, deletes bool) (warnings []string, err error) {
+func parseFlags(flags *pflag.FlagSet, args []string, deletes bool) (warnings []warn.Warning, err error) {
 	warnings, missingValue := checkMissingValues(flags, args)
 	var given []givenFlag
 	err = flags.ParseAll(args, func(f *pflag.Flag, arg string) error {
@@ -87,7 +88,8 @@ func parseFlags(flags *pflag.FlagSet, args []string, deletes bool) (warnings []s
 	for _, g := range given {
 		err = cmp.Or(err, g.yieldFormat(flags))
 		warning, conflict := g.merge(deletes)
-		if err = cmp.Or(err, conflict); warning != "" {
+		err = cmp.Or(err, conflict)
+		if !warning.IsZero() {
 			warnings = append(warnings, warning)
 		}
 		for _, arg := range g.args {
@@ -96,7 +98,7 @@ func parseFlags(flags *pflag.FlagSet, args []string, deletes bool) (warnings []s
 	}
 	for _, pair := range outranked {
 		if flags.Changed(pair[0]) && flags.Changed(pair[1]) {
-			warnings = append(warnings, fmt.Sprintf("--%s has no effect beside --%s", pair[1], pair[0]))
+			warnings = append(warnings, warn.FlagOutranked.With(pair[1], pair[0]))
 		}
 	}
 	return warnings, cmp.Or(missingValue, err)
@@ -123,19 +125,19 @@ func (g *givenFlag) yieldFormat(flags *pflag.FlagSet) error {
 // merge resolves a flag that was given more than once. Lists are concatenated, and a repeated operand is an
 // error. For other flags the last value wins, with a warning, because scripts repeat flags to override their
 // own defaults.
-func (g *givenFlag) merge(deletes bool) (warning string, err error) {
+func (g *givenFlag) merge(deletes bool) (warning warn.Warning, err error) {
 	texts := slices.Compact(Mapped(g.args, parse.Text))
 	isOperand := operandFlags.MatchString(g.Name) || deletes && filterFlags.MatchString(g.Name) && widens(g.Name, texts)
 	switch _, collects := g.Value.(pflag.SliceValue); {
 	case collects || len(texts) == 1:
 	case g.Name == "columns" && repeatsItem(texts):
-		warning = Overridden("--" + g.typed)
+		warning = warn.FlagRepeated.With("--" + g.typed)
 	case slices.Contains(listFlags, g.Name):
 		g.args = []string{strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), ",")}
 	case g.Value.Type() == "string" && isOperand:
-		return "", fmt.Errorf("--%s is given more than once, but takes only one value", g.typed)
+		return warning, fmt.Errorf("--%s is given more than once, but takes only one value", g.typed)
 	default:
-		warning = Overridden("--" + g.typed)
+		warning = warn.FlagRepeated.With("--" + g.typed)
 	}
 	return warning, nil
 }
@@ -164,12 +166,6 @@ func repeatsItem(lists []string) bool {
 	items := render.SplitColumns(strings.Join(lists, ","))
 	slices.Sort(items)
 	return len(slices.Compact(items)) < len(items)
-}
-
-// Overridden returns the warning for an option that was given more than once. The warning omits the values,
-// because they may be secrets.
-func Overridden(what string) string {
-	return what + " is given more than once, and only the last value counts"
 }
 
 // ArgumentOrFlag returns argument n or, if it is absent, the value of the equivalent flag, which may be the
@@ -228,7 +224,7 @@ func (c *Run) adoptTable(v *Verb) {
 func (c *Run) NamesTable(named string) {
 	table := c.TableInUse()
 	if _, given := commonFlag(c.Flags, "table"); given && named != table && !strings.HasPrefix(named, table+".") {
-		c.PrintWarnings([]string{"--table has no effect, since the command names " + Quoted(named)})
+		c.PrintWarnings(warn.TableFlagOverridden.With(Quoted(named)))
 	}
 }
 

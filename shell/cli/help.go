@@ -133,7 +133,7 @@ func (i *Invocation) explain(v *Verb) {
 		case isCommon:
 			common = append(common, flagName(f))
 		case f.Name != "help":
-			own.AddFlag(f)
+			own.AddFlag(withoutBoolValues(f))
 		}
 	})
 	if own.HasFlags() {
@@ -147,6 +147,15 @@ func (i *Invocation) explain(v *Verb) {
 		_, _ = fmt.Fprintln(out, bytesHelp)
 	}
 	_, _ = fmt.Fprintf(out, "common flags: %s\n%s\n", strings.Join(common, " "), exitHelp)
+}
+
+// withoutBoolValues returns a flag that pflag lists as --name, and not as --name[=true|false].
+func withoutBoolValues(f *pflag.Flag) *pflag.Flag {
+	shown := *f
+	if f.Value.Type() == "bool" {
+		shown.Value = struct{ pflag.Value }{f.Value} // hides the method IsBoolFlag
+	}
+	return &shown
 }
 
 func flagName(f *pflag.Flag) string {

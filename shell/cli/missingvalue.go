@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // In "--arg $UNSET --limit=1" or "--table $UNSET --ctx=trial", the parser would take the second flag as the
@@ -47,7 +49,7 @@ func MissingValue(taker *pflag.Flag, word string) error {
 // the value. This is normally an error. However, scripts sometimes pass data that looks like a flag. The result
 // is therefore only a warning if the consumed flag is harmless to lose (see isHarmlessToLose), or if the verb
 // has no --dry-run flag.
-func checkMissingValues(flags *pflag.FlagSet, args []string) (warnings []string, _ error) {
+func checkMissingValues(flags *pflag.FlagSet, args []string) (warnings []warn.Warning, _ error) {
 	for i := 0; i+1 < len(args) && args[i] != "--"; i++ {
 		taker := AwaitsValue(flags, args[i])
 		if taker == nil {
@@ -59,7 +61,7 @@ func checkMissingValues(flags *pflag.FlagSet, args []string) (warnings []string,
 		case lost == nil, taker.Name == "sort" && len(args[i]) == 2: // --sort -n names a column
 		case flags.Lookup("dry_run") == nil, isHarmlessToLose(lost, args[i]):
 			next, _, _ := strings.Cut(args[i], "=")
-			warnings = append(warnings, fmt.Sprintf("--%s takes %s as its value", taker.Name, next))
+			warnings = append(warnings, warn.FlagAsValue.With(taker.Name, next))
 		default:
 			return nil, MissingValue(taker, args[i])
 		}

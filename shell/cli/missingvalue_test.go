@@ -5,6 +5,8 @@ import (
 
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 func TestAFlagThatIsNoSafeguardIsTakenAsAValueWithAWarning(t *testing.T) {
@@ -15,7 +17,7 @@ func TestAFlagThatIsNoSafeguardIsTakenAsAValueWithAWarning(t *testing.T) {
 	warnings, err := parseFlags(flags, []string{"--arg", "--raw"}, true)
 	require.NoError(t, err)
 	require.Equal(t, "--raw", *arg)
-	require.Equal(t, []string{"--arg takes --raw as its value"}, warnings)
+	require.Equal(t, []string{"--arg takes --raw as its value"}, warn.Texts(warnings))
 }
 
 func TestAFlagThatChoosesRecordsIsNotTakenAsAValue(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Output redirects a session's results from Printer.Out to a file or a pager. If both are set, the file is used.
@@ -75,7 +76,7 @@ func (s *Session) page(h *heldResult) {
 		return
 	}
 	if err := s.Output.Pager(bytes.NewReader(h.result.Bytes())); err != nil {
-		defer s.PrintWarnings([]string{"the pager has failed: " + err.Error()})
+		defer s.PrintWarnings(warn.PagerFailed.New("the pager failed: " + err.Error()))
 		h.release()
 	}
 	h.result.Reset()

@@ -114,7 +114,7 @@ func (c *Run) Proceed(p Plan) (bool, error) {
 	s := c.Session
 	if !c.FlagOn("dry_run") || s.Allow != nil { // the web console builds its confirmation prompt from a dry run
 		for _, d := range c.doubts {
-			p.Radius = strings.TrimPrefix(p.Radius+"; the filter may be wrong, because "+d.cause, "; ")
+			p.Radius = strings.TrimPrefix(p.Radius+"; the filter may be wrong, because "+d.cause.Text, "; ")
 		}
 	}
 	switch {

@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // DefaultTimeout is the default timeout of a command. Scans apply it to each page.
@@ -70,7 +71,7 @@ type Session struct {
 	Ask func(prompt string) (string, error)
 	// AcceptAmbiguous, if set, decides whether to run a change whose arguments are ambiguous. The warnings have
 	// already been printed when it is called.
-	AcceptAmbiguous func(warnings []string) bool
+	AcceptAmbiguous func(warnings []warn.Warning) bool
 	// ScriptLine reads the next line of the running script. It is nil if no script is running.
 	ScriptLine func() (string, error)
 	// Source runs a script file and returns its exit status. It is set only in scripts and at the prompt.

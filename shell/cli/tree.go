@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/shell/parse"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // execute parses the arguments, runs the verb and returns its exit status. Each run uses a new flag set, so
@@ -35,7 +36,7 @@ func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 	// Reject an empty --resume, which usually comes from an unset variable. It would start from scratch,
 	// without the filters of the first run.
 	if err = cmp.Or(misuse, err, c.RefuseEmpty("resume"), c.refuseViewFlags(v)); err == nil {
-		c.PrintWarnings(warnings)
+		c.PrintWarnings(warnings...)
 		err = c.checkAmbiguity(v)
 	}
 	if err == nil {
@@ -62,7 +63,7 @@ func (v *Verb) ParseArgs(flags *pflag.FlagSet, args []string) error {
 }
 
 // Parse is like ParseArgs, but also returns warnings about flag values that have no effect.
-func (v *Verb) Parse(flags *pflag.FlagSet, args []string) (warnings []string, err error) {
+func (v *Verb) Parse(flags *pflag.FlagSet, args []string) (warnings []warn.Warning, err error) {
 	// a lone -h asks for help even if the verb uses -h for a filter, which would need a value
 	v.AddFlags(flags)
 	if len(args) == 1 && args[0] == "-h" {

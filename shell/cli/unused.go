@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // No command silently ignores a flag. The framework tracks which flags a verb reads, and warns about the
@@ -162,11 +163,11 @@ func (c *Run) warnOfUnused(v *Verb, unread []string) {
 	namesNone := len(c.Args) == 0 && !slices.ContainsFunc([]string{"table", "table_name", "app_name"}, c.Flags.Changed)
 	coversAll := strings.Contains(v.Use, " [table]") && !c.usesTable(v) && c.Verb != "use"
 	if namesNone && coversAll && c.TableIsFromProgramFlag() {
-		c.PrintWarnings([]string{"--table has no effect before this command; name the table after it"})
+		c.PrintWarnings(warn.FlagIgnored.New("--table has no effect before this command; name the table after it"))
 	}
 	for _, name := range unread {
 		if !slices.Contains(consentFlags, name) {
-			c.PrintWarnings([]string{"--" + name + " has no effect on this command"})
+			c.PrintWarnings(warn.FlagIgnored.New("--" + name + " has no effect on this command"))
 		}
 	}
 }
@@ -194,10 +195,11 @@ func (c *Run) warnOfPartialView() {
 	limit := c.FlagInt("limit")
 	cut := c.incomplete && c.Session.Printer.Pager == nil || limit > 0 && view.Effect.Rows >= limit
 	if cut && view.Sort != "" {
-		c.PrintWarnings([]string{"--sort has ordered only the " + rows + " before the limit, so this is no top list; " +
-			"raise --limit, or use query --order_by"})
+		c.PrintWarnings(warn.PartialResult.New("--sort was applied only to the " + rows +
+			" before the limit, so these may not be the top rows; raise --limit, or use query --order_by"))
 	}
 	if cut && view.Like != nil {
-		c.PrintWarnings([]string{"--like has searched only the " + rows + " before the limit; raise --limit"})
+		c.PrintWarnings(warn.PartialResult.New(
+			"--like was applied only to the " + rows + " before the limit; raise --limit"))
 	}
 }

@@ -7,52 +7,54 @@ import (
 	"sync"
 
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // DoneWithWarnings is like Done, but also reports warnings, for example about skipped data or guesses. In
-// JSON output the warnings are a member of the result.
-func (c *Run) DoneWithWarnings(s render.Summary, warnings []string) error {
+// JSON output the warnings and their codes are members of the result.
+func (c *Run) DoneWithWarnings(s render.Summary, warnings []warn.Warning) error {
 	if f := c.Session.Printer.Format; len(warnings) > 0 && (f == render.JSON || f == render.JSONL && c.Result == nil) {
-		s.Fields = append(s.Fields, render.Field{Name: "warnings", Value: warnings})
+		s.Fields = append(s.Fields, render.Field{Name: "warnings", Value: warn.Texts(warnings)},
+			render.Field{Name: "warning_codes", Value: warn.CodesOf(warnings)})
 		return c.Done(s)
 	}
 	err := c.Done(s)
-	c.PrintWarnings(warnings)
+	c.PrintWarnings(warnings...)
 	return err
 }
 
 // PrintWarnings writes warnings to standard error, even with --quiet, and records them for CheckStrict.
-func (c *Run) PrintWarnings(warnings []string) {
+func (c *Run) PrintWarnings(warnings ...warn.Warning) {
 	c.warned.add(warnings)
-	c.Session.PrintWarnings(warnings)
+	c.Session.PrintWarnings(warnings...)
 }
 
 // PrintWarnings is like Run.PrintWarnings, for warnings that do not belong to a command.
-func (s *Session) PrintWarnings(warnings []string) {
-	for _, text := range warnings {
-		line := []byte("warning: " + render.SafeText(text))
+func (s *Session) PrintWarnings(warnings ...warn.Warning) {
+	for _, w := range warnings {
+		line := []byte("warning: " + render.SafeText(w.String()))
 		if s.Printer.Format == render.JSONL { // in JSONL mode, standard error contains only JSON objects
-			line, _ = json.Marshal(map[string]string{"warning": text}) // encoding a string cannot fail
+			line, _ = json.Marshal(map[string]string{"warning": w.Text, "warning_code": w.Code}) // cannot fail
 			line = render.AppendSafeJSON(nil, line)
 		}
 		_, _ = fmt.Fprintf(s.Printer.Err, "%s\n", line)
 	}
 }
 
-// warningLog records the warnings that a command has printed. It is safe for concurrent use.
+// warningLog records warnings. It is safe for concurrent use.
 type warningLog struct {
-	mu    sync.Mutex
-	texts []string
+	mu       sync.Mutex
+	warnings []warn.Warning
 }
 
-func (l *warningLog) add(texts []string) {
+func (l *warningLog) add(warnings []warn.Warning) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.texts = append(l.texts, texts...)
+	l.warnings = append(l.warnings, warnings...)
 }
 
-func (l *warningLog) list() []string {
+func (l *warningLog) list() []warn.Warning {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.Clone(l.texts)
+	return slices.Clone(l.warnings)
 }

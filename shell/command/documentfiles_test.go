@@ -18,7 +18,8 @@ func TestImportInfersTypesOfWholeColumns(t *testing.T) {
 
 		s.Stdin = strings.NewReader(file)
 		for _, input := range []string{"-", "x.csv"} {
-			require.Contains(t, s.ok("import "+input+" --document --types auto"), `"size" stays text, because line 3 has "n/a"`)
+			require.Contains(t, s.ok("import "+input+" --document --types auto"),
+				`"size" is stored as text, because line 3 has "n/a"`)
 			require.Equal(t, `{"ID":1,"zip":"10115","n":2.50,"ok":true,"tags":[],"size":"3"}`, s.ok("get 1 '' -o raw"))
 		}
 		s.ok("import x.csv --document --types auto,id=text --null n/a")

@@ -124,7 +124,7 @@ func TestExportedStreamHoldsNothingButRecords(t *testing.T) {
 func TestExportWarnsOfAnEndingThatItDoesNotKnow(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok("set k s v")
-		require.Contains(t, s.ok("export x.ods"), "the file holds JSON Lines")
+		require.Contains(t, s.ok("export x.ods"), "the file contains JSON Lines")
 		require.Contains(t, s.read("x.ods"), `{"hash_key":`)
 		for _, rest := range []string{"x", "x.JSONL.gz", "x.txt --format csv"} {
 			require.NotContains(t, s.ok("export "+rest), "JSON Lines")

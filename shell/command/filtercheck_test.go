@@ -70,8 +70,8 @@ func TestWrongTypeUnderANegationStopsAChange(t *testing.T) {
 			}
 		}
 		require.Equal(t, before, s.records("temp"))
-		require.Contains(t, s.ok(`delete --dry-run --where 'id != "none"'`), "no sampled record has a text in id")
-		require.Contains(t, s.ok(`update --where 'not (zip >= 0)' --set 'n = 1'`), "no sampled record has a number in zip")
+		require.Contains(t, s.ok(`delete --dry-run --where 'id != "none"'`), "no sampled record has a text value in id")
+		require.Contains(t, s.ok(`update --where 'not (zip >= 0)' --set 'n = 1'`), "has a number value in zip")
 		for _, where := range []string{
 			`mixed != 1`, `note != 1`, `id not in (1, "1")`, `size(zip) != 5`, `not contains(tags, "a")`,
 			`tags[*] != "a"`, `$value != 1`, `$hash_key != "1"`, `id is not null`, `on != false`,
@@ -86,9 +86,9 @@ func TestBoundThatIsNoTimeStopsAChange(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok(`multi_set k a '{"day":"2024-03-02","until":"2024-03-02"}' b '{"until":"never"}'`)
 		for _, test := range []string{`< "now"`, `< "30d"`, `> "$SINCE"`, `> "1900000000"`, `< "2024/01"`, `< "May 2020"`} {
-			assert.Contains(t, s.ends(ExitRefused, "delete --yes --where 'day "+test+"'"), "is no time like")
+			assert.Contains(t, s.ends(ExitRefused, "delete --yes --where 'day "+test+"'"), "is not a time like")
 		}
-		require.Contains(t, s.ok(`delete --yes --where 'day > "now"'`), "is no time like")
+		require.Contains(t, s.ok(`delete --yes --where 'day > "now"'`), "is not a time like")
 		for _, where := range []string{`day < "2025"`, `day < "2024-04"`, `day > ""`, `day < "~"`, `until < "never"`} {
 			assert.NotContains(t, s.ok("delete --dry-run --where '"+where+"'"), "warning", where)
 		}
@@ -113,12 +113,12 @@ func TestTimeInAnotherSpellingGetsTheRightBound(t *testing.T) {
 			assert.Regexp(t, "^0 records deleted[^\n]*$", s.ok("delete --yes --where '"+right+"'"))
 		}
 		for _, date := range []string{"3/2/2024", "25.03.2021", "25 Mar 2021", "March 2, 2024", "20240301"} {
-			assert.Contains(t, s.ends(ExitRefused, `delete --yes --where 'at < "`+date+`"'`), "spell it in the same way")
+			assert.Contains(t, s.ends(ExitRefused, `delete --yes --where 'at < "`+date+`"'`), "write it in the same format")
 		}
 		for where, warning := range map[string]string{
 			`at < "2024-03-01T00:00:00Z"`:  `write at < "2024-03-01T00:00:00.000000000Z"`,
 			`day < "2024-03-02T12:00:00Z"`: `write day <= "2024-03-02"`,
-			`at = "3/2/24"`:                "spell it in the same way",
+			`at = "3/2/24"`:                "write it in the same format",
 		} {
 			assert.Contains(t, s.ok("delete --dry-run --where '"+where+"'"), warning)
 		}
@@ -172,7 +172,7 @@ func TestSpellingsOfSQLStopAStrictChange(t *testing.T) {
 			`update temp --set 'Home.ZIP = 2' --where 'id = 1'`:   "but some have Home.zip",
 			`update temp --remove age --where 'id = 1'`:           "but some have Age",
 			`delete from temp where "ship" <> "bill"`:             `write $value["bill"] for the field`,
-			`delete from temp where id > 0 and ship="First name"`: `"First name" is taken as a text`,
+			`delete from temp where id > 0 and ship="First name"`: `"First name" is treated as a string`,
 			`update temp set "ship" = "bill" where id = 1`:        "an update cannot copy a field",
 			`delete from temp where dir <> 'C:\temp'`:             `\t in single quotes`,
 			`update temp set dir = 'C:\new' where id = 1`:         `write \\n for a backslash`,
@@ -181,9 +181,9 @@ func TestSpellingsOfSQLStopAStrictChange(t *testing.T) {
 			`delete from temp where "email"<>NULL`:                "write email is not null",
 			`delete from temp where email not in (null)`:          "write email is not null",
 			`delete from temp where email not in ('y', null)`:     "write email is not null",
-			`delete from temp where "ship" = "bill"`:              `"bill" is taken as a text`,
-			`delete from temp where ship <> "bill"`:               `"bill" is taken as a text`,
-			`update temp set ship = "bill" where id = 1`:          `"bill" is taken as a text`,
+			`delete from temp where "ship" = "bill"`:              `"bill" is treated as a string`,
+			`delete from temp where ship <> "bill"`:               `"bill" is treated as a string`,
+			`update temp set ship = "bill" where id = 1`:          `"bill" is treated as a string`,
 			`delete temp --where 'not (email = null)'`:            "write email is not null",
 		} {
 			assert.Contains(t, s.ends(ExitRefused, line+" --yes --strict"), warning, line)

@@ -250,7 +250,7 @@ func TestImportWithEveryBatchSize(t *testing.T) {
 		s.write("x.csv", "hash_key,value,expires\nbad\n"+expired+"a,v,\n"+expired+"bad\nb,v,\n")
 		for size := range 8 {
 			const want = "2\t2\t2\nwarning: rejected line 2: it has 1 cell, the header has 3; " +
-				"--allow_short_rows reads missing last cells as empty"
+				"--allow_short_rows reads missing last cells as empty [row-rejected]"
 			require.Equal(t, want, s.ends(ExitFailed, fmt.Sprint("import x.csv -o raw -b ", size)))
 			require.Equal(t, "a b", s.cells("hash_key", "scan --sort hash_key"))
 			s.ok("batch_del a '' b ''")

@@ -31,7 +31,7 @@ func TestRefreshKeepsTheKeyOfTheTable(t *testing.T) {
 func TestStoredFieldsDecideAnAmbiguousHeader(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.write("x.csv", "Shop,York\n\nitem,cost\ntea,3\n")
-		require.Regexp(t, "(?s)columns: Shop, York.*give --header_line 3", s.ok(importDocuments+" --dry-run"))
+		require.Regexp(t, "(?s)columns: Shop, York.*add --header_line 3", s.ok(importDocuments+" --dry-run"))
 		s.ok(importDocuments + " --header_line 3")
 		out := s.ok(importDocuments)
 		require.Contains(t, out, "1 row skipped")

@@ -11,7 +11,7 @@ import (
 )
 
 func TestTimesInAnotherSpellingGetANotice(t *testing.T) {
-	const line, notice = "import x --document --hash_key_column id --strict", "not spelled as the clients spell times"
+	const line, notice = "import x --document --hash_key_column id --strict", "not in the format that clients write"
 	simulate(t, func(t *testing.T, s *testShell) {
 		for _, at := range []string{"2031-03-25T14:30:00.000000Z", "2031-03-25T14:30:00Z", "2031-03-25 15:30:00+01:00"} {
 			for _, file := range []string{"id,at\na," + at + "\n", `{"id":"a","at":"` + at + `"}`} {
@@ -76,7 +76,7 @@ func TestTextsWithoutAHeaderStopAStrictImport(t *testing.T) {
 	const rows = "spam\tWin a prize now!\nham\tSee you at six.\nspam\tFree entry\n"
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.write("x.tsv", rows)
-		require.Contains(t, s.ends(ExitRefused, line), "line 1 is taken for the header, although it looks like data")
+		require.Contains(t, s.ends(ExitRefused, line), "line 1 is used as the header, although it looks like data")
 		require.Contains(t, s.ok(line+" --column_names label,text"), "3 records imported")
 		require.Contains(t, s.ok(line+" --header"), "2 records imported")
 		for _, file := range []string{"label\ttext\n" + rows, "label\ttext\ntext\tlabel\n"} {
@@ -128,7 +128,7 @@ func TestExportToDotJSONSaysThatItWritesLines(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok("set h s v")
 		for _, target := range []string{"a.json", "b.JSON.gz", "c.json --format json", "d.json --fields n"} {
-			assert.Contains(t, s.ok("export "+target), "warning: the file holds JSON Lines", target)
+			assert.Contains(t, s.ok("export "+target), "warning: the file contains JSON Lines", target)
 		}
 		for _, target := range []string{"e.jsonl", "f.ndjson", "g.json --format jsonl", "h.json --format csv", "-"} {
 			assert.NotContains(t, s.ok("export "+target), "warning", target)

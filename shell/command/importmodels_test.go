@@ -140,7 +140,7 @@ func TestOrderedTablesSurviveAFile(t *testing.T) {
 				s.ok(fmt.Sprintf("set /q/%d =%d --partition_key queue", i, i))
 			}
 			s.ok("set /lock me --ephemeral 1m")
-			require.Regexp(t, `(?s)^9 records .*ephemeral.*: 1$`, s.ok("export "+file))
+			require.Regexp(t, `(?s)^9 records .*ephemeral.*: 1 .ephemeral-skipped.$`, s.ok("export "+file))
 			require.EqualValues(t, 9, s.object("import --table same " + file)["written"])
 			for i := range source {
 				require.ElementsMatch(t, permanentPuts(source[i]), permanentPuts(target[i]))

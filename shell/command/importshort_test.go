@@ -30,7 +30,7 @@ func TestRowsWithoutTheirLastCells(t *testing.T) {
 	scenario(t, "other faults still show", func(t *testing.T, s *testShell) {
 		const line, start = "import x.csv --spread --hash_key_column id" + flag, "id,a,b,c\n1,x,y,z\n"
 		for rows, want := range map[string]string{
-			"(1 row)\n": "no remark", "2,\"x,y,z\n3,x,y\",z\n": "stray quote", "2,x": "cut off",
+			"(1 row)\n": "not a comment", "2,\"x,y,z\n3,x,y\",z\n": "stray quote", "2,x": "truncated",
 		} {
 			s.write("x.csv", start+rows)
 			require.Contains(t, s.ok(line), want)

@@ -18,7 +18,7 @@ func TestSlipsInAGrantAreWarnedOf(t *testing.T) {
 		"grant shop writer later":         "",
 		"grant anonymous reader":          "",
 		"grant group:sre operator":        "",
-		"grant olga operator":             "warning: the user olga is new\n",
+		"grant olga operator":             "warning: the user olga is new [new-user]\n",
 		"grant shpo writer 'shop*'":       "if you meant shop, undo this with: user drop shpo",
 		"token create shpo":               "if you meant shop",
 		"user from shpo 10.0.0.1":         "if you meant shop",

@@ -37,10 +37,10 @@ func TestStrictChangeStopsAtAnyWarning(t *testing.T) {
 		for _, verb := range []string{"delete", "clear_data", "update --set 'n = 2'"} {
 			for where, cause := range map[string]string{
 				`'archived != true'`:         "field archived",
-				`'n != "none"'`:              "a text in n",
+				`'n != "none"'`:              "a text value in n",
 				`'n = 1 or hash_key = "u1"'`: "$hash_key",
 				`'$value["it''s"] is null'`:  "no sampled record",
-				`'at < "2031-03-03 00:00"'`:  "times compare as texts",
+				`'at < "2031-03-03 00:00"'`:  "compared as strings",
 				`'status != ?' --arg -q`:     "takes -q as its value",
 			} {
 				s.ok(`set u1 s '{"n":1,"status":"paid","at":"2031-03-01T00:00:00Z"}'`)

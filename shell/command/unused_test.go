@@ -99,10 +99,10 @@ func TestReadsWarnOfFlagsWithoutTheirEffect(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok(`multi_set h a '{"n":1}' b '{"n":2}' c '{"n":9}'`)
 		for line, want := range map[string]string{
-			"scan h --sort -value.n --limit 1":             "no top list",
-			"multi_get h --sort -value.n --limit 1":        "no top list",
-			"query --hash_key h --sort -value.n --limit 1": "no top list",
-			"scan h --like 9 --limit 1":                    "searched only",
+			"scan h --sort -value.n --limit 1":             "may not be the top rows",
+			"multi_get h --sort -value.n --limit 1":        "may not be the top rows",
+			"query --hash_key h --sort -value.n --limit 1": "may not be the top rows",
+			"scan h --like 9 --limit 1":                    "applied only",
 			"count h --like 9":                             "--like has no effect",
 			"query --scan --count --detailed":              "--detailed has no effect",
 			"table list --table temp":                      "--table has no effect",

@@ -22,15 +22,15 @@ func TestAmbiguousWriteWarnsAScriptAndAsksAPerson(t *testing.T) {
 		`multi_set h 1 { id: 1, x: [] y: }`:       "not as one JSON value",
 		`batch_set h 1 [1, 2, 3, 4]`:              "not as one JSON value",
 		`multi_del h [1, 2, 1 ]`:                  "not as one JSON value",
-		`set h 1 {`:                               "an open bracket",
-		`set h 1 [1,`:                             "an open bracket",
-		`check_and_set h -c 1 -t exist -s 1 -v {`: "an open bracket",
-		`multi_del h 1 -- keep 2`:                 "after -- are taken as arguments",
-		`transaction del h 1 -- del h 2`:          "after -- are taken as arguments",
-		`batch_del h 1 -- "not" h`:                "after -- are taken as arguments",
-		`multi_set h 1 v -- new value`:            "after -- are taken as arguments",
-		`multi_del h 1 // keep 2`:                 "after // are taken as arguments",
-		`multi_del h 1 /* keep 2 */`:              "after /* are taken as arguments",
+		`set h 1 {`:                               "an unclosed bracket",
+		`set h 1 [1,`:                             "an unclosed bracket",
+		`check_and_set h -c 1 -t exist -s 1 -v {`: "an unclosed bracket",
+		`multi_del h 1 -- keep 2`:                 "after -- are treated as arguments",
+		`transaction del h 1 -- del h 2`:          "after -- are treated as arguments",
+		`batch_del h 1 -- "not" h`:                "after -- are treated as arguments",
+		`multi_set h 1 v -- new value`:            "after -- are treated as arguments",
+		`multi_del h 1 // keep 2`:                 "after // are treated as arguments",
+		`multi_del h 1 /* keep 2 */`:              "after /* are treated as arguments",
 		`set autocommit = 0;`:                     "SQL's SET",
 		`SET @n := 1`:                             "SQL's SET",
 		`SET search_path TO public`:               "SQL's SET",
@@ -81,7 +81,7 @@ func TestSourcedScriptOnlyGetsTheWarning(t *testing.T) {
 		script := filepath.Join(t.TempDir(), "script")
 		require.NoError(t, os.WriteFile(script, []byte("set a s {\nset b s later\n"), 0o600))
 		y.types("source '" + script + "'")
-		require.Contains(t, y.shown.String(), "warning: an open bracket")
+		require.Contains(t, y.shown.String(), "warning: an unclosed bracket")
 		require.Equal(t, "{ later", y.value("a")+" "+y.value("b"))
 	})
 }
@@ -107,7 +107,7 @@ func TestKeysWithSpacesAreNoAssignment(t *testing.T) {
 func TestAmbiguousReadOnlyWarns(t *testing.T) {
 	atPrompt(t, "a comment", func(t *testing.T, y *typist) {
 		y.types(twoRecords, "multi_get h 1 -- not 2")
-		require.Contains(t, y.shown.String(), "after -- are taken as arguments")
+		require.Contains(t, y.shown.String(), "after -- are treated as arguments")
 		require.Contains(t, y.shown.String(), "two")
 	})
 }

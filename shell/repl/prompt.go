@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/shell/lineedit"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // editor is the part of the line editor that the prompt uses.
@@ -70,7 +71,7 @@ func (p *prompt) attach() {
 	allowSource(p.s)
 }
 
-func (p *prompt) acceptAmbiguous([]string) bool {
+func (p *prompt) acceptAmbiguous([]warn.Warning) bool {
 	answer, err := p.ask("run the command as it is? [y/N] ")
 	answer = strings.ToLower(strings.TrimSpace(answer))
 	return err == nil && (answer == "y" || answer == "yes")

@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // maxLine bounds one command with its continuation lines: a value of the
@@ -73,7 +74,7 @@ func runScript(ctx context.Context, s *command.Session, o Options, r io.Reader) 
 	if err != nil {
 		return s.Complain(o.Name+": "+err.Error(), "")
 	}
-	lines := &lines{in: in, options: o, warnings: s.Printer.Err}
+	lines := &lines{in: in, options: o, session: s}
 	at, queued := s.At, s.Queued
 	scriptLine, variables := s.ScriptLine, s.Variables
 	defer func() {
@@ -119,13 +120,13 @@ func runScript(ctx context.Context, s *command.Session, o Options, r io.Reader) 
 // lines reads a script one command at a time, so that a pipe is run as it arrives. Commands that
 // ask for more input read from it too, which keeps number, that of the last line read, correct.
 type lines struct {
-	in       *textfile.Reader
-	options  Options
-	warnings io.Writer
-	number   int
-	end      string // of the last line read
-	broken   bool   // nothing more can be read
-	ahead    []lineAhead
+	in      *textfile.Reader
+	options Options
+	session *command.Session
+	number  int
+	end     string // of the last line read
+	broken  bool   // nothing more can be read
+	ahead   []lineAhead
 }
 
 // lineAhead is the result of a read whose line has not been used yet.
@@ -193,8 +194,8 @@ func (l *lines) next() (string, error) {
 		return "", err
 	}
 	if l.in.Guessed() == line.Line {
-		_, _ = fmt.Fprintf(l.warnings, "warning: %s: the script is not UTF-8 and is read as Windows-1252; --encoding names another encoding, or raw to keep the bytes\n",
-			render.SafeText(l.options.place(l.number)))
+		l.session.PrintWarnings(warn.ScriptEncoding.New("the script is not UTF-8 and is read as Windows-1252; " +
+			"--encoding selects another encoding, and --encoding raw keeps the bytes").At(l.options.place(l.number)))
 	}
 	return string(line.Text), nil
 }

@@ -109,7 +109,7 @@ func TestOutputOfTheSession(t *testing.T) {
 		require.Contains(t, y.reads("paged"), `"8"`)
 		require.Contains(t, y.sees("pager off", "scan k"), "type more")
 		t.Setenv("PAGER", "false")
-		require.Regexp(t, `(?s)"8".*the pager has failed`, y.sees("pager on", "scan k"))
+		require.Regexp(t, `(?s)"8".*the pager failed`, y.sees("pager on", "scan k"))
 	})
 }
 

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // When an import leaves a column as text, it suggests flags that would convert the column. Each candidate set
@@ -194,8 +196,8 @@ func (a *advice) keepCodes() {
 	}
 }
 
-// String formats the advice as the last part of a warning.
-func (a *advice) String() string {
+// wording formats the advice as the last part of a warning.
+func (a *advice) wording() warn.Wording {
 	var flags, effects []string
 	for i, text := range a.nulls {
 		flag := "--also_null "
@@ -210,30 +212,28 @@ func (a *advice) String() string {
 		flags = append(flags, "--types auto")
 	}
 	flags, effects = append(flags, a.flags...), append(effects, a.effects...)
-	return "; add " + strings.Join(flags, " ") + " to store " + strings.Join(effects, ", and ")
+	return warn.Plainf("add %s to store %s", strings.Join(flags, " "), strings.Join(effects, ", and "))
 }
 
 // warning returns the warning about a problem in column c. If the advice converts only this column, the warning
 // ends with the advice. If the advice cannot convert the column, the warning may instead name the cell that
 // prevents the conversion.
-func (a *advice) warning(c *surveyedColumn, problem string) string {
+func (a *advice) warning(c *surveyedColumn, problem *warn.Message) warn.Warning {
 	example := c.firstText
-	if problem == quotedNumbers {
+	if problem == warn.QuotedNumbers {
 		example = c.firstFormatted
 	}
-	text := fmt.Sprintf("the column %.60q %s %s", c.name, problem, example)
 	converts := slices.Contains(a.columns, c)
 	makesNumbers := func(v *conversion) bool { return v.kind == typeNumber }
 	switch {
 	case converts && len(a.columns) == 1:
-		return text + a.String()
+		return problem.With(c.name, example).WithAdvice(a.wording())
 	case !converts && c.codes.found() && slices.ContainsFunc(c.conversions, makesNumbers) && a.survey.canName(c):
-		return fmt.Sprintf("%s; it seems to hold codes, which %s keeps; if they are amounts, give the type number",
-			text, typesFlag(typeItem(c.name, typeText)))
+		return problem.With(c.name, example).WithAdvice(warn.KeepCodes.With(typesFlag(typeItem(c.name, typeText))))
 	case !converts && c.obstacle != "" && c.obstacle != example:
-		return text + ", and " + c.obstacle
+		example += ", and " + c.obstacle
 	}
-	return text
+	return problem.With(c.name, example)
 }
 
 // canName reports whether --types can refer to column c. The column must be in every header, and its name

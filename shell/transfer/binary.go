@@ -9,6 +9,8 @@ import (
 	"hash/crc32"
 	"io"
 	"time"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // The compact form. Numbers are little endian, varints as encoding/binary has them:
@@ -98,7 +100,7 @@ func newBinaryReader(r io.Reader) (*binaryReader, error) {
 
 func (r *binaryReader) Line() int64 { return r.count }
 
-func (r *binaryReader) Warnings() []string { return nil }
+func (r *binaryReader) Warnings() []warn.Warning { return nil }
 
 // ReadByte feeds the checksum and serves binary.ReadUvarint.
 func (r *binaryReader) ReadByte() (byte, error) {

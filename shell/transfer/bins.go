@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Maximum name lengths in Aerospike's protocol, in bytes. The import checks them itself, because the server's
@@ -131,7 +132,7 @@ func (m *mapper) exportedBins(r *row, b *client.BinRecord) (err error) {
 	switch digest := b.Digest; {
 	case len(b.Key) > 0:
 		if b.Digest = client.BinDigest(b.Set, b.Key); len(digest) > 0 && m.Set == "" && !bytes.Equal(digest, b.Digest) {
-			m.warnings.add(r.line, "the digest is not that of the set and key, so the record is stored under the set and key")
+			m.warnings.add(r.line, warn.DigestMismatch.With())
 		}
 	case len(digest) == 0:
 		return errors.New("it has neither a key nor a digest")
@@ -140,7 +141,7 @@ func (m *mapper) exportedBins(r *row, b *client.BinRecord) (err error) {
 	}
 	return eachMember(all, func(name string, text []byte) error {
 		if text[0] == 'n' {
-			m.warnings.add(r.line, "a field is null and is not stored")
+			m.warnings.add(r.line, warn.NullField.With())
 			return nil
 		}
 		particle, data, err := parseBin(text, false)

@@ -2,8 +2,9 @@ package transfer
 
 import (
 	"bytes"
-	"fmt"
 	"regexp"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Codes such as 008, and lists of codes such as 356,064, can be parsed as numbers, but lose their meaning if
@@ -66,7 +67,7 @@ func (m *mapper) noteCodes(r *row, c *cell, content []byte) {
 
 // warningsOfCodes returns warnings about columns of codes that --decimal_comma may have corrupted. That flag
 // applies to all columns.
-func (m *mapper) warningsOfCodes() []string {
+func (m *mapper) warningsOfCodes() []warn.Warning {
 	var all warnings
 	for _, c := range m.maybeCodes {
 		if !c.codes.hasLists() {
@@ -76,8 +77,7 @@ func (m *mapper) warningsOfCodes() []string {
 		if m.Document {
 			flag = typesFlag(typeItem(c.name, typeText))
 		}
-		all.add(c.codes.listLine, fmt.Sprintf("the comma in the column %.60q is read as a decimal comma, "+
-			"but may separate codes; %s keeps them", c.name, flag))
+		all.add(c.codes.listLine, warn.CodesAsDecimals.With(c.name, flag))
 	}
 	return all.list()
 }

@@ -1,10 +1,9 @@
 package transfer
 
 import (
-	"fmt"
-
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // csvCells encodes the cells of an exported CSV file, and counts the cells that need a warning.
@@ -22,8 +21,8 @@ func WithoutEscapes(w Writer) {
 }
 
 // WarningsOf returns a writer's warnings about data that it has changed or omitted.
-func WarningsOf(w Writer) []string {
-	if warner, ok := w.(interface{ Warnings() []string }); ok {
+func WarningsOf(w Writer) []warn.Warning {
+	if warner, ok := w.(interface{ Warnings() []warn.Warning }); ok {
 		return warner.Warnings()
 	}
 	return nil
@@ -48,13 +47,15 @@ func (c *csvCells) csvText(b []byte) string {
 
 // Warnings reports how many cells were escaped or, without escapes, how many a spreadsheet might evaluate as
 // formulas.
-func (c *csvCells) Warnings() []string {
+func (c *csvCells) Warnings() []warn.Warning {
 	switch {
 	case c.escaped > 0:
-		return []string{fmt.Sprintf(`escapes such as \\, \n or \x2B were written in %s, and only import decodes them; `+
-			"--no_escapes writes plain CSV for other programs", plural.Count(c.escaped, "cell"))}
+		return []warn.Warning{warn.EscapesWritten.Newf(
+			`escapes such as \\, \n or \x2B were written in %s, and only import decodes them; `+
+				"--no_escapes writes plain CSV for other programs", plural.Count(c.escaped, "cell"))}
 	case c.formulas > 0:
-		return []string{fmt.Sprintf("a spreadsheet may run a formula in %s; an export to .xlsx keeps such text safe",
+		return []warn.Warning{warn.FormulaExported.Newf(
+			"a spreadsheet may run a formula in %s; an export to .xlsx keeps such text safe",
 			plural.Count(c.formulas, "cell"))}
 	}
 	return nil

@@ -2,9 +2,9 @@ package transfer
 
 import (
 	"bytes"
-	"fmt"
 
 	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // This file warns about rows that are valid CSV but are probably not parsed as their author intended. Each
@@ -26,7 +26,7 @@ func (r *csvRows) warnOfSwallowedRows(whole textfile.Piece) {
 		first := i + 1 + bytes.Count(cell[:firstEnd], delimiter) // number of cells that the first line would have as a row
 		last := cell[bytes.LastIndexAny(cell, "\r\n"):]
 		if len(r.header.cells) <= first && first <= max(len(r.spans), len(r.header.spans)) && bytes.Count(last, delimiter) == i {
-			r.m.warnings.add(whole.Line, `a quoted cell spans lines that look like rows, and they are stored as that one cell; write a quote that begins a cell as """ and end the cell with "`)
+			r.m.warnings.add(whole.Line, warn.RowsInCell.With())
 			return
 		}
 	}
@@ -54,7 +54,7 @@ func (r *csvRows) warnOfSecondHeader(whole textfile.Piece) {
 			return
 		}
 	}
-	r.m.warnings.add(whole.Line, fmt.Sprintf("the row looks like a header, but is stored as data under the header in line %d; remove a preamble, or import each table on its own", r.header.line))
+	r.m.warnings.add(whole.Line, warn.SecondHeader.With(r.header.line))
 }
 
 // warnOfEmptyRecord warns that an empty row was skipped although it may represent a record. Early releases
@@ -62,7 +62,7 @@ func (r *csvRows) warnOfSecondHeader(whole textfile.Piece) {
 // spreadsheet writes the same text for a row whose cells were cleared.
 func (r *csvRows) warnOfEmptyRecord(whole textfile.Piece) {
 	if r.m.keylessAllowed && string(whole.Text) == ",,," && whole.End == "\n" {
-		r.m.warnings.skip(whole.Line, "skipped, because it is empty; if it is the record with empty keys and an empty value, write hex: in its first cell")
+		r.m.warnings.skip(whole.Line, warn.EmptyRow.With())
 	}
 }
 
@@ -73,6 +73,6 @@ func (r *csvRows) warnOfKeptEscapes(whole textfile.Piece) {
 	exported := len(names) > 2 && names[0].name == recordHeader[0] && names[1].name == recordHeader[1]
 	if exported && r.m.Document && r.escapes == literal && !r.m.Literal && !r.backslashes &&
 		bytes.IndexByte(whole.Text, '\\') >= 0 {
-		r.m.warnings.add(whole.Line, "a backslash is stored as it stands; if export wrote it, --escapes decodes it")
+		r.m.warnings.add(whole.Line, warn.ExportEscapesKept.With())
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/internal/textfile"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // delimiters lists the delimiters that can be detected automatically.
@@ -54,8 +55,6 @@ type header struct {
 // width returns the number of columns in the header. This is the number of cells in its line, or the number of
 // column names if that is larger.
 func (h *header) width() int { return max(len(h.spans), len(h.cells)) }
-
-const aboveHeader = "skipped, because it is above the header"
 
 func isEmptyLine(text []byte, candidates string) bool {
 	return len(bytes.Trim(text, ` "`+candidates)) == 0 || textfile.IsFence(text)
@@ -281,7 +280,7 @@ func (h *header) rowSplitter(m *mapper) splitter {
 		s.skipAfter = s.skipAfter && s.skipBefore && h.text[max(0, h.spans[i-1].to+bytes.IndexByte(between, h.delimiter)-1)] == ' '
 	}
 	if s.skipBefore && !m.Padded {
-		m.warnings.add(0, "the header has a space after each delimiter, so spaces there are not stored; --delimiter keeps them")
+		m.warnings.add(0, warn.SpacesTrimmed.With())
 	}
 	return s
 }

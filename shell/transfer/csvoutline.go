@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // This file chooses the delimiter when no flag identifies the header. It splits the start of the file with
@@ -48,7 +49,7 @@ func guessHeader(in *textfile.Reader, first textfile.Piece, candidates string, m
 	}
 	h.maybeSingle = !best.outline.hasOtherDelimiter()
 	if len(h.cells) == 1 && len(m.needed) == 0 && !m.Header {
-		m.warnings.add(0, "the file is read as the single column "+h.names()+"; --header ends this warning")
+		m.warnings.add(0, warn.SingleColumn.With(h.names()))
 	}
 	return h, h.check(in, m)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/internal/textfile"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // csvRows reads the rows below the header of a CSV file.
@@ -98,7 +99,7 @@ func (r *csvRows) nextRow() (textfile.Piece, error) {
 			r.warnOfEmptyRecord(whole)
 			continue
 		case fault == nil && bytes.Equal(bytes.TrimPrefix(whole.Text, []byte("\ufeff")), r.header.text):
-			r.m.warnings.skip(whole.Line, "skipped, because it repeats the header")
+			r.m.warnings.skip(whole.Line, warn.RepeatedHeader.With())
 			continue
 		case fault == nil:
 			fault = r.checkWidth(whole)
@@ -139,7 +140,7 @@ func (r *csvRows) checkWidth(whole textfile.Piece) error {
 	case n < named || r.filled(whole.Text) > len(r.header.columns) || (n > r.header.width() && n != r.width):
 		return fmt.Errorf("it has %s, the header has %d%s", plural.Count(n, "cell"), named, adviceOnWidth(n, named))
 	case n > r.header.width():
-		r.m.warnings.add(whole.Line, "the row has more cells than the header; they are empty and are skipped")
+		r.m.warnings.add(whole.Line, warn.ExtraEmptyCells.With())
 	}
 	return nil
 }
@@ -158,11 +159,11 @@ func adviceOnWidth(cells, columns int) string {
 func (r *csvRows) pad(whole textfile.Piece) {
 	switch {
 	case bytes.ContainsAny(whole.Text, "\r\n") && !r.backslashes:
-		r.m.warnings.add(whole.Line, "a short row spans several lines; check that no stray quote has joined rows")
+		r.m.warnings.add(whole.Line, warn.ShortRowMultiline.With())
 	case len(r.spans) == 1:
-		r.m.warnings.add(whole.Line, "a short row has a single cell, and is read as data; check that it is no remark")
+		r.m.warnings.add(whole.Line, warn.ShortRowSingleCell.With())
 	case whole.End == "":
-		r.m.warnings.add(whole.Line, "the file ends in a short row without a line break; check that it was not cut off")
+		r.m.warnings.add(whole.Line, warn.TruncatedFile.With())
 	}
 	r.width = cmp.Or(r.width, len(r.header.cells))
 	for len(r.spans) < len(r.header.cells) {
@@ -178,8 +179,8 @@ func (r *csvRows) fill(whole textfile.Piece) *row {
 			r.row.cells = append(r.row.cells, r.cellOf(c, whole.Text, i))
 		}
 	}
-	if text := escapeWarnings[r.escapes]; text != "" && r.hasEscapes(whole.Text) {
-		r.m.warnings.add(whole.Line, text)
+	if w := escapeWarnings[r.escapes]; !w.IsZero() && r.hasEscapes(whole.Text) {
+		r.m.warnings.add(whole.Line, w)
 	}
 	return &r.row
 }

@@ -2,17 +2,15 @@ package transfer
 
 import (
 	"bytes"
-	"fmt"
 	"regexp"
 	"slices"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // This file warns about output that pandas writes by default but that users rarely intend to import.
-
-const wholeFrameWarning = "the file is a single JSON object that looks like a whole data frame, " +
-	`but is read as one row; write it with orient="records"`
 
 // looksLikeFrame reports whether a JSON row looks like a whole pandas data frame, written by to_json in the
 // "columns", "index" or "split" layout. In the first two layouts, all values are objects with identical member
@@ -57,7 +55,6 @@ var unnamedIndex = regexp.MustCompile(`^__index_level_\d+__$`)
 // warnOfUnnamedIndex warns if c is the column in which pandas saved the row index of a Parquet file.
 func (m *mapper) warnOfUnnamedIndex(c *column, marked bool) {
 	if (marked || unnamedIndex.MatchString(c.name)) && m.takesAll() && !m.flagNames(c) {
-		m.warnings.add(0, fmt.Sprintf("the unnamed index of pandas is stored as %q; --ignore_columns %[1]s leaves it out",
-			c.name))
+		m.warnings.add(0, warn.PandasIndexStored.With(c.name))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Export and -o csv use backslash escapes, but in a hand-written file with the same columns a backslash is
@@ -31,9 +32,9 @@ const (
 	escaped
 )
 
-var escapeWarnings = [escaped + 1]string{
-	probablyLiteral: "a backslash, hex: or b64: is stored as it stands, because export did not write this file; --escapes decodes them",
-	probablyEscaped: `an escape such as \n, \xHH or hex: was decoded; --no_escapes stores the cells as they stand`,
+var escapeWarnings = [escaped + 1]warn.Warning{
+	probablyLiteral: warn.EscapesKept.With(),
+	probablyEscaped: warn.EscapesDecoded.With(),
 }
 
 // lookAhead is the maximum number of bytes that are scanned to decide whether a file uses escapes.

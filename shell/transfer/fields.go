@@ -15,6 +15,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // AllFields is the field name that selects all top-level fields of the documents.
@@ -305,10 +306,10 @@ func (w *FieldWriter) eachRow(write func() error) error {
 
 // Warnings reports the requested fields that no record has, and the number of cells that were escaped for
 // CSV.
-func (w *FieldWriter) Warnings() (all []string) {
+func (w *FieldWriter) Warnings() (all []warn.Warning) {
 	for _, c := range w.columns[firstFieldPlace : firstFieldPlace+w.named] {
 		if !c.filled {
-			all = append(all, fmt.Sprintf("no exported record has a value in the field %.60q", c.Name))
+			all = append(all, warn.FieldWithoutValues.Newf("no exported record has a value in the field %.60q", c.Name))
 		}
 	}
 	return append(all, w.csvCells.Warnings()...)

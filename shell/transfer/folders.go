@@ -1,13 +1,14 @@
 package transfer
 
 import (
-	"fmt"
 	"net/url"
 	"path/filepath"
 	"regexp"
 	"slices"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // partitionFolder matches the name of a partition folder. Spark, Hive and Arrow write a partitioned data set
@@ -57,6 +58,6 @@ func (r *fieldRows) chooseFolders(ofFile []Field) {
 		return hasField(ofFile, f.Name) || r.m.ignores(newColumn(f.Name)) || !named && !r.m.takesAll()
 	})
 	for _, f := range r.folders {
-		r.m.warnings.add(0, fmt.Sprintf("the column %.60q is taken from the name of the folder, as a string; --ignore_columns leaves it out", f.Name))
+		r.m.warnings.add(0, warn.ColumnFromFolder.With(f.Name))
 	}
 }

@@ -1,6 +1,10 @@
 package transfer
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/arionkv/arion/shell/warn"
+)
 
 // headerSearch finds the header of a CSV file or sheet by looking for a line with the columns that the
 // mapping requires.
@@ -42,7 +46,7 @@ func (m *mapper) endWithoutHeader() error {
 func (s *headerSearch) accepts(h *header) bool {
 	if h.suffices(s.m) {
 		for _, title := range s.titles {
-			s.m.warnings.skip(title, fmt.Sprintf("%s; --header_line %d ends this warning", aboveHeader, h.line))
+			s.m.warnings.skip(title, warn.AboveHeader.With(h.line))
 		}
 		return true
 	}

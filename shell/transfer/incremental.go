@@ -8,6 +8,8 @@ import (
 	"strconv"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // ItemTimes tracks the newest change to each item in DynamoDB's incremental exports. The files have random
@@ -24,12 +26,7 @@ type ItemTimes struct {
 // docs/reference/limits.md documents this limit.
 const maxItemTimes = 1_500_000
 
-const adviceOnOrder = "import one export at a time, the oldest first"
-
-var (
-	errSuperseded = errors.New("skipped, because the import has a newer change of the item")
-	tooManyItems  = fmt.Sprintf("beyond %d items, the last change that is read remains, and not the newest; %s", maxItemTimes, adviceOnOrder)
-)
+var errSuperseded = errors.New("the import has a newer change of the item")
 
 // checkNewest records the time of a change, and returns errSuperseded if a later change to the same item is
 // known.
@@ -39,7 +36,7 @@ func (t *typedJSON) checkNewest(line int64, keys, metadata []byte) error {
 		stamp = valueAt(metadata, "WriteTimestampMicros")
 	}
 	if stamp == nil {
-		t.m.warnings.add(line, "the change has no WriteTimestampMicros, and may replace a newer one")
+		t.m.warnings.add(line, warn.ChangeWithoutTime.With())
 		return nil
 	}
 	written, err := strconv.ParseInt(string(bytes.Trim(stamp, `"`)), 10, 64)
@@ -65,7 +62,7 @@ func (t *typedJSON) checkNewest(line int64, keys, metadata []byte) error {
 	case known || len(times.newest) < maxItemTimes:
 		times.newest[item] = written
 	default:
-		t.m.warnings.add(0, tooManyItems)
+		t.m.warnings.add(0, warn.TooManyItems.With(maxItemTimes))
 	}
 	return nil
 }
@@ -74,6 +71,6 @@ func (t *typedJSON) checkNewest(line int64, keys, metadata []byte) error {
 // timestamp, so it may overwrite newer data.
 func (t *typedJSON) warnOfFullExport() {
 	if len(t.m.ItemTimes.newest) > 0 {
-		t.m.warnings.add(0, "a full export follows an incremental one, and replaces its items even if they are newer; "+adviceOnOrder)
+		t.m.warnings.add(0, warn.ExportOrder.With())
 	}
 }

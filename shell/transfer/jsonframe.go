@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // jsonFramer finds the boundaries of the documents in a JSON file. Documents are objects on one or more
@@ -170,7 +171,7 @@ func (f *jsonFramer) skipToDocument() error {
 		case textfile.IsFence(rest):
 			inComment = true
 		case bytes.HasPrefix(rest, []byte("//")):
-			f.warnings.skip(f.piece.Line, "skipped, because it is a comment")
+			f.warnings.skip(f.piece.Line, warn.CommentSkipped.With())
 			inComment, f.skipped = true, true
 		default:
 			return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // jsonRows reads the objects of a JSON file.
@@ -42,7 +43,7 @@ func (r *jsonRows) atEnd() error {
 func (r *jsonRows) next() (*row, error) {
 	if err := r.jsonFramer.next(); err != nil {
 		if r.isFrame && errors.Is(err, io.EOF) {
-			r.warnings.add(0, wholeFrameWarning)
+			r.warnings.add(0, warn.WholeDataFrame.With())
 		}
 		return nil, err
 	}

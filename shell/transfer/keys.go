@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // A key comes from one column, is joined from several, or is generated.
@@ -72,8 +73,7 @@ func (m *mapper) joinKey(r *row, w *wanted) (key []byte, blank bool, err error) 
 		}
 		if i < len(parts)-1 && bytes.ContainsAny(parts[i], `\:`) {
 			parts[i] = []byte(keyEscapes.Replace(string(parts[i])))
-			m.warnings.add(r.line, fmt.Sprintf(`in the joined key, each : and \ of the column %.60q gets a \ before it`,
-				column.name))
+			m.warnings.add(r.line, warn.KeyEscaped.With(column.name))
 		}
 	}
 	if !slices.ContainsFunc(parts, func(part []byte) bool { return len(part) > 0 }) {

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Workbooks and Parquet files are decoded by large libraries, which the subpackages xlsx and parquet wrap.
@@ -22,7 +23,7 @@ type source interface {
 	// Part returns the fraction of the file's rows that has been read.
 	Part() float64
 	// Warnings reports data that was omitted, changed or not understood.
-	Warnings() []string
+	Warnings() []warn.Warning
 }
 
 // Sheet reads one sheet of a workbook. Next returns io.EOF at the end of the sheet, and any other error is
@@ -200,7 +201,7 @@ func (l *libraryReader) randomAccess(r io.Reader, in *bufio.Reader) (_ *io.Secti
 // the file is not read sequentially.
 func (l *libraryReader) Part() float64 { return l.source.Part() }
 
-func (l *libraryReader) Warnings() []string {
+func (l *libraryReader) Warnings() []warn.Warning {
 	return slices.Concat(l.source.Warnings(), l.textReader.Warnings())
 }
 

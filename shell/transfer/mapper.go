@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // mapper converts rows to records. This file contains the parts that all data models share.
@@ -165,7 +166,7 @@ func (m *mapper) keyOf(r *row, c *cell) ([]byte, error) {
 		return key, err
 	}
 	if len(bytes.TrimSpace(key)) < len(key) {
-		m.warnings.add(r.line, "a key begins or ends with a blank, and is stored with it")
+		m.warnings.add(r.line, warn.KeyWhitespace.With())
 	}
 	if c != nil && c.folded == m.key.folded {
 		m.warnOfTotal(r, key)
@@ -175,7 +176,7 @@ func (m *mapper) keyOf(r *row, c *cell) ([]byte, error) {
 
 func (m *mapper) warnOfTotal(r *row, cell []byte) {
 	if slices.ContainsFunc(totals, func(total []byte) bool { return bytes.EqualFold(total, cell) }) {
-		m.warnings.add(r.line, "the row looks like a total, and is stored like the others")
+		m.warnings.add(r.line, warn.TotalRow.With())
 	}
 }
 
@@ -241,7 +242,7 @@ func (m *mapper) expiryOf(r *row) (time.Time, error) {
 			return time.Time{}, fmt.Errorf("%s: %w", at.name, err)
 		}
 		if !zoned && m.Zone == nil {
-			m.warnings.add(r.line, "the expiry time names no zone and is taken as UTC; --time_zone names another")
+			m.warnings.add(r.line, warn.NoExpiryZone.With())
 		}
 		return t, nil
 	}
@@ -272,19 +273,19 @@ func (m *mapper) checkUnused(r *row, known string) error {
 			return fmt.Errorf("%.60s: there is no such field; the choices are %s, and --ignore_columns leaves others out", c.name, known)
 		case !c.unused:
 			c.unused = true
-			m.warnings.add(0, fmt.Sprintf("the column %.60q is not imported%s", c.name, m.adviceOn(c.folded)))
+			m.warnings.add(0, warn.ColumnNotImported.With(c.name).WithAdvice(m.adviceOn(c.folded)))
 		}
 	}
 	return nil
 }
 
-func (m *mapper) adviceOn(column string) string {
+func (m *mapper) adviceOn(column string) warn.Wording {
 	switch {
 	case m.Model == setting.ModelOrdered:
 	case column == "ttl" || column == "ttl_seconds":
-		return "; --ttl_column makes it the time to live, and --expires_column the expiry time"
+		return warn.Plain("--ttl_column makes it the time to live, and --expires_column the expiry time")
 	case slices.Contains([]string{"expires", "expiry", "expires_at", "expire", "expiration"}, column):
-		return "; --expires_column makes it the expiry time"
+		return warn.Plain("--expires_column makes it the expiry time")
 	}
-	return "; --ignore_columns leaves it out without this warning"
+	return warn.IgnoreColumn.With()
 }

@@ -1,10 +1,11 @@
 package transfer
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // When every column is stored under its name, the names must be unique and non-empty. This file generates
@@ -33,7 +34,7 @@ func (h *header) nameColumns(m *mapper, width int) {
 			named = h.unnamedColumn(m, i)
 		case seen[c.name] && m.generatesNames() && !m.flagNames(c.column):
 			named = h.newName(c.name)
-			named.note = fmt.Sprintf("column %d repeats the name %.60q, and is stored as %.70q", i+1, c.name, named.name)
+			named.note = warn.DuplicateColumn.With(i+1, c.name, named.name)
 		}
 		seen[c.name] = true
 		h.columns = append(h.columns, named)
@@ -66,11 +67,11 @@ func (h *header) widen(m *mapper, width int) {
 
 func (h *header) unnamedColumn(m *mapper, i int) *column {
 	if !m.generatesNames() {
-		return &column{unnamed: true, note: fmt.Sprintf("column %d has no name and is not imported", i+1)}
+		return &column{unnamed: true, note: warn.UnnamedColumnSkipped.With(i + 1)}
 	}
 	c := h.newName(unnamedPrefix + strconv.Itoa(i+1))
 	c.unnamed = true
-	c.note = fmt.Sprintf("column %d has no name, and is stored as %q; --ignore_columns %[2]s leaves it out", i+1, c.name)
+	c.note = warn.UnnamedColumn.With(i+1, c.name)
 	return c
 }
 
@@ -105,12 +106,12 @@ func (m *mapper) admits(c *column, blank bool) bool {
 	if c.unnamed && blank {
 		return false
 	}
-	if c.note != "" && !m.ignores(c) {
+	if !c.note.IsZero() && !m.ignores(c) {
 		m.warnings.add(0, c.note)
 		if c.name != "" {
 			m.countedSince(countsSettledHeaders)
 		}
 	}
-	c.note = ""
+	c.note = warn.Warning{}
 	return c.name != ""
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // This file handles files without a header. It applies the names from --column_names, and detects a missing
@@ -80,10 +81,10 @@ func givenHeader(in *textfile.Reader, first textfile.Piece, candidates string, m
 func (m *mapper) isReplacedHeader(first, given *header) bool {
 	same := slices.EqualFunc(first.cells, given.cells, func(a, b cell) bool { return a.folded == b.folded })
 	if same && !m.Header {
-		m.warnings.skip(first.line, "skipped, because it is a header")
+		m.warnings.skip(first.line, warn.HeaderSkipped.With())
 	}
 	if !same && !m.Header && m.mayBeTitle(first, given) {
-		m.warnings.add(first.line, "the row has a single value and may be a title, but is stored as data; --header skips it")
+		m.warnings.add(first.line, warn.PossibleTitle.With())
 	}
 	return same || m.Header
 }
@@ -153,8 +154,7 @@ func (m *mapper) checkHeaderAgainst(h *header, below []string) error {
 }
 
 func (m *mapper) warnOfDataAsHeader(line int64) {
-	m.warnings.add(0, fmt.Sprintf("line %d is taken for the header, although it looks like data; %s, "+
-		"and --header confirms it", line, adviceOnNoHeader))
+	m.warnings.add(0, warn.DataAsHeader.With(line))
 }
 
 // looksLikeData reports whether row i looks like data rather than a header. The row must contain a number, a

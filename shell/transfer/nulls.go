@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // This file handles the ways in which databases represent NULL in text files, and implements the text format
@@ -170,14 +171,14 @@ func (r *csvRows) warnOfPostgresText(whole textfile.Piece) {
 		switch text := whole.Text[s.from:s.to]; {
 		case s.quoted, r.m.isNullText(text):
 		case r.m.Null == nil && string(text) == "NULL": // as mysql --batch writes it
-			r.m.warnings.add(whole.Line, "NULL is stored as text; --null NULL leaves it out")
+			r.m.warnings.add(whole.Line, warn.NullAsText.With())
 			return
 		case r.backslashes:
 		case r.m.Null == nil && string(text) == postgresNull:
-			r.m.warnings.add(whole.Line, `\N is stored as text; --format postgres or mysql reads it as NULL and decodes the other escapes, and --null '\N' only leaves it out`)
+			r.m.warnings.add(whole.Line, warn.EscapedNullAsText.With())
 			return
 		case r.delimiter == '\t' && r.escapes == literal && hasOnlyPostgresEscapes(text):
-			r.m.warnings.add(whole.Line, `a backslash is stored as it stands; --format postgres decodes the escapes of COPY, such as \n, \\ and \N`)
+			r.m.warnings.add(whole.Line, warn.PostgresEscapesKept.With())
 			return
 		}
 	}

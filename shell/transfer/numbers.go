@@ -3,7 +3,6 @@ package transfer
 import (
 	"bytes"
 	"encoding/binary"
-	"fmt"
 	"math"
 	"regexp"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // A CSV cell is converted to a number only if that loses no information. 007, +49301234, a 20-digit number
@@ -43,11 +43,11 @@ func (m *mapper) typedCell(r *row, c *cell) (particle byte, data []byte, err err
 		c.numbers, data = true, binary.BigEndian.AppendUint64(nil, bits)
 	} else if !c.strings {
 		if c.strings = true; m.isLocalNumber(data) {
-			m.warnings.add(r.line, fmt.Sprintf("%q in the column %.60q is stored as a string; numbers have no thousands separators, and --decimal_comma reads 12,5", data, c.name))
+			m.warnings.add(r.line, warn.NumberAsString.With(data, c.name))
 		}
 	}
 	if c.numbers && c.strings && !wasMixed {
-		m.warnings.add(r.line, fmt.Sprintf("the column %.60q has both numbers and strings; --text_columns stores all as strings", c.name))
+		m.warnings.add(r.line, warn.MixedTypes.With(c.name))
 	}
 	return particle, data, nil
 }
@@ -94,7 +94,7 @@ func keepsDigits(text string, f float64) bool {
 // as a float.
 func (m *mapper) warnOfRounding(r *row, bin string, value []byte) {
 	if value[0] != '"' && bytes.ContainsAny(value, ".eE") && losesDigits(value) {
-		m.warnings.add(r.line, fmt.Sprintf("a number in the bin %.60q has more digits than a float holds, and is rounded; write it as a string to keep them", bin))
+		m.warnings.add(r.line, warn.NumberRounded.With(bin))
 	}
 }
 

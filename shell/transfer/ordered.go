@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // OrderedParts holds the parts of an ordered table's record other than its key and value.
@@ -89,7 +90,7 @@ func (m *mapper) orderedParts(r *row, parts *OrderedParts) error {
 				err = fmt.Errorf("partitions: %q is not a whole number", text)
 			}
 		case "version", "modifications", "written", "identity", "ephemeral":
-			m.warnings.add(0, "versions, times of writing and owners are not imported")
+			m.warnings.add(0, warn.MetadataNotImported.With())
 		default:
 			c.used = false
 		}

@@ -1,12 +1,12 @@
 package transfer
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // A flag that names the key column also identifies the header. If there is no such flag, the code in this
@@ -134,13 +134,13 @@ func (o outline) isInsideTable(i int) bool {
 
 // skipWarning returns the warning for the skipped lines above the header. It suggests --header if that flag
 // would make the first line the header.
-func (o outline) skipWarning(m *mapper) string {
+func (o outline) skipWarning(m *mapper) warn.Warning {
 	insisting := *m
 	insisting.Header = true
 	if o.header(&insisting) == 0 {
-		return aboveHeader + "; --header takes the first line for the header"
+		return warn.AboveLaterHeader.With()
 	}
-	return aboveHeader + "; --header_line names another line"
+	return warn.AboveGuessedHeader.With()
 }
 
 // isAmongCodes reports whether the cell at the given row and column index looks like one of a column of codes,
@@ -266,8 +266,7 @@ func (o outline) settle(m *mapper) int64 {
 		at := o[i].keyIndex(m)
 		beginsData := i == chosen+1 && at == 0 // in this position, a header is at least as likely as a code
 		if at >= 0 && o[chosen].keyIndex(m) < 0 && !o[i].hasValues() && (beginsData || !o.isAmongCodes(i, at)) {
-			m.warnings.add(o[i].line, fmt.Sprintf("the row is stored as data; if it is the header, give %s %s",
-				m.key.flag, o[i].cells[at]))
+			m.warnings.add(o[i].line, warn.PossibleKeyHeader.With(m.key.flag, o[i].cells[at]))
 		}
 	}
 	return o[chosen].line

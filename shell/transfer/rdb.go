@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/redis/rdb"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // HashExpiry holds the expiry times of a Redis hash and of one of its fields. A zero time means no expiry.
@@ -232,12 +233,12 @@ func (r *rdbReader) reject(cause error) error {
 
 func (r *rdbReader) Line() int64 { return r.number }
 
-func (r *rdbReader) Warnings() (all []string) {
+func (r *rdbReader) Warnings() (all []warn.Warning) {
 	if n := r.otherTypes.Total(); n > 0 {
-		all = append(all, fmt.Sprintf("left %s of other types: %s", plural.Count(n, "key"), &r.otherTypes))
+		all = append(all, warn.OtherKeyTypes.With(plural.Count(n, "key"), &r.otherTypes))
 	}
 	if n := r.otherDatabases.Total(); n > 0 {
-		all = append(all, fmt.Sprintf("left %s of other databases: %s", plural.Count(n, "key"), &r.otherDatabases))
+		all = append(all, warn.OtherDatabases.With(plural.Count(n, "key"), &r.otherDatabases))
 	}
 	return all
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/internal/textfile"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Reader reads records from a file. The caller may keep the records. After a *Malformed error, the next call
@@ -23,7 +24,7 @@ type Reader interface {
 	// number.
 	Line() int64
 	// Warnings reports what has been omitted, changed or guessed so far.
-	Warnings() []string
+	Warnings() []warn.Warning
 }
 
 // Options controls how a file is read. The zero value reads the files that export writes for the records
@@ -278,7 +279,7 @@ func (t *textReader) fill() error {
 	if bad, ok := errors.AsType[*Malformed](err); ok {
 		if errors.Is(bad, errSuperseded) {
 			t.countedSince(countsNewestChanges)
-			t.warnings.skip(bad.Line, errSuperseded.Error())
+			t.warnings.skip(bad.Line, warn.SupersededChange.With())
 			return nil
 		}
 		t.noteColumnsIn(bad.Text)
@@ -293,7 +294,7 @@ func (t *textReader) fill() error {
 		return nil
 	}
 	if t.pending = nil; errors.Is(err, errAllSkipped) {
-		t.warnings.skip(r.line, "skipped, because all its values are NULL or empty")
+		t.warnings.skip(r.line, warn.NullRow.With())
 		return nil
 	}
 	return malformed(r.line, r.text, err)
@@ -317,13 +318,13 @@ func (t *textReader) noteColumnsIn(text string) {
 
 func (t *textReader) Line() int64 { return t.line }
 
-func (t *textReader) Warnings() (all []string) {
+func (t *textReader) Warnings() (all []warn.Warning) {
 	if t.text != nil && t.text.Guessed() > 0 {
-		all = append(all, fmt.Sprintf("line %d is not UTF-8, so the file was read as Windows-1252; --encoding names another encoding, or raw to keep the bytes", t.text.Guessed()))
+		all = append(all, warn.EncodingGuessed.With(t.text.Guessed()))
 	}
 	for _, n := range t.given {
 		if t.parsed && !n.seen {
-			all = append(all, fmt.Sprintf("no row has the column %q of %s", n.name, n.flag))
+			all = append(all, warn.ColumnNotFound.With(n.name, n.flag))
 		}
 	}
 	return slices.Concat(all, t.warnings.list(), t.warningsOfPoints(), t.warningsOfCodes())

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/warn/warntest"
 )
 
 // outcome lists the records, rejects and final error of a file, and then its warnings.
@@ -43,7 +44,7 @@ func outcomeOf(r Reader) (records, warnings string) {
 			all[len(all)-1] += " expires"
 		}
 	}
-	return strings.Join(all, " | "), strings.Join(r.Warnings(), " | ")
+	return strings.Join(all, " | "), strings.Join(warntest.Former(r.Warnings()), " | ")
 }
 
 // A fileCase's want may end in … for any rest. An empty warning requires that there is none.

@@ -3,6 +3,8 @@ package transfer
 import (
 	"errors"
 	"fmt"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // errNoKey is the error for a row in which both keys are empty. An empty hash key with a non-empty sort key
@@ -45,7 +47,7 @@ func (m *mapper) keysOf(r *row) (record Record, err error) {
 			return record, errNoKey
 		}
 		m.keylessAllowed = false
-		m.warnings.add(r.line, "both keys are empty, and the record is stored under empty keys")
+		m.warnings.add(r.line, warn.EmptyKeys.With())
 	}
 	return record, nil
 }
@@ -85,6 +87,6 @@ func (m *mapper) skipsNull(r *row, c *cell) bool {
 	if !r.isNull(c) {
 		return false
 	}
-	m.warnings.add(r.line, "a field is null and is not stored")
+	m.warnings.add(r.line, warn.NullField.With())
 	return true
 }

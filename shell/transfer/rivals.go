@@ -1,10 +1,11 @@
 package transfer
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // The rows above an apparent header may themselves be a table, with a rival header. This file prevents such
@@ -132,8 +133,7 @@ func (o outline) warnOfRivals(chosen int, m *mapper) {
 	for i := chosen + 1; i < min(len(o), maxTitleLines) && !m.Header; i++ {
 		if len(o[i].cells) > 1 && o.followsPreamble(i) {
 			m.countedSince(countsRivalHeaders)
-			m.warnings.add(o[i].line, fmt.Sprintf("the row is read as data; if it is the header, give --header_line %d",
-				o[i].line))
+			m.warnings.add(o[i].line, warn.PossibleHeader.With(o[i].line))
 		}
 	}
 }

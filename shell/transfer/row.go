@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // row is a CSV row or a JSON object.
@@ -46,7 +48,7 @@ type column struct {
 	// unnamed is true if the header has no name for the column. note is a pending warning about the column's
 	// name, which is cleared once it has been reported.
 	unnamed bool
-	note    string
+	note    warn.Warning
 	// unit is the percent or currency sign seen on the column's numbers.
 	unit string
 	// doubtfulPoint is the line of the column's first ambiguous number, such as 1.234. decimalPoints is true if

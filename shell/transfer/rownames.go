@@ -5,14 +5,12 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // R's write.table starts each row with a row name, but writes no header cell for that column. An unquoted
 // comma in every row also makes the rows one cell wider than the header. The column names are therefore
 // shifted only if quotes or tab delimiters make that explanation unlikely.
-
-const adviceOnShortHeader = "the rows have one cell more than the header; " +
-	"--header --column_names a,b,c names all columns in their order"
 
 // spacedNames matches a header of quoted names separated by spaces, which R's write.table function writes by
 // default.
@@ -77,8 +75,8 @@ func (h *header) warnIfShort(m *mapper) {
 	switch {
 	case h.short && len(h.cells) > len(h.spans):
 		m.countedSince(countsSettledHeaders)
-		m.warnings.add(0, "the first column is taken for row names, because "+adviceOnShortHeader)
+		m.warnings.add(0, warn.RowNames.With())
 	case h.short:
-		m.warnings.add(0, adviceOnShortHeader)
+		m.warnings.add(0, warn.ShortHeader.With())
 	}
 }

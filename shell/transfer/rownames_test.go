@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/shell/warn/warntest"
 )
 
 func TestHeaderWithoutACellForRowNames(t *testing.T) {
@@ -37,6 +39,8 @@ func TestDoubtfulShortHeaderIsNotMoved(t *testing.T) {
 		require.NoError(t, err, file)
 		_, err = r.Next()
 		require.ErrorContains(t, err, "it has 3 cells, the header has 2", file)
-		require.Equal(t, []string{adviceOnShortHeader}, r.Warnings(), file)
+		const warning = "the rows have one cell more than the header; " +
+			"--header --column_names a,b,c names all columns in their order"
+		require.Equal(t, []string{warning}, warntest.Former(r.Warnings()), file)
 	}
 }

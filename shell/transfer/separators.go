@@ -2,8 +2,9 @@ package transfer
 
 import (
 	"bytes"
-	"fmt"
 	"regexp"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // In a number such as 1.200, the point is a decimal point unless --decimal_comma is given. This file warns if
@@ -34,7 +35,7 @@ func (m *mapper) notePoint(r *row, c *cell, text string) {
 	}
 }
 
-func (m *mapper) warningsOfPoints() []string {
+func (m *mapper) warningsOfPoints() []warn.Warning {
 	var all warnings
 	for _, c := range m.doubtfulPoints {
 		suggested := m.semicolons || m.decimalCommas
@@ -48,8 +49,7 @@ func (m *mapper) warningsOfPoints() []string {
 		if m.Document && m.Types.given[c.folded] == "" {
 			flags += " " + typesFlag(typeItem(c.name, typeNumber))
 		}
-		all.add(c.doubtfulPoint, fmt.Sprintf("the point in the column %.60q is read as a decimal point; with %s it is not",
-			c.name, flags))
+		all.add(c.doubtfulPoint, warn.AmbiguousPoint.With(c.name, flags))
 	}
 	return all.list()
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // sheetRows reads the rows below the header of a sheet.
@@ -143,7 +145,7 @@ func (r *sheetRows) next() (*row, error) {
 		if !slices.EqualFunc(next.Cells, r.header.cells, isName) {
 			return r.fill(next), nil
 		}
-		r.m.warnings.skip(next.Number, "skipped, because it repeats the header")
+		r.m.warnings.skip(next.Number, warn.RepeatedHeader.With())
 	}
 	return nil, r.err
 }

@@ -2,10 +2,10 @@ package transfer
 
 import (
 	"bytes"
-	"fmt"
 	"regexp"
 
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Queries compare times as strings, and the clients write times in the sortableTime format. A time in another
@@ -30,17 +30,19 @@ func (m *mapper) noteTimes(r *row, c *cell) {
 		return
 	}
 	c.timeChecks++
-	const problem = "are not spelled as the clients spell times, so comparisons with a client's time can miss records"
+	const problem = "are not in the format that clients write, so comparisons with a client's time can miss records"
 	// cheap test that avoids the regular expression for most cells
 	mayBeTime := len(c.text) <= longestShaped && bytes.IndexByte(c.text, ':') > 0
 	if mayBeTime && isoTimeCell.Match(c.text) && !clientTime.Match(c.text) {
 		c.timeNoted = true
-		m.notices.add(0, fmt.Sprintf("the times in the column %.60q %s; --types %s converts them, and %s keeps them",
+		m.notices.add(0, warn.NonstandardTimes.Newf(
+			"the times in the column %.60q %s; --types %s converts them, and %s keeps them",
 			c.name, problem, m.Types.wordWith(c.name, typeTime), m.Types.wordWith(c.name, typeText)))
 	} else if r.json && c.timeChecks <= nestedTimeRows && hasNestedTime(c.text) {
 		c.timeNoted = true
-		m.notices.add(0, fmt.Sprintf("the times within the column %.60q %s; --types converts only whole columns, "+
-			"so write them as 2031-03-25T14:30:00.000000000Z", c.name, problem))
+		m.notices.add(0, warn.NonstandardTimes.Newf(
+			"the times within the column %.60q %s; --types converts only whole columns, "+
+				"so write them as 2031-03-25T14:30:00.000000000Z", c.name, problem))
 	}
 }
 
@@ -53,7 +55,7 @@ func hasNestedTime(value []byte) bool {
 }
 
 // NoticesOf returns notices about data that r has read unchanged, but in a form that may behave unexpectedly.
-func NoticesOf(r Reader) []string {
+func NoticesOf(r Reader) []warn.Warning {
 	if t := asTextReader(r); t != nil {
 		return t.notices.list()
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // DynamoDB and MongoDB export JSON in which each value is wrapped in an object that names its type, such as
@@ -91,7 +92,7 @@ func (t *typedJSON) itemOf(r *row) ([]byte, error) {
 			return nil, fmt.Errorf("the item %.200s was deleted, and import deletes nothing; delete it yourself", keys)
 		}
 		if t.m.Spread {
-			t.m.warnings.add(0, "an incremental export removes no attribute that an item has lost, because --spread has made a record of each")
+			t.m.warnings.add(0, warn.AttributesNotRemoved.With())
 		}
 		return member("NewImage"), nil
 	}
@@ -111,7 +112,7 @@ func hasTypedKey(item []byte, name string) bool {
 
 func (t *typedJSON) convertItem(r *row) error {
 	m := t.m
-	t.warnOfEarlyExpiry(r, expiresInDynamoDB, "DynamoDB expires an item only by an attribute of exactly that name, with a number of seconds at most five years ago")
+	t.warnOfEarlyExpiry(r, expiresInDynamoDB, warn.DynamoDBExpiry)
 	for _, c := range r.cells {
 		if !m.sortKey.matches(c.column) && !isExpiryName(c.folded) {
 			continue
@@ -119,9 +120,9 @@ func (t *typedJSON) convertItem(r *row) error {
 		switch kind, value := soleChild(c.text); {
 		case kind != "N":
 		case m.sortKey.matches(c.column):
-			m.warnings.add(0, "the sort key is a number and is stored as text, which sorts 10 before 9")
+			m.warnings.add(0, warn.NumericSortKey.With())
 		case m.expires == nil && m.ttl == nil && m.Model != setting.ModelOrdered && looksLikeTime(strings.Trim(string(value), `"`)):
-			m.warnings.add(0, fmt.Sprintf("%q does not make the records expire; if it is the TTL attribute, give it to --expires_column", c.name))
+			m.warnings.add(0, warn.PossibleTTLAttribute.With(c.name))
 		}
 	}
 	return t.convert(r, func(*cell) bool { return true }, appendAttribute)
@@ -142,17 +143,17 @@ func (t *typedJSON) convertDocument(r *row) error {
 	}
 	if t.format == "" {
 		if slices.ContainsFunc(r.cells, func(c cell) bool { return isWrapper(c.text) }) {
-			m.warnings.add(r.line, `MongoDB's types, such as {"$oid":…}, are stored as they stand; --format mongodb makes them plain JSON`)
+			m.warnings.add(r.line, warn.ExtendedJSON.With())
 		}
 		return nil
 	}
-	t.warnOfEarlyExpiry(r, expiresInMongoDB, "MongoDB expires a document only by a $date in a field of exactly that name")
+	t.warnOfEarlyExpiry(r, expiresInMongoDB, warn.MongoDBExpiry)
 	return t.convert(r, func(c *cell) bool { return bytes.Contains(c.text, []byte(`"$`)) }, appendExtended)
 }
 
 // warnOfEarlyExpiry warns if the source database would have ignored the value in the expiry column. It is
 // only a warning, because the user may want the value to apply.
-func (t *typedJSON) warnOfEarlyExpiry(r *row, expiresThere func(value []byte) bool, rule string) {
+func (t *typedJSON) warnOfEarlyExpiry(r *row, expiresThere func(value []byte) bool, rule *warn.Message) {
 	c, _ := r.take(t.m.expires) // a repeated column is reported during mapping
 	if c == nil {
 		return
@@ -162,7 +163,7 @@ func (t *typedJSON) warnOfEarlyExpiry(r *row, expiresThere func(value []byte) bo
 		return
 	}
 	if c.name != t.m.expires.name || !expiresThere(c.text) {
-		t.m.warnings.add(r.line, rule+"; this one expires here, or is left out as expired")
+		t.m.warnings.add(r.line, rule.With())
 	}
 }
 

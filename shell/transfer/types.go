@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // cellType determines how a cell is converted to JSON in a document.
@@ -183,8 +185,7 @@ func (m *mapper) appendNumber(out []byte, r *row, c *cell, written string) ([]by
 	case strings.Contains(text, "."):
 		m.notePoint(r, c, text)
 	case strings.Contains(text, ",") && commaThousands.MatchString(text):
-		m.warnings.add(r.line, fmt.Sprintf("the comma in the column %.60q is read as a thousands separator; "+
-			"with --decimal_comma it is not", c.name))
+		m.warnings.add(r.line, warn.AmbiguousComma.With(c.name))
 	}
 	if value := jsontext.Value(text); value.Kind() == '0' && value.IsValid() {
 		return append(out, text...), m.dropUnit(r, c, unit)
@@ -197,8 +198,7 @@ func (m *mapper) appendNumber(out []byte, r *row, c *cell, written string) ([]by
 		out = append(out, '-')
 	}
 	if len(parts[2]) > 1 && parts[2][0] == '0' {
-		m.warnings.add(r.line, fmt.Sprintf("a number in the column %.60q loses its leading zeros; "+
-			"the type text keeps them", c.name))
+		m.warnings.add(r.line, warn.LeadingZeros.With(c.name))
 	}
 	whole := strings.TrimLeft(nonDigits.ReplaceAllString(parts[2], ""), "0")
 	out = append(out, cmp.Or(whole, "0")...)
@@ -280,24 +280,21 @@ func (m *mapper) appendTime(out []byte, r *row, c *cell, text string) ([]byte, e
 		return nil, err
 	}
 	if t.IsZero() {
-		m.warnings.add(r.line, fmt.Sprintf("%q in the column %.60q is no time, and is stored as null", text, c.name))
+		m.warnings.add(r.line, warn.InvalidTime.With(text, c.name))
 		return append(out, "null"...), nil
 	}
 	if !zoned && m.Zone == nil {
-		m.warnings.add(r.line, fmt.Sprintf("the time in the column %.60q names no zone and is taken as UTC; "+
-			"--time_zone names another", c.name))
+		m.warnings.add(r.line, warn.NoTimeZone.With(c.name))
 	}
 	if found := secondsFraction.FindStringSubmatch(text); found != nil { // parsing may have dropped the fraction
 		nanoseconds := atoi((found[1] + "00000000")[:9])
 		t = t.Truncate(time.Second).Add(time.Duration(nanoseconds))
 	}
 	if hour, err := time.Parse("2006010215", text); err == nil && 1900 <= hour.Year() && hour.Year() < 2100 {
-		m.warnings.add(r.line, fmt.Sprintf("the number in the column %.60q is read as Unix seconds, "+
-			"although it could be a date with an hour; write such a time as 2031-03-25 14:00", c.name))
+		m.warnings.add(r.line, warn.AmbiguousUnixTime.With(c.name))
 	}
 	if t.After(lastSortableTime) {
-		m.warnings.add(r.line, fmt.Sprintf("the time in the column %.60q is after the year 9999 in UTC, "+
-			"and is stored as the end of that year", c.name))
+		m.warnings.add(r.line, warn.TimeOutOfRange.With(c.name))
 		t = lastSortableTime
 	}
 	return t.UTC().AppendFormat(out, sortableTime), nil

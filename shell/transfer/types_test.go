@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/shell/warn/warntest"
 )
 
 func TestGivenTypes(t *testing.T) {
@@ -92,7 +94,7 @@ func TestAdviceThatCouldMislead(t *testing.T) {
 	} {
 		survey := &TypeSurvey{}
 		outcome(strings.NewReader("v\n"+cells), Options{KeyPrefix: "p", Document: true, Survey: survey})
-		require.Regexp(t, want, strings.Join(survey.Warnings(), "\n"))
+		require.Regexp(t, want, strings.Join(warntest.Former(survey.Warnings()), "\n"))
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // TypeSurvey infers the column types of CSV files and workbooks. A column gets a type only if all its cells
@@ -308,64 +310,59 @@ func (s *TypeSurvey) Flags() []string {
 }
 
 // Warnings returns warnings about columns that remain text although the user may expect another type.
-func (s *TypeSurvey) Warnings() (all []string) {
-	columns := slices.DeleteFunc(slices.Clone(s.columns), func(c *surveyedColumn) bool { return c.problem() == "" })
+func (s *TypeSurvey) Warnings() (all []warn.Warning) {
+	columns := slices.DeleteFunc(slices.Clone(s.columns), func(c *surveyedColumn) bool { return c.problem() == nil })
 	shown := columns[:min(len(columns), maxWarnings)]
 	a := s.adviceFor(shown)
 	for _, c := range shown {
 		all = append(all, a.warning(c, c.problem()))
 	}
 	if len(shown) < len(columns) {
-		all = append(all, moreWarnings)
+		all = append(all, warn.MoreWarnings.With())
 	}
 	if len(a.columns) > 1 {
-		all = append(all, fmt.Sprintf("%d of these columns can be converted together%s", len(a.columns), a))
+		all = append(all, warn.ColumnsConvertible.With(len(a.columns)).WithAdvice(a.wording()))
 	}
 	return all
 }
 
-// problem returns the phrase that describes the column's problem in its warning, or "" if it needs no
-// warning.
-func (c *surveyedColumn) problem() string {
+// problem returns the message that describes the column's problem, or nil if it needs no warning.
+func (c *surveyedColumn) problem() *warn.Message {
 	typed := c.cells - c.counts[typeText]
 	switch {
 	case c.firstText == "":
 	case c.dates > 0 && 2*(c.dates+c.sortedDates) > c.cells-c.missing:
-		return "stays text, which does not sort by time:"
+		return warn.DatesAsText
 	case c.json && c.hasQuotedNumbers():
-		return quotedNumbers
+		return warn.QuotedNumbers
 	case c.json:
 	case 2*(typed+c.formatted) > c.cells-c.missing, 10*typed >= c.cells:
-		return "stays text, because"
+		return warn.ColumnAsText
 	}
-	return ""
+	return nil
 }
-
-const quotedNumbers = "has numbers in quotes, which queries cannot compare or add:"
 
 func (c *surveyedColumn) hasQuotedNumbers() bool {
 	return !c.isKey && c.formatted > 0 && 2*(c.counts[typeNumber]+c.formatted) > c.cells-c.missing
 }
 
 // warning returns the warning about a single column, including its advice.
-func (s *TypeSurvey) warning(c *surveyedColumn, problem string) string {
+func (s *TypeSurvey) warning(c *surveyedColumn, problem *warn.Message) warn.Warning {
 	return s.adviceFor([]*surveyedColumn{c}).warning(c, problem)
 }
 
 // Hint returns a warning for an import without --types that has stored numbers as text.
-func (s *TypeSurvey) Hint() (hint []string) {
-	const silence = "--types text ends this warning"
+func (s *TypeSurvey) Hint() (hint []warn.Warning) {
 	for _, c := range s.columns {
 		switch {
 		case c.isKey:
 		case !c.json && c.commonType(c.cells) == typeNumber:
-			return []string{fmt.Sprintf("numbers such as those in the column %.60q are stored as text, so queries cannot "+
-				"compare or add them; --types auto stores numbers, and %s", c.name, silence)}
+			return []warn.Warning{warn.NumbersAsText.With(c.name)}
 		case hint != nil || c.firstText == "":
 		case c.json && c.hasQuotedNumbers():
-			hint = []string{s.warning(c, quotedNumbers) + "; " + silence}
+			hint = []warn.Warning{s.warning(c, warn.QuotedNumbers).WithAdvice(warn.KeepText.With())}
 		case !c.json && 2*c.counts[typeNumber] > c.cells:
-			hint = []string{s.warning(c, "is stored as text, so queries cannot add its numbers:") + "; " + silence}
+			hint = []warn.Warning{s.warning(c, warn.SomeNumbersAsText).WithAdvice(warn.KeepText.With())}
 		}
 	}
 	return hint

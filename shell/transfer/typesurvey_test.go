@@ -5,13 +5,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/shell/warn/warntest"
 )
 
 func TestOneDateOfAnotherSpellingGetsAdvice(t *testing.T) {
 	warningsOf := func(file string) string {
 		survey := &TypeSurvey{}
 		outcome(strings.NewReader(file), Options{HashKey: "id", Document: true, Types: Types{Auto: true}, Survey: survey})
-		return strings.Join(survey.Warnings(), "\n")
+		return strings.Join(warntest.Former(survey.Warnings()), "\n")
 	}
 	const sorted = "id,day\na,2024-01-02\nb,2024-01-03\n"
 	require.Empty(t, warningsOf(sorted))

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 var (
@@ -44,7 +46,7 @@ func (m *mapper) dropUnit(r *row, c *cell, unit string) error {
 		return fmt.Errorf("it has the sign %s, and earlier cells have %s", unit, c.unit)
 	default:
 		c.unit = unit
-		m.warnings.add(r.line, fmt.Sprintf("the numbers of the column %.60q are stored without their %s", c.name, unit))
+		m.warnings.add(r.line, warn.UnitDropped.With(c.name, unit))
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Many stores, including DynamoDB, use the name TTL for the time at which a record expires. Read as a
@@ -53,13 +54,13 @@ func (m *mapper) ttlOf(r *row, text string) (time.Duration, error) {
 	case IsMistakenTime(text), m.TTLColumn != "" && looksLikeTime(text):
 		return 0, fmt.Errorf("%s looks like a time and not like a duration; give the column to --expires_column, or %s", text, AdviceOnLongTTL)
 	case err == nil && IsVeryLong(text):
-		m.warnings.add(r.line, "a time to live is longer than 31 years; if the column has Unix times, give it to --expires_column")
+		m.warnings.add(r.line, warn.LongTTLInColumn.With())
 	}
 	return ttl, err
 }
 
 // DoubtsOnTTL returns a warning if a TTL typed by the user is probably a Unix time or a date such as 20270131.
-func DoubtsOnTTL(text string) []string {
+func DoubtsOnTTL(text string) []warn.Warning {
 	n, err := strconv.ParseInt(text, 10, 32)
 	date, notDate := time.Parse("20060102", text)
 	meant := plural.Count(n/86400, "day")
@@ -69,6 +70,7 @@ func DoubtsOnTTL(text string) []string {
 	case notDate != nil || date.Year()/100 != 20:
 		return nil
 	}
-	return []string{fmt.Sprintf("the TTL %d looks like the date %s, but means %s from now; give the time that is left, such as 3600 or 7d",
+	return []warn.Warning{warn.TTLLikeDate.Newf(
+		"the TTL %d looks like the date %s, but means %s from now; specify the remaining time, such as 3600 or 7d",
 		n, date.Format(time.DateOnly), meant)}
 }

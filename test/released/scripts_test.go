@@ -115,6 +115,7 @@ func membersOfResults(output string) []string {
 		}
 	}
 	delete(names, "warnings")
+	delete(names, "warning_codes")
 	return slices.Sorted(maps.Keys(names))
 }
 

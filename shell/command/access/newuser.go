@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Adding a grant, password, token or network creates the user if necessary, and a grant may name a table that
@@ -18,10 +19,10 @@ import (
 
 // changeWarnings returns warnings about a change before it is applied. Checks are skipped if the caller lacks the
 // right to read the rules or tables that they need.
-func changeWarnings(ctx context.Context, a *admin.Admin, change acl.Change) (warnings []string) {
+func changeWarnings(ctx context.Context, a *admin.Admin, change acl.Change) (warnings []warn.Warning) {
 	if change.Do == acl.DoDropUser && !acl.ValidExternal(change.User) && change.User != acl.Anonymous {
-		return []string{"a certificate or Kerberos principal for " + change.User +
-			" remains valid, and will get the rights of any future user with that name"}
+		return []warn.Warning{warn.CredentialsRemain.New("a certificate or Kerberos principal for " + change.User +
+			" remains valid, and will get the rights of any future user with that name")}
 	}
 	if !slices.Contains([]string{acl.DoGrant, acl.DoPassword, acl.DoAddToken, acl.DoFrom}, change.Do) {
 		return nil
@@ -29,7 +30,7 @@ func changeWarnings(ctx context.Context, a *admin.Admin, change acl.Change) (war
 	if rules, err := a.Rules(ctx); err == nil {
 		warnings = newUser(change.User, rules)
 		if role, _ := rules.Role(change.Role); change.Part != "" && role.Rights.LostOnPart() != 0 {
-			warnings = append(warnings, fmt.Sprintf(
+			warnings = append(warnings, warn.RightsOmitted.Newf(
 				"with --part the grant does not include %v, because these rights apply only to whole tables",
 				role.Rights.LostOnPart()))
 		}
@@ -43,23 +44,25 @@ func changeWarnings(ctx context.Context, a *admin.Admin, change acl.Change) (war
 		names[i] = tables[i].Name
 	}
 	if near := cli.Nearest([]string{change.Tables}, names); len(near) > 0 && !slices.Contains(names, change.Tables) {
-		warnings = append(warnings, fmt.Sprintf("there is no table %s; did you mean %s?", change.Tables, strings.Join(near, ", ")))
+		warnings = append(warnings, warn.UnknownTable.Newf(
+			"there is no table %s; did you mean %s?", change.Tables, strings.Join(near, ", ")))
 	}
 	return warnings
 }
 
 // newUser returns a warning if the named user does not exist yet. External names, such as those from an
 // OpenID Connect provider, produce a warning only if they look like a typo of an existing name.
-func newUser(name string, rules *acl.Rules) []string {
+func newUser(name string, rules *acl.Rules) []warn.Warning {
 	if _, known := rules.Users[name]; known || name == acl.Anonymous {
 		return nil
 	}
 	text := fmt.Sprintf("the user %s is new", name)
 	if near := cli.Nearest([]string{name}, slices.Sorted(maps.Keys(rules.Users))); len(near) > 0 {
-		return []string{fmt.Sprintf("%s; if you meant %s, undo this with: user drop %s", text, strings.Join(near, " or "), name)}
+		return []warn.Warning{warn.NewUser.Newf(
+			"%s; if you meant %s, undo this with: user drop %s", text, strings.Join(near, " or "), name)}
 	}
 	if strings.Contains(name, ":") {
 		return nil
 	}
-	return []string{text}
+	return []warn.Warning{warn.NewUser.New(text)}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/internal/duration"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // BackupVerbs returns the commands that back up tables to storage that all servers can access, and that
@@ -135,8 +136,10 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 				made.Bytes, made.Sent)
 		}
 		if made.Warning != "" {
-			text = fmt.Sprintf("backup %s contains all its tables (%d bytes), but %s", id, made.Bytes, made.Warning)
-			fields = append(fields, render.Field{Name: "warning", Value: made.Warning})
+			text = fmt.Sprintf("backup %s contains all its tables (%d bytes), but %s", id, made.Bytes,
+				warn.BackupFlawed.New(made.Warning))
+			fields = append(fields, render.Field{Name: "warning", Value: made.Warning},
+				render.Field{Name: "warning_code", Value: warn.BackupFlawed.Name})
 		}
 		return c.Done(render.Summary{Text: text,
 			Fields: append(fields, render.Field{Name: "bytes", Value: made.Bytes}, render.Field{Name: "sent", Value: made.Sent})})

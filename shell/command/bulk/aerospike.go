@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/shell/command/records"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // AerospikeVerbs returns the command that copies data from an Aerospike cluster.
@@ -93,7 +94,7 @@ func runCopyAerospike(ctx context.Context, c *cli.Run) error {
 	}
 	p.End()
 	if err != nil || refused > 0 {
-		c.PrintWarnings(warnings)
+		c.PrintWarnings(warnings...)
 	}
 	if errors.Is(err, client.ErrTableReplaced) {
 		return err
@@ -116,9 +117,10 @@ func runCopyAerospike(ctx context.Context, c *cli.Run) error {
 
 // aerospikeWarnings returns warnings about changes that a repeated copy does not pick up. It must be called
 // before anything is written to the target.
-func aerospikeWarnings(ctx context.Context, c *cli.Run, a *transfer.Aerospike) (warnings []string) {
+func aerospikeWarnings(ctx context.Context, c *cli.Run, a *transfer.Aerospike) (warnings []warn.Warning) {
 	if len(a.Done) == aerospike.Partitions {
-		return []string{"the cursor file is of a finished copy, so no record was read; name a new --cursor_file to copy again"}
+		return []warn.Warning{warn.CopyFinished.New(
+			"the cursor file belongs to a finished copy, so no record was read; name a new --cursor_file to copy again")}
 	}
 	if len(a.Done) > 0 {
 		return nil
@@ -126,7 +128,7 @@ func aerospikeWarnings(ctx context.Context, c *cli.Run, a *transfer.Aerospike) (
 	// a write-only user cannot scan, and gets no warning
 	_ = records.OnBins(ctx, c, func(ctx context.Context, b *client.Bins) error {
 		return b.Scan(ctx, a.Set, 1, func(*client.BinRecord) error {
-			warnings = []string{keepsDeleted}
+			warnings = []warn.Warning{keepsDeleted}
 			return nil
 		})
 	})
@@ -187,7 +189,7 @@ func aerospikeSource(c *cli.Run, table string) (transfer.AerospikeCluster, error
 	from := transfer.AerospikeCluster{Seed: c.Text(0), Namespace: c.Optional(1, table), User: c.FlagText("source_user"), Alternate: c.FlagOn("alternate")}
 	passwordFile := c.FlagText("source_password_file")
 	if from.User == "" && passwordFile != "" {
-		c.PrintWarnings([]string{"--source_password_file has no effect without --source_user"})
+		c.PrintWarnings(warn.FlagIgnored.New("--source_password_file has no effect without --source_user"))
 	}
 	if from.User != "" {
 		password, err := os.ReadFile(passwordFile)

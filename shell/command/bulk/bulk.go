@@ -26,6 +26,7 @@ import (
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Verbs returns the commands that operate on whole tables. Their timeout applies to each step, not to the
@@ -94,7 +95,7 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 	if err := c.KeepTable(ctx, target, &state.Target); err != nil {
 		return err
 	}
-	var warnings []string
+	var warnings []warn.Warning
 	if !c.FlagOn("no_overwrite") && !c.Flags.Changed("resume") && occupied {
 		warnings = append(warnings, keepsDeleted)
 	}
@@ -114,7 +115,7 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 		return nil
 	})
 	if err != nil {
-		c.PrintWarnings(warnings)
+		c.PrintWarnings(warnings...)
 		return err
 	}
 	n := w.State.Records - state.Kept - state.Expired
@@ -129,7 +130,8 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 
 // keepsDeleted is the warning for copying into a non-empty table. A copy only adds and replaces records, so
 // it does not propagate deletes.
-const keepsDeleted = "the target was not empty, and keeps any records that the source has deleted; for an exact copy, begin with an empty table"
+var keepsDeleted = warn.TargetNotEmpty.New(
+	"the target was not empty, and keeps any records that the source has deleted; for an exact copy, begin with an empty table")
 
 // copyTarget opens the target table, which may be in another cluster, and verifies that it exists.
 //

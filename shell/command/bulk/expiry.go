@@ -2,7 +2,6 @@ package bulk
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // latestExpiry is the latest expiry time that a record can store.
@@ -41,14 +41,18 @@ func (e *expiryRules) apply(r *transfer.Record) {
 	}
 }
 
-func (e *expiryRules) warnings() (all []string) {
+func (e *expiryRules) warnings() (all []warn.Warning) {
 	if last := latestExpiry.Format(time.DateOnly); e.far > 0 && e.defaultTTL > 0 {
-		all = append(all, fmt.Sprintf("the expiry of %s is after %s, and becomes that day", plural.Count(e.far, "record"), last))
+		all = append(all, warn.ExpiryTooLate.Newf(
+			"the expiry of %s is after %s, and is set to that day", plural.Count(e.far, "record"), last))
 	} else if e.far > 0 {
-		all = append(all, fmt.Sprintf("the expiry of %s is after %s, and is left out", plural.Count(e.far, "record"), last))
+		all = append(all, warn.ExpiryTooLate.Newf(
+			"the expiry of %s is after %s, and is dropped", plural.Count(e.far, "record"), last))
 	}
 	if e.defaulted > 0 {
-		all = append(all, fmt.Sprintf("the default_ttl of table %s ends %s without an expiry after %s", cli.Quoted(e.table), plural.Count(e.defaulted, "record"), e.defaultTTL))
+		all = append(all, warn.DefaultTTLApplies.Newf(
+			"the default_ttl of table %s makes %s without an expiry expire after %s",
+			cli.Quoted(e.table), plural.Count(e.defaulted, "record"), e.defaultTTL))
 	}
 	return all
 }

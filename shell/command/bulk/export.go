@@ -21,6 +21,7 @@ import (
 	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // fileVerbs returns the export and import commands.
@@ -215,29 +216,32 @@ func (e *exporter) writeFile(ctx context.Context, w *walk.Walk, format transfer.
 		_ = e.file.Sync() // a resumed export detects a file that is too short
 	}
 	if e.file.keep && e.Staged != "" {
-		c.PrintWarnings([]string{c.Text(0) + " is unchanged; the records exported so far are in " + e.Staged})
+		c.PrintWarnings(warn.ExportIncomplete.New(
+			c.Text(0) + " is unchanged; the records exported so far are in " + e.Staged))
 	}
 	return err
 }
 
 // endingWarnings returns a warning if the file's extension, such as .ods, does not match a supported format,
 // in which case the file is written as JSON Lines.
-func endingWarnings(c *cli.Run) []string {
+func endingWarnings(c *cli.Run) []warn.Warning {
 	if c.Flags.Changed("format") || !transfer.HasUnknownEnding(c.Text(0)) {
 		return plainJSONWarnings(c)
 	}
-	return []string{"the file holds JSON Lines, because export does not recognise its extension; use .xlsx for " +
-		"spreadsheets, or choose a format with --format"}
+	return []warn.Warning{warn.JSONLinesWritten.New(
+		"the file contains JSON Lines, because export does not recognise its extension; use .xlsx for " +
+			"spreadsheets, or choose a format with --format")}
 }
 
 // plainJSONWarnings returns a warning if a .json file is written as JSON Lines, because readers expect such a
 // file to contain a single JSON value.
-func plainJSONWarnings(c *cli.Run) []string {
+func plainJSONWarnings(c *cli.Run) []warn.Warning {
 	if textfile.Ending(c.Text(0)) != ".json" || !strings.EqualFold(cmp.Or(c.FlagText("format"), "json"), "json") {
 		return nil
 	}
-	return []string{"the file holds JSON Lines, which parsers that expect a single JSON value reject; read it line " +
-		"by line (lines=True in pandas), and use the extension .jsonl to avoid this warning"}
+	return []warn.Warning{warn.JSONLinesWritten.New(
+		"the file contains JSON Lines, which parsers that expect a single JSON value reject; read it line " +
+			"by line (lines=True in pandas), and use the extension .jsonl to avoid this warning")}
 }
 
 // exportStream exports to standard output. The summary goes to standard error, so that the output contains
@@ -251,7 +255,7 @@ func exportStream(ctx context.Context, c *cli.Run, format transfer.Format, w *wa
 		return err
 	}
 	c.Say("%s of %s exported", plural.Count(w.State.Records, "record"), cli.Quoted(c.Session.Table))
-	c.PrintWarnings(transfer.WarningsOf(e.out))
+	c.PrintWarnings(transfer.WarningsOf(e.out)...)
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/shell/command/records"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // This file exports tables with the bins and ordered models. Such a table is read in a single scan that has
@@ -24,7 +25,7 @@ import (
 type scanExport struct {
 	newWriter func(io.Writer) (transfer.Writer, error)
 	scan      func(write func(transfer.Record) error) error
-	warnings  []string // scan may append to this slice
+	warnings  []warn.Warning // scan may append to this slice
 }
 
 // exportScan runs the export e. If it fails, the partial file is removed, because it could be mistaken for a
@@ -35,7 +36,7 @@ func exportScan(c *cli.Run, e *scanExport) error {
 		n, err := writeScan(c, e, c.Session.Printer.Out)
 		if err == nil {
 			c.Say("%s of %s exported", plural.Count(n, "record"), cli.Quoted(c.Session.Table))
-			c.PrintWarnings(e.warnings)
+			c.PrintWarnings(e.warnings...)
 		}
 		return err
 	}
@@ -100,7 +101,8 @@ func runBinsExport(ctx context.Context, c *cli.Run) error {
 	}
 	if transfer.FormatOf(c.Text(0)) != transfer.JSONL || transfer.HasUnknownEnding(c.Text(0)) {
 		e.warnings = append(e.warnings,
-			"the file holds JSON Lines despite its extension, because no other format preserves the types of bins")
+			warn.JSONLinesWritten.New(
+				"the file contains JSON Lines despite its extension, because no other format preserves the types of bins"))
 	}
 	e.warnings = append(e.warnings, plainJSONWarnings(c)...)
 	return exportScan(c, e)
@@ -141,7 +143,8 @@ func runOrderedExport(ctx context.Context, c *cli.Run) error {
 			}
 		}
 		if ephemeral > 0 {
-			e.warnings = append(e.warnings, fmt.Sprintf("ephemeral records belong to their sessions and are not exported: %d", ephemeral))
+			e.warnings = append(e.warnings, warn.EphemeralSkipped.Newf(
+				"ephemeral records belong to their sessions and are not exported: %d", ephemeral))
 		}
 		return nil
 	}

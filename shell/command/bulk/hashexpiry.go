@@ -21,6 +21,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // A Redis hash can have an expiry as a whole, which clients extend or remove with a single command. If an
@@ -188,7 +189,7 @@ func (h *hashExpiries) warnOfSwap(hashes []transfer.Record) {
 	if h.unpinned.Load() {
 		text += "; older servers may have set them in the other table"
 	}
-	h.c.PrintWarnings([]string{text})
+	h.c.PrintWarnings(warn.HashExpiryLost.New(text))
 }
 
 // withoutHashExpiries returns a copy of batch in which each field has only its own expiry, not that of its
@@ -209,12 +210,13 @@ func withoutHashExpiries(batch []transfer.Record) (changed, hashes []transfer.Re
 	return changed, hashes
 }
 
-func (h *hashExpiries) warnings() []string {
+func (h *hashExpiries) warnings() []warn.Warning {
 	if !h.perField {
 		return nil
 	}
-	return []string{"the expiry of a hash became the TTL of each of its records, which Redis's EXPIRE and PERSIST do not extend; " +
-		"for Redis's clients, load the data into a table that has redis.database and no default_ttl"}
+	return []warn.Warning{warn.HashExpiryConverted.New(
+		"the expiry of a hash became the TTL of each of its records, which Redis's EXPIRE and PERSIST do not extend; " +
+			"for Redis's clients, load the data into a table that has redis.database and no default_ttl")}
 }
 
 func (h *hashExpiries) close() {

@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // importer imports files into a table of any model, one batch at a time. It reads the next batch only after
@@ -48,11 +49,11 @@ type importer struct {
 	path         string // path of the resume file
 	rejectsPath  string
 	repeats      repeatCounter
-	census       keyCensus // set only if the plan rejects rows because of their keys
-	warnings     []string  // warnings that do not come from the readers
-	fileWarnings []string  // warnings from the readers
-	notices      []string  // notices from the readers, which do not stop a strict import
-	causes       []string  // causes of the first few rejects
+	census       keyCensus      // set only if the plan rejects rows because of their keys
+	warnings     []warn.Warning // warnings that do not come from the readers
+	fileWarnings []warn.Warning // warnings from the readers
+	notices      []warn.Warning // notices from the readers, which do not stop a strict import
+	causes       []string       // causes of the first few rejects
 
 	spooled map[string]string // maps the name of each pipe to its temporary copy
 	dry     bool              // dry run: write neither records nor rejects
@@ -157,7 +158,7 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 		m.path = "" // nothing was imported, and resuming would fail in the same way
 	}
 	if err := walk.Checkpoint(m.path, m.state, m.state.Records, err); err != nil {
-		c.PrintWarnings(m.allWarnings())
+		c.PrintWarnings(m.allWarnings()...)
 		return err
 	}
 	s := m.state
@@ -178,10 +179,10 @@ func newImporter(c *cli.Run, model setting.Model, table string) *importer {
 	m.spooled, m.dry = map[string]string{}, isDryRun(c)
 	m.state = importState{Format: importFormat, File: c.Text(0), Table: table, Scope: walk.Scope(c)}
 	if ttl := c.FlagText("ttl"); transfer.IsVeryLong(ttl) {
-		m.warnings = append(m.warnings, "--ttl "+ttl+" is taken as a duration of more than 31 years, and not as a Unix time")
+		m.warnings = append(m.warnings, warn.LongTTL.With(ttl))
 	}
 	if c.Flags.Changed("literal") {
-		m.warnings = append(m.warnings, "--literal is deprecated; say --no_escapes")
+		m.warnings = append(m.warnings, warn.DeprecatedFlag.With())
 	}
 	return m
 }

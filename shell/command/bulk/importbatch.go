@@ -8,6 +8,7 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // importBatchBytes is the size at which a batch is cut off. It bounds the memory of an import with large
@@ -82,11 +83,12 @@ func appendIdentity(dst []byte, r transfer.Record) []byte {
 // key column was chosen. To bound memory, it keeps key hashes in a fixed-size table in which a collision
 // evicts the older key, so the count is a lower bound.
 type repeatCounter struct {
-	seed  maphash.Seed
-	pages [repeatSlots / slotsPerPage]*[slotsPerPage]uint64 // allocated on first use, since most files are small
-	key   []byte
-	count int64
-	first string // description of the first duplicate
+	seed     maphash.Seed
+	pages    [repeatSlots / slotsPerPage]*[slotsPerPage]uint64 // allocated on first use, since most files are small
+	key      []byte
+	count    int64
+	first    string // the file and line of the first repeated key
+	firstKey string
 }
 
 const repeatSlots, slotsPerPage = 1 << 20, 1 << 10
@@ -104,7 +106,8 @@ func (c *repeatCounter) see(r transfer.Record, inFile func(string) string, line 
 	if slot := &(*page)[hash%slotsPerPage]; *slot != hash {
 		*slot = hash
 	} else if c.count++; c.count == 1 {
-		c.first = inFile(fmt.Sprintf("line %d: an earlier record also has %s", line, describeKey(r)))
+		c.first = inFile(fmt.Sprintf("line %d", line))
+		c.firstKey = describeKey(r)
 	}
 }
 
@@ -121,9 +124,9 @@ func describeKey(r transfer.Record) string {
 	return fmt.Sprintf("the key %.60q", r.HashKey)
 }
 
-func (c *repeatCounter) warnings() []string {
+func (c *repeatCounter) warnings() []warn.Warning {
 	if c.count == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s, and is replaced; in all, that happened to at least %s", c.first, plural.Count(c.count, "record"))}
+	return []warn.Warning{warn.DuplicateKey.With(c.firstKey, plural.Count(c.count, "record")).At(c.first)}
 }

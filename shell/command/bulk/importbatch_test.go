@@ -9,6 +9,8 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
+	"github.com/arionkv/arion/shell/warn/warntest"
 )
 
 func TestWarningOfRepeatsNamesTheFirstKey(t *testing.T) {
@@ -25,6 +27,8 @@ func TestWarningOfRepeatsNamesTheFirstKey(t *testing.T) {
 		require.Empty(t, c.warnings())
 		c.see(r, strings.Clone, 5)
 		c.see(r, strings.Clone, 6)
-		require.Equal(t, []string{"line 5: an earlier record also has " + want + ", and is replaced; in all, that happened to at least 2 records"}, c.warnings())
+		want = "line 5: an earlier record also has " + want + ", and is replaced; "
+		require.Equal(t, []string{want + "this affects at least 2 records in total"}, warn.Texts(c.warnings()))
+		require.Equal(t, []string{want + "in all, that happened to at least 2 records"}, warntest.Former(c.warnings()))
 	}
 }

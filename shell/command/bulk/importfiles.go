@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // This file finds the input files of an import, opens them in turn, and seeks to the position at which to
@@ -190,26 +191,35 @@ func (m *importer) keepWarnings() {
 	if m.in == nil {
 		return
 	}
-	for _, text := range transfer.NoticesOf(m.in) {
-		if !slices.Contains(m.notices, text) && len(m.notices) < maxFileWarnings {
-			m.notices = append(m.notices, text)
+	for _, w := range transfer.NoticesOf(m.in) {
+		if !slices.Contains(m.notices, w) && len(m.notices) < maxFileWarnings {
+			m.notices = append(m.notices, w)
 		}
 	}
-	for _, text := range m.in.Warnings() {
-		known := slices.ContainsFunc(m.fileWarnings, func(kept string) bool { return kept == text || strings.HasSuffix(kept, ": "+text) })
+	for _, w := range m.in.Warnings() {
+		known := slices.ContainsFunc(m.fileWarnings, func(kept warn.Warning) bool {
+			return kept == w || strings.HasSuffix(kept.Text, ": "+w.Text)
+		})
+		if len(m.files) > 1 {
+			w = w.At(m.current())
+		}
 		switch {
 		case known:
 		case len(m.fileWarnings) < maxFileWarnings:
-			m.fileWarnings = append(m.fileWarnings, m.inCurrentFile(text))
+			m.fileWarnings = append(m.fileWarnings, w)
 		case len(m.fileWarnings) == maxFileWarnings:
-			m.fileWarnings = append(m.fileWarnings, "further warnings are not shown")
+			m.fileWarnings = append(m.fileWarnings, warn.MoreWarnings.With())
 		}
 	}
 }
 
-func (m *importer) allWarnings() []string {
+func (m *importer) allWarnings() []warn.Warning {
 	m.keepWarnings()
-	return slices.Concat(m.warnings, m.fileWarnings, m.expiry.warnings(), m.repeats.warnings(), m.notices, m.causes)
+	all := slices.Concat(m.warnings, m.fileWarnings, m.expiry.warnings(), m.repeats.warnings(), m.notices)
+	for _, cause := range m.causes {
+		all = append(all, warn.RowRejected.New("rejected "+cause))
+	}
+	return all
 }
 
 // loadState reads the resume file of an interrupted run.

@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // membersOf converts r to the members of a JSON object for the rejects file, in a form that can be imported
@@ -56,7 +57,7 @@ func (m *importer) setOldRejectsAside() {
 		err = durable.SyncName(previous)
 	}
 	if err != nil {
-		m.warnings = append(m.warnings, "the rejects of an earlier import remain: "+err.Error())
+		m.warnings = append(m.warnings, warn.OldRejectsRemain.New("the rejects of an earlier import remain: "+err.Error()))
 	}
 }
 
@@ -69,16 +70,13 @@ func (m *importer) rejectRecord(r transfer.Record, line int64, cause error) erro
 	return m.reject(&transfer.Malformed{Line: line, Cause: cause}, members)
 }
 
-// rejectedPrefix is the prefix of the warning about a rejected record.
-const rejectedPrefix = "rejected "
-
 // reject appends members to the rejects file as one JSON line, adding the line number and the cause. The file
 // is created at the first reject and never truncated, so the rejects of a repeated batch appear twice.
 func (m *importer) reject(bad *transfer.Malformed, members map[string]any) (err error) {
 	m.state.Rejected++
 	m.bar.Add(0, 1)
 	if len(m.causes) == 0 || (m.dry && len(m.causes) < previewRecords) {
-		m.causes = append(m.causes, rejectedPrefix+m.inCurrentFile(bad.Error()))
+		m.causes = append(m.causes, m.inCurrentFile(bad.Error()))
 	}
 	if m.dry {
 		return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // This file inspects the records that are already in an import's target table.
@@ -69,7 +70,7 @@ func (m *importer) storedFields(ctx context.Context) []string {
 	}
 	values, err := m.sample(ctx, sampledDocuments)
 	if err != nil {
-		m.warnings = append(m.warnings, "the header could not be compared with the table's documents: "+err.Error())
+		m.warnings = append(m.warnings, warn.HeaderUnchecked.With(err.Error()))
 	}
 	fields := []string{}
 	for _, value := range values {
@@ -154,20 +155,19 @@ func areAlike(a, b []string, keyColumn string) bool {
 // warnOfEarlierRecords adds a warning if the table is not empty and the import may merge with or replace
 // existing records in a way that the user does not expect.
 func (m *importer) warnOfEarlierRecords(ctx context.Context) {
-	var effect string
+	var effect warn.Warning
 	switch {
 	case m.c.Flags.Changed("resume"):
 		return
 	case transfer.IsRDB(m.in):
-		effect = "a key keeps the fields that the snapshot lacks; copy_redis replaces whole keys"
+		effect = warn.SnapshotMerges.With()
 	case m.state.Plan.KeyColumn != "":
-		effect = "each row replaces any record whose key is its " + m.state.Plan.KeyColumn +
-			"; --generate_keys adds the rows instead, and " + m.keyFlag() + " confirms the key"
+		effect = warn.TableNotEmpty.With(m.state.Plan.KeyColumn, m.keyFlag())
 	default:
 		return
 	}
 	values, _ := m.sample(ctx, 1) // an error only suppresses the warning
 	if len(values) > 0 {
-		m.warnings = append(m.warnings, "the table is not empty, and "+effect)
+		m.warnings = append(m.warnings, effect)
 	}
 }

@@ -2,9 +2,9 @@ package bulk
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // A strict import must not write anything if there is a warning, and any row can cause one. It therefore
@@ -37,12 +37,11 @@ func (m *importer) strictDryRun(ctx context.Context, resumes bool) error {
 // strictWarnings returns the warnings that stop an import in strict mode. It must be called after all files have
 // been read. It omits messages that involve no guess by the importer: warnings about an empty file, warnings
 // about the table's expiry rules, and the notices from transfer.NoticesOf.
-func (m *importer) strictWarnings() []string {
+func (m *importer) strictWarnings() []warn.Warning {
 	m.keepWarnings()
 	all := slices.Concat(m.warnings, m.planWarnings(), m.fileWarnings, m.repeats.warnings())
 	if len(m.causes) > 0 {
-		first := strings.TrimPrefix(m.causes[0], rejectedPrefix)
-		all = append(all, fmt.Sprintf("rows would be rejected; the first of %d is in %s", m.state.Rejected, first))
+		all = append(all, warn.RejectedRows.With(m.state.Rejected, m.causes[0]))
 	}
 	return all
 }

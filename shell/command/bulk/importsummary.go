@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // This file builds the summary of an import: the row counts, and the choices that the import made
@@ -60,25 +61,23 @@ func (m *importer) addClosingWarnings() {
 		if len(m.files) > 1 {
 			text = "the files have no records"
 		}
-		m.warnings = append(m.warnings, text)
+		m.warnings = append(m.warnings, warn.EmptyFile.New(text))
 	}
 	m.warnings = append(m.warnings, m.planWarnings()...)
 }
 
 // planWarnings returns the warnings about types and keys that can only be determined after all rows have been
 // read.
-func (m *importer) planWarnings() (all []string) {
+func (m *importer) planWarnings() (all []warn.Warning) {
 	if m.options.Survey != nil {
 		all = append(all, m.options.Survey.Hint()...)
 	}
 	plan := m.state.Plan
 	if plan.WhyGenerated != "" && m.state.Written > 0 {
-		all = append(all, "the keys are generated, because "+plan.WhyGenerated+
-			"; --hash_key_column names the columns of a key, and --generate_keys ends this warning")
+		all = append(all, warn.GeneratedKeys.With(plan.WhyGenerated))
 	}
 	if plan.WhyRejected != "" {
-		all = append(all, plan.WhyRejected+
-			", but that column stays the key, because the table has records under its values")
+		all = append(all, warn.ImperfectKey.With(plan.WhyRejected))
 	}
 	return all
 }

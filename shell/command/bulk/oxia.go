@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/records"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // OxiaVerbs returns the command that copies data from an Oxia cluster.
@@ -74,7 +75,7 @@ func runCopyOxia(ctx context.Context, c *cli.Run) error {
 	if err := c.KeepTable(ctx, t, &cursor.TableNumber); err != nil {
 		return err
 	}
-	var warnings []string
+	var warnings []warn.Warning
 	if len(cursor.Shards) == 0 && hasOrderedRecords(ctx, c, t.Ordered()) { // with a cursor, deletes are copied too
 		warnings = append(warnings, keepsDeleted)
 	}
@@ -92,7 +93,7 @@ func runCopyOxia(ctx context.Context, c *cli.Run) error {
 	err = o.Run(ctx, c.FlagOn("follow"))
 	p.End()
 	if err != nil {
-		c.PrintWarnings(warnings)
+		c.PrintWarnings(warnings...)
 		err = cmp.Or(ctx.Err(), err) // gRPC reports cancellation with its own error type
 		if kept != "" {
 			err = fmt.Errorf("%w; run the same command again to resume from %s", err, kept)

@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // RedisVerbs returns the command that copies data from Redis.
@@ -94,7 +95,7 @@ func runCopyRedis(ctx context.Context, c *cli.Run) error {
 	if err == nil {
 		return c.DoneWithWarnings(r.summary(), r.warnings)
 	}
-	c.PrintWarnings(r.warnings)
+	c.PrintWarnings(r.warnings...)
 	return cmp.Or(ctx.Err(), err)
 }
 
@@ -174,7 +175,8 @@ func (r *redisCopy) survey(ctx context.Context) (err error) {
 	chosen := r.Flags.Changed("source_database") && r.keys > 0
 	for _, database := range slices.Sorted(maps.Keys(keys)) {
 		if keys[database] > 0 && database != r.source.Database && !chosen {
-			r.warnings = append(r.warnings, fmt.Sprintf("database %d has %s; --source_database %[1]d copies it", database, plural.Count(keys[database], "key")))
+			r.warnings = append(r.warnings, warn.KeysNotCopied.Newf("database %d has %s; --source_database %[1]d copies it",
+				database, plural.Count(keys[database], "key")))
 		}
 	}
 	return nil
@@ -191,7 +193,7 @@ func (r *redisCopy) plan(copies bool) cli.Plan {
 	}
 	if copies && r.replaces && len(r.cursor.Servers) == 0 {
 		p.Object, p.Removes = r.table.Name(), "the table is not empty: each key of the source replaces all records under that hash key"
-		r.warnings = append(r.warnings, p.Removes)
+		r.warnings = append(r.warnings, warn.TargetNotEmpty.New(p.Removes))
 	}
 	return p
 }
@@ -220,13 +222,14 @@ func (r *redisCopy) conclude() error {
 				"copy with --remove_surplus deletes them"
 		}
 		if r.left.Total() > 0 {
-			r.warnings = append(r.warnings, "left in the source: "+r.left.String())
+			r.warnings = append(r.warnings, warn.KeysNotCopied.New("left in the source: "+r.left.String()))
 		}
 		return &cli.Refusal{Code: "COPY_DIFFERS", Exit: cli.ExitFailed, Try: try, What: what, Cause: r.different.String()}
 	}
 	if r.FlagOn("compare_only") && r.equal+r.left.Total() == 0 {
-		r.warnings = append(r.warnings, fmt.Sprintf("nothing was compared, because no key was found in database %d of "+
-			"the source; check --source_database and --match", r.source.Database))
+		r.warnings = append(r.warnings, warn.NothingCompared.Newf(
+			"nothing was compared, because no key was found in database %d of "+
+				"the source; check --source_database and --match", r.source.Database))
 	}
 	r.cursor.Verified = r.cursor.Copied
 	if !r.FlagOn("compare_only") {

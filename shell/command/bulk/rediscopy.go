@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // redisCopy holds the state of one run of copy_redis.
@@ -34,7 +35,7 @@ type redisCopy struct {
 	pace     cli.Pace
 	bar      *cli.Progress
 	expiry   expiryRules
-	warnings []string
+	warnings []warn.Warning
 
 	written                  int64 // number of records written
 	equal                    int64 // number of keys verified
@@ -187,7 +188,7 @@ func (r *redisCopy) copyAll(ctx context.Context) (err error) {
 		})
 	}
 	if r.refused.Total() > 0 {
-		r.warnings = append(r.warnings, "the table has refused keys: "+r.refused.String())
+		r.warnings = append(r.warnings, warn.KeysRejected.New("the table rejected keys: "+r.refused.String()))
 	}
 	r.cursor.Copied = err == nil
 	return cmp.Or(err, r.saveCursor())

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // A key is surplus if it exists in the table and matches --match, but the source has no string or hash of
@@ -162,12 +163,12 @@ func (r *redisCopy) missingFromSource(servers []*transfer.RedisServer, names [][
 
 // surplusWarnings returns a warning about the keys that were found only in the table and did not count as
 // differences. The warning says whether the keys were kept or removed.
-func (r *redisCopy) surplusWarnings() []string {
+func (r *redisCopy) surplusWarnings() []warn.Warning {
 	switch {
 	case r.surplus.Total() == 0:
 		return nil
 	case r.FlagOn("remove_surplus"):
-		return []string{"removed the keys that were " + r.surplus.String()}
+		return []warn.Warning{warn.SurplusKeys.New("removed the keys that were " + r.surplus.String())}
 	}
-	return []string{"kept the keys that are " + r.surplus.String()}
+	return []warn.Warning{warn.SurplusKeys.New("kept the keys that are " + r.surplus.String())}
 }

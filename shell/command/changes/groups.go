@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 const starts = "now, oldest (the oldest retained change) or copy (all existing records)"
@@ -70,7 +71,7 @@ func listGroups(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	c.Columns("group", "state", "workers", "lag_seconds", "+shares", "+failure", "+owner", "+fenced_commits")
-	var warnings []string
+	var warnings []warn.Warning
 	for _, g := range groups {
 		const hidden = "a change cannot be processed; use the shell to see which one"
 		if c.Session.HideKeys && g.LeftWith != "" {
@@ -84,10 +85,10 @@ func listGroups(ctx context.Context, c *cli.Run) error {
 			shares = append(shares, fmt.Sprintf("%s %d%%", w.Name, 100*w.Slots/key.SlotCount))
 		}
 		for _, failure := range g.Failures() {
-			warnings = append(warnings, g.Name+": "+failure)
+			warnings = append(warnings, warn.GroupFailure.New(g.Name+": "+failure))
 		}
 		if advice, ok := adviceByState[g.State()]; ok {
-			warnings = append(warnings, g.Name+": "+advice)
+			warnings = append(warnings, warn.GroupState.New(g.Name+": "+advice))
 		}
 		c.Row(g.Name, g.State(), len(g.Workers), int(g.Lag.Seconds()), strings.Join(shares, ", "),
 			strings.Join(g.Failures(), "; "), g.Owner, g.FencedCommits)
@@ -117,8 +118,8 @@ func createGroup(ctx context.Context, c *cli.Run) error {
 	return carryOut(ctx, c, plan, func(ctx context.Context, t *client.Table) error {
 		groups, _ := t.Groups(ctx) // only needed for the warning; CreateGroup reports any error
 		if slices.ContainsFunc(groups, func(g client.GroupStatus) bool { return g.Name == c.Text(0) }) {
-			c.PrintWarnings([]string{"the group " + cli.Quoted(c.Text(0)) +
-				" already exists and keeps its position; use group reset to change the position"})
+			c.PrintWarnings(warn.GroupExists.New("the group " + cli.Quoted(c.Text(0)) +
+				" already exists and keeps its position; use group reset to change the position"))
 		}
 		if c.Flags.Changed("owner") {
 			return t.CreateGroupFor(ctx, c.Text(0), c.FlagText("owner"), start)

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 func runStatus(ctx context.Context, c *cli.Run, a *admin.Admin) error {
@@ -28,7 +29,7 @@ func runStatus(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	if c.Session.Printer.People() {
 		topology, err := admin.Call(ctx, a, metacmd.ZoneStatus)
 		if err != nil && !errors.Is(err, client.ErrNotSupported) { // older servers have no zones
-			c.PrintWarnings([]string{"the zones were not checked: " + err.Error()})
+			c.PrintWarnings(warn.ZonesUnchecked.New("the zones were not checked: " + err.Error()))
 		}
 		summary = strings.Join(append([]string{summary}, topology.Hazards()...), "; ")
 	}

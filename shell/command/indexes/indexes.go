@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/tables"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Verbs returns the commands that create, list, drop and verify indexes.
@@ -134,7 +135,7 @@ func checkDirectionWords(c *cli.Run, paths []string) error {
 		if c.Session.Interactive {
 			return cli.Usagef(doubt)
 		}
-		c.PrintWarnings([]string{doubt})
+		c.PrintWarnings(warn.DirectionAsField.New(doubt))
 	}
 	return nil
 }
@@ -155,12 +156,12 @@ func runList(ctx context.Context, c *cli.Run) error {
 		ctx, cancel := context.WithTimeout(ctx, patience.For(ctx, c.Session.Timeout, admin.ProbeTimeout))
 		defer cancel()
 		c.Columns("index", "paths", "prefix", "state", "percent", "bytes", "reads")
-		var warnings []string
+		var warnings []warn.Warning
 		for _, x := range all {
 			state, percent := "ready", any(100)
 			if j, err := a.Job(ctx, admin.JobIndex, admin.IndexJob(table, x.Name).Object); err != nil {
 				state, percent = "unknown", nil
-				warnings = []string{"cannot get the build progress from a shard: " + err.Error()}
+				warnings = []warn.Warning{warn.IndexProgressUnknown.New("cannot get the build progress from a shard: " + err.Error())}
 			} else if j != nil {
 				state, percent = j.State, cli.PercentCell(j.Percent)
 			}
@@ -168,8 +169,8 @@ func runList(ctx context.Context, c *cli.Run) error {
 				used.sizes[x.Name], used.reads[x.Name])
 		}
 		if used.buildsWait {
-			warnings = append(warnings, "the build is waiting for disk space, because a replica has less than twice "+
-				"replica.disk_low_water free; run node disk to see the disks")
+			warnings = append(warnings, warn.IndexNeedsSpace.New("the build is waiting for disk space, because a replica has less than twice "+
+				"replica.disk_low_water free; run node disk to see the disks"))
 		}
 		return c.DoneWithWarnings(render.Summary{Text: plural.Count(c.Shown(len(all)), "index")}, warnings)
 	})

@@ -2,13 +2,13 @@ package records
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Tables have no schema, so a misspelt field name is not an error. Instead, the shell warns if no row of a
@@ -48,8 +48,8 @@ func absentFrom(page *client.QueryPage, paths []string) []string {
 
 func warnOfAbsent(c *cli.Run, sources []string) {
 	for _, source := range sources {
-		c.PrintWarnings([]string{"no row has a value for " + source +
-			`; check its spelling and case, and write a name with dots as $value["a.b"]`})
+		c.PrintWarnings(warn.FieldWithoutValues.New("no row has a value for " + source +
+			`; check its spelling and case, and write a name with dots as $value["a.b"]`))
 	}
 }
 
@@ -66,8 +66,8 @@ func warnOfUselessIndex(ctx context.Context, c *cli.Run, r *request) {
 	values, _ := c.Session.SettingsOf(ctx, r.table) // on error, no warning is printed
 	for _, x := range values.RecordIndexes {
 		if x.Name == r.Index && where.NeedsMissing(x.Fields.Paths) {
-			c.PrintWarnings([]string{fmt.Sprintf("index %s has only records with %s, which the filter excludes; "+
-				"give --scan instead of --index", x.Name, x.Fields.Paths.Strings()[0])})
+			c.PrintWarnings(warn.IndexExcludesMatches.Newf("index %s has only records with %s, which the filter excludes; "+
+				"use --scan instead of --index", x.Name, x.Fields.Paths.Strings()[0]))
 		}
 	}
 }

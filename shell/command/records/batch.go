@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // BatchVerbs returns the commands that operate on records with different hash keys. The client sends a batch
@@ -114,8 +115,9 @@ func runBatchSet(ctx context.Context, c *cli.Run) error {
 	for i := 0; i < len(words); i += 3 {
 		record := [2]string{string(words[i]), string(words[i+1])}
 		if first, given := values[record]; given && !bytes.Equal(first, words[i+2]) {
-			c.PrintWarnings([]string{fmt.Sprintf("the record %s : %s is given more than once; only one of its values is kept",
-				cli.Quoted(record[0]), cli.Quoted(record[1]))})
+			c.PrintWarnings(warn.RecordRepeated.Newf(
+				"the record %s : %s is given more than once; only one of its values is kept",
+				cli.Quoted(record[0]), cli.Quoted(record[1])))
 		}
 		values[record] = words[i+2]
 		entries = append(entries, client.Entry{HashKey: words[i], SortKey: words[i+1], Value: words[i+2], TTL: ttl})

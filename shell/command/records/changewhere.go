@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // This file implements the commands that update or delete every record that matches a filter. The client
@@ -199,15 +200,16 @@ func (ch change) report(c *cli.Run, r client.BulkResult, err error) error {
 	}
 	c.Open(changeColumns, func(*render.Printer, []any) string { return text + "; found " + byIndex(r.Index) })
 	c.Row(r.Matched, r.Changed, r.Skipped, r.Failed, r.Unknown, cli.OrNil(r.Index))
-	var warnings []string
+	var warnings []warn.Warning
 	if r.MayHaveMissed {
-		warnings = append(warnings, "records whose indexed fields were changed meanwhile may have been missed; "+
-			"a run without --index and without failures reaches them all")
+		warnings = append(warnings, warn.RecordsMissed.New(
+			"records whose indexed fields were changed concurrently may have been missed; "+
+				"a run without --index and without failures reaches them all"))
 	}
 	if err == nil {
 		return c.DoneWithWarnings(render.Summary{}, warnings)
 	}
-	c.PrintWarnings(warnings)
+	c.PrintWarnings(warnings...)
 	partly := &cli.Refusal{
 		Code: "INCOMPLETE", What: c.Verb + ": not all matching records were " + ch.done, Cause: err.Error(),
 		Exit: cli.ExitFailed,

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // CheckVerbs returns the conditional write commands. The server evaluates the check and applies the writes
@@ -106,7 +107,7 @@ func readCheck(c *cli.Run) (check client.Check, err error) {
 	case slices.Contains(render.Formats, format) && !c.Flags.Changed("output"):
 		c.Session.Printer.Format = format // the printer is private to this command
 	default:
-		c.PrintWarnings([]string{"the check " + name + " takes no operand, so --check_operand has no effect"})
+		c.PrintWarnings(warn.FlagIgnored.New("the check " + name + " takes no operand, so --check_operand has no effect"))
 	}
 	return check, err
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // ExpiryVerbs returns the commands that change a record's TTL without changing its value.
@@ -46,7 +47,8 @@ func runPersist(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	if ttl := c.Session.DefaultTTLOf(ctx, c.Session.Table); ttl > 0 {
-		c.PrintWarnings([]string{"the record is not permanent: it expires in " + ttl.String() + ", which is the table's default_ttl"})
+		c.PrintWarnings(warn.DefaultTTLApplies.New(
+			"the record is not permanent: it expires in " + ttl.String() + ", which is the table's default_ttl"))
 	}
 	return nil
 }

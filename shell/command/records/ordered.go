@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // OrderedVerbs returns the variants of commands for ordered tables, whose records have a single key. The
@@ -123,7 +124,8 @@ func runOrderedSet(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	if c.Flags.Changed("identity") && !c.Flags.Changed("ephemeral") {
-		c.PrintWarnings([]string{"--identity " + cli.AsWord(c.FlagText("identity")) + " has no effect without --ephemeral"})
+		c.PrintWarnings(warn.FlagIgnored.New(
+			"--identity " + cli.AsWord(c.FlagText("identity")) + " has no effect without --ephemeral"))
 	}
 	options := writeOptions(c)
 	if c.FlagOn("new") {

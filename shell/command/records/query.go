@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // QueryVerbs returns the commands that find records by the fields of their values.
@@ -114,7 +115,7 @@ func readRequest(c *cli.Run) (*request, error) {
 		r.Aggregates = append(r.Aggregates, "count(*)")
 	}
 	if len(r.Fields) > 0 && (r.grouped() || r.NoValue || c.FlagOn("count")) {
-		c.PrintWarnings([]string{"--fields has no effect, since no values are shown"})
+		c.PrintWarnings(warn.FlagIgnored.New("--fields has no effect, since no values are shown"))
 	}
 	for _, source := range slices.Concat(r.GroupBy, r.Aggregates) {
 		r.columns = append(r.columns, column{name: source, source: source})

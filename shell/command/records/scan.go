@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/walk"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // scanFlags adds the flags of the scan command. Its filters have descriptive names, as in pegic, a
@@ -129,7 +130,7 @@ func newScanner(ctx context.Context, c *cli.Run, s walk.Selection) (*client.Scan
 // cursor does not include the count so far. For a resumable count, use count_data.
 func countScan(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.Selection) error {
 	if c.FlagInt("limit") > 0 {
-		c.PrintWarnings([]string{"--limit has no effect on --count"})
+		c.PrintWarnings(warn.FlagIgnored.New("--limit has no effect on --count"))
 	}
 	n := 0
 	err := eachRow(ctx, c, s, selected, false, func(row client.Row) error {

@@ -3,7 +3,6 @@ package records
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 const selectHelp = selectForm + `
@@ -152,7 +152,7 @@ func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) er
 	for _, aggregate := range r.Aggregates {
 		if n := skipped[aggregate]; n > 0 {
 			warnings = append(warnings,
-				fmt.Sprintf("%s skipped %s of an unsuitable type; use import --types to store cells as numbers",
+				warn.ValuesSkipped.Newf("%s skipped %s of an unsuitable type; use import --types to store cells as numbers",
 					aggregate, plural.Count(n, "value")))
 		}
 	}
@@ -163,7 +163,7 @@ func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) er
 
 // elementFilterWarnings returns a warning if the filter tests elements of the same array that an aggregate reads.
 // The user probably expects the filter to select elements, but it selects whole records.
-func (r *request) elementFilterWarnings() (warnings []string) {
+func (r *request) elementFilterWarnings() (warnings []warn.Warning) {
 	where, _ := expr.ParseFilter(r.Where) // only an empty filter fails here, and a nil filter has no terms
 	for _, aggregate := range r.Aggregates {
 		argument, err := expr.ParsePaths(argumentOf(aggregate))
@@ -173,8 +173,9 @@ func (r *request) elementFilterWarnings() (warnings []string) {
 		for _, term := range where.Terms() {
 			tested, _ := expr.ParsePaths(term.Path) // already validated as part of the filter
 			if expr.SharedDepth(argument, 0, tested, 0) > 0 && !slices.Contains(r.GroupBy, term.Path) {
-				warnings = append(warnings, fmt.Sprintf("the filter selects whole records, so %s also includes array elements "+
-					"that do not match it; group by %s to separate them", aggregate, term.Path))
+				warnings = append(warnings, warn.UnfilteredElements.Newf(
+					"the filter selects whole records, so %s also includes array elements "+
+						"that do not match it; group by %s to separate them", aggregate, term.Path))
 				break
 			}
 		}

@@ -28,7 +28,7 @@ func ttlOf(c *cli.Run, n int) (time.Duration, error) {
 func parseTTL(c *cli.Run, name, text string) (time.Duration, error) {
 	ttl, err := cli.Seconds(name, text)
 	if err == nil {
-		c.PrintWarnings(transfer.DoubtsOnTTL(text))
+		c.PrintWarnings(transfer.DoubtsOnTTL(text)...)
 	}
 	return ttl, err
 }

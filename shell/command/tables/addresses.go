@@ -2,12 +2,12 @@ package tables
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Redis clients and duplications are tied to a table's identity rather than its name. This file warns when
@@ -20,37 +20,40 @@ func visibleTables(ctx context.Context, c *cli.Run) []admin.Table {
 	return tables
 }
 
-func renameWarnings(tables []admin.Table, from, to string) (warnings []string) {
+func renameWarnings(tables []admin.Table, from, to string) (warnings []warn.Warning) {
 	i := slices.IndexFunc(tables, func(t admin.Table) bool { return t.Name == from && t.Status == admin.StatusAvailable })
 	if i < 0 {
 		return nil
 	}
 	if number := tables[i].Envs[setting.RedisDatabase]; number != "" {
-		warnings = append(warnings, fmt.Sprintf("Redis database %s stays with this table under its new name %s, even if "+
-			"another table takes the name %s; use table swap to replace a table for all clients", number, cli.Quoted(to),
+		warnings = append(warnings, warn.RedisDatabase.Newf(
+			"Redis database %s stays with this table under its new name %s, even if "+
+				"another table takes the name %s; use table swap to replace a table for all clients", number, cli.Quoted(to),
 			cli.Quoted(from)))
 	}
 	if tables[i].Envs[setting.DuplicateTo] != "" {
-		warnings = append(warnings, fmt.Sprintf(
+		warnings = append(warnings, warn.DuplicationsAffected.Newf(
 			"the duplications stay with this table under its new name %s, even if another table takes the name %s",
 			cli.Quoted(to), cli.Quoted(from)))
 	}
 	return warnings
 }
 
-func dropWarnings(t admin.Table) (warnings []string) {
+func dropWarnings(t admin.Table) (warnings []warn.Warning) {
 	if number := t.Envs[setting.RedisDatabase]; number != "" {
 		warnings = append(warnings,
-			fmt.Sprintf("Redis database %s is dropped with this table: its clients get errors until another table has %s=%[1]s",
+			warn.RedisDatabase.Newf(
+				"Redis database %s is dropped with this table: its clients get errors until another table has %s=%[1]s",
 				number, setting.RedisDatabase))
 	}
 	if t.Envs[setting.DuplicateTo] != "" {
-		warnings = append(warnings, "the duplications of this table stop; the copies in other clusters keep their records")
+		warnings = append(warnings, warn.DuplicationsAffected.New(
+			"the duplications of this table stop; the copies in other clusters keep their records"))
 	}
 	return warnings
 }
 
-func recallWarnings(tables []admin.Table, id int32) []string {
+func recallWarnings(tables []admin.Table, id int32) []warn.Warning {
 	i := slices.IndexFunc(tables, func(t admin.Table) bool { return t.ID == id && t.Status == admin.StatusDropped })
 	if i < 0 {
 		return nil
@@ -60,7 +63,7 @@ func recallWarnings(tables []admin.Table, id int32) []string {
 	if holder == "" {
 		return nil
 	}
-	return []string{fmt.Sprintf(
+	return []warn.Warning{warn.RedisDatabase.Newf(
 		"the table is recalled without Redis database %s, which now belongs to %s; use table swap to exchange the two tables",
 		number, cli.Quoted(holder))}
 }

@@ -148,7 +148,7 @@ func runCompact(ctx context.Context, c *cli.Run, table string) error {
 		text := "compaction of " + cli.Quoted(table) + " started; compact status " + table + " shows the progress"
 		if c.FlagOn("wait") {
 			if err := a.WaitStarted(ctx, admin.JobCompact, table); err != nil {
-				c.PrintWarnings(warningsOf(plan.Removes)) // the compaction continues in the background
+				c.PrintWarnings(warningsOf(plan.Removes)...) // the compaction continues in the background
 				return err
 			}
 			text = "compaction of " + cli.Quoted(table) + " is done"

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // EnvVerbs returns the commands that show and change a table's settings, which Pegasus calls envs.
@@ -101,7 +102,7 @@ func runSetEnvs(ctx context.Context, c *cli.Run) error {
 	for i := 0; i < len(c.Args); i += 2 {
 		addEnv(c, envs, c.Text(i), c.Text(i+1))
 	}
-	c.PrintWarnings(transfer.DoubtsOnTTL(envs[setting.DefaultTTLName]))
+	c.PrintWarnings(transfer.DoubtsOnTTL(envs[setting.DefaultTTLName])...)
 	if err := checkEnvs(envs); err != nil {
 		return err
 	}
@@ -164,12 +165,12 @@ func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []str
 			Try:  command + cli.AsWord(first) + ", or " + command + cli.AsWord(table),
 		}
 	case isTable:
-		c.PrintWarnings([]string{fmt.Sprintf(
+		c.PrintWarnings(warn.NameAsSetting.Newf(
 			"%q is treated as a setting of table %q; to change the table %[1]q, use --table %[3]s", first, table,
-			cli.AsWord(first))})
+			cli.AsWord(first)))
 	default:
-		c.PrintWarnings([]string{fmt.Sprintf("%q is treated as a setting of table %q, which has no such setting", first,
-			table)})
+		c.PrintWarnings(warn.NameAsSetting.Newf("%q is treated as a setting of table %q, which has no such setting", first,
+			table))
 	}
 	return table, keys, nil
 }

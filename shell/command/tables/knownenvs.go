@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 func runKnownEnvs(_ context.Context, c *cli.Run) error {
@@ -62,7 +63,7 @@ func checkEnvs(envs map[string]string) error {
 // addEnv sets envs[name] to value, and warns if that overrides a different value given earlier.
 func addEnv(c *cli.Run, envs map[string]string, name, value string) {
 	if first, given := envs[name]; given && first != value {
-		c.PrintWarnings([]string{cli.Overridden(name)})
+		c.PrintWarnings(warn.FlagRepeated.With(name))
 	}
 	envs[name] = value
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Some changes to a table's settings cause existing records to be deleted or to expire, which is not obvious
@@ -64,11 +65,11 @@ func removedBy(envs, sets map[string]string, deletes func(key string) bool) stri
 	return strings.Join(effects, "; ")
 }
 
-func warningsOf(removes string) []string {
+func warningsOf(removes string) []warn.Warning {
 	if removes == "" {
 		return nil
 	}
-	return []string{removes}
+	return []warn.Warning{warn.RecordsRemoved.New(removes)}
 }
 
 // compactOnly starts a compaction that does not apply the default TTL to records without an expiry. The

@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // createTimeout limits the wait for a new table's partitions to become available. Each must elect a leader,
@@ -166,7 +167,7 @@ func nameFilter(c *cli.Run) (func(string) bool, error) {
 		return nil, cli.Usagef(fmt.Sprintf("--match_type is %q; the choices are all, exact, anywhere, prefix and postfix", kind))
 	}
 	if kind == "all" && len(pattern) > 0 {
-		c.PrintWarnings([]string{"--app_name_pattern has no effect without --match_type"})
+		c.PrintWarnings(warn.FlagIgnored.New("--app_name_pattern has no effect without --match_type"))
 	}
 	return func(name string) bool { return kind == "all" || matches([]byte(name)) }, nil
 }
@@ -234,7 +235,8 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 		if c.Session.Interactive {
 			return cli.Usagef("the table name is missing; use create table <name>")
 		}
-		c.PrintWarnings([]string{`the new table is named "table"; to choose another name, use create table <name>`})
+		c.PrintWarnings(warn.TableNamedTable.New(
+			`the new table is named "table"; to choose another name, use create table <name>`))
 	}
 	envs, err := parseEnvs(c)
 	if err != nil {
@@ -300,7 +302,8 @@ func addStoreEnvs(c *cli.Run, envs map[string]string) error {
 	}
 	for name, value := range setting.OfStore(c.FlagText("ikv")) {
 		if envs[name] = cmp.Or(envs[name], value); name == setting.PrimaryKey && envs[name] != value {
-			c.PrintWarnings([]string{"the field given with --ikv has no effect, because it is overridden by " + name})
+			c.PrintWarnings(warn.FlagIgnored.New(
+				"the field given with --ikv has no effect, because it is overridden by " + name))
 		}
 	}
 	return nil
@@ -325,7 +328,7 @@ func parseEnvs(c *cli.Run) (map[string]string, error) {
 			return nil, cli.Usagef(fmt.Sprintf("--envs contains %q, which is not key=value", pair))
 		}
 	}
-	c.PrintWarnings(transfer.DoubtsOnTTL(envs[setting.DefaultTTLName]))
+	c.PrintWarnings(transfer.DoubtsOnTTL(envs[setting.DefaultTTLName])...)
 	return envs, checkEnvs(envs)
 }
 
@@ -342,7 +345,7 @@ func runDrop(ctx context.Context, c *cli.Run) error {
 		return cli.Usagef(fmt.Sprintf("--reserve_seconds must be between 0 and %d", uint32(math.MaxUint32)))
 	}
 	options := admin.DropOptions{Reserve: time.Duration(reserve) * time.Second, FailIfMissing: true}
-	var warnings []string
+	var warnings []warn.Warning
 	recallBy := cli.AsWord(c.Text(0))
 	look := cli.TablePlan(c.Text(0), func(ctx context.Context, a *admin.Admin, t admin.Table) cli.Plan {
 		options.ID = t.ID         // pin the id, in case the name is reused during the confirmation
@@ -354,7 +357,10 @@ func runDrop(ctx context.Context, c *cli.Run) error {
 			left = "it can be recalled for " + options.Reserve.String()
 		}
 		warnings = dropWarnings(t)
-		return cli.Plan{Act: "drop table " + cli.Quoted(t.Name), Radius: Radius(ctx, a, t) + "; " + left, Object: t.Name, Notes: warnings}
+		return cli.Plan{
+			Act: "drop table " + cli.Quoted(t.Name), Radius: Radius(ctx, a, t) + "; " + left, Object: t.Name,
+			Notes: warn.Texts(warnings),
+		}
 	})
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.DropTable(ctx, c.Text(0), options); err != nil {
@@ -376,7 +382,8 @@ func runRecall(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	warnings := recallWarnings(visibleTables(ctx, c), id)
-	if allowed, err := c.Proceed(cli.Plan{Act: fmt.Sprintf("recall table %d", id), Notes: warnings}); !allowed {
+	plan := cli.Plan{Act: fmt.Sprintf("recall table %d", id), Notes: warn.Texts(warnings)}
+	if allowed, err := c.Proceed(plan); !allowed {
 		return err
 	}
 	return c.AdministerFor(ctx, createTimeout, func(ctx context.Context, a *admin.Admin) error {
@@ -385,7 +392,7 @@ func runRecall(ctx context.Context, c *cli.Run) error {
 			return err
 		}
 		if err := a.WaitServing(ctx, t.Name); err != nil {
-			c.PrintWarnings(warnings)
+			c.PrintWarnings(warnings...)
 			return &cli.Refusal{Code: "UNFINISHED", What: "table " + cli.Quoted(t.Name) +
 				" was recalled, but its availability could not be confirmed", Cause: err.Error(),
 				Try: "run doctor to see what the table is waiting for", Exit: cli.ExitHalfDone(err)}
@@ -449,7 +456,7 @@ func runRename(ctx context.Context, c *cli.Run) error {
 	act := fmt.Sprintf("rename table %s to %s", cli.Quoted(c.Text(0)), cli.Quoted(c.Text(1)))
 	warnings := renameWarnings(visibleTables(ctx, c), c.Text(0), c.Text(1))
 	plan := cli.Plan{Act: act, Radius: "running Pegasus clients keep using the table under its old name until they " +
-		"restart", Object: c.Text(0), Notes: warnings}
+		"restart", Object: c.Text(0), Notes: warn.Texts(warnings)}
 	if allowed, err := c.Proceed(plan); !allowed {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	parquetgo "github.com/parquet-go/parquet-go"
 
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 const pandasKey = "pandas"
@@ -48,11 +49,11 @@ func (r *reader) findRangeIndex(ignored func(column string) bool) {
 	case err != nil || x.Kind != "range" || x.Step == 0:
 	case x.Name == nil:
 		if x.Start != 0 || x.Step != 1 {
-			r.warnings = append(r.warnings, "the index of pandas has no name and is not imported; to keep it, write the file with index=True")
+			r.warnings = append(r.warnings, warn.PandasIndexSkipped.With())
 		}
 	case ignored(name) || slices.ContainsFunc(r.fields, func(n *node) bool { return n.Name == name }):
 	case x.length() != r.file.NumRows():
-		r.warnings = append(r.warnings, fmt.Sprintf("the index %.60q of pandas describes other rows than the file has, and is not imported; write the file with index=True", name))
+		r.warnings = append(r.warnings, warn.PandasIndexMismatch.With(name))
 	default:
 		r.index = x
 	}

@@ -18,6 +18,7 @@ import (
 	parquetgo "github.com/parquet-go/parquet-go"
 
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Limits on a row, documented in docs/reference/limits.md.
@@ -38,7 +39,7 @@ type reader struct {
 	number int64   // number of the last row read
 
 	index    *rangeIndex // nil if there is none
-	warnings []string
+	warnings []warn.Warning
 
 	row    assembly
 	result []transfer.Field
@@ -97,7 +98,7 @@ func (r *reader) isFromFastparquet() bool {
 	return strings.HasPrefix(r.file.Metadata().CreatedBy, "fastparquet")
 }
 
-func (r *reader) Warnings() []string { return slices.Concat(r.warnings, r.nonFiniteWarnings()) }
+func (r *reader) Warnings() []warn.Warning { return slices.Concat(r.warnings, r.nonFiniteWarnings()) }
 
 func (r *reader) Next() ([]transfer.Field, error) {
 	fields, err := r.next()

@@ -8,6 +8,8 @@ import (
 
 	"github.com/parquet-go/parquet-go/deprecated"
 	"github.com/parquet-go/parquet-go/format"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // This file applies the column types that Arrow and Spark record in the metadata, and warns about types that
@@ -138,8 +140,7 @@ func (n *node) firstUnknown() string {
 func (r *reader) warnOfUnknownTypes() {
 	for _, field := range r.fields {
 		if name := field.firstUnknown(); name != "" {
-			r.warnings = append(r.warnings, fmt.Sprintf("the column %.60q has a type that is not understood (%.60s), and is read as the numbers or bytes that encode it; "+
-				"convert it to text first, or leave it out with --ignore_columns", field.Name, name))
+			r.warnings = append(r.warnings, warn.UnknownType.With(field.Name, name))
 		}
 	}
 }
@@ -151,11 +152,10 @@ func (n *node) isFloat() bool {
 }
 
 // nonFiniteWarnings returns a warning for each column in which NaN or an infinity has been read so far.
-func (r *reader) nonFiniteWarnings() (all []string) {
+func (r *reader) nonFiniteWarnings() (all []warn.Warning) {
 	for _, field := range r.fields {
 		if slices.ContainsFunc(field.leaves, func(leaf *node) bool { return leaf.nonFinite }) {
-			all = append(all, fmt.Sprintf("the column %.60q has NaN or an infinity, which JSON lacks and which is read as "+
-				"text; replace it with null first if it stands for a missing value", field.Name))
+			all = append(all, warn.NonFiniteNumber.With(field.Name))
 		}
 	}
 	return all

@@ -16,13 +16,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn/warntest"
 )
 
 func warningsOf(t *testing.T, file []byte, ignored ...string) string {
 	r, err := transfer.NewReader("", bytes.NewReader(file), transfer.Options{Ignore: ignored})
 	require.NoError(t, err)
 	defer r.(io.Closer).Close()
-	return strings.Join(r.Warnings(), " | ")
+	return strings.Join(warntest.Former(r.Warnings()), " | ")
 }
 
 func TestRangeIndexOfPandasIsAColumn(t *testing.T) {
@@ -138,7 +139,7 @@ func warningsAfter(t *testing.T, file []byte, o transfer.Options) string {
 		_, err = r.Next()
 	}
 	require.ErrorIs(t, err, io.EOF)
-	warnings := strings.Join(r.Warnings(), " | ")
+	warnings := strings.Join(warntest.Former(r.Warnings()), " | ")
 	require.NoError(t, r.(io.Closer).Close())
 	return warnings
 }

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/xuri/excelize/v2"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Limits on the XML in each file of the workbook's ZIP archive. In these names, a "unit" is the XML that the
@@ -26,7 +28,7 @@ const (
 
 // findings holds the results of validating a sheet.
 type findings struct {
-	warnings     []string
+	warnings     []warn.Warning
 	longIntegers bool
 	lastRow      int
 	needsRewrite bool // see copy.go
@@ -35,9 +37,9 @@ type findings struct {
 	isDefault    bool // this is the first visible sheet
 }
 
-func (f *findings) note(text string) { f.warnings = append(f.warnings, text) }
+func (f *findings) note(w warn.Warning) { f.warnings = append(f.warnings, w) }
 
-func (f *findings) Warnings() []string { return f.warnings[:len(f.warnings):len(f.warnings)] }
+func (f *findings) Warnings() []warn.Warning { return f.warnings[:len(f.warnings):len(f.warnings)] }
 
 // isLongInteger reports whether text is an integer with more than the 15 digits that a spreadsheet displays.
 func isLongInteger(text string) bool {
@@ -146,12 +148,12 @@ func (t *tally) add(cell string) {
 	}
 }
 
-func (t *tally) report(to *findings, text string) {
+func (t *tally) report(to *findings, w warn.Warning) {
 	switch {
 	case t.count == 1:
-		to.note(fmt.Sprintf("cell %.20s: %s", t.first, text))
+		to.note(w.At(fmt.Sprintf("cell %.20s", t.first)))
 	case t.count > 1:
-		to.note(fmt.Sprintf("cell %.20s and %d more: %s", t.first, t.count-1, text))
+		to.note(w.At(fmt.Sprintf("cell %.20s and %d more", t.first, t.count-1)))
 	}
 }
 
@@ -169,10 +171,10 @@ func checkSheet(part, sharedStrings *zip.File, found *findings) (err error) {
 		return fmt.Errorf("row %d: %w", s.row, err)
 	}
 	found.lastRow = s.row
-	s.errorCells.report(found, "an error such as #N/A is stored as text; --null '#N/A' leaves it out")
-	s.uncomputed.report(found, "a formula has no saved result and counts as empty; open and save the workbook in a spreadsheet")
-	s.unknown.report(found, fmt.Sprintf("the type %.20q is not understood, so the content is read as a number or as text", s.unknownKind))
-	s.merged.report(found, "of merged cells only the first has the value")
+	s.errorCells.report(found, warn.ErrorCell.With())
+	s.uncomputed.report(found, warn.UncomputedFormula.With())
+	s.unknown.report(found, warn.UnknownCellType.With(s.unknownKind))
+	s.merged.report(found, warn.MergedCells.With())
 	return nil
 }
 

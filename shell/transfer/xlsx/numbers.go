@@ -1,11 +1,12 @@
 package xlsx
 
 import (
-	"fmt"
 	"math"
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // Postal codes, phone numbers and identifiers are often stored as numbers, and their leading zeros exist only
@@ -24,7 +25,7 @@ type numberFormat struct {
 	// layout is set for a format such as 000-00-0000, whose dashes and spaces are also restored.
 	layout string
 	// warning is reported for the first cell that uses the format.
-	warning string
+	warning warn.Warning
 }
 
 // section is one of the semicolon-separated sections of a number format.
@@ -58,7 +59,7 @@ func (all numberFormats) add(id int, custom map[int]string) string {
 	code, isCustom := custom[id]
 	switch {
 	case !isCustom && id > lastPlainID, len(code) > longestFormat:
-		f.warning = fmt.Sprintf("the number format %d is not understood, so its cells are stored as plain numbers", id)
+		f.warning = warn.UnknownNumberFormat.With(id)
 	default:
 		f.sections = sectionsOf(code)
 	}
@@ -69,10 +70,10 @@ func (all numberFormats) add(id int, custom map[int]string) string {
 	for _, s := range f.sections {
 		pads = pads || s.pad("1") != "1"
 		if s.hasText {
-			f.warning = fmt.Sprintf("the number format %#.60q shows text that is not stored with the number", code)
+			f.warning = warn.TextInNumberFormat.With(code)
 		}
 	}
-	if !pads && f.warning == "" {
+	if !pads && f.warning.IsZero() {
 		return noFormat
 	}
 	name := strings.ReplaceAll(strconv.Itoa(id), "0", "o") // the library treats even a quoted 0 as a digit placeholder

@@ -10,6 +10,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // A workbook is a ZIP archive of XML files, which are called parts. Part names are not fixed: each part lists
@@ -185,7 +187,7 @@ func (a archive) chooseSheet(sheets []listedSheet, links []link, name string, fo
 	case a[parts[sheets[i].Relation]] == nil:
 		return nil, corrupt("the sheet " + sheets[i].Name + " is missing")
 	case name == "" && len(sheets) > 1:
-		found.note(fmt.Sprintf("only the sheet %q is imported; --sheet takes one of %s", sheets[i].Name, sheetNames(sheets)))
+		found.note(warn.OtherSheets.With(sheets[i].Name, sheetNames(sheets)))
 	}
 	found.name, found.isDefault = sheets[i].Name, i == first
 	return a[parts[sheets[i].Relation]], nil

@@ -17,6 +17,7 @@ import (
 	"github.com/xuri/excelize/v2"
 
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // inMemory is the maximum size of a sheet or of the shared strings that the library keeps in memory. Larger
@@ -137,10 +138,10 @@ func (s *sheet) nextTexts() (cells []string, err error) {
 // warnOnce reports the warning of format f, if it has one, for the given column of the current row. It then
 // clears the warning.
 func (s *sheet) warnOnce(f *numberFormat, column int) {
-	if f.warning != "" {
+	if !f.warning.IsZero() {
 		cell, _ := excelize.CoordinatesToCellName(column, int(s.number)) // the cell's coordinates have been validated
-		s.note("cell " + cell + ": " + f.warning)
-		f.warning = ""
+		s.note(f.warning.At("cell " + cell))
+		f.warning = warn.Warning{}
 	}
 }
 
