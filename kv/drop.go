@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"fmt"
 	"hash/fnv"
 	"math"
 	"slices"
@@ -47,7 +48,7 @@ func (d *Drop) AppendTo(dst []byte) []byte {
 //
 // A rule lives in three stages. Apply adds it, which takes effect at once. The leader's sweep then
 // deletes the hidden records through the log. The last step of that sweep removes the rule (see
-// After), unless the table is duplicated and still needs it to reject late writes.
+// After), and passes it to the shard's SweptRules, where duplication can still find it.
 type Drops struct {
 	rules   []dropRule // by set, then by version; those of all sets come first, with the empty name
 	wiped   []wiped
@@ -73,6 +74,18 @@ func (r *dropRule) covers(old dropRule) bool {
 // maxDrops bounds the truncations in effect in a shard. All rules are stored in one row, which is
 // rewritten whenever one of them changes.
 const maxDrops = 4096
+
+// ErrTooManyRules is the error for a wipe or truncation that a shard has no room for.
+var ErrTooManyRules = fmt.Errorf("%w: a shard has reached its limit on pending wipes or truncations; "+
+	"run doctor on its cluster to see what they are waiting for", ErrBusy)
+
+// Usage returns how full the fullest kind of rule is, as a fraction of its limit.
+func (d *Drops) Usage() float64 {
+	if d == nil {
+		return 0
+	}
+	return max(float64(len(d.rules))/maxDrops, float64(len(d.foreign))/maxForeignDrops, float64(len(d.wiped))/maxWiped)
+}
 
 // Hides reports whether a local truncation hides a record of set. version and writtenMS are those
 // of the record's last write. Readers use HidesRecord, which also knows the truncations of other

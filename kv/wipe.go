@@ -72,6 +72,15 @@ func (r *WipeRule) covers(o *WipeRule) bool {
 	return o.What == WipeName && bytes.Equal(o.Name, r.Name)
 }
 
+// limitedTo returns a copy of the rule that spares whatever was written at beforeMS or later.
+func (r *WipeRule) limitedTo(beforeMS uint64) WipeRule {
+	limited := *r
+	if r.BeforeMS == 0 || r.BeforeMS > beforeMS {
+		limited.BeforeMS = beforeMS
+	}
+	return limited
+}
+
 func (r *WipeRule) size() int { return 1 + 8 + 2*blockLen + len(r.Name) + len(r.Spare) }
 
 // AppendTo appends the encoded rule.
@@ -141,10 +150,7 @@ func (d *Drops) WithWipe(r WipeRule, version, beforeMS uint64) (*Drops, bool) {
 // given slots and to records written before beforeMS, so later local writes survive. A rule that is
 // delivered again changes nothing.
 func (d *Drops) WithForeignWipe(r WipeRule, version, beforeMS uint64, slots key.Slots) (*Drops, bool) {
-	if r.BeforeMS == 0 || r.BeforeMS > beforeMS {
-		r.BeforeMS = beforeMS
-	}
-	next := wiped{r, version, beforeMS, slots}
+	next := wiped{r.limitedTo(beforeMS), version, beforeMS, slots}
 	if d != nil && slices.ContainsFunc(d.wiped, func(old wiped) bool { return old.covers(&next) }) {
 		return d, true // it has come before
 	}

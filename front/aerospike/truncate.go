@@ -96,6 +96,10 @@ func (s *session) truncateSlots(r gate.Request, slots key.Slots, before uint64, 
 			slots.From = d.write.Slots.To
 			return true
 		}
+		if d.status == kv.Invalid {
+			err = kv.ErrTooManyRules
+			return true
+		}
 		return errors.Is(err, route.ErrNoTable) || route.IsReplaced(err) ||
 			errors.Is(err, kv.ErrDenied) || errors.Is(err, kv.ErrNoSpace) || errors.Is(err, kv.ErrForbidden)
 	}
@@ -110,12 +114,13 @@ func (s *session) truncateSlots(r gate.Request, slots key.Slots, before uint64, 
 // drop is a kv.Drop on its way, and the gate's Caller.
 type drop struct {
 	anyCaller
-	write kv.Drop
-	ok    bool
+	write  kv.Drop
+	ok     bool
+	status kv.Status
 }
 
 // Write implements gate.Caller.
 func (d *drop) Write() (kv.Write, error) { return &d.write, nil }
 
 // Written implements gate.Caller.
-func (d *drop) Written(out kv.Outcome) { d.ok = out.Status == kv.OK }
+func (d *drop) Written(out kv.Outcome) { d.ok, d.status = out.Status == kv.OK, out.Status }

@@ -81,8 +81,8 @@ func (c *nativeRequest) Key() ([]byte, error) {
 
 // Written implements gate.Caller.
 func (c *nativeRequest) Written(out kv.Outcome) {
-	if c.Name == frame.RPCArionWipe && out.Status == kv.Invalid { // there are too many, until records are deleted
-		c.Refuse(kv.ErrBusy)
+	if c.Name == frame.RPCArionWipe && out.Status == kv.Invalid {
+		c.Refuse(kv.ErrTooManyRules)
 		return
 	}
 	if c.Name == frame.RPCArionWipe {

@@ -224,7 +224,7 @@ func (a *Applier) Apply(storage Storage, e command.Entry, index uint64, batch *e
 		allowance: cmp.Or(int(e.Allowance), command.MinAllowance), meter: meter{before: stagedBytes(batch)},
 	}
 	o.beginChanges()
-	o.endDeletes(e.Kind)
+	a.state.endDeletes(e.Kind)
 	o.switchDetails(e)
 	outcomes, err := o.apply(e, outcomes)
 	if o.has(release.WriteIDs) {
@@ -271,6 +271,8 @@ func (o *op) apply(e command.Entry, outcomes []kv.Outcome) ([]kv.Outcome, error)
 		o.touched.Anywhere = true
 	case command.KindForget:
 		err = o.forget(e.Body)
+	case command.KindForgetRules:
+		err = o.forgetRules(e.Body)
 	case command.KindSent:
 		err = o.sent(e.Body)
 	case command.KindRestamp:

@@ -136,6 +136,9 @@ func (h *history) next(r *replica, write func(*history) kv.Write) []byte {
 	case 1:
 		header.Kind = command.KindSweep
 		return r.sweepOfDrops().AppendTo(command.AppendHeader(nil, header))
+	case 2:
+		header.Kind = command.KindForgetRules
+		return command.ForgetRules{Delivered: h.Uint64N(2 * h.index)}.AppendTo(command.AppendHeader(nil, header))
 	}
 	writes := make([]kv.Write, 1+h.IntN(4))
 	for i := range writes {

@@ -9,7 +9,7 @@ import (
 // Drops and wipes delete many records without visiting them. A drop selects records by their set,
 // and a wipe by their sort keys. Each only adds a rule to State.Drops, by which reads and writes
 // treat the older matching records as absent. Package sweep deletes those records later, after
-// which the rule can be forgotten.
+// which the rule is retired; see swept.go.
 
 // dropsKey holds what was dropped, as kv.Drops has it.
 var dropsKey = internalKey("drops")
@@ -82,14 +82,6 @@ func (o *op) keepWipes(next *kv.Drops, fits bool) (*kv.Drops, bool) {
 		return next, false
 	}
 	return next.KeepingWipes(o.state.Drops, o.state.Deferred.NewestStamped())
-}
-
-// forgetDrops removes the rules up to a version, once a sweep has deleted all that they hide. A
-// duplicated table keeps them, since older writes may still arrive from another cluster.
-func (o *op) forgetDrops(version uint64) {
-	if st := &o.state; st.Drops != nil && version > 0 && st.DeletesFrom == 0 {
-		o.setDrops(st.Drops.After(version))
-	}
 }
 
 // setDrops installs and stores a new set of rules. Pending existence checks are resolved under the

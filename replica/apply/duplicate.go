@@ -67,14 +67,13 @@ func (o *op) keepDeletes() {
 
 // endDeletes turns tombstones off once no duplication has been seen for KeepDeletesMS. When the
 // shard's clock is set back, it lowers the two timestamps with it.
-func (o *op) endDeletes(k command.Kind) {
-	st := &o.state
+func (s *State) endDeletes(k command.Kind) {
 	switch {
-	case st.DeletesFrom == 0:
-	case st.ClockMS > st.DuplicatedMS+KeepDeletesMS:
-		st.DeletesFrom, st.DuplicatedMS = 0, 0
+	case s.DeletesFrom == 0:
+	case s.ClockMS > s.DuplicatedMS+KeepDeletesMS:
+		s.DeletesFrom, s.DuplicatedMS = 0, 0
 	case k == command.KindClockBack: // which has deleted all that had expired
-		st.DeletesFrom, st.DuplicatedMS = min(st.DeletesFrom, st.ClockMS), min(st.DuplicatedMS, st.ClockMS)
+		s.DeletesFrom, s.DuplicatedMS = min(s.DeletesFrom, s.ClockMS), min(s.DuplicatedMS, s.ClockMS)
 	}
 }
 
@@ -201,10 +200,13 @@ func (o *op) putForeign(key, value []byte, h record.Header, existed bool) {
 
 // outdated reports whether a write of another cluster is older than a wipe or a drop of its record.
 func (o *op) outdated(c *feed.Change) bool {
-	drops := o.state.Drops
+	drops, swept := o.state.Drops, o.swept()
+	if drops.Outdates(c.Key, c.TimeMS) || swept.Outdates(c.Key, c.TimeMS) {
+		return true
+	}
 	r, err := row.Decode(c.Value) // only tables of model bins have drops of sets
 	// The write has no version here yet. With 0, its time alone decides.
-	return drops.Outdates(c.Key, c.TimeMS) || err == nil && drops.HidesRecord(c.Key, r.Set, 0, c.TimeMS)
+	return err == nil && (drops.HidesRecord(c.Key, r.Set, 0, c.TimeMS) || swept.OutdatesSet(c.Key, r.Set, c.TimeMS))
 }
 
 // dropped reports whether the set of a visible record was dropped after its last write.
@@ -232,9 +234,15 @@ func AppendCopied(page, key, value []byte, h record.Header) []byte {
 	return c.AppendTo(page, h.Index)
 }
 
+// Rules is a set of wipes and truncations: *kv.Drops or *kv.SweptRules.
+type Rules interface {
+	EachWipe(visit func(r kv.WipeRule, beforeMS uint64, slots key.Slots))
+	EachDrop(visit func(set string, beforeMS uint64, slots key.Slots))
+}
+
 // AppendRules appends what was wiped or dropped among some slots to a page of changes, for a copy
 // that begins at a version.
-func AppendRules(page []byte, d *kv.Drops, within key.Slots, version uint64) []byte {
+func AppendRules(page []byte, d Rules, within key.Slots, version uint64) []byte {
 	add := func(kind feed.Kind, rule []byte, beforeMS uint64, slots key.Slots) {
 		slots = key.Slots{From: max(slots.From, within.From), To: min(slots.To, within.To)}
 		if slots.Valid() {
@@ -252,7 +260,7 @@ func AppendRules(page []byte, d *kv.Drops, within key.Slots, version uint64) []b
 // takeWipe hides what another cluster has wiped.
 func (o *op) takeWipe(c *feed.Change) error {
 	rule, err := kv.DecodeWipeRule(c.Key)
-	if err != nil {
+	if err != nil || o.swept().CoversWipe(rule, c.TimeMS, c.Slots) {
 		return err
 	}
 	next, ok := o.keepWipes(o.state.Drops.WithForeignWipe(rule, o.version+1, c.TimeMS, c.Slots))
@@ -261,6 +269,9 @@ func (o *op) takeWipe(c *feed.Change) error {
 
 // takeDrop hides what another cluster has dropped.
 func (o *op) takeDrop(c *feed.Change) error {
+	if o.swept().CoversDrop(c.Key, c.TimeMS, c.Slots) {
+		return nil
+	}
 	next, ok := o.state.Drops.WithForeign(c.Key, c.TimeMS, o.version+1, c.Slots)
 	return o.takeRule(c, next, ok)
 }

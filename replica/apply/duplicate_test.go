@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
@@ -38,6 +39,7 @@ type clusters struct {
 	senders []*sender
 	model   kv.Sender
 	cut     *sender // sends nothing at present
+	level   int32
 }
 
 func newClusters(t *testing.T, seed uint64, count int) *clusters {
@@ -62,7 +64,7 @@ func newClusters(t *testing.T, seed uint64, count int) *clusters {
 
 func (c *clusters) run(r *replica, k command.Kind, body []byte, writes ...kv.Write) kv.Outcome {
 	skew := uint64(r.Number) * 100
-	h := command.Header{Kind: k, StampMS: c.nowMS + skew, Follow: true}
+	h := command.Header{Kind: k, StampMS: c.nowMS + skew, Follow: true, Level: c.level}
 	raw := append(command.AppendHeader(nil, h), body...)
 	if k == command.KindWrites {
 		raw = entry(h, writes...)
@@ -153,7 +155,8 @@ func (c *clusters) copy(s *sender) {
 	st := s.from.State()
 	s.at, s.untilMS = st.Version(), st.ClockMS
 	known := c.back(s).at
-	c.deliver(s, kv.Duplicate{Table: s.from.Number, Slots: key.AllSlots, Page: AppendRules(nil, st.Drops, key.AllSlots, st.Version())})
+	rules := AppendRules(AppendRules(nil, st.Swept, key.AllSlots, st.Version()), st.Drops, key.AllSlots, st.Version())
+	c.deliver(s, kv.Duplicate{Table: s.from.Number, Slots: key.AllSlots, Page: rules})
 	it, err := s.from.engine.NewIter(engine.IterOptions{Upper: engine.InternalPrefix})
 	require.NoError(c.t, err)
 	defer it.Close()
@@ -176,6 +179,18 @@ func (c *clusters) copy(s *sender) {
 			return
 		}
 	}
+}
+
+// sweepAndForget does what a leader does with wipes and truncations in the background.
+func (c *clusters) sweepAndForget(r *replica) {
+	c.run(r, command.KindSweep, r.sweepOfDrops().AppendTo(nil))
+	delivered := r.State().Version()
+	for _, s := range c.senders {
+		if s.from == r {
+			delivered = min(delivered, s.at)
+		}
+	}
+	c.run(r, command.KindForgetRules, command.ForgetRules{Delivered: delivered}.AppendTo(nil))
 }
 
 func (c *clusters) compact(r *replica) {
@@ -235,21 +250,26 @@ func TestDuplicatesEndEqual(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	t.Run("records", func(t *testing.T) { endEqual(t, kv.SenderRecords, 600) })
-	t.Run("bins", func(t *testing.T) { endEqual(t, kv.SenderBins, 300) })
+	t.Run("records", func(t *testing.T) { endEqual(t, kv.SenderRecords, 600, 0) })
+	t.Run("bins", func(t *testing.T) { endEqual(t, kv.SenderBins, 300, 0) })
+	t.Run("records, forgetting rules", func(t *testing.T) { endEqual(t, kv.SenderRecords, 300, release.Latest) })
+	t.Run("bins, forgetting rules", func(t *testing.T) { endEqual(t, kv.SenderBins, 150, release.Latest) })
 }
 
-func endEqual(t *testing.T, model kv.Sender, histories int) {
+func endEqual(t *testing.T, model kv.Sender, histories int, level int32) {
 	left := 0
 	for seed := range uint64(histories) {
 		c := newClusters(t, seed, 2+int(seed%2))
-		c.model = model
+		c.model, c.level = model, level
 		for range []int{20, 40, 80, 20, 300}[seed%5] { // in a long history later writes repair what went wrong
 			c.nowMS += uint64(c.random.IntN(3)) * uint64(c.random.IntN(800))
 			switch s := c.senders[c.random.IntN(len(c.senders))]; c.random.IntN(10) {
 			case 0, 1, 2, 3:
 				c.write(s.from)
 			case 4:
+				if release.ForgottenRules.In(level) {
+					c.sweepAndForget(s.from)
+				}
 				c.compact(s.from)
 			case 9:
 				c.compact(c.twins[s.from])

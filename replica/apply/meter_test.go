@@ -59,6 +59,7 @@ func extremeRecords(t *testing.T, name, hashKey, value string, records, indexes 
 		latestEntry(command.KindSweep, sweep(0)), latestEntry(command.KindSweep, sweep(now+9)),
 		latestEntry(command.KindExpire, command.Expire{Records: 1000}.AppendTo(nil)),
 		latestEntry(command.KindForget, command.Forget{Version: 1}.AppendTo(nil)),
+		latestEntry(command.KindForgetRules, command.ForgetRules{Delivered: 1}.AppendTo(nil)),
 		latestEntry(command.KindGroup, command.Group{Name: "g"}.AppendTo(nil)),
 		latestEntry(command.KindLoad, command.Load{Plan: command.LoadPlan{ID: 1}}.AppendTo(nil)),
 		latestEntry(command.KindNoop, nil), latestEntry(command.KindCompare, nil), latestEntry(command.KindClockBack, nil),

@@ -59,6 +59,8 @@ type State struct {
 	// Drops are records that are gone though they are stored. They are written when they
 	// change, and not with the rest.
 	Drops *kv.Drops
+	// Swept are the former Drops that duplication may still need. They are written like Drops.
+	Swept *kv.SweptRules
 	// Indexes are written like Drops.
 	Indexes *kv.Indexes
 	// Loads are the bulk loads, written like Drops.
@@ -116,6 +118,9 @@ func Load(r Reader, made key.Slots) (State, error) {
 	}
 	if st.Drops, err = LoadDrops(r); err == nil {
 		st.Indexes, err = loadRow(r, indexesKey, kv.DecodeIndexes)
+	}
+	if err == nil { // after the drops, so that a rule which a concurrent sweep retires is not missed
+		st.Swept, err = loadRow(r, sweptKey, kv.DecodeSweptRules)
 	}
 	if err == nil {
 		st.Loads, err = loadRow(r, loadsKey, decodeLoads)

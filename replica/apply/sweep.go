@@ -41,7 +41,7 @@ func (o *op) sweep(body []byte) error {
 			o.indexed.bytes += boundOf(o.state.Indexes).ofRecord(len(c.Key))
 		}
 	}
-	o.forgetDrops(s.Swept)
+	o.retireDrops(s.Swept)
 	o.putRow(sweepKey, s.Next.AppendTo(nil), o.header(0))
 	return nil
 }

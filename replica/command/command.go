@@ -247,6 +247,8 @@ func (e Entry) check() (err error) {
 		_, err = DecodeSweep(e.Body)
 	case KindForget:
 		_, err = DecodeForget(e.Body)
+	case KindForgetRules:
+		_, err = DecodeForgetRules(e.Body)
 	case KindSent:
 		_, err = DecodeSent(e.Body)
 	case KindLoad:

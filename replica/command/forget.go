@@ -30,3 +30,26 @@ func DecodeForget(b []byte) (Forget, error) {
 	}
 	return Forget{Version: binary.BigEndian.Uint64(b), Bytes: binary.BigEndian.Uint64(b[8:])}, nil
 }
+
+// ForgetRules removes the swept wipes and truncations that are old enough, up to a version.
+//
+//	┌──────────────────┐
+//	│ delivered u64 BE │
+//	└──────────────────┘
+type ForgetRules struct {
+	// Delivered is the version up to which every outgoing duplication has delivered the shard's changes.
+	Delivered uint64
+}
+
+// AppendTo appends the payload of a ForgetRules.
+func (f ForgetRules) AppendTo(dst []byte) []byte {
+	return binary.BigEndian.AppendUint64(dst, f.Delivered)
+}
+
+// DecodeForgetRules reads the payload of a ForgetRules. Errors wrap ErrCorrupt.
+func DecodeForgetRules(b []byte) (ForgetRules, error) {
+	if len(b) != 8 {
+		return ForgetRules{}, fmt.Errorf("%w: ForgetRules command has an invalid size of %d bytes", ErrCorrupt, len(b))
+	}
+	return ForgetRules{Delivered: binary.BigEndian.Uint64(b)}, nil
+}

@@ -42,11 +42,14 @@ const (
 	KindGroup Kind = 12
 	// KindExpire reports expiries to the change feed; see Expire. It needs release level 9.
 	KindExpire Kind = 13
+	// KindForgetRules removes swept wipes and truncations; see ForgetRules. It needs release level 14.
+	KindForgetRules Kind = 14
 )
 
 var kindNames = [...]string{
 	KindWrites: "writes", KindNoop: "noop", KindSplit: "split", KindSweep: "sweep", KindCompare: "compare", KindClockBack: "clock_back",
 	KindForget: "forget", KindSent: "sent", KindLoad: "load", KindRestamp: "restamp", KindRewrite: "rewrite", KindGroup: "group", KindExpire: "expire",
+	KindForgetRules: "forget_rules",
 }
 
 // String is the name for logs.

@@ -53,6 +53,8 @@ func TestBodiesOfHousekeeping(t *testing.T) {
 		KindForget: {Forget{Version: 1, Bytes: 2}.AppendTo(nil), one + two, ""},
 		KindSent:   {Sent{Duplication: 1, Cursor: []byte("c")}.AppendTo(nil), one, "63"},
 		KindSweep:  {sweep.AppendTo(nil), "0e" + one + "000000000061" + "0d" + two + "0000000301" + one, "016b" + one + two + "00000003"},
+
+		KindForgetRules: {ForgetRules{Delivered: 2}.AppendTo(nil), two, ""},
 	} {
 		require.Equal(t, c.fixed+c.rest, hex.EncodeToString(c.body), kind)
 		for n := range len(c.body) + 1 {

@@ -3,11 +3,14 @@ package duplicate
 import (
 	"cmp"
 	"encoding/json"
+	"math"
 	"slices"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/shard"
 )
 
 // cursor records how far a shard has been sent to one destination. It is stored through the shard's
@@ -86,6 +89,28 @@ func decodeCursor(b []byte) (c cursor) {
 		return cursor{Anew: len(b) > 0}
 	}
 	return c
+}
+
+// A CursorStore holds the cursors of a shard's duplications. *shard.Shard implements it.
+type CursorStore interface {
+	Sent(duplication uint64) ([]byte, error)
+	Destination() shard.Destination
+}
+
+// Delivered returns the version up to which all of the given duplications have delivered a shard's changes, according
+// to their stored cursors. It is 0 while one of them has yet to finish a full copy, and math.MaxUint64 if there are no
+// duplications.
+func Delivered(s CursorStore, all []setting.Duplication) uint64 {
+	version, self := uint64(math.MaxUint64), s.Destination()
+	for _, d := range all {
+		stored, err := s.Sent(d.ID)
+		c := decodeCursor(stored)
+		if err != nil || c.Table == 0 || c.Copying || c.At.History != self.History || !c.Slots.Holds(self.Slots) {
+			return 0
+		}
+		version = min(version, c.At.Version)
+	}
+	return version
 }
 
 // placeOf returns the destination shard that had a slot when the duplication began, or nil if none

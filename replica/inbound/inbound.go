@@ -111,7 +111,7 @@ func (in *Receiver) duplicate(who *auth.Caller, table int32, slot uint16, sender
 	r.Load.Count(load.MultiPut, len(w.Page))
 	writeInSteps(r, tracked(w, &out), func(o kv.Outcome, err error) {
 		if err == nil && o.Status != kv.OK {
-			err = fmt.Errorf("%w: the shard has too many pending wipes or truncations", kv.ErrBusy)
+			err = kv.ErrTooManyRules
 		}
 		out.Next = o.Next
 		done(out, err)

@@ -457,7 +457,7 @@ func (c *Call) answered(reply []byte) {
 	case err != nil:
 		c.failed(err, true)
 	case c.wipes() && c.Status != kv.OK:
-		c.failed(errManyWipes, true)
+		c.failed(kv.ErrTooManyRules, true)
 	case c.wipes() && end < key.SlotCount:
 		s.slot, s.wipe.Slots = uint16(end), key.Slots{From: end, To: key.SlotCount}
 		c.setStage(gate.Further)
@@ -472,8 +472,6 @@ func (c *Call) answered(reply []byte) {
 		c.finish(nil)
 	}
 }
-
-var errManyWipes = fmt.Errorf("%w: the shard has too many wipes whose records have not been deleted yet", kv.ErrBusy)
 
 // failed handles the error from one attempt of the call, by either retrying or finishing the call. The byLeader
 // argument is true if the error came from a gate.Pass on the leader. In that case the Pass has already written

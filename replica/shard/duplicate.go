@@ -43,7 +43,8 @@ func (p *Shard) CopyPart(from []byte, maxBytes int) (Part, error) {
 	if bytes.Compare(from, lower) > 0 {
 		out.From = from
 	} else {
-		out.Page = apply.AppendRules(nil, st.Drops, slots, st.Version())
+		out.Page = apply.AppendRules(nil, st.Swept, slots, st.Version())
+		out.Page = apply.AppendRules(out.Page, st.Drops, slots, st.Version())
 	}
 	err = scanRecords(h, engine.IterOptions{Lower: out.From, Upper: upper, Bulk: true, Label: "duplicate"}, func(k, value []byte, stored record.Header) error {
 		if st.Remembers(stored) && eval.Visible(0, st.Drops, k, value, stored.Expire, stored.Index, stored.WriteTimeMS) { // or was before it expired

@@ -121,6 +121,7 @@ type machine struct {
 	timers    atomic.Pointer[apply.Timers]
 	rules     atomic.Pointer[deferred.Rules]
 	locks     lockTable
+	swept     sweptRules
 	recent    recent
 	counts    counts
 	// dropsSequence lets readers notice that the engine is ahead of drops; see Shard.DropsSequence.
@@ -243,6 +244,7 @@ func (m *machine) publish(st apply.State) {
 	m.publishOwned(st)
 	m.publishChanges(st)
 	m.publishLoads(st)
+	m.swept.publish(st)
 	m.locks.publish(m.applier.TakeTransactionNews())
 	m.version.Store(st.Version())
 	m.applied.Store(st.AppliedIndex)

@@ -63,6 +63,9 @@ type Target struct {
 	Rules        *setting.Rules // nil = none
 	Drops        *kv.Drops      // whose records are deleted as well
 	Model        setting.Model  // of the table
+	// Retires is true if a finished pass is certain to remove its Drops. Drops that a pass has had to leave are swept
+	// again as soon as this changes.
+	Retires bool
 	// Acquire borrows the engine. Barrier reports once that holds all that was committed before the
 	// call, and fails on a replica that no longer leads.
 	Acquire func() (View, error)
@@ -128,12 +131,17 @@ func NewRunner(s *jobs.Scheduler, log *logrus.Entry) *Runner {
 // A finished pass holds back the next one until that is due. This only saves work: the stored pass
 // decides, so a restart may forget it.
 func (r *Runner) Tick(targets []Target, now time.Time) {
-	digests := make(map[id]uint64, len(targets))
-	for _, t := range targets {
-		digests[id{t.Table, t.Shard, t.rulesDigest()}] = t.digest()
+	listed := make(map[id]*Target, len(targets))
+	for i := range targets {
+		t := &targets[i]
+		listed[id{t.Table, t.Shard, t.rulesDigest()}] = t
 	}
 	r.jobs.Keep(func(k id, p *pass, finished bool) bool {
-		return digests[k] != 0 && (!finished || digests[k] == p.digest() && now.Before(p.next))
+		t := listed[k]
+		if t == nil || !finished {
+			return t != nil
+		}
+		return t.digest() == p.digest() && t.Retires == p.Retires && now.Before(p.next)
 	})
 	for _, t := range targets {
 		p := &pass{Target: t}

@@ -379,3 +379,21 @@ func TestRunner(t *testing.T) {
 		require.False(t, runs(target), "closed")
 	})
 }
+
+// A standby that is full of old rules must recover as soon as its cluster is finalized, and not a day later.
+func TestDropsAreSweptAgainOnceTheyCanBeRetired(t *testing.T) {
+	p, r := newShard(t, 1), newRunner()
+	defer r.Close()
+	target, passes := p.target(""), 0
+	target.Drops, _ = target.Drops.With([]byte("set"), 1, 1)
+	target.Barrier = func(done func(error)) {
+		passes++
+		done(nil)
+	}
+	for i, retires := range []bool{false, false, true, true} {
+		target.Retires = retires
+		r.Tick([]Target{target}, time.Now())
+		r.jobs.Wait()
+		require.Equal(t, 1+i/2, passes)
+	}
+}

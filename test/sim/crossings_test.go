@@ -88,7 +88,7 @@ var stateKinds = []stateKind{
 		[]fate{kept, kept, kept, left, kept, kept, kept, kept, kept, kept}},
 	{"rules", []string{"usedKey"}, (*crossing).plantRules,
 		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, kept, kept}},
-	{"wipes", []string{"dropsKey", "sweepKey"}, (*crossing).plantWipe,
+	{"wipes", []string{"dropsKey", "sweepKey", "sweptKey"}, (*crossing).plantWipe,
 		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, kept, kept}},
 }
 
