@@ -159,6 +159,18 @@ func (o *op) putFieldEntry(entry []byte, expire uint32) {
 	o.batch.PutHeader(entry, record.Header{Expire: expire}, nil)
 }
 
+// DeleteFieldEntries adds the deletion of a row's entries in all field indexes to a batch.
+func DeleteFieldEntries(b *engine.Batch, indexes *kv.Indexes, stored, value []byte) {
+	var buf []byte
+	for i := range indexes.All {
+		if x := indexes.All[i].Fields; x != nil && x.Covers(stored) {
+			for _, entry := range fieldEntries(nil, &buf, x, stored, value) {
+				b.Delete(entry)
+			}
+		}
+	}
+}
+
 // StillReady reports whether the index with the given ID is still ready in the state stored in r. known is the
 // caller's possibly older copy of that state, in which the index is ready.
 func StillReady(r Reader, known *kv.Indexes, id uint64) (bool, error) {

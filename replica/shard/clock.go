@@ -3,7 +3,10 @@ package shard
 import (
 	"time"
 
+	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
+	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
@@ -33,32 +36,75 @@ func (m *machine) setsClockBack(entry command.Entry) bool {
 
 // deleteExpired ends the run and deletes all records, transaction rows and index entries that have
 // expired by the shard's clock. It takes several batches but does not advance the applied index, so
-// after a crash the entry is applied again and finishes the work.
-func (m *machine) deleteExpired(h *Handle) error {
+// after a crash the entry is applied again and finishes the work. level is the entry's release level.
+func (m *machine) deleteExpired(h *Handle, level int32) error {
 	if err := m.endRun(h); err != nil {
 		return err
 	}
-	if err := m.deleteExpiredIn(h, nil, engine.InternalPrefix); err != nil {
+	st := m.applier.State()
+	withEntries := release.ClockBackEntries.In(level) && st.Indexes.OfFields()
+	deleteRow := func(k, _ []byte, _ record.Header) error {
+		m.batch.Delete(k)
+		return nil
+	}
+	records, deleteRecord := headersIn(nil, engine.InternalPrefix), deleteRow
+	if withEntries {
+		// The entries of a record that a deferred rule has expired lack that expiry.
+		records.ValuePrefix = 0
+		deleteRecord = func(k, value []byte, head record.Header) error {
+			apply.DeleteFieldEntries(m.batch, st.Indexes, k, value)
+			return deleteRow(k, value, head)
+		}
+	}
+	if err := m.eachExpired(h, records, deleteRecord); err != nil {
 		return err
 	}
-	// The index entries of model records stay, since a deferred rule may keep their records alive.
-	return m.deleteExpiredIn(h, engine.TxnPrefix, key.Successor(engine.IndexPrefix)) // these two follow each other
+	txnsAndBinIndexes := headersIn(engine.TxnPrefix, key.Successor(engine.IndexPrefix)) // these two follow each other
+	if err := m.eachExpired(h, txnsAndBinIndexes, deleteRow); err != nil || !withEntries {
+		return err
+	}
+	return m.deleteExpiredFieldEntries(h)
 }
 
-func (m *machine) deleteExpiredIn(h *Handle, lower, upper []byte) error {
+// deleteExpiredFieldEntries deletes the expired entries of field indexes whose records a compaction has dropped or a
+// put has replaced. They would be live again under the earlier clock. An expired entry stays if a deferred rule keeps
+// its record alive.
+func (m *machine) deleteExpiredFieldEntries(h *Handle) error {
+	entries := headersIn(engine.FieldIndexPrefix, key.Successor(engine.FieldIndexPrefix))
+	return m.eachExpired(h, entries, func(entry, _ []byte, head record.Header) error {
+		stored, found, err := h.stored.Get(fieldindex.RecordAt(entry[engine.FieldEntryHeadLen:]), nil)
+		if err != nil {
+			return err
+		}
+		if found {
+			owner, _, err := record.Decode(stored)
+			if err != nil || owner.Expire == head.Expire {
+				return err
+			}
+		}
+		m.batch.Delete(entry)
+		return nil
+	})
+}
+
+func headersIn(lower, upper []byte) engine.IterOptions {
+	return engine.IterOptions{Lower: lower, Upper: upper, ValuePrefix: record.MaxHeaderLen, Bulk: true, Label: "clock"}
+}
+
+// eachExpired calls visit for each row that has expired by the shard's clock, and stores what visit adds to the batch.
+func (m *machine) eachExpired(h *Handle, o engine.IterOptions, visit func(k, v []byte, h record.Header) error) error {
 	store := func() error {
 		defer m.endBatch()
 		return m.store(h)
 	}
 	st := m.applier.State()
-	headers := engine.IterOptions{Lower: lower, Upper: upper, ValuePrefix: record.MaxHeaderLen, Bulk: true, Label: "clock"}
-	err := scanRecords(h.stored, headers, func(k, _ []byte, head record.Header) error {
+	err := scanRecords(h.stored, o, func(k, value []byte, head record.Header) error {
 		st.Deferred.Resolve(k, &head, st.Wipes())
-		if head.ExpiredAt(st.ClockSec()) {
-			m.batch.Delete(k)
-		}
-		if m.batch.Size() < pageBytes {
+		if !head.ExpiredAt(st.ClockSec()) {
 			return nil
+		}
+		if err := visit(k, value, head); err != nil || m.batch.Size() < pageBytes {
+			return err
 		}
 		return store()
 	})

@@ -347,7 +347,7 @@ func (m *machine) applyEntry(h *Handle, e raft.Command) error {
 	}
 	back := m.setsClockBack(entry)
 	if back {
-		if err := m.deleteExpired(h); err != nil {
+		if err := m.deleteExpired(h, entry.Level); err != nil {
 			return fmt.Errorf("entry %d: %w", e.Index, err)
 		}
 	}
