@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 
 	"github.com/arionkv/arion/kv/query"
 )
@@ -20,6 +21,10 @@ type IndexReport struct {
 	// Unused is the number of index entries whose records have expired, were deleted in bulk, or have just
 	// changed. Queries skip these entries.
 	Unused int64
+	// Stale is the number of index entries that match no stored record, and will never be removed. Earlier releases
+	// left such entries when a clock was set back. Queries skip them, but a count may include them until the index is
+	// rebuilt. In a cluster whose upgrade has not been finalized, they are counted as Unused instead.
+	Stale int64
 	// Examples contains the first few missing records, without their values.
 	Examples []Match
 }
@@ -38,6 +43,13 @@ func (t *Table) VerifyIndex(ctx context.Context, index string) (IndexReport, err
 	if err != nil {
 		return report, err
 	}
+	if report.Unused > 0 {
+		report.Stale, err = queryCall(t, q, countStale)(ctx)
+		if err != nil {
+			return report, err
+		}
+		report.Unused = max(report.Unused-report.Stale, 0)
+	}
 	return queryCall(t, q, func(ctx context.Context, r *query.Run) (IndexReport, error) {
 		err := r.Missing(ctx, func(rec query.Record) bool {
 			if report.Missing++; len(report.Examples) < maxIndexExamples {
@@ -47,6 +59,14 @@ func (t *Table) VerifyIndex(ctx context.Context, index string) (IndexReport, err
 		})
 		return report, err
 	})(ctx)
+}
+
+func countStale(ctx context.Context, r *query.Run) (int64, error) {
+	n, err := r.Stale(ctx)
+	if errors.Is(err, query.ErrNeedsUpgrade) {
+		return 0, nil
+	}
+	return n, err
 }
 
 // IndexProgressAsync is the asynchronous version of IndexProgress.

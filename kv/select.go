@@ -91,6 +91,7 @@ const (
 	SelectProgress            // only Selected.Built
 	SelectPlan                // only the chosen index, and other fields of Selected that need no read
 	SelectFold                // one row per group among the records examined for this page
+	SelectStale               // only Selected.Count, of stale entries in the named index; needs release level 14
 	endOfSelectModes
 )
 

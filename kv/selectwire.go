@@ -79,6 +79,9 @@ func (q *Select) valid() bool {
 	if (q.Mode == SelectMissing || q.Mode == SelectProgress) && q.Index == "" {
 		return false
 	}
+	if q.Mode == SelectStale && (q.Index == "" || q.Where != nil || len(q.HashKey)+len(q.Also) > 0) {
+		return false
+	}
 	return q.Mode < endOfSelectModes && q.Turn <= TurnFurther && q.Slots.Valid() && len(q.HashKey) <= key.MaxHashKeyLen
 }
 

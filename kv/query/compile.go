@@ -170,6 +170,8 @@ func (r *Run) checkLevel() error {
 	var feature string
 	needed := release.Scans
 	switch {
+	case s.Mode == kv.SelectStale && !release.ClockBackEntries.In(r.description.Level):
+		feature, needed = "counting stale index entries", release.ClockBackEntries
 	case release.ElementWise.In(r.description.Level):
 		return nil
 	case release.ElementWise.In(r.where.Level()):

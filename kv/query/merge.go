@@ -72,6 +72,16 @@ func (r *Run) Missing(ctx context.Context, visit func(Record) bool) error {
 	return r.drain(ctx, visit)
 }
 
+// Stale returns the number of entries in the named index that belong to no stored record. It fails with
+// ErrNeedsUpgrade if some server may be unable to count them.
+func (r *Run) Stale(ctx context.Context) (int64, error) {
+	if err := r.start(ctx, kv.SelectStale); err != nil {
+		return 0, err
+	}
+	err := r.drain(ctx, nil)
+	return r.count, err
+}
+
 // Progress returns the percentage of slots for which the named index is built. It is 100 only if the index is ready.
 func (r *Run) Progress(ctx context.Context) (int, error) {
 	err := r.start(ctx, kv.SelectProgress)

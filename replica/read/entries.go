@@ -147,9 +147,7 @@ func (e *entries) describe(s *entryStream, c *candidate) {
 	c.shard = s.shard
 	c.skip = uint16(len(c.position) - len(s.rank))
 	c.state = s.state
-	lastMS := record.LastMSOf(s.page.Value(s.at))
-	c.expires = lastMS != 0
-	expired := object.Expiry{OwnMS: lastMS}.Over(s.options.GoneAtMS)
+	expired := object.Expiry{OwnMS: record.LastMSOf(s.page.Value(s.at))}.Over(s.options.GoneAtMS)
 	switch owned := s.shard.slots.Owns(c.stored); {
 	case !expired && !owned && e.countsOtherSlots:
 		c.state = rejected

@@ -18,6 +18,8 @@ type plan struct {
 	accepts func(c *candidate, r *kv.Record) (bool, error)
 	// passes is the number of times that the tests and the reducer scan each value.
 	passes int
+	// selectsEntry, if set, replaces all other tests. It decides on an index entry whether or not its record is live.
+	selectsEntry func(c *candidate) (bool, error)
 	// compiler, if set, can speed up the matches function and the reducer without changing their results.
 	compiler interface{ Compile() }
 
@@ -103,7 +105,6 @@ type candidate struct {
 	skip     uint16 // number of leading bytes of position that are ignored for ordering
 	state    candidateState
 	tied     bool // it has the same rank as the previous candidate, so a page cannot end between them
-	expires  bool // its index entry has an expiry
 }
 
 // rank returns the part of the position that determines the walk's order and where it resumes.

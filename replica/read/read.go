@@ -104,8 +104,7 @@ type Reader struct {
 	// Examined counts the rows that reads have walked in this shard, and Cost adds up their kv.Work.Cost.
 	Examined, Cost atomic.Uint64
 
-	pace  pace
-	trust entryTrust
+	pace pace
 	// cold counts down the gets until Cold is false.
 	cold atomic.Int32
 }

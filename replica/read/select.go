@@ -94,6 +94,9 @@ func (s *selection) prepare() error {
 		return nil
 	}
 	s.planPage()
+	if s.request.Mode == kv.SelectStale {
+		return s.planStaleEntries()
+	}
 	if p.ByIndex() {
 		return s.planEntries()
 	}
@@ -158,7 +161,7 @@ func engineSpans(id uint64, positions []expr.Span) []kv.Span {
 // verifies reports whether q is a consistency check of an index, which must not use caches or direct reads.
 func verifies(q kv.Query) bool {
 	s, ok := q.(*kv.Select)
-	return ok && s.Mode == kv.SelectMissing
+	return ok && (s.Mode == kv.SelectMissing || s.Mode == kv.SelectStale)
 }
 
 func (s *selection) freeze(of *shard, v *View) error {
@@ -185,7 +188,7 @@ func (s *selection) planPage() {
 		reverse: s.query.Backward, shows: s.view.Shows, passes: s.query.Cost(), want: q.Want,
 		limits: limits{maxCost: selectWork, maxRead: s.view.MaxRead, conceals: s.view.Shows != nil},
 	}
-	if q.Where != nil && !s.query.Decided { // otherwise the index entry decides; see foundAt
+	if q.Where != nil && !s.query.Decided { // otherwise it is enough that the record matches its index entry
 		w.matches = s.query.Passes
 	}
 	if s.query.Used != nil || q.Fields != nil {
@@ -194,7 +197,7 @@ func (s *selection) planPage() {
 	switch {
 	case s.query.Reducer != nil: // the reducer has its own limits
 		w.reducer, w.want = s.query.Reducer, kv.Want{As: q.As}
-	case q.Mode == kv.SelectCount:
+	case q.Mode == kv.SelectCount, q.Mode == kv.SelectStale:
 		w.want = kv.Want{HashKey: q.HashKey, MaxRows: q.MaxRows}
 	default:
 		w.want.MaxBytes = min(cmp.Or(q.MaxBytes, pageBytes), pageBytes)
@@ -290,15 +293,11 @@ func (s *selection) openNeighbour(slots key.Slots) (*shard, key.Slots, error) {
 	return other, v.Slots, nil
 }
 
-// entriesAreExact reports whether every live index entry belongs to a live record. That is not the case while there
-// are wipes or deferred rules.
-func (s *shard) entriesAreExact() bool { return s.now.drops == nil && s.snapshot.Verbatim() }
-
 // stateOfEntries returns the candidateState in which the index entries of the given shard start. Normally the
 // record of each entry has to be fetched. A query that only counts records can skip that lookup if the index
-// entries alone determine the result.
+// entries alone determine the result, which is not the case while there are wipes or deferred rules.
 func (s *selection) stateOfEntries(of *shard) candidateState {
-	if s.request.Mode == kv.SelectCount && s.query.Decided && of.entriesAreExact() {
+	if s.request.Mode == kv.SelectCount && s.query.Decided && of.now.drops == nil && of.snapshot.Verbatim() {
 		return decided
 	}
 	return unfetched
@@ -321,7 +320,7 @@ func (s *selection) wantsEntry(c *candidate) bool {
 // Unless the query aggregates its records, the method also replaces rec.Value with the query's projection of
 // that value.
 func (s *selection) accepts(c *candidate, rec *kv.Record) (bool, error) {
-	if s.query.ByIndex() && !s.foundAt(c, rec.Value) {
+	if s.query.ByIndex() && !s.query.FoundAt(c.position, c.stored, rec.Value) {
 		return false, nil
 	}
 	if verifies(s.request) {
@@ -333,23 +332,6 @@ func (s *selection) accepts(c *candidate, rec *kv.Record) (bool, error) {
 		rec.Value = s.query.Shown(rec.Value)
 	}
 	return true, nil
-}
-
-// foundAt reports whether a record should be returned at the position of the index entry c. It normally checks
-// the entry against the record's value.
-//
-// The check may be skipped only if the index entries alone determine the query's result, as in stateOfEntries.
-// It is therefore never skipped for an index on arrays, or during the verification of an index, which has no
-// filter.
-//
-// An entry that has an expiry is always checked. A put does not delete expired entries, so a read whose clock is
-// slightly behind the clock of the put could still see an outdated entry as live.
-func (s *selection) foundAt(c *candidate, value []byte) bool {
-	check := func() bool { return s.query.FoundAt(c.position, c.stored, value) }
-	if !s.query.Decided || c.expires || !c.shard.entriesAreExact() {
-		return check()
-	}
-	return c.shard.reader.trust.confirms(check)
 }
 
 // lacksEntry reports whether any of a record's entries is missing from the index.

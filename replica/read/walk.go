@@ -200,13 +200,15 @@ func (w *walk) examine(c *candidate) error {
 		}
 		w.shown = append(w.shown[:0], c.rank()...)
 	}
-	switch c.state {
-	case ignored:
+	switch {
+	case c.state == ignored:
 		return nil
-	case rejected:
+	case w.selectsEntry != nil:
+		return w.examineEntry(c)
+	case c.state == rejected:
 		w.examined++
 		return nil
-	case decided:
+	case c.state == decided:
 		w.examined++
 		w.take(c)
 		return nil

@@ -22,10 +22,9 @@ import (
 	"github.com/arionkv/arion/test/tier"
 )
 
-// Queries share a shard's snapshot, and trust its index after 1,000 matches. Neither may hide an acknowledged write.
+// Queries share a shard's snapshot, which must not hide an acknowledged write.
 func TestIndexQueriesSeeEveryAcknowledgedWrite(t *testing.T) {
 	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
-	// Both halves of the split have enough records to trust their entries.
 	const records = 3000
 	c := cluster.Start(t, cluster.Options{Replicas: 1, Log: quiet()}) // RocksDB behind the row cache
 	s, ctx := scene{Cluster: c, t: t, admin: admin.New(c.Connect())}, t.Context()
@@ -69,7 +68,6 @@ func TestIndexQueriesSeeEveryAcknowledgedWrite(t *testing.T) {
 		}
 	}
 	during := func(event func()) {
-		// Reading every record establishes trust, however slow the readers are.
 		c.Eventually("the index is ready", func() error {
 			_, err := users.Query(ctx, client.Query{Index: "by_n", Limit: records})
 			return err

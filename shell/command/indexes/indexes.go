@@ -205,12 +205,27 @@ func runVerify(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return c.BlameModel(ctx, cli.ModelRecords, err)
 	}
-	c.Columns("indexed", "missing", "unused")
-	if c.Row(r.Indexed, r.Missing, r.Unused); r.Missing > 0 {
+	if c.MayAddColumns() {
+		c.Columns("indexed", "missing", "unused", "stale")
+		c.Row(r.Indexed, r.Missing, r.Unused, r.Stale)
+	} else {
+		c.Columns("indexed", "missing", "unused")
+		c.Row(r.Indexed, r.Missing, r.Unused)
+	}
+	switch {
+	case r.Missing > 0:
 		return incomplete(c, r)
+	case r.Stale > 0:
+		return &cli.Refusal{
+			Code: "STALE_ENTRIES", Exit: cli.ExitFailed, Try: rebuildIndex,
+			What:  fmt.Sprintf("%s: the index has stale entries (%d), which belong to no record", c.Verb, r.Stale),
+			Cause: "queries skip these entries, but counts may include them",
+		}
 	}
 	return c.Done(render.Summary{Text: "the index contains every record that it should"})
 }
+
+const rebuildIndex = "rebuild the index with index drop and index create"
 
 func needName(c *cli.Run) error {
 	if c.Text(1) == "" {
@@ -226,6 +241,6 @@ func incomplete(c *cli.Run, r client.IndexReport) error {
 	return &cli.Refusal{
 		Code: "INCOMPLETE", Exit: cli.ExitFailed, What: c.Verb + ": the index is missing " +
 			plural.Count(r.Missing, "record"),
-		Cause: "including " + strings.Join(examples, ", "), Try: "rebuild the index with index drop and index create",
+		Cause: "including " + strings.Join(examples, ", "), Try: rebuildIndex,
 	}
 }
