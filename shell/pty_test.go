@@ -41,6 +41,7 @@ func TestMain(m *testing.M) {
 		echoLines()
 		return
 	}
+	time.Local = time.UTC // the golden files have columns that are as wide as a time in UTC
 	os.Exit(m.Run())
 }
 
@@ -72,7 +73,7 @@ func openTerminal(t *testing.T, cluster *fakekv.Cluster, env ...string) *termina
 	x.cmd = exec.Command(os.Args[0])
 	x.cmd.Stdin, x.cmd.Stdout, x.cmd.Stderr = slave, slave, slave
 	x.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
-	x.cmd.Env = append(append(os.Environ(), promptEnv+"="+strings.Join(cluster.Metas(), ","), "TERM=xterm",
+	x.cmd.Env = append(append(os.Environ(), promptEnv+"="+strings.Join(cluster.Metas(), ","), "TERM=xterm", "NO_COLOR=",
 		"ARION_HISTORY="+filepath.Join(dir, "history"), "ARION_PROFILES="+filepath.Join(dir, "profiles")), env...)
 	require.NoError(t, x.cmd.Start())
 	slave.Close()

@@ -24,7 +24,7 @@ func TestBashFallbackJoinsWords(t *testing.T) {
 		script := bashFallback + `COMP_LINE='` + tc.line + `' COMP_WORDS=(` + tc.words + `) COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
 			_get_comp_words_by_ref -n =: cur prev words cword
 			printf '[%s]' "${words[@]}"; printf ' cword=%s prev=%s cur=%s' "$cword" "$prev" "$cur"`
-		out, err := exec.Command(bash, "--norc", "--noprofile", "-c", script).CombinedOutput()
+		out, err := exec.Command(bash, "--norc", "--noprofile", "-c", script).Output()
 		require.NoError(t, err, string(out))
 		require.Equal(t, tc.want, string(out), tc.line)
 	}

@@ -36,8 +36,10 @@ func TestModuleIsSmall(t *testing.T) {
 func moduleFiles(t *testing.T) []string {
 	cluster.DependOnCheckout()
 	list := []string{"-C", "../..", "ls-files", "-z"}
-	if _, err := os.Stat("../../.git"); err != nil {
-		// An unpacked archive has no repository, so an empty one lists all files that are not ignored.
+	_, err := os.Stat("../../.git")
+	if err != nil || exec.Command("git", list...).Run() != nil {
+		// An unpacked archive has no repository, and git distrusts that of another user. An empty repository lists all
+		// files that are not ignored.
 		empty := t.TempDir()
 		require.NoError(t, exec.Command("git", "init", "--bare", empty).Run())
 		list = []string{"-C", "../..", "--git-dir", empty, "--work-tree=.", "ls-files", "-z", "-o", "--exclude-standard"}

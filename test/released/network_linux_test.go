@@ -3,6 +3,7 @@ package released
 import (
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -40,6 +41,9 @@ func inOwnNetwork(t *testing.T, test func()) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
+	if strings.Contains(string(out), "--- SKIP: "+t.Name()+" ") {
+		t.Skip(regexp.MustCompile(`\.go:\d+: (.*)`).FindStringSubmatch(string(out))[1])
+	}
 	require.Contains(t, string(out), "--- PASS: "+t.Name())
 }
 

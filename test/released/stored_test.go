@@ -80,7 +80,15 @@ func checkFixtures(t *testing.T, archives ...string) {
 	}
 }
 
+// fixturesExpire is shortly before the first certificate or TTL in any fixture ends.
+var fixturesExpire = time.Date(2036, time.December, 1, 0, 0, 0, 0, time.UTC)
+
 func unpackFixture(t *testing.T, archive string) (s *site, want expected) {
+	now, written := time.Now(), writtenAt(t, archive)
+	if now.Before(written) || now.After(fixturesExpire) {
+		t.Skipf("the certificates and TTLs of this fixture are valid from %s to %s, but the clock shows %s",
+			written.Format(time.DateTime), fixturesExpire.Format(time.DateOnly), now.Format(time.DateTime))
+	}
 	s = newSite(t, t.TempDir(), cluster.Binary(t))
 	output(t, "tar", "-xzf", archive, "--no-same-owner", "-C", s.dir)
 	require.NoError(t, json.Unmarshal([]byte(readFile(t, s.path("expected.json"))), &want))

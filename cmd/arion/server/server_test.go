@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/console"
 	"github.com/arionkv/arion/internal/identity"
+	"github.com/arionkv/arion/test/ports"
 )
 
 // While certificates are being introduced nobody can be asked for rights yet.
@@ -57,7 +58,8 @@ func TestRowCacheTakesNothingFromTheMemtables(t *testing.T) {
 // Callers tell by a nil Server that there is nothing to close.
 func TestFailedStartGivesNoServer(t *testing.T) {
 	cfg, quiet := config.Default(), &logrus.Logger{}
-	cfg.Node.Dir, cfg.RPC.Listen, cfg.Meta.Servers = t.TempDir(), "127.0.0.1:2", []string{"127.0.0.1:2"}
+	cfg.Node.Dir, cfg.RPC.Listen = t.TempDir(), ports.Address(t)
+	cfg.Meta.Servers = []string{cfg.RPC.Listen}
 	require.NoError(t, os.WriteFile(filepath.Join(cfg.Node.Dir, identity.FileName), []byte("damaged"), 0o600))
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

@@ -89,6 +89,7 @@ func TestRecentRecordsAreCopiedOnlyWhileNothingHidesThem(t *testing.T) {
 				path := filepath.Join(t.TempDir(), "load.sst")
 				require.NoError(t, engine.WriteTable(s, path, &second))
 				require.NoError(t, s.Ingest([]string{path}))
+				settle(t, s) // otherwise a compaction could replace the files after their blocks were cached
 			} else {
 				require.NoError(t, s.Apply(&second))
 			}

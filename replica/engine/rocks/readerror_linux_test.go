@@ -62,6 +62,16 @@ func swapFiles(t *testing.T, path, other string) {
 	require.NoError(t, unix.Renameat2(unix.AT_FDCWD, path, unix.AT_FDCWD, other, unix.RENAME_EXCHANGE))
 }
 
+// largeDirectory returns a directory whose size exceeds that of a table's footer. RocksDB would otherwise report a
+// short file without trying to read it. On tmpfs, btrfs and XFS, the size depends on the entries.
+func largeDirectory(t *testing.T) string {
+	dir := t.TempDir()
+	for i := range 64 {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "entry-"+strconv.Itoa(i)), nil, 0o600))
+	}
+	return dir
+}
+
 // A directory stands in for a bad sector: it opens, and every read fails.
 func TestFailedReadsAreReportedAndMayPass(t *testing.T) {
 	for name, read := range map[string]func(s *store, table string) error{
@@ -81,7 +91,7 @@ func TestFailedReadsAreReportedAndMayPass(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, table, reports := oneTable(t)
-			aside := t.TempDir()
+			aside := largeDirectory(t)
 			swapFiles(t, table, aside)
 			var failed *engine.ReadError
 			require.ErrorAs(t, read(s, table), &failed)
