@@ -30,12 +30,13 @@ type atFollower struct {
 	leader, follower string // names
 }
 
-func startAtFollower(t *testing.T) atFollower {
-	c := start(t, 3, 1)
+func startAtFollower(t *testing.T) atFollower { return connectToFollower(t, start(t, 3, 1)) }
+
+func connectToFollower(t *testing.T, c *cluster.Cluster) atFollower {
 	place := placeOf(t, c, c.Replicas()[0])
 	i := slices.IndexFunc(c.Replicas(), func(n string) bool { return c.Advertised(n) == place.Leader })
 	k := atFollower{cluster: c, shard: &place.Shard, leader: c.Replicas()[i], follower: c.Replicas()[(i+1)%3]}
-	k.OxiaClientClient = wire.NewOxiaClientClient(dial(t, c.Addr(k.follower)))
+	k.OxiaClientClient = clientOf(t, c, k.follower)
 	return k
 }
 
@@ -165,11 +166,17 @@ func (k atFollower) testWithoutMetas(t *testing.T) {
 }
 
 // TestForwardedStream: pipelined requests keep their order and are done once each, with a
-// notification of their own, although the leader is cut off in the middle.
+// notification of their own, although the leader is cut off in the middle. It runs in virtual
+// time, because on an overloaded machine a timeout or a second election rightly ends the stream.
 func TestForwardedStream(t *testing.T) {
-	t.Parallel()
+	cluster.Virtual(t, cluster.Options{}, func(t *testing.T, c *cluster.Cluster) {
+		createNamespace(t, c, 1, "hierarchical")
+		connectToFollower(t, c).testStreamThroughFailover(t)
+	})
+}
+
+func (k atFollower) testStreamThroughFailover(t *testing.T) {
 	const requests, window = 600, 50
-	k := startAtFollower(t)
 	s, cutAt := k.stream(t), window+seed.Rand(t).IntN(requests-2*window)
 	for i := range requests + window {
 		if i < requests {

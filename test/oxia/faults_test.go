@@ -21,7 +21,7 @@ import (
 
 // placeOf asks one server where the only shard is.
 func placeOf(t *testing.T, c *cluster.Cluster, server string) *wire.ShardAssignment {
-	s, err := wire.NewOxiaClientClient(dial(t, c.Addr(server))).GetShardAssignments(bounded(t), &wire.ShardAssignmentsRequest{})
+	s, err := clientOf(t, c, server).GetShardAssignments(bounded(t), &wire.ShardAssignmentsRequest{})
 	require.NoError(t, err)
 	told, err := s.Recv()
 	require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/arionkv/arion/client/admin"
+	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
 )
@@ -49,6 +50,11 @@ func dial(t *testing.T, addr string, options ...grpc.DialOption) *grpc.ClientCon
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = cc.Close() })
 	return cc
+}
+
+// clientOf returns a client of the named server, in real or in virtual time.
+func clientOf(t *testing.T, c *cluster.Cluster, server string) wire.OxiaClientClient {
+	return wire.NewOxiaClientClient(dial(t, "passthrough:///"+c.Addr(server), grpc.WithContextDialer(c.Dial)))
 }
 
 func bounded(t *testing.T) context.Context {
