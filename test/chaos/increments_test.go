@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/seed"
@@ -58,16 +60,16 @@ func TestIncrementsAreExact(t *testing.T) {
 	var begun atomic.Int64
 	var all sync.WaitGroup
 	defer all.Wait() // if a repair fails the test
-	sums := make([]int64, callers)
-	for i := range sums {
+	counters := make([]tally, callers)
+	for i := range counters {
 		all.Go(func() {
 			defer stop()
 			for begun.Add(1) <= *incrementsFlag && !t.Failed() {
 				ctx, cancel := context.WithTimeout(t.Context(), deadline)
-				sum, err := table.Incr(ctx, []byte(strconv.Itoa(i)), nil, 1)
+				err := counters[i].add(table.Incr(ctx, []byte(strconv.Itoa(i)), nil, 1))
 				cancel()
-				if sums[i]++; err != nil || sum != sums[i] {
-					t.Errorf("increment %d gave %d: %v", sums[i], sum, err)
+				if err != nil {
+					t.Errorf("%s: counter %d: %v", time.Now().Format(time.StampMilli), i, err)
 				}
 				time.Sleep(interval)
 			}
@@ -75,12 +77,20 @@ func TestIncrementsAreExact(t *testing.T) {
 	}
 	err = nemesis.Run(ctx)
 	all.Wait()
-	t.Logf("%d shards\n%s", len(v.Leaders(t.Context())), nemesis.Report(nil))
+	report := fmt.Sprintf("%d shards\n%s", len(v.Leaders(t.Context())), nemesis.Report(nil))
+	t.Log(report)
+	for i := range counters {
+		report += strings.Join(counters[i].failures, "")
+	}
+	// The logs in this directory are kept if the test fails.
+	require.NoError(t, os.WriteFile(n.DataDir("test.log"), []byte(report), 0o600))
 	require.NoError(t, err)
-	for i, want := range sums {
-		got, err := table.Get(t.Context(), []byte(strconv.Itoa(i)), nil)
+	for i := range counters {
+		stored, err := table.Get(t.Context(), []byte(strconv.Itoa(i)), nil)
 		require.NoError(t, err)
-		require.Equal(t, strconv.FormatInt(want, 10), string(got))
+		sum, err := strconv.ParseInt(string(stored), 10, 64)
+		require.NoError(t, err)
+		require.NoError(t, counters[i].check(sum), "counter %d", i)
 	}
 }
 
@@ -96,4 +106,50 @@ func (v View) wholeAfterSplits(ctx context.Context) error {
 		}
 	}
 	return v.Whole(ctx, len(shards), copies)
+}
+
+// A tally holds what one caller knows about the record that it increments.
+type tally struct {
+	acknowledged int64
+	unknown      int64    // increments that failed, but may have been applied
+	failures     []string // one line for each error of add
+}
+
+// add records the result of an increment. Its error distinguishes a failed call from a wrong sum.
+func (c *tally) add(sum int64, err error) error {
+	if err == nil {
+		c.acknowledged++
+		err = c.check(sum)
+	} else {
+		if client.IsUnknownOutcome(err) {
+			c.unknown++
+		}
+		err = fmt.Errorf("an increment failed or timed out, which is not a wrong sum: %w", err)
+	}
+	if err != nil {
+		c.failures = append(c.failures, fmt.Sprintln(time.Now().Format(time.StampMilli), err))
+	}
+	return err
+}
+
+func (c *tally) check(sum int64) error {
+	if sum < c.acknowledged || sum > c.acknowledged+c.unknown {
+		return fmt.Errorf("wrong sum: %d after %d acknowledged increments and %d with an unknown outcome",
+			sum, c.acknowledged, c.unknown)
+	}
+	return nil
+}
+
+func TestTallyTellsATimeoutFromAWrongSum(t *testing.T) {
+	var c tally
+	require.NoError(t, c.add(1, nil))
+	require.ErrorContains(t, c.add(0, client.ErrBusy), "not a wrong sum")
+	require.NoError(t, c.add(2, nil), "a refused increment does not count")
+	require.ErrorContains(t, c.check(3), "wrong sum: 3")
+
+	c.unknown++
+	require.NoError(t, c.check(2))
+	require.NoError(t, c.check(3))
+	require.ErrorContains(t, c.add(2, nil), "wrong sum: 2")
+	require.Len(t, c.failures, 2)
 }
