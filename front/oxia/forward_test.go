@@ -16,26 +16,34 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/tier"
 )
 
+// loseAnswer drops the reply to the next call that the node forwards, and calls then.
+func (n *node) loseAnswer(then func()) {
+	n.intercept.Store(new(func(send func() error) error {
+		n.intercept.Store(nil)
+		assert.NoError(n.t, send())
+		then()
+		return rpc.ErrConnectionLost
+	}))
+}
+
 func TestWriteWhoseAnswerIsLostIsDoneOnce(t *testing.T) {
-	leader, other := pair(t, gatetest.Options{})
+	_, other := pair(t, gatetest.Options{})
 	c := other.dial("root")
-	loseAnswer := func(then func()) {
-		other.intercept.Store(new(func(send func() error) error {
-			other.intercept.Store(nil)
-			assert.NoError(t, send())
-			then()
-			return rpc.ErrConnectionLost
-		}))
-	}
-	loseAnswer(func() {})
+	other.loseAnswer(func() {})
 	require.Equal(t, "q-00000000000000000001", c.write(nextOf("q")).Puts[0].GetKey())
-	loseAnswer(func() {})
+	other.loseAnswer(func() {})
 	require.Equal(t, wire.Status_OK, c.write(deletes("q-00000000000000000001")).Deletes[0].Status)
 	require.Empty(t, c.list(bounds{}))
+}
 
-	loseAnswer(func() { leader.Set(setting.DenyClients, "timeout*write") })
+func TestLostAnswerStaysUnknownIfTheRetryIsDenied(t *testing.T) {
+	tier.Deep(t) // waits for route.DoubtPatience
+	leader, other := pair(t, gatetest.Options{})
+	c := other.dial("root")
+	other.loseAnswer(func() { leader.Set(setting.DenyClients, "timeout*write") })
 	err := c.try(puts("k"))
 	require.Equal(t, codes.DeadlineExceeded, status.Code(err), "it is done, though its repetition was denied")
 	require.Nil(t, infoOf(err))

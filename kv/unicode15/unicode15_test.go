@@ -14,13 +14,15 @@ import (
 	"golang.org/x/text/cases"
 	"golang.org/x/text/language"
 	"golang.org/x/text/unicode/norm"
+
+	"github.com/arionkv/arion/test/tier"
 )
 
-// samples has every code point. Those in the two planes with case and accents also stand beside sigmas and accents.
-// Long texts put such neighbours at the ends of the libraries' buffers.
-func samples(yield func(string) bool) {
+// samples has every code point below end. Those in the two planes with case and accents also stand beside sigmas and
+// accents. Long texts put such neighbours at the ends of the libraries' buffers.
+func samples(end rune, yield func(string)) {
 	var rest strings.Builder
-	for r := range unicode.MaxRune + 1 {
+	for r := range end {
 		if r < 0x20000 {
 			yield(strings.ReplaceAll("AΣ# AΣ#A #Σ A#Σ a#\u0323 a\u0301# #\u0307 ##", "#", string(r)))
 		} else {
@@ -39,28 +41,38 @@ func samples(yield func(string) bool) {
 	}
 }
 
-// The checksums are of the libraries of Go 1.26, as this test proves when that compiler runs it. They never change.
 func TestTextsOfAllCodePoints(t *testing.T) {
+	tier.Deep(t)
+	checkTexts(t, unicode.MaxRune+1, map[string]uint32{
+		"upper": 0x8da06e78, "lower": 0xa81e02fb, "fold": 0xc431ea56,
+		"NFC": 0xa54afe27, "NFD": 0x55806662, "quote": 0x5d9a389f,
+	})
+}
+
+func TestTextsOfTheFirstCodePoints(t *testing.T) {
+	checkTexts(t, 0x2000, map[string]uint32{
+		"upper": 0x990fb7fd, "lower": 0x5eb9ef6a, "fold": 0xd2f45699,
+		"NFC": 0x09b7268d, "NFD": 0x52c7c7b4, "quote": 0x257f8887,
+	})
+}
+
+// The checksums are of the libraries of Go 1.26, as this check proves when that compiler runs it. They never change.
+func checkTexts(t *testing.T, end rune, want map[string]uint32) {
 	checksum := func(f func(string) string) (sum uint32) {
-		for text := range samples {
-			sum = crc32.Update(sum, crc32.IEEETable, []byte(f(text)))
-		}
+		samples(end, func(text string) { sum = crc32.Update(sum, crc32.IEEETable, []byte(f(text))) })
 		return sum
 	}
-	for name, c := range map[string]struct {
-		frozen, library func(string) string
-		want            uint32
-	}{
-		"upper": {Upper, cases.Upper(language.Und).String, 0x8da06e78},
-		"lower": {Lower, cases.Lower(language.Und).String, 0xa81e02fb},
-		"fold":  {Fold, cases.Fold().String, 0xc431ea56},
-		"NFC":   {NFC, norm.NFC.String, 0xa54afe27},
-		"NFD":   {NFD, norm.NFD.String, 0x55806662},
-		"quote": {Quote[string], strconv.Quote, 0x5d9a389f},
+	for name, c := range map[string]struct{ frozen, library func(string) string }{
+		"upper": {Upper, cases.Upper(language.Und).String},
+		"lower": {Lower, cases.Lower(language.Und).String},
+		"fold":  {Fold, cases.Fold().String},
+		"NFC":   {NFC, norm.NFC.String},
+		"NFD":   {NFD, norm.NFD.String},
+		"quote": {Quote[string], strconv.Quote},
 	} {
-		assert.Equal(t, c.want, checksum(c.frozen), name)
+		assert.Equal(t, want[name], checksum(c.frozen), name)
 		if unicode.Version == "15.0.0" {
-			assert.Equal(t, c.want, checksum(c.library), "%s by the library", name)
+			assert.Equal(t, want[name], checksum(c.library), "%s by the library", name)
 		}
 	}
 }

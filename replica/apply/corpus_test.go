@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/test/tier"
@@ -107,18 +108,34 @@ func corpusFiles(t *testing.T, pattern string) []string {
 }
 
 func TestCorpusReplays(t *testing.T) {
+	tier.Deep(t)
 	tier.NeverRace(t, "apply is sequential")
 	for _, path := range corpusFiles(t, "*.gz") {
-		t.Run(strings.TrimPrefix(path, corpusDir+"/"), func(t *testing.T) {
-			for n, rec := range readRecordings(t, path) {
-				r := rec.replica(t)
-				for i, e := range rec.Entries {
-					require.Equal(t, e.Outcomes, digestOutcomes(r.run(e.Encoded)), "the outcomes of entry %d in log %d", i+1, n)
-					require.Equal(t, e.Rows, r.digestRows(), "the rows after entry %d in log %d", i+1, n)
-				}
-				r.discard()
-			}
-		})
+		t.Run(strings.TrimPrefix(path, corpusDir+"/"), func(t *testing.T) { replay(t, readRecordings(t, path)) })
+	}
+}
+
+// The sample is the first log of each file of the oldest and the newest level.
+func TestCorpusSampleReplays(t *testing.T) {
+	tier.NeverRace(t, "apply is sequential")
+	for _, folder := range []string{"b1cd5b32", fmt.Sprint("level-", release.Latest)} {
+		paths, err := filepath.Glob(filepath.Join(corpusDir, folder, "*.gz"))
+		require.NoError(t, err)
+		require.NotEmpty(t, paths, "the corpus has no folder %s", folder)
+		for _, path := range paths {
+			t.Run(strings.TrimPrefix(path, corpusDir+"/"), func(t *testing.T) { replay(t, readRecordings(t, path)[:1]) })
+		}
+	}
+}
+
+func replay(t *testing.T, recordings []recording) {
+	for n, rec := range recordings {
+		r := rec.replica(t)
+		for i, e := range rec.Entries {
+			require.Equal(t, e.Outcomes, digestOutcomes(r.run(e.Encoded)), "the outcomes of entry %d in log %d", i+1, n)
+			require.Equal(t, e.Rows, r.digestRows(), "the rows after entry %d in log %d", i+1, n)
+		}
+		r.discard()
 	}
 }
 

@@ -43,6 +43,7 @@ func pytest(t *testing.T, python, bytecode string, args ...string) {
 	onebox := ports.Reserve(t, servers)
 	env := []string{
 		"ARION_BIN=" + cluster.Binary(t), "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1",
+		"GIT_CONFIG_GLOBAL=" + os.DevNull, // a test commits, and the user may have hooks or sign every commit
 		fmt.Sprintf("ARION_TEST_PORTS=%d-%d", onebox, onebox+servers-1),
 		fmt.Sprint("ARION_CLUSTER_PORT=", ports.Reserve(t, servers+balancers)),
 		launch.SmallDisk, bytecode,
@@ -51,10 +52,18 @@ func pytest(t *testing.T, python, bytecode string, args ...string) {
 	t.Log(outputOf(t, root+"clients/python", env, python, append(command, args...)...))
 }
 
-// The package's tests include the examples of its pages.
-func TestPythonPackage(t *testing.T) {
+// pythonSample selects the package's tests that make test runs. They include the examples of its pages.
+const pythonSample = "(test_records.py or test_values.py or test_examples.py)"
+
+func TestPythonPackageSample(t *testing.T) {
 	t.Parallel()
-	pytest(t, systemPython(), noBytecode, "-k", "not test_cluster")
+	pytest(t, systemPython(), noBytecode, "-k", pythonSample)
+}
+
+func TestPythonPackage(t *testing.T) {
+	tier.Deep(t)
+	t.Parallel()
+	pytest(t, systemPython(), noBytecode, "-k", "not test_cluster and not "+pythonSample)
 }
 
 // This runs the same tests on the newest Python under uvloop, and adds those that need pydantic, FastAPI,

@@ -70,7 +70,7 @@ type caseCounts struct{ files, statements, sequences, programs int }
 var (
 	allCases = caseCounts{files: 2000, statements: 500, sequences: 200, programs: 400}
 	// The sample's files fill a table, so that the same cases run alone as among allCases.
-	sampleOfCases = caseCounts{files: casesPerTable, statements: 60, sequences: 25, programs: 50}
+	sampleOfCases = caseCounts{files: casesPerTable, statements: 20, sequences: 8, programs: 20}
 )
 
 func (n caseCounts) generate() (ofShell, ofPython []generatedCase) {
