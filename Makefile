@@ -12,7 +12,12 @@ export PATH := $(CURDIR)/.build/go/bin:$(PATH):/usr/local/go/bin:$(CURDIR)/.buil
 export LIBRARY_PATH := $(CURDIR)/.build/lib$(if $(LIBRARY_PATH),:$(LIBRARY_PATH))
 # Only a debugger reads DWARF, which takes a tenth of a build; stack traces and profiles do without. DEBUG=1 keeps it.
 NO_DWARF := -gcflags=all=-dwarf=false
-export GOFLAGS := $(filter-out $(NO_DWARF),$(or $(GOFLAGS),$(shell go env GOFLAGS 2>/dev/null))) $(if $(DEBUG),,$(NO_DWARF))
+# Go refuses to build in a checkout that another user owns, unless it leaves the commit to STAMP.
+NO_VCS := -buildvcs=false
+GIVEN_GOFLAGS := $(filter-out $(NO_DWARF) $(NO_VCS),$(or $(GOFLAGS),$(shell go env GOFLAGS 2>/dev/null)))
+# Compilers that run at once. Go's own default ignores the available memory.
+BUILD_JOBS := $(if $(filter -p=%,$(GIVEN_GOFLAGS)),,-p=$(shell scripts/jobs.sh))
+export GOFLAGS := $(strip $(GIVEN_GOFLAGS) $(BUILD_JOBS) $(NO_VCS) $(if $(DEBUG),,$(NO_DWARF)))
 # Compilers and linters spend less on garbage collection when their heaps may grow further.
 lint purego test-other-go cross released: export GOGC ?= 300
 # Tells the program its commit, also where Go is set not to.
@@ -24,7 +29,7 @@ INVARIANTS = -ldflags "$$("$(CURDIR)/scripts/link-flags.sh" --test)"
 TEST_TIMEOUT ?= 25m
 # Packages tested at once. Tests of clusters wait half of their time, so one per processor leaves
 # the machine idle; many more starve their elections.
-TEST_JOBS    ?= $(shell echo $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2)))
+TEST_JOBS    ?= $(shell scripts/jobs.sh 2)
 # Under the race detector, or beside a browser, more than one package per processor can delay a request by seconds.
 RACE_JOBS    ?= $(shell echo $$(($(TEST_JOBS) > 2 ? $(TEST_JOBS) - 2 : 1)))
 FUZZ_TIME    ?= 20s
@@ -50,7 +55,8 @@ LINUX_GOALS := $(filter check lint test% chaos% release package wheel,$(MAKECMDG
 .PHONY: setup
 setup: ## install what this machine lacks for building
 	@$(if $(LINUX_GOALS),scripts/require-linux.sh 'make $(LINUX_GOALS)')
-	@scripts/bootstrap.sh $(if $(filter test test-all,$(MAKECMDGOALS)),$(TEST_PACKAGES))
+	@scripts/preflight.sh $(if $(filter test%,$(MAKECMDGOALS)),test)
+	@scripts/bootstrap.sh $(if $(filter test test-all,$(MAKECMDGOALS)),--later $(TEST_PACKAGES))
 
 .PHONY: build
 build: setup ## build bin/arion
@@ -126,10 +132,17 @@ setup-test: setup ## install what this machine lacks for make test
 	@scripts/bootstrap.sh $(TEST_PACKAGES)
 	@scripts/bootstrap.sh --optional mold
 	@scripts/unpack-servers.sh redis-server redis-tools
+	@scripts/tool.sh --path gotestsum >/dev/null
 
 .PHONY: test
-test: build setup-test ## run the tests of every package once, with clusters, a failover, and the oldest and newest stored formats
+test: setup ## run the tests of every package once, with clusters, a failover, and the oldest and newest stored formats
+	@scripts/meanwhile.sh 'scripts/test.sh compile-first' $(MAKE) --no-print-directory setup-test
+	@scripts/build.sh $(STAMP)
 	@scripts/test.sh first $(TEST_FLAGS)
+
+.PHONY: test-skipped
+test-skipped: setup-test ## run the tests that the last make test skipped for lack of root or of a disk (as root)
+	@scripts/test.sh skipped $(TEST_FLAGS)
 
 .PHONY: test-quick
 test-quick: setup ## run the tests that need no cluster, without the race detector and the linters
@@ -242,7 +255,7 @@ mutants: build ## check that chaos catches deliberately broken builds
 # Length of `make sim`, its first seed (0 = by the time), and how many seeds run at once.
 SIM_TIME ?= 10m
 SIM_SEED ?= 0
-SIM_JOBS ?= $(shell nproc)
+SIM_JOBS ?= $(shell scripts/jobs.sh)
 
 .PHONY: sim
 sim: setup ## run clusters in virtual time under generated faults and operator actions, for SIM_TIME (10m)

@@ -3,6 +3,7 @@
 # apt, dnf or Homebrew, and elsewhere lists what is missing. Quick and silent when nothing is.
 #
 #   bootstrap.sh [PACKAGE]...          further packages, by Debian's names; only apt installs those
+#   bootstrap.sh --later PACKAGE...    only checks that a later call will be able to install these further packages
 #   bootstrap.sh --optional PACKAGE    installs only that, and only if it takes no password
 #
 # This runs under the bash 3.2 of macOS too, so it has no associative arrays and no mapfile.
@@ -122,17 +123,21 @@ probe() {
   if "${check[@]}" 2>/dev/null; then echo found; else echo missing; fi
 }
 
+# require_root PACKAGE... fails unless this user can install packages, and sets sudo to the command for that.
+require_root() {
+  sudo=env
+  [[ $manager != brew ]] && ((EUID != 0)) || return 0
+  sudo='sudo env'
+  if ! have sudo || ! $sudo >/dev/null; then
+    fail 'installing needs root, and sudo is missing or has refused' "Run as root: $manager install $*" \
+      'Or see docs/reference/platforms.md, Building without root.' "$in_container"
+  fi
+}
+
 # install PACKAGE... returns 1 if the package manager fails.
 install() {
-  local sudo=env
   echo "installing: $*"
-  if [[ $manager != brew ]] && ((EUID != 0)); then
-    sudo='sudo env'
-    if ! have sudo || ! $sudo >/dev/null; then
-      fail 'installing needs root, and sudo is missing or has refused' "Run as root: $manager install $*" \
-        'Or see docs/reference/platforms.md, Building without root.' "$in_container"
-    fi
-  fi
+  require_root "$@"
   case $manager in
     apt) $sudo apt-get update -q && $sudo DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "$@" ;;
     dnf) $sudo dnf install -y "$@" ;;
@@ -196,6 +201,9 @@ if [[ ${1:-} == --optional ]]; then
   exit 0
 fi
 
+later=no
+if [[ ${1:-} == --later ]]; then later=yes && shift; fi
+
 # What works is accepted, wherever it came from.
 missing='' wanted='' unknown=''
 for name; do
@@ -217,8 +225,12 @@ for part in tools rocksdb lua go; do
   [[ -z ${!packages:-} ]] || wanted+=" ${!packages}"
 done
 
+# If the build itself lacks something, one call of the package manager installs everything.
 # shellcheck disable=SC2086
-if [[ -n $wanted ]] && ! install $wanted; then
+if [[ -n $wanted && -z $missing && $later == yes ]]; then
+  echo "to be installed:$wanted"
+  require_root $wanted
+elif [[ -n $wanted ]] && ! install $wanted; then
   fail "$manager could not install:$wanted" 'Ubuntu has RocksDB in universe, and RHEL in EPEL.' "$in_container"
 fi
 if [[ $missing == *go ]] && have go && ! GOTOOLCHAIN=local have_go; then fetch_go; fi

@@ -2,7 +2,8 @@
 # Runs Go tests for the Makefile. The flags and packages are passed to go test.
 #
 #   test.sh first|deep|drivers|quick [FLAG]...    make test, test-race, test-drivers and test-quick
-#   test.sh compile-deep                          make compile-race
+#   test.sh skipped [FLAG]...                     make test-skipped
+#   test.sh compile-first|compile-deep            only fill the build cache for first or deep
 #   test.sh spared [FLAG]...                      make test-spared, without cached results
 #   test.sh short [FLAG]... PACKAGE...            make check
 #   test.sh uncached NAME PACKAGE [FLAG]...       one package, with verbose output and without cached results
@@ -12,6 +13,7 @@
 #   LINK=static         link the tests like the release binary, with the same RocksDB and Lua
 set -euo pipefail
 cd "$(dirname "$0")/.."
+source scripts/test-env.sh
 
 # These packages are slow and spend much of their time waiting. They start first so that other packages run
 # alongside them; if they ran last, the processors would be idle.
@@ -67,9 +69,14 @@ run_uncached() {
   run "$1" "${flags[@]}" "${@:2}"
 }
 
-# The files that the tests' child processes read: scripts, charts, and the clients and small programs that
-# they compile.
-read_by_children=(scripts deploy client clients idl/code 'test/*.cc' 'test/*.py' ':!scripts/bench*' ':!test/clients' ':!*.md' ':!*_test.go')
+# read_by_children lists the files that the tests' child processes read: scripts, charts, and the clients and small
+# programs that they compile. It does not ask git, because a source archive has no repository.
+read_by_children() {
+  {
+    find scripts deploy client clients idl/code -type f
+    find test -type f \( -name '*.cc' -o -name '*.py' \) ! -path 'test/clients/*'
+  } | grep -Ev '(\.md|_test\.go|\.(o|so|a|pc|pyc))$' | LC_ALL=C sort
+}
 
 # build_program builds the arion binary for the tests that start it, and prints its path. Go's test cache
 # does not track the binary's sources or the files that child processes read, but it does track ARION_BIN.
@@ -78,14 +85,17 @@ read_by_children=(scripts deploy client clients idl/code 'test/*.cc' 'test/*.py'
 build_program() {
   local built=.build/test/unstamped/arion files hash dir
   go build -trimpath -buildvcs=false "$linker" -o "$built" ./cmd/arion || return
-  files=$({ git ls-files -co --exclude-standard -- "${read_by_children[@]}" && echo "$built"; } |
-    while read -r file; do [[ ! -f $file ]] || echo "$file"; done) || return
-  hash=$({ git hash-object --stdin-paths <<<"$files" && tr '\n' '\0' <<<"$files" | xargs -0 ls -ld | cut -c4 && echo "$files"; } | git hash-object --stdin) || return
-  rm -rf .build/test/program-*
-  dir=$PWD/.build/test/program-$hash
-  # Use a fixed modification time, because the test cache also compares the times of the files that a test
-  # accesses.
-  mkdir "$dir" && cp "$built" "$dir" && touch -t 200001010000 "$dir/arion" && echo "$dir/arion"
+  mapfile -t files < <(read_by_children)
+  hash=$({ sha256sum "$built" "${files[@]}" && stat -c %A "${files[@]}" | cut -c4; } | sha256sum) || return
+  dir=$PWD/.build/test/program-${hash:0:40}
+  # Another run in this checkout may be using the same program, so only other versions are removed.
+  find .build/test -maxdepth 1 -name 'program-*' ! -name "${dir##*/}" -exec rm -rf {} + || return
+  if [[ ! -e $dir/arion ]]; then
+    # Use a fixed modification time, because the test cache also compares the times of the files that a test
+    # accesses.
+    mkdir -p "$dir" && cp "$built" "$dir/$$" && touch -t 200001010000 "$dir/$$" && mv "$dir/$$" "$dir/arion" || return
+  fi
+  echo "$dir/arion"
 }
 
 plan() { go run -trimpath ./test/plan "$1"; }
@@ -111,13 +121,25 @@ run_tier_with_detector() {
   run_tier "$1" -race "${uninstrumented[@]}" "${@:2}"
 }
 
-# compile_with_detector LIST fills the build cache for run_tier_with_detector, and links and runs nothing. Its
-# compiler flags must be the same as there.
-compile_with_detector() {
+# compile LIST FLAG... fills the build cache for run_tier, and links and runs nothing. The compiler flags must be the
+# same as there.
+compile() {
   local packages
   packages=$(plan "$1")
   # shellcheck disable=SC2086 # one word for each package
-  go list -export -test -trimpath "$tools" -race "${uninstrumented[@]}" $packages >/dev/null
+  go list -export -test -trimpath "$tools" "${@:2}" $packages >/dev/null
+}
+
+# run_skipped FLAG... runs the tests that the last make test skipped for lack of root or of a disk.
+run_skipped() {
+  local selection arguments
+  selection=$(go run -trimpath ./test/skips -rerun "$events/first")
+  [[ -n $selection ]] || { echo 'No test was skipped for lack of root or of a disk.' && return; }
+  mapfile -t arguments <<<"$selection"
+  ARION_BIN=$(build_program)
+  export ARION_BIN
+  format=testname
+  ARION_TIER=first run skipped -count=1 "$@" "${arguments[@]}"
 }
 
 mode=${1:-}
@@ -125,7 +147,9 @@ shift || true
 case $mode in
   first) run_tier first "$@" ;;
   deep) run_tier_with_detector race "$@" ;;
-  compile-deep) compile_with_detector race ;;
+  skipped) run_skipped "$@" ;;
+  compile-first) compile first ;;
+  compile-deep) compile race -race "${uninstrumented[@]}" ;;
   spared) run_tier_with_detector spared -count=1 "$@" ;;
   drivers) run_tier drivers "$@" ;;
   quick)
@@ -142,7 +166,7 @@ case $mode in
     run_uncached "$@"
     ;;
   *)
-    echo "usage: test.sh first|deep|compile-deep|drivers|spared|quick|short|uncached|program [ARGUMENT]..." >&2
+    echo "usage: test.sh first|skipped|deep|compile-first|compile-deep|drivers|spared|quick|short|uncached|program [ARGUMENT]..." >&2
     exit 2
     ;;
 esac

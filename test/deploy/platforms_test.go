@@ -1,10 +1,13 @@
 package deploy
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -110,5 +113,57 @@ func TestClusterScriptRefusesABadNumber(t *testing.T) {
 		said, err := runOn(t, nil, "set -o pipefail; scripts/cluster.sh start --dir d "+flag+" x 2>&1 | sed 2q")
 		require.Error(t, err)
 		require.Equal(t, "error: "+flag+" needs a number, not 'x'\n", said)
+	}
+}
+
+func TestMissingRootIsReportedBeforeTheBuild(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
+	said, err := runOn(t, map[string]string{"apt-get": fakeManager}, "make test")
+	require.Error(t, err)
+	require.Contains(t, said, "installing needs root")
+	require.NotContains(t, said, "BUILT")
+}
+
+func TestUnusablePathIsReportedBeforeTheBuild(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
+	cp, err := exec.LookPath("cp")
+	require.NoError(t, err)
+	for name, usable := range map[string]bool{
+		"arion (1)": false, "Ada's": false, "a&b": false, "my code": true, "José_1.3-rc+2": true,
+	} {
+		dir := filepath.Join(t.TempDir(), name)
+		require.NoError(t, os.Mkdir(dir, 0o700))
+		said, err := runOn(t, nil, fmt.Sprintf("%s -r Makefile scripts %[2]q && make -C %[2]q build", cp, dir))
+		require.Equal(t, usable, err == nil, said)
+		require.Equal(t, usable, strings.Contains(said, "BUILT"), said)
+		require.Equal(t, !usable, strings.Contains(said, "Rename or move the directory"), said)
+	}
+}
+
+func TestLowLimitOnOpenFilesStopsOnlyTheTests(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
+	said, err := runOn(t, nil, "ulimit -n 1024; make test")
+	require.Error(t, err)
+	require.Contains(t, said, "the hard limit is 1024")
+	require.NotContains(t, said, "BUILT")
+
+	said, err = runOn(t, nil, "ulimit -n 1024; make build")
+	require.NoError(t, err, said)
+}
+
+func TestEnvironmentOfTheTestsIsKnown(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
+	cmd := exec.Command("bash", "-ec", "source scripts/test-env.sh; env")
+	cmd.Dir = t.TempDir()
+	require.NoError(t, os.CopyFS(filepath.Join(cmd.Dir, "scripts"), os.DirFS("../../scripts")))
+	removed := []string{"ARION_CERT=/c", "ARION_META=db:1", "AWS_PROFILE=p", "NO_COLOR=1", "LC_ALL=xx_XX.UTF-8"}
+	kept := []string{"ARION_SEED=7", "GOFLAGS=-p=1"}
+	cmd.Env = slices.Concat(removed, kept, []string{"TZ=Asia/Kathmandu", "PATH=" + os.Getenv("PATH")})
+	out, err := cmd.Output()
+	require.NoError(t, err)
+	variables := strings.Split(string(out), "\n")
+	require.Subset(t, variables, append(kept, "TZ=UTC"))
+	for _, variable := range removed {
+		require.NotContains(t, variables, variable)
 	}
 }

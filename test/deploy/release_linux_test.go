@@ -45,7 +45,10 @@ func newCheckout(t *testing.T) checkout {
 	t.Parallel()
 	c := checkout{t, t.TempDir()}
 	files := map[string]string{"Makefile": fakeMakefile, "CHANGELOG.md": "## " + version.Release + "\nNews.\n"}
-	copied := []string{".ci/run", ".gitignore", "scripts/record-tested.sh", "scripts/release.sh", "scripts/version.sh"}
+	copied := []string{
+		".ci/run", ".gitignore", "scripts/record-tested.sh", "scripts/release.sh", "scripts/unprivileged.sh",
+		"scripts/version.sh",
+	}
 	for _, name := range append(copied, versionFiles...) {
 		text, err := os.ReadFile("../../" + name)
 		require.NoError(t, err)

@@ -1,7 +1,8 @@
 // Command skips names the tests that have skipped in a run. With -check, it fails unless allowed.txt lists them all,
-// and if no test has run.
+// and if no test has run. With -rerun, it prints the arguments of go test, one per line, that repeat the tests that
+// lacked root or a disk.
 //
-//	go run ./test/skips [-check ci|release] FILE
+//	go run ./test/skips [-check ci|release | -rerun] FILE
 //
 // FILE has the output of go test -json.
 package main
@@ -11,13 +12,13 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"slices"
 	"strings"
 )
 
 func main() {
 	log.SetFlags(0)
 	kind := flag.String("check", "", "the kind of run whose list applies: ci or release")
+	rerun := flag.Bool("rerun", false, "select the tests that lacked root or a disk")
 	flag.Parse()
 	events, err := os.ReadFile(flag.Arg(0))
 	if err != nil {
@@ -27,14 +28,24 @@ func main() {
 	if err != nil {
 		log.Fatalf("error: %s: %v", flag.Arg(0), err)
 	}
-	for _, s := range skips {
-		fmt.Println("skipped:", s)
-	}
-	if *kind == "" {
-		return
+	if !*rerun {
+		for _, s := range skips {
+			fmt.Println("skipped:", s)
+		}
+		if *kind == "" {
+			return
+		}
 	}
 	if ran == 0 {
 		log.Fatal("error: no test has run")
+	}
+	if *rerun {
+		arguments, err := rerunArguments(skips, allowedText)
+		if err != nil {
+			log.Fatal("error: ", err)
+		}
+		fmt.Print(strings.Join(arguments, "\n"))
+		return
 	}
 	if err := check(skips, allowedText, *kind); err != nil {
 		log.Fatal("error: ", err)
@@ -52,7 +63,7 @@ func check(skips []skip, list, kind string) error {
 	}
 	var unlisted []string
 	for _, s := range skips {
-		if !slices.ContainsFunc(rules, func(r rule) bool { return r.allows(s, kind) }) {
+		if !isListed(rules, s, kind) {
 			unlisted = append(unlisted, s.String())
 		}
 	}

@@ -23,9 +23,13 @@ func (r rule) allows(s skip, kind string) bool {
 	return slices.Contains(r.kinds, kind) && r.dir == s.dir && named && explained
 }
 
+func isListed(rules []rule, s skip, kind string) bool {
+	return slices.ContainsFunc(rules, func(r rule) bool { return r.allows(s, kind) })
+}
+
 func checkKinds(kinds ...string) error {
 	for _, kind := range kinds {
-		if kind != "ci" && kind != "release" {
+		if kind != "ci" && kind != "release" && kind != rerunKind {
 			return fmt.Errorf("the kind of run is %q: want ci or release", kind)
 		}
 	}

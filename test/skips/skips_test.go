@@ -88,3 +88,20 @@ func TestListedTestsAndReasonsExist(t *testing.T) {
 		require.True(t, strings.Contains(text+harness, `("`+r.reason), "no test of %s says %q", r.dir, r.reason)
 	}
 }
+
+func TestOnlySkipsForLackOfRootOrADiskAreRerun(t *testing.T) {
+	const list = "[ci rerun] needs root\na *\n[ci] a tool\nb *\n"
+	tool := skip{"b", "TestRecord", []string{"a tool"}}
+	arguments, err := rerunArguments([]skip{
+		{"c", "TestUnlisted", []string{"an unknown reason"}},
+		{"a", "TestMount/ext4_(small)", []string{"needs root: not permitted"}},
+		{"a", "TestChroot", []string{"needs root"}},
+		tool,
+	}, list)
+	require.NoError(t, err)
+	require.Equal(t, []string{`-run=^TestUnlisted$|^TestMount$/^ext4_\(small\)$|^TestChroot$`, "./a", "./c"}, arguments)
+
+	arguments, err = rerunArguments([]skip{tool}, list)
+	require.NoError(t, err)
+	require.Empty(t, arguments)
+}

@@ -1,0 +1,39 @@
+# shellcheck shell=bash
+# Gives the tests a known environment, whatever the user's is. The scripts that run tests source this file. A test of
+# how Arion reacts to one of these variables, such as the time zone, sets that variable itself.
+
+for variable in $(compgen -e); do
+  case $variable in
+    # These select what the tests do.
+    ARION_BIN | ARION_FIRST_PORT | ARION_MINIO | ARION_SEED | ARION_SEEDS | ARION_SOAK | ARION_TEST_LOG) ;;
+    # These would change the settings and the credentials of the programs under test, or direct them to real services.
+    ARION_* | AWS_* | KRB5* | KUBERNETES_* | OTEL_* | NOTIFY_SOCKET | REDISCLI_*) unset "$variable" ;;
+    # These change what programs print, and how they read a terminal.
+    NO_COLOR | COLUMNS | LINES | EDITOR | VISUAL | PAGER | TMUX | LANG | LANGUAGE | LC_*) unset "$variable" ;;
+    # These change how the helper programs run.
+    BASH_ENV | CDPATH | GIT_DIR | GIT_INDEX_FILE | GIT_WORK_TREE | PYTEST_* | PYTHONWARNINGS) unset "$variable" ;;
+  esac
+done
+unset variable
+
+export TZ=UTC LANG=C.UTF-8
+export PIP_REQUIRE_VIRTUALENV=0 PIP_USER=0
+# The user's current profile may name a real cluster.
+export ARION_PROFILES=$PWD/.build/test/profiles.json
+rm -f "$ARION_PROFILES"
+
+# All tests and servers are local. Go never uses a proxy for loopback addresses, but curl and Python do.
+export no_proxy=${no_proxy:+$no_proxy,}localhost,127.0.0.1,::1
+export NO_PROXY=${NO_PROXY:+$NO_PROXY,}$no_proxy
+
+umask 022
+ulimit -Sn "$(ulimit -Hn)" 2>/dev/null || true # fails if the hard limit is "unlimited"
+
+# An ordinary user's PATH on Debian lacks the directories of ip and nft.
+PATH=$PATH:/usr/sbin:/sbin
+
+# Go derives the number of parallel tests in a package from GOMAXPROCS, and each test may start a cluster.
+jobs=$(scripts/jobs.sh)
+((jobs > 1)) || jobs=2
+if ((jobs < ${GOMAXPROCS:-$(nproc)})); then export GOMAXPROCS=$jobs; fi
+unset jobs

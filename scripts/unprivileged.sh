@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# Runs a command under conditions that are common on developers' machines, but not in CI: without privileges, in a time
+# zone with an odd offset, without colours, and with the temporary directory in memory.
+#
+#   unprivileged.sh COMMAND [ARGUMENT]...
+set -euo pipefail
+
+export TZ=Pacific/Chatham NO_COLOR=1 TMPDIR=/dev/shm
+((EUID == 0)) || exec "$@"
+
+# In a user namespace, root's files belong to the ordinary user, so that Go's caches are shared.
+as_user=(unshare --map-user=1000 --map-group=1000)
+if ! "${as_user[@]}" true 2>/dev/null; then
+  echo 'note: user namespaces are not allowed here, so the tests run as root without capabilities' >&2
+  as_user=(setpriv --bounding-set=-all --inh-caps=-all)
+fi
+
+# Use a private tmpfs if possible, because a container's /dev/shm is small, and forbids running programs.
+mount=(unshare --mount sh -ec 'mount -t tmpfs tmpfs "$TMPDIR"; exec "$@"' sh)
+"${mount[@]}" true 2>/dev/null || mount=()
+exec "${mount[@]}" "${as_user[@]}" "$@"
