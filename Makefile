@@ -47,13 +47,13 @@ help-everyday:
 
 .PHONY: help
 help: ## list all targets, including fault tests, releases and benchmarks
-	@awk -F ':.*## ' '/^##@ / { print "\n" substr($$0, 5) } /^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^##@ / { print "\n" substr($$0, 5) } /^[a-z0-9%-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 # A machine that cannot run the targets that were asked for learns so before anything is built.
 LINUX_GOALS := $(filter check lint test% chaos% release package wheel,$(MAKECMDGOALS))
 
 .PHONY: setup
-setup: ## install what this machine lacks for building
+setup: ## install the missing prerequisites of the build
 	@$(if $(LINUX_GOALS),scripts/require-linux.sh 'make $(LINUX_GOALS)')
 	@scripts/preflight.sh $(if $(filter test%,$(MAKECMDGOALS)),test)
 	@scripts/bootstrap.sh $(if $(filter test test-all,$(MAKECMDGOALS)),--later $(TEST_PACKAGES))
@@ -63,7 +63,7 @@ build: setup ## build bin/arion
 	@scripts/build.sh $(STAMP)
 
 .PHONY: run
-run: build ## start a onebox with table `temp` and open the shell on it
+run: build ## start a onebox with the table `temp`, and open a shell on it
 	@PORT=$(PORT) scripts/run.sh $(DIR)
 
 .PHONY: cross
@@ -73,13 +73,13 @@ cross: ## build the shell and the client tools, without the servers, for macOS a
 	done
 
 .PHONY: clean
-clean: ## remove what was built or fetched; data stays
+clean: ## remove all built and downloaded files, but keep the data
 	rm -rf bin .build
 
 ##@ Change the code
 
 .PHONY: hooks
-hooks: ## have git check the formatting at each commit
+hooks: ## install a git hook that checks the formatting of each commit
 	git config core.hooksPath scripts/hooks
 
 # The branch or commit with which `make check` compares.
@@ -90,7 +90,7 @@ check: setup ## format, lint and test the packages that have changed since BASE 
 	@scripts/check.sh $(BASE) $(TEST_FLAGS)
 
 .PHONY: lint
-lint: setup ## formatting, vet, tidy modules, the version, the workflows, and the linters on code added after the first release
+lint: setup ## check formatting, modules, the version and the workflows, and run vet and the linters on new code
 	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r gofmt -l); \
 	  test -z "$$bad" || { echo "not formatted, run gofmt -w on:"; echo "$$bad"; exit 1; }
 	scripts/version.sh
@@ -100,7 +100,7 @@ lint: setup ## formatting, vet, tidy modules, the version, the workflows, and th
 	scripts/lint.sh
 
 .PHONY: purego
-purego: ## check that contract, client and shell need no C compiler, and that nothing needs Linux
+purego: ## check that the client and the shell build without a C compiler, and that every package builds without Linux
 	go run -trimpath ./test/portable
 
 .PHONY: reference
@@ -112,7 +112,7 @@ site: ## build the manual as a static site in bin/site
 	@scripts/site.sh
 
 .PHONY: released
-released: setup-test ## record new functions, commands, flags, settings, metrics and routes as promised (test/released/lists)
+released: setup-test ## add new functions, commands, flags, settings, metrics and routes to the lists of the released API
 	go test -trimpath $(INVARIANTS) -count=1 ./test/released ./cmd/arion ./idl/thrift/store ./shell/command -run TestReleased -released.record
 
 .PHONY: gen
@@ -128,7 +128,7 @@ TEST_PACKAGES = curl expect iproute2 nodejs procps python3 python3-httptools pyt
   python3-setuptools python3-thrift python3-twisted python3-wheel thrift-compiler tmux
 
 .PHONY: setup-test
-setup-test: setup ## install what this machine lacks for make test
+setup-test: setup ## install the missing prerequisites of make test
 	@scripts/bootstrap.sh $(TEST_PACKAGES)
 	@scripts/bootstrap.sh --optional mold
 	@scripts/unpack-servers.sh redis-server redis-tools
@@ -157,7 +157,7 @@ test-deep: setup-test ## run the linters, the second compiler, the race detector
 	@scripts/beside.sh '$(MAKE) --keep-going $(BACKGROUND)' $(MAKE) test-drivers test-race test-published
 
 .PHONY: test-other-go
-test-other-go: setup ## with the other tested Go, compile the program, and check the frozen results and the replay corpus
+test-other-go: setup ## build with the other tested Go version, and check the frozen results and the replay corpus
 	scripts/with-go.sh other go build -trimpath ./cmd/...
 	scripts/with-go.sh other go test -trimpath -vet=off $(INVARIANTS) ./auth/acl ./kv/bins ./kv/expr ./kv/setting ./kv/unicode15/... ./meta/catalog
 	scripts/with-go.sh other go test -trimpath -vet=off $(INVARIANTS) -run '^TestCorpusReplays$$' ./replica/apply
@@ -171,7 +171,7 @@ test-drivers: setup-test setup-console ## run the part of test-deep that drives 
 	@scripts/test.sh drivers $(TEST_FLAGS) -p $(RACE_JOBS)
 
 .PHONY: compile-race
-compile-race: setup ## compile the packages of test-race, and run no tests
+compile-race: setup ## compile the packages of test-race without running any tests
 	@scripts/test.sh compile-deep
 
 .PHONY: test-race
@@ -190,11 +190,8 @@ test-spared: setup-test ## run the long concurrent tests with the race detector,
 	@scripts/tool.sh --path minio >/dev/null || echo "the test with a real S3 server will be skipped"
 	@scripts/test.sh spared $(TEST_FLAGS) -p $(RACE_JOBS)
 
-.PHONY: test-all
-test-all: test test-drivers test-race ## run test, test-drivers and test-race
-
 .PHONY: setup-console
-setup-console: ## install what the tests of the console need
+setup-console: ## install the prerequisites of the console tests
 	@scripts/bootstrap.sh chromium fonts-inter $$(command -v npm >/dev/null || echo npm)
 	@scripts/unpack-servers.sh prometheus
 	@scripts/fetch-axe.sh
@@ -205,7 +202,7 @@ test-console: setup-console ## test the console in Chromium, with axe, and the d
 	go test -trimpath $(INVARIANTS) -count=1 -artifacts -outputdir bin/screenshots ./test/console ./test/deploy
 
 .PHONY: test-rocksdb
-test-rocksdb: setup ## test the engine with this RocksDB and the newest of conda-forge, shared and static, and exchange their files
+test-rocksdb: setup ## test the engine with the pinned and the newest RocksDB, shared and static, and exchange files between them
 	scripts/test-rocksdb.sh $(ROCKSDB)
 
 ##@ Search for failures
@@ -228,7 +225,7 @@ CHAOS_SHARD_MB ?= 2048
 CHAOS_SPLITS ?= 6
 
 .PHONY: chaos
-chaos: chaos-faults chaos-splits ## torment clusters for CHAOS_TIME (10m): kills, pauses, cuts, wrong clocks, lost and full disks, damaged files
+chaos: chaos-faults chaos-splits ## inject faults into clusters for CHAOS_TIME (10m): kills, pauses, partitions, wrong clocks, full disks, damaged files
 
 .PHONY: chaos-faults
 chaos-faults: setup ## run the part of chaos that injects faults
@@ -245,7 +242,7 @@ soak: setup ## send damaged frames to a cluster for SOAK_TIME (10m)
 	ARION_SOAK=$(SOAK_TIME) go test -trimpath $(INVARIANTS) -count=1 -timeout 60m -v -run TestDamagedFrames ./test/wire
 
 .PHONY: simulate
-simulate: setup ## drive the meta server's planner over 1,000 nodes and 100,000 shards in virtual time (minutes)
+simulate: setup ## run the meta server's planner on 1,000 nodes and 100,000 shards in virtual time (takes minutes)
 	go test -trimpath -count=1 -timeout 60m -v -run TestSimulate ./meta/reconcile -sim.nodes=1000 -sim.tables=10000
 
 .PHONY: mutants
@@ -263,7 +260,7 @@ sim: setup ## run clusters in virtual time under generated faults and operator a
 	  -sim.time=$(SIM_TIME) -sim.seed=$(SIM_SEED) -sim.jobs=$(SIM_JOBS)
 
 .PHONY: sim-mutants
-sim-mutants: setup ## check that the simulation finds mistakes that were put in on purpose
+sim-mutants: setup ## check that the simulation catches deliberately broken builds
 	cd test/sim && go test -trimpath $(INVARIANTS) -timeout 0 -v -run TestMutantsAreFound -parallel $(SIM_JOBS) -sim.mutant-seeds=300
 
 ##@ Release (docs/internals/releasing.md)
@@ -281,15 +278,15 @@ release-files: package ## add the packages for arm64, the programs for other sys
 ARCH :=
 
 .PHONY: package
-package: setup ## make a static program, a tar file, a .deb, an .rpm and a container image in bin/packages; ARCH=arm64 cross-compiles
+package: setup ## build a static binary, a tar file, a .deb, an .rpm and a container image in bin/packages; ARCH=arm64 cross-compiles
 	@scripts/package.sh $(ARCH)
 
 .PHONY: wheel
-wheel: setup ## make the Python package for IKV's programs in bin/packages
+wheel: setup ## build the Python package for IKV's clients in bin/packages
 	@scripts/wheel.sh
 
 .PHONY: vulnerabilities
-vulnerabilities: setup ## look up the Go code that the packages contain in Go's database of vulnerabilities (needs the internet)
+vulnerabilities: setup ## check the packaged Go code against Go's vulnerability database (needs the internet)
 	source scripts/versions.sh; GOTOOLCHAIN=go$$go_release GOWORK=off scripts/tool.sh govulncheck ./cmd/... ./client/...
 
 .PHONY: test-stored
@@ -298,7 +295,7 @@ test-stored: setup ## open and restore the stored data of every release, and run
 	  -run 'TestEveryFixtureRestores|TestSeparateServersConvert|TestScriptsOfReleases'
 
 .PHONY: test-migration
-test-migration: setup ## build commit 849759f, and copy a stopped and a killed cluster of it by the steps of docs/reference/retired-builds.md
+test-migration: setup ## build commit 849759f, and migrate its clusters as docs/reference/retired-builds.md describes
 	former=$$(scripts/build-commit.sh 849759f); \
 	  scripts/test.sh program migration ./test/released -run TestMigration -released.former="$$former"
 
@@ -308,26 +305,26 @@ LAST_RELEASE ?= 27172dca
 EARLIER_RELEASES ?= aaf793fb d190aee2
 
 .PHONY: test-compare
-test-compare: setup ## give generated files, statements, Python calls and Go programs to LAST_RELEASE and to this program, and compare the results
+test-compare: setup ## run generated files, statements, Python calls and Go programs on LAST_RELEASE and on this build, and compare the results
 	last=$$(scripts/build-commit.sh $(LAST_RELEASE)); \
 	  scripts/test.sh program compare ./test/released -timeout $(TEST_TIMEOUT) -run TestGeneratedCases \
 	  -released.scripts=$(LAST_RELEASE) -released.program="$$last"
 
 .PHONY: record-generated
-record-generated: setup ## record the results of LAST_RELEASE for those cases, with which make test compares
+record-generated: setup ## record the results of LAST_RELEASE for the generated cases, which make test compares with
 	last=$$(scripts/build-commit.sh $(LAST_RELEASE)); \
 	  go test -trimpath $(INVARIANTS) -count=1 ./test/released -run TestRecordScripts/generated \
 	  -released.scripts=$(LAST_RELEASE) -released.program="$$last"
 
 .PHONY: test-upgrade
-test-upgrade: setup ## upgrade clusters of LAST_RELEASE and EARLIER_RELEASES one server at a time under load, take servers back, and finalize
+test-upgrade: setup ## upgrade clusters from LAST_RELEASE and EARLIER_RELEASES under load, roll servers back, and finalize
 	for release in $(LAST_RELEASE) $(EARLIER_RELEASES); do \
 	  former=$$(scripts/build-commit.sh $$release); \
 	  scripts/test.sh program upgrade-$$release ./test/released -run TestRollingUpgrade -released.last="$$former"; \
 	done
 
 .PHONY: test-failover
-test-failover: setup ## check that no call with the default timeouts fails in a failover (needs a quiet machine)
+test-failover: setup ## check that no call with the default timeouts fails during a failover (needs a quiet machine)
 	scripts/test.sh program failover ./test/chaos -run TestFailoverWithDefaults -chaos.quiet
 
 .PHONY: test-clients
@@ -338,16 +335,16 @@ test-clients: $(if $(ARION_BIN),setup,build) ## test a secured cluster with the 
 	scripts/test-clients.sh
 
 .PHONY: test-package
-test-package: package ## try the tar file, the .deb and docs/start/three-machines.md in fresh Debian trees under systemd (as root)
+test-package: package ## test the tar file, the .deb and docs/start/three-machines.md on fresh Debian systems with systemd (as root)
 	@$(MAKE) test-deb test-machines
 
 .PHONY: setup-containers
-setup-containers: ## install what the tests in containers need
+setup-containers: ## install the prerequisites of the tests in containers
 	@scripts/bootstrap.sh curl iproute2 mmdebstrap procps skopeo systemd-container
 
 # These five take the packages that are in bin/packages.
 .PHONY: test-deb
-test-deb: setup-containers ## try the tar file and the .deb of bin/packages (as root)
+test-deb: setup-containers ## test the tar file and the .deb in bin/packages (as root)
 	test/deploy/package.sh
 
 .PHONY: test-machines
@@ -378,7 +375,7 @@ test-arm64: setup ## run the packages of make package ARCH=arm64 under QEMU, als
 	ARION_BIN=test/deploy/arion-arm64.sh scripts/test.sh program arm64-stored ./test/released -timeout $(TEST_TIMEOUT) -run TestStoredDataOpens
 
 .PHONY: test-install
-test-install: setup ## try make run and go install of the last commit in a fresh Debian 13 tree (as root); INSTALL_TESTS=1 adds make test
+test-install: setup ## test make run and go install on a fresh Debian 13 (as root); INSTALL_TESTS=1 adds both commands in a source archive
 	@scripts/bootstrap.sh mmdebstrap
 	test/deploy/install.sh
 
@@ -387,7 +384,7 @@ test-engine: setup ## test the engine as it is linked in the packages
 	LINK=static scripts/test.sh uncached engine ./replica/engine/rocks -timeout $(TEST_TIMEOUT)
 
 .PHONY: test-asan
-test-asan: setup ## run the C++ of the engine under the address sanitizer
+test-asan: setup ## run the engine's C++ code under AddressSanitizer
 	scripts/test.sh uncached asan ./replica/engine/rocks -timeout $(TEST_TIMEOUT) -asan -tags invariants -ldflags=
 
 ##@ Measure
@@ -396,89 +393,34 @@ test-asan: setup ## run the C++ of the engine under the address sanitizer
 FAILOVERS ?= 20
 
 .PHONY: bench-failover
-bench-failover: build ## measure how long writes fail when a leader's server goes away
+bench-failover: build ## measure how long writes fail after a leader's server is lost
 	go test -trimpath -count=1 -timeout 60m -v -run TestFailoverTimes ./test/chaos -chaos.failovers=$(FAILOVERS)
 
 # The benchmarks measure bin/arion, which is built first, unless ARION names another program.
 BENCH       := go run -trimpath ./test/bench
 BENCH_NEEDS := $(if $(ARION),setup,build)
 
-.PHONY: bench-compare
-bench-compare: $(BENCH_NEEDS) ## run Arion beside redis-server and etcd, print a table
+# These variables hold the flags of the benchmark with the same name, as in `make bench-scale SCALE=-short`.
+BENCH_VARIABLES := DISK KEYS KVROCKS OVERLOAD SCALE TRANSFER
+
+bench-%: $(BENCH_NEEDS) ## run the benchmark with that name; go run ./test/bench lists them
+	$(BENCH) $* $($(filter $(BENCH_VARIABLES),$(shell tr a-z A-Z <<<$*)))
+
+bench-compare bench-redis: setup-bench-peers
+bench-disk: setup-bench-disk
+
+.PHONY: setup-bench-peers setup-bench-disk
+setup-bench-peers:
 	@scripts/unpack-servers.sh redis-server redis-tools
 	@command -v etcd >/dev/null || scripts/unpack-servers.sh etcd-server
-	$(BENCH) compare
-
-.PHONY: bench-redis
-bench-redis: $(BENCH_NEEDS) ## run redis-benchmark on Arion and on redis-server (2 minutes)
-	@scripts/unpack-servers.sh redis-server redis-tools
-	$(BENCH) redis
-
-.PHONY: bench-targets
-bench-targets: $(BENCH_NEEDS) ## measure a onebox against the speed of its parts
-	@scripts/unpack-servers.sh redis-server redis-tools
-	$(BENCH) targets
-
-.PHONY: bench-pegasus
-bench-pegasus: $(BENCH_NEEDS) ## hold gets and puts against figures of Apache Pegasus
-	$(BENCH) pegasus
-
-# Flags of `make bench-scale`, such as -short or -only records.
-SCALE ?=
-
-.PHONY: bench-scale
-bench-scale: $(BENCH_NEEDS) ## measure the cost of growing, write bin/bench-scale (15 minutes)
-	$(BENCH) scale $(SCALE)
-
-.PHONY: bench-disk
-bench-disk: $(BENCH_NEEDS) ## measure a table larger than memory beside fio and db_bench (DISK=-quick: 3 minutes)
+setup-bench-disk:
 	@scripts/bootstrap.sh fio rocksdb-tools
-	$(BENCH) disk $(DISK)
-
-# Flags of `make bench-kvrocks`, such as -cases small or -scale 0.25 -steady 1m.
-KVROCKS ?=
-
-.PHONY: bench-kvrocks
-bench-kvrocks: $(BENCH_NEEDS) ## measure Arion and Kvrocks on tables that outgrow the cache, with charts (70 minutes; needs kvrocks in PATH)
-	$(BENCH) kvrocks $(KVROCKS)
-
-# Flags of `make bench-keys`, such as -length 1m or -kvrocks PATH.
-KEYS ?=
-
-.PHONY: bench-keys
-bench-keys: $(BENCH_NEEDS) ## measure a queue, a feed, a time series and a key of a million records, draw charts in .build/keys (13 minutes)
-	$(BENCH) keys $(KEYS)
-
-# Flags of `make bench-overload`, such as -short or -cases count/go.
-OVERLOAD ?=
-
-.PHONY: bench-overload
-bench-overload: $(BENCH_NEEDS) ## offer more than the cluster can serve, draw charts in .build/overload (needs root; 8 minutes, with OVERLOAD=-short 4)
-	$(BENCH) overload $(OVERLOAD)
-
-.PHONY: bench-zones
-bench-zones: $(BENCH_NEEDS) ## round trips, traffic and faults of a cluster in three zones (needs root; 5 minutes)
-	$(BENCH) zones
-
-.PHONY: bench-grow
-bench-grow: $(BENCH_NEEDS) ## grow a cluster from three servers to nine under load (needs root; up to 10 minutes)
-	$(BENCH) grow
-
-.PHONY: bench-backup
-bench-backup: $(BENCH_NEEDS) ## compare the p99 of gets with and without a backup (2 minutes)
-	$(BENCH) backup
-
-.PHONY: bench-split
-bench-split: $(BENCH_NEEDS) ## measure the longest call while a shard splits (1 minute)
-	$(BENCH) split
-
-# Flags of `make bench-transfer`, such as -accounts 16.
-TRANSFER ?=
-
-.PHONY: bench-transfer
-bench-transfer: $(BENCH_NEEDS) ## compare transactions between two shards with plain puts, and audit the balances (40 seconds)
-	$(BENCH) transfer $(TRANSFER)
 
 .PHONY: bench-guard
-bench-guard: $(BENCH_NEEDS) ## compare throughput with the last release
-	$(BENCH) guard
+bench-guard: $(BENCH_NEEDS) ## compare this program's throughput with that of LAST_RELEASE
+	$(BENCH) builds -arion "$$(scripts/build-commit.sh $(LAST_RELEASE))" $(or $(ARION),bin/arion)
+
+# Aliases that earlier releases offered.
+.PHONY: bench-targets bench-pegasus test-all
+bench-targets bench-pegasus: bench-compare ;
+test-all: test test-drivers test-race

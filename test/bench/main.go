@@ -25,7 +25,6 @@ import (
 	"github.com/arionkv/arion/test/bench/peer"
 	"github.com/arionkv/arion/test/bench/rig"
 	"github.com/arionkv/arion/test/bench/scale"
-	"github.com/arionkv/arion/test/bench/targets"
 	"github.com/arionkv/arion/test/bench/transfer"
 )
 
@@ -36,7 +35,6 @@ type benchmark struct {
 }
 
 var benchmarks = []benchmark{
-	{"guard", compare.Guard, "this tree against an older commit"},
 	{"compare", compare.Peers, "Arion against Redis, etcd and Kvrocks"},
 	{"shards", compare.Shards, "puts of many clients on three replicas of 1, 8 and 64 shards"},
 	{"connections", compare.Connections, "gets on thousands of connections, on Arion and on Redis"},
@@ -44,8 +42,6 @@ var benchmarks = []benchmark{
 	{"redis", compare.Redis, "redis-benchmark on Arion and on Redis"},
 	{"redis-pipeline", compare.Pipeline, "pipelined SETs of one connection, on Arion and on Redis"},
 	{"import", compare.Import, "the rate and memory of imports, against puts"},
-	{"targets", targets.Case, "a onebox against the speed of its parts"},
-	{"pegasus", targets.Pegasus, "Arion against recorded figures of Apache Pegasus"},
 	{"scale", scale.Case, "the cost of more shards, records, bytes and connections"},
 	{"keys", keys.Case, "hash keys that are large or old"},
 	{"overload", overload.Case, "a cluster that is offered more than it can serve"},

@@ -20,7 +20,7 @@ func TestBadArgumentsAreNamed(t *testing.T) {
 		"other":                       "name one of these cases",
 		"split -rounds 0":             "-rounds must be positive",
 		"split 3":                     `unexpected argument "3"`,
-		"guard -duration soon":        "-duration",
+		"shards -duration soon":       "-duration",
 		"compare -loads 4:2":          "-loads",
 		"overload -cases herd,counts": `"counts" matches none of`,
 		"scale -only value":           `"value" matches none of`,
