@@ -186,7 +186,7 @@ test-published: $(if $(ARION_BIN),setup,build) ## run the part of test-deep that
 
 .PHONY: test-spared
 test-spared: TEST_TIMEOUT = 120m
-test-spared: setup-test ## run the long concurrent tests with the race detector, which make test-deep spares them
+test-spared: setup-test ## use the race detector on the long concurrent tests that make test-deep runs without it
 	@scripts/tool.sh --path minio >/dev/null || echo "the test with a real S3 server will be skipped"
 	@scripts/test.sh spared $(TEST_FLAGS) -p $(RACE_JOBS)
 
@@ -268,6 +268,10 @@ sim-mutants: setup ## check that the simulation catches deliberately broken buil
 .PHONY: release
 release: setup ## build all packages once, and test that program (as root); STAGES="…" runs only those stages
 	@scripts/release.sh $(STAGES)
+
+.PHONY: check-updates
+check-updates: ## fail if the packages would get an outdated Go, glibc, zlib or list of certificate authorities (as root)
+	@scripts/check-updates.sh
 
 .PHONY: release-files
 release-files: package ## add the packages for arm64, the programs for other systems, the Python packages and checksums to bin/packages

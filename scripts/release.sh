@@ -28,7 +28,7 @@ declare -A targets=(
   [splits]='chaos-splits LINK=static'
   [spared]=test-spared
   [asan]=test-asan
-  [source]=test-install
+  [source]='test-install INSTALL_TESTS=1'
 )
 # The variables that change what a stage tests. The summary shows those that were set.
 declare -A variables=(
@@ -37,7 +37,6 @@ declare -A variables=(
   [kubernetes]=LAST_RELEASE
   [faults]='ARION_SEED CHAOS_INCREMENTS CHAOS_RUN CHAOS_SHARD_MB CHAOS_TIME'
   [splits]='ARION_SEED CHAOS_RUN CHAOS_SPLITS'
-  [source]=INSTALL_TESTS
 )
 # No other stage runs beside these.
 alone=(build failover)
@@ -77,7 +76,7 @@ shortens() {
   local default
   default=$(sed -n "s/^$1 *?= //p" Makefile)
   case $1 in
-    ARION_SEED | INSTALL_TESTS) false ;;
+    ARION_SEED) false ;;
     CHAOS_INCREMENTS | CHAOS_SHARD_MB | CHAOS_SPLITS | CHAOS_TIME) (($(amount "${!1}") < $(amount "$default"))) ;;
     *) [[ ${!1} != "$default" ]] ;;
   esac
@@ -127,6 +126,7 @@ run_stage() (
   wait_for_turn "$stage"
   tested=$(subject)
   has_passed "$stage" "$tested" && return
+  [[ $stage != build ]] || make --no-print-directory check-updates
   require_cause "$stage"
   rm -f "$state/$stage.shortened"
   echo "== $stage: running; the log is $log"

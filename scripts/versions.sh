@@ -8,9 +8,9 @@ go_newest=1.27.5
 go_oldest_sum_amd64='h1:ZOmGe1OnfREDMIdb1Qi4G9JSuDPBLGExZMQ4nis1RXM='
 go_oldest_sum_arm64='h1:sYL/O6MqS68ML0kjsQ36WoYIpJqkw60TxizWUYUKQMc='
 
-# The Go version used for the packages, the images and the wheel. Keep deploy/docker/Dockerfile in sync with
-# it.
-go_release=$go_oldest
+# The Go version used for the packages, the images and the wheel. It is the newest patch release of the oldest
+# tested series. Keep deploy/docker/Dockerfile in sync with it.
+go_release=1.26.12
 # RocksDB comes from conda-forge, because Debian's build has assertions enabled. Run `make test-rocksdb
 # ROCKSDB=VERSION` before changing the version.
 rocksdb_release=11.8.1

@@ -3,8 +3,9 @@
 #   docker build -f deploy/docker/Dockerfile -t arion .
 #
 # It has the Go, RocksDB and Lua of scripts/versions.sh. With --build-arg ROCKSDB=system it has Debian's RocksDB.
-FROM golang:1.26.8-bookworm AS build
-RUN apt-get update && apt-get install -y --no-install-recommends \
+FROM golang:1.26.12-bookworm AS build
+# Naming the authorities, glibc and zlib upgrades the copies that the base image has.
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates libc6-dev \
     libbz2-dev liblua5.4-dev liblz4-dev librocksdb-dev libsnappy-dev libzstd-dev zlib1g-dev
 COPY --from=mambaorg/micromamba:2.3.2 /bin/micromamba /usr/local/bin/
 WORKDIR /src

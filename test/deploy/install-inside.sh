@@ -40,7 +40,10 @@ dpkg-query -W g++ librocksdb-dev liblua5.4-dev
 PATH=$PWD/.build/go/bin:$PATH
 
 if [[ -n $INSTALL_TESTS ]]; then
-  echo '--- make test'
+  echo '--- make run and make test in a source archive'
+  git -C /root/arion.git archive --prefix=archive/ HEAD | tar -x -C /root
+  cd /root/archive
+  serves bin/arion make run PORT=$port
   SECONDS=0
   env -u ARION_META make test
   echo "make test took $SECONDS s, with its set-up"

@@ -4,7 +4,7 @@
 #
 #   install.sh [SUITE]    trixie, which is Debian 13, unless told
 #
-#   INSTALL_TESTS=1       also run make test there
+#   INSTALL_TESTS=1       also run make run and make test in a source archive
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -24,6 +24,7 @@ unshare --mount --pid --fork --kill-child sh -ec '
   mount --bind "$2" "$0/root/.cache/go-build"
   mount --rbind /dev "$0/dev"
   mount -t proc proc "$0/proc"
+  mount -t tmpfs tmpfs "$0/tmp"
   exec chroot "$0" env -i HOME=/root PATH=/usr/sbin:/usr/bin SSL_CERT_FILE=/root/ca-certificates.crt \
     GOPROXY="file:///root/modules,$3" INSTALL_TESTS="$4" bash /root/install-inside.sh
 ' "$tree" "$(go env GOMODCACHE)" "$(go env GOCACHE)" "$(go env GOPROXY)" "${INSTALL_TESTS:-}"

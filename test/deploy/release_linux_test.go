@@ -97,7 +97,7 @@ func TestReleaseContinuesAtTheFailedStage(t *testing.T) {
 	c := newCheckout(t)
 	c.fails("on_test_upgrade=false scripts/release.sh", "the stage upgrade has failed")
 	before := c.made()
-	require.Equal(t, []string{"released", "release-files", "test-failover", "test-upgrade"}, before)
+	require.Equal(t, []string{"check-updates", "released", "release-files", "test-failover", "test-upgrade"}, before)
 
 	c.fails("scripts/release.sh", "write the cause into .build/release/upgrade.cause")
 	require.Empty(t, c.made())
@@ -140,7 +140,7 @@ func TestReleaseStampsHoldForOneProgramAndCommit(t *testing.T) {
 	c := newCheckout(t)
 	for _, change := range []string{":", "echo >bin/static/arion", "rm -r bin/packages", "git commit --amend -m new"} {
 		require.NotContains(t, c.passes(change+"; scripts/release.sh kubernetes"), "To release")
-		require.Equal(t, []string{"released", "release-files", "test-kubernetes"}, c.made(), change)
+		require.Equal(t, []string{"check-updates", "released", "release-files", "test-kubernetes"}, c.made(), change)
 	}
 	for _, change := range []string{"echo >bin/static/arion", "git commit --amend -m newer", "touch stray"} {
 		c.fails("on_test_asan='"+change+"' scripts/release.sh asan", "its result does not count")
@@ -164,7 +164,8 @@ func TestReleaseFromTwoTerminals(t *testing.T) {
 		on_test_kubernetes='timeout 120 cat .build/meeting' scripts/release.sh kubernetes &
 		on_test_asan='timeout 120 tee .build/meeting' scripts/release.sh asan
 		wait $!`)
-	require.ElementsMatch(t, []string{"released", "release-files", "test-kubernetes", "test-asan"}, c.made())
+	want := []string{"check-updates", "released", "release-files", "test-kubernetes", "test-asan"}
+	require.ElementsMatch(t, want, c.made())
 	c.passes("on_test_failover='! flock --shared --nonblock .build/release/lock true' scripts/release.sh failover")
 }
 

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -56,4 +57,32 @@ func TestStaticBuildNeverFallsBackToAnotherEngine(t *testing.T) {
 	said, err = build("system")
 	require.NoError(t, err, said)
 	require.Equal(t, "built with go"+pinned(t, "go_release")+"\n", said)
+}
+
+func TestOutdatedVersionsStopARelease(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
+	current := map[string]string{
+		"go": "echo " + pinned(t, "go_release"), "apt-get": "", "apt-cache": "echo '  Candidate: 2'",
+		"dpkg-query": "printf 2", "dpkg": `[ "$2" -lt "$4" ]`,
+	}
+	for name, tc := range map[string]struct {
+		programs      map[string]string
+		env, want     string
+		wantToSucceed bool
+	}{
+		"current":     {nil, "", "^$", true},
+		"newer Go":    {map[string]string{"go": "echo 1.99.100"}, "", "error: Go .* older than 1.99.100", false},
+		"older Go":    {map[string]string{"go": "echo 1.26.9"}, "", "^$", true},
+		"newer glibc": {map[string]string{"dpkg-query": "printf 1"}, "", "--only-upgrade libc6-dev", false},
+		"override":    {map[string]string{"dpkg-query": "printf 1"}, "ALLOW_OUTDATED=1", "warning: zlib1g-dev", true},
+		"offline": {
+			map[string]string{"go": "exit 1", "apt-get": "exit 100"}, "", "^(warning: cannot look up .*\n){2}$", true,
+		},
+	} {
+		programs := maps.Clone(current)
+		maps.Copy(programs, tc.programs)
+		said, err := runOn(t, programs, tc.env+" scripts/check-updates.sh")
+		require.Equal(t, tc.wantToSucceed, err == nil, "%s: %s", name, said)
+		require.Regexp(t, tc.want, said, name)
+	}
 }
