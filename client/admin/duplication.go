@@ -246,12 +246,32 @@ func (a *Admin) ensureDestinationTable(ctx context.Context, d Duplication, optio
 	for _, own := range []string{setting.DuplicateTo, setting.RestoredFrom, setting.ArchiveChanges, setting.DenyClients, setting.LeaderZones} {
 		delete(envs, own)
 	}
+	if err := other.checkLevelFor(ctx, envs); err != nil {
+		return err
+	}
 	nodes, err := other.ListNodes(ctx)
 	if err != nil {
 		return err
 	}
 	_, err = other.CreateTable(ctx, d.To.Table, CreateOptions{Partitions: like.Partitions, Replicas: min(like.Replicas, len(nodes)), Envs: envs})
 	return err
+}
+
+// checkLevelFor returns an error unless this cluster, which is the destination of a duplication, has reached the
+// release level that a new table with the given settings needs.
+func (a *Admin) checkLevelFor(ctx context.Context, envs map[string]string) error {
+	needed, name := setting.HighestLevel(envs)
+	if needed == 0 {
+		return nil
+	}
+	servers, err := a.Versions(ctx)
+	if err != nil || len(servers) == 0 || servers[0].ClusterLevel >= int(needed) {
+		return err
+	}
+	return misuse(
+		fmt.Sprintf("the table's setting %s needs release level %d, but the other cluster is at level %d",
+			name, needed, servers[0].ClusterLevel),
+		"upgrade the other cluster and run cluster finalize there, or first create the table there without that setting")
 }
 
 // FindDuplication looks up one of a table's duplications. The metas argument selects the destination cluster by

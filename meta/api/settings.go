@@ -10,7 +10,6 @@ import (
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/idl/arion/fault"
-	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
@@ -82,26 +81,18 @@ func checkNewSettings(state *catalog.State, all map[string]string) error {
 	return nil
 }
 
-// featureOfSetting maps each setting that requires a minimum release level to its feature.
-var featureOfSetting = map[string]release.Feature{
-	setting.RedisDatabase:     release.RedisDatabases,
-	setting.KeepOldValues:     release.ChangeDetails,
-	setting.ReportExpiries:    release.ChangeDetails,
-	setting.RecordIndexesName: release.Queries,
-	setting.LeaderZones:       release.LeaderZones,
-	setting.ChargeWork:        release.ChargedWork,
-}
-
 // dropUnreleased deletes from envs the settings that require a release level above level.
 func dropUnreleased(envs map[string]string, level int32) {
-	maps.DeleteFunc(envs, func(name, _ string) bool { return !featureOfSetting[name].In(level) })
+	maps.DeleteFunc(envs, func(name, value string) bool { return setting.ReleaseLevel(name, value) > level })
 }
 
 // checkRestorable rejects a backed-up table whose index files some servers may be unable to open. Dropping
 // the index setting would not help: the indexes would remain in the files, and the shards may contain an
 // index that the setting does not list.
 func checkRestorable(t *backup.Table, level int32) error {
-	needed := max(levelOfIndexes(t.Envs[setting.RecordIndexesName]), levelOfBinIndexes(t.Envs[setting.IndexesName]))
+	needed, _ := setting.HighestLevel(map[string]string{
+		setting.RecordIndexesName: t.Envs[setting.RecordIndexesName], setting.IndexesName: t.Envs[setting.IndexesName],
+	})
 	for i := range t.Shards {
 		if t.Shards[i].Indexed {
 			needed = max(needed, release.Queries.Level(), t.Shards[i].IndexLevel)
@@ -115,43 +106,18 @@ func checkRestorable(t *backup.Table, level int32) error {
 
 const upgradeAdvice = "upgrade all servers, and run `cluster finalize`"
 
-// levelOfIndexes returns the release level that a value of setting.RecordIndexesName requires.
-func levelOfIndexes(value string) int32 {
-	if value == "" {
-		return 0
-	}
-	level := release.Queries.Level()
-	all, _ := setting.ParseRecordIndexes(value) // package setting rejects invalid values
-	for _, x := range all {
-		level = max(level, expr.LevelOf(x.Fields.Paths))
-	}
-	return level
-}
-
-// levelOfBinIndexes returns the release level that a value of setting.IndexesName requires.
-func levelOfBinIndexes(value string) (level int32) {
-	v, _ := setting.Parse(map[string]string{setting.IndexesName: value}) // package setting rejects invalid values
-	for _, x := range v.Indexes {
-		level = max(level, x.ReleaseLevel())
-	}
-	return level
-}
-
 // checkForModel returns an error if a table of the given model cannot have the setting k. It does not check
 // that a Redis database number is unused; the catalog does that.
 func checkForModel(state *catalog.State, model, k, value string) error {
 	detail := k == setting.KeepOldValues || k == setting.ReportExpiries
+	needed := setting.ReleaseLevel(k, value)
 	switch {
 	case (k == setting.KeyOrderName || k == setting.PythonShardsName) && model != "ordered":
 		return errors.New(k + " is only for tables with the ordered model; add --model ordered")
 	case (k == setting.RedisDatabase || k == setting.RecordIndexesName || detail) && model != "" && model != "records":
 		return fmt.Errorf("the setting %s requires the \"records\" data model, but this table's data model is %s", k, model)
-	case !featureOfSetting[k].In(state.Settings.ReleaseLevel):
-		return fmt.Errorf("%s needs release level %d: "+upgradeAdvice, k, featureOfSetting[k].Level())
-	case k == setting.RecordIndexesName && state.Settings.ReleaseLevel < levelOfIndexes(value):
-		return fmt.Errorf("an index with [*] or a function needs release level %d: "+upgradeAdvice, levelOfIndexes(value))
-	case k == setting.IndexesName && state.Settings.ReleaseLevel < levelOfBinIndexes(value):
-		return fmt.Errorf("a revised index needs release level %d: "+upgradeAdvice, levelOfBinIndexes(value))
+	case state.Settings.ReleaseLevel < needed:
+		return fmt.Errorf("this value of %s needs release level %d: "+upgradeAdvice, k, needed)
 	case k == setting.LeaderZones:
 		return checkLeaderZones(state, value)
 	case k == setting.DuplicateTo:
@@ -159,9 +125,6 @@ func checkForModel(state *catalog.State, model, k, value string) error {
 		for _, d := range v.Duplicates {
 			if err := d.Supports(v.Model); err != nil {
 				return err
-			}
-			if d.Name != "" && !release.DuplicationFilters.In(state.Settings.ReleaseLevel) {
-				return fmt.Errorf("the name and filter of a duplication need release level %d: upgrade all servers, and run `cluster finalize`", release.DuplicationFilters.Level())
 			}
 		}
 	}

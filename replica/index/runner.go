@@ -24,6 +24,7 @@ import (
 
 	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/tasks"
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -60,6 +61,8 @@ type Shard interface {
 type Target struct {
 	Shard
 	Want []setting.Index
+	// Level is the cluster's release level. No step is proposed for an index that needs a higher one.
+	Level int32
 	// DiskLow, unless it is nil, reports whether the space that is left belongs to the writes of clients. Builds wait then.
 	DiskLow func() bool
 	// Idle, unless it is nil, reports whether nobody would gain by pauses between the steps of a build.
@@ -95,7 +98,7 @@ func (r *Runner) Tick(targets []Target) {
 	for _, t := range targets {
 		step := t.next()
 		if step == nil {
-			t.Task.Idle()
+			t.reportRemaining()
 			continue
 		}
 		if t.lacksSpace(step) {
@@ -115,6 +118,18 @@ func (r *Runner) Tick(targets []Target) {
 		r.log.WithField("shards",
 			waiting).Warn("index builds are paused until all replicas have twice replica.disk_low_water of free disk space")
 	}
+}
+
+// reportRemaining reports the state of a shard for which no step is possible. A table's settings can contain an
+// index above the cluster's level if an earlier release has stored them.
+func (t *Target) reportRemaining() {
+	for _, x := range t.Want {
+		if err := version.Check(&kv.Index{Def: x.Index, Fields: x.Fields}, t.Level); err != nil {
+			t.Task.Report(fmt.Errorf("cannot build the index %q: %w", x.Name, err))
+			return
+		}
+	}
+	t.Task.Idle()
 }
 
 // lacksSpace reports whether a step has to wait. Steps do not pass the gate, which guards the disk against other writes.
@@ -187,31 +202,43 @@ func (t *Target) flush() error {
 	return h.Flush()
 }
 
-// next returns the step that brings the shard closer to t.Want, or nil. Unwanted indexes are
-// dropped first, then missing ones added, and then unfinished ones built. For a build step the
-// caller still has to set To.
+// next returns the step that brings the shard closer to t.Want, or nil. For a build step the caller still has to
+// set To.
 func (t *Target) next() *kv.Index {
+	for step := range t.dueSteps {
+		if step.ReleaseLevel() <= t.Level {
+			return step
+		}
+	}
+	return nil
+}
+
+// dueSteps yields the next step for each index. Unwanted indexes are dropped first, then missing ones added, and
+// then unfinished ones built.
+func (t *Target) dueSteps(yield func(*kv.Index) bool) {
 	have, slots := t.Indexes(), t.Slots()
 	var all []kv.IndexState
 	if have != nil {
 		all = have.All
 	}
 	for i := range all {
-		if !t.wants(all[i].ID()) {
-			return &kv.Index{Slots: slots, Do: kv.IndexDrop, Def: all[i].Index, Fields: all[i].Fields}
+		x := &all[i]
+		if !t.wants(x.ID()) && !yield(&kv.Index{Slots: slots, Do: kv.IndexDrop, Def: x.Index, Fields: x.Fields}) {
+			return
 		}
 	}
 	for i := range t.Want {
-		if have.Find(t.Want[i].ID()) == nil {
-			return &kv.Index{Slots: slots, Do: kv.IndexAdd, Def: t.Want[i].Index, Fields: t.Want[i].Fields}
+		x := &t.Want[i]
+		if have.Find(x.ID()) == nil && !yield(&kv.Index{Slots: slots, Do: kv.IndexAdd, Def: x.Index, Fields: x.Fields}) {
+			return
 		}
 	}
 	for i := range all {
-		if !all[i].Ready {
-			return &kv.Index{Slots: slots, Do: kv.IndexBuild, Def: all[i].Index, Fields: all[i].Fields, From: all[i].Next}
+		x := &all[i]
+		if !x.Ready && !yield(&kv.Index{Slots: slots, Do: kv.IndexBuild, Def: x.Index, Fields: x.Fields, From: x.Next}) {
+			return
 		}
 	}
-	return nil
 }
 
 // end returns the exclusive upper key of a build step, or nil if no records

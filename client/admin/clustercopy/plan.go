@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 // Action specifies what Run does with a table.
@@ -75,7 +76,31 @@ func (c *Copy) Plan(ctx context.Context) (plan []Table, dropped []admin.Table, e
 	if err := c.checkReplicas(ctx, plan); err != nil {
 		return nil, nil, err
 	}
+	if err := c.checkLevel(ctx, plan); err != nil {
+		return nil, nil, err
+	}
 	return plan, dropped, nil
+}
+
+// checkLevel rejects a plan if the settings of a table need a release level that the target has not reached.
+// Otherwise the copy would fail only at its end, when the settings are applied.
+func (c *Copy) checkLevel(ctx context.Context, plan []Table) error {
+	for _, t := range plan {
+		envs, _ := settingsFor(t)
+		needed, name := setting.HighestLevel(envs)
+		if needed == 0 || t.Action == Compare {
+			continue
+		}
+		servers, err := c.To.Versions(ctx)
+		if err != nil {
+			return err
+		}
+		if len(servers) > 0 && servers[0].ClusterLevel < int(needed) {
+			return refusal(fmt.Sprintf("the setting %s of table %q needs release level %d, but the target is at level %d",
+				name, t.Name, needed, servers[0].ClusterLevel), "upgrade the target, and run cluster finalize there")
+		}
+	}
+	return nil
 }
 
 // checkReplicas rejects a plan if the target has too few replica servers for one of the new tables.
