@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // fakePeers is the rest of a cluster, in memory, for tests on a simulated clock. Its front is node 2
@@ -34,6 +35,7 @@ func withPeers(t *testing.T, test func(t *testing.T, p *fakePeers)) {
 		p := &fakePeers{answers: map[string]func(string) string{}, open: map[net.Conn]string{}}
 		p.Front = &Front{o: Options{NodeID: 2, Address: "2", Peers: func() []Peer { return []Peer{{1, "1"}, {3, "3"}} }}}
 		p.ask = p.askDirectly
+		p.catalog.Fetch = func() ([]*route.Description, error) { return nil, nil }
 		p.watches = watches{connect: p.connect, known: map[string]*watch{}}
 		p.plans.texts = map[planID]string{}
 		defer func() {
