@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
-	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -95,17 +94,16 @@ type candidate struct {
 }
 
 // candidatesFor returns the indexes that can serve a query on a set, in the order of the query's conditions. It
-// skips an expression index whose Revised field is false. Such an index evaluates its expression under older
-// rules, so its values may differ from the values that the filter computes.
-func candidatesFor(program *ael.Program, set string, indexes []setting.Index) (all []candidate) {
+// skips an expression index that follows older rules, if its values may differ from those that a filter computes at
+// the given release level.
+func candidatesFor(program *ael.Program, set string, indexes []setting.Index, level int32) (all []candidate) {
 	for i := range program.Conditions {
 		wanted := program.Conditions[i].Index
-		wanted.Revised = wanted.Expression != ""
 		for j := range indexes {
 			x := &indexes[j]
 			wanted.Set = x.Set
 			isNew := func() bool { return !slices.ContainsFunc(all, func(c candidate) bool { return c.index == x }) }
-			if (x.Set == set || x.Set == "") && x.Index == wanted && isNew() {
+			if (x.Set == set || x.Set == "") && x.SameSource(wanted) && x.AgreesWithFilters(level) && isNew() {
 				all = append(all, candidate{x, &program.Conditions[i]})
 			}
 		}
@@ -122,7 +120,7 @@ func (s *session) planHolds(fields aerospike.Fields, program *ael.Program) bool 
 	}
 	bounds := sent[2+int(sent[1]):] // skip the range count and the bin name
 	indexes := s.front.o.Inventory.Indexes(s.front.table(fields.Get(aerospike.FieldNamespace)))
-	all := candidatesFor(program, string(fields.Get(aerospike.FieldSet)), indexes)
+	all := candidatesFor(program, string(fields.Get(aerospike.FieldSet)), indexes, s.front.level())
 	return slices.ContainsFunc(all, func(c candidate) bool {
 		// a client may send a single bound twice
 		return c.index.Name == name && bytes.HasPrefix(bounds, c.appendBounds(nil))
@@ -149,13 +147,13 @@ func (s *session) explain(fields aerospike.Fields, flags byte, program *ael.Prog
 		s.last(s.fail(row.FilteredOut, aerospike.Details{Message: "no record can match the filter"}))
 		return
 	default:
-		all := candidatesFor(program, string(fields.Get(aerospike.FieldSet)), indexes)
+		all := candidatesFor(program, string(fields.Get(aerospike.FieldSet)), indexes, s.front.level())
 		all = s.onlyBuilt(all, namespace, table, indexes)
 		if len(all) == 0 && flags&(textRequireIndex|textBindingHint) == 0 {
 			answer.Result = aerospike.OK
 		}
 		if len(all) > 0 {
-			best := s.front.choose(all, table, hint)
+			best := s.choose(all, namespace, table, hint)
 			if !binding || best.index.Name == hint {
 				answer.Result = aerospike.OK
 				best.describe(&answer)
@@ -165,7 +163,7 @@ func (s *session) explain(fields aerospike.Fields, flags byte, program *ael.Prog
 	s.reply(&answer)
 }
 
-// indexesOf returns the indexes of a namespace. table is 0 if this server has no replica of the namespace.
+// indexesOf returns the table ID and the indexes of a namespace, whether or not this server has a replica of it.
 func (s *session) indexesOf(namespace string) (table int32, indexes []setting.Index, code uint8) {
 	table = s.front.table([]byte(namespace))
 	if table != 0 {
@@ -174,7 +172,7 @@ func (s *session) indexesOf(namespace string) (table int32, indexes []setting.In
 	whole, err := s.withOtherNamespaces(view{})
 	switch t := whole.table(namespace); {
 	case t != nil:
-		return 0, s.front.settingsOf(t).Indexes, aerospike.OK
+		return t.ID, s.front.settingsOf(t).Indexes, aerospike.OK
 	case err != nil:
 		return 0, nil, aerospike.Timeout
 	}
@@ -202,41 +200,48 @@ func (c candidate) appendBounds(dst []byte) []byte {
 	return dst
 }
 
-// statisticsAge is the maximum age of the statistics that are used to choose an index.
-const statisticsAge = time.Minute
-
-// choose picks the index for a query. It returns the hinted candidate, if there is one. Otherwise it prefers
-// indexes on the set to indexes on the whole namespace, then the fewest entries per value, then the fewest
-// entries in total, then the earliest candidate.
-func (f *Front) choose(all []candidate, table int32, hint string) candidate {
+// choose picks the index for a query. It returns the hinted candidate, if there is one, and otherwise the candidate
+// that has the fewest entries to read. If the estimates do not decide, it prefers an index on the set to an index on
+// the whole namespace, then an equality to a range, and then the earliest candidate.
+func (s *session) choose(all []candidate, namespace string, table int32, hint string) candidate {
 	if i := slices.IndexFunc(all, func(c candidate) bool { return c.index.Name == hint }); i >= 0 {
 		return all[i]
 	}
-	ofSet := slices.DeleteFunc(slices.Clone(all), func(c candidate) bool { return c.index.Set == "" })
-	if len(ofSet) > 0 {
-		all = ofSet
+	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Compare(a.rank(), b.rank()) })
+	preferred := all[0]
+	if s.front.o.Guard.May(s.who, acl.Read, namespace) != nil { // the choice must not depend on other sets' records
+		all = slices.DeleteFunc(all, func(c candidate) bool { return c.index.Set == "" })
 	}
-	if len(all) == 1 || table == 0 {
-		return all[0]
+	if len(all) < 2 {
+		return preferred
 	}
-	// If count fails, there are no statistics, and the index that matches the query's first condition is
-	// chosen.
-	replicas, _ := f.count(table, time.Now().Add(-statisticsAge), statisticsAge+quickCensus)
-	if slices.ContainsFunc(all, func(c candidate) bool { return sumIndexCounts(replicas, c.index.Index) == nil }) {
-		replicas, _ = f.count(table, time.Now(), quickCensus) // an index was created after the last census
+	lookups := make([]lookup, len(all))
+	for i, c := range all {
+		lookups[i] = lookup{Index: c.index.ID(), Spans: c.spans()}
 	}
-	cost := func(c candidate) (perValue, entries uint64) {
-		counts := sumIndexCounts(replicas, c.index.Index)
-		if counts == nil {
-			return math.MaxUint64, 0
-		}
-		return counts.per(counts.values.Count()), counts.entries
+	return all[s.smallestLookup(table, lookups)]
+}
+
+// rank orders the candidates whose estimates are equal. The lowest rank is preferred.
+func (c candidate) rank() (rank int) {
+	if c.index.Set == "" {
+		rank += 2
 	}
-	return slices.MinFunc(all, func(a, b candidate) int {
-		perValueA, entriesA := cost(a)
-		perValueB, entriesB := cost(b)
-		return cmp.Or(cmp.Compare(perValueA, perValueB), cmp.Compare(entriesA, entriesB))
-	})
+	if c.index.Type == bins.ParticleGeo || (c.index.Type == bins.ParticleInteger && c.lookup.Min != c.lookup.Max) {
+		rank++
+	}
+	return rank
+}
+
+// spans returns the parts of the index that a query with this plan reads.
+func (c candidate) spans() []bins.Span {
+	begin, end := []byte(c.lookup.Value), []byte(nil)
+	if c.index.Type == bins.ParticleInteger {
+		begin = binary.BigEndian.AppendUint64(nil, uint64(c.lookup.Min))
+		end = binary.BigEndian.AppendUint64(nil, uint64(c.lookup.Max))
+	}
+	search, _ := c.index.Search(begin, end) // the query itself reports invalid bounds
+	return search.Spans
 }
 
 const (

@@ -84,15 +84,17 @@ func TestChoiceOfAnIndex(t *testing.T) {
 	c.numbers(batch(rows...))
 	s.setIndexes("a;set=s;bin=a;type=numeric", "n;set=s;bin=n;type=numeric", "w;bin=w;type=numeric",
 		"other;set=other;bin=o;type=numeric")
-	s.Await("the statistics", func() bool { return c.plannedIndex("$.a == 1 and $.n > 5") == "n" })
 	const required, binding = textExplain | textRequireIndex, textExplain | textBindingHint
-	const both, contradiction = "$.a == 1 and $.n > 5", "$.z > 9 and $.z < 1"
+	const both, contradiction = "$.a == 1 and $.n > 38", "$.z > 9 and $.z < 1"
 	for i, q := range []struct {
 		request
 		result uint8
 		index  string
 	}{
-		{inSet("s").where(required, "$.w == 1 and $.a == 1"), 0, "a"},
+		{inSet("s").where(textExplain, both), 0, "n"},
+		{inSet("s").where(required, "$.a == 1 and $.w == 1"), 0, "w"},
+		{inSet("s").where(required, "$.w == 1 and $.n == 1"), 0, "n"},
+		{inSet("s").where(required, "$.n > 50 and $.a == 2"), 0, "a"},
 		{inSet("s").where(required, "$.w == 1"), 0, "w"},
 		{inSet("").where(textExplain, "$.n == 1"), 0, ""},
 		{inSet("s").where(textExplain, "$.o == 1"), 0, ""},
@@ -122,6 +124,7 @@ func TestChoiceOfAnIndex(t *testing.T) {
 		require.Equal(t, q.index, string(answer.Fields.Get(aerospike.FieldIndexName)), i)
 	}
 	s.dial("eve").expect(aerospike.RoleViolation, inSet("s").where(textExplain, both))
+	require.Equal(t, "a", s.dial("ada").plannedIndex("$.a == 1 and $.w == 1"), "w covers sets that ada cannot read")
 
 	const selective = "$.n >= 7 and $.n < 9 and $.a:INT + 0 < 2"
 	plan := c.call(inSet("s").where(textExplain, selective))

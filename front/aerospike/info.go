@@ -207,6 +207,7 @@ func init() { // not a literal, since some lead back here
 		"rack-ids":                ofWholeMap(rackIDs),
 		"rebalance-generation":    func(_ *session, v *view, _ *question) string { return fmt.Sprint(v.partitionGeneration) },
 		"cluster-stable":          taking("", "size ignore-migrations namespace", (*session).clusterStable),
+		askSmallest:               requiring(isServer, (*session).tellSmallest),
 		askReplicas:               requiring(isServer, (*session).tellReplicas),
 		"services":                services,
 		"services-alternate":      services,

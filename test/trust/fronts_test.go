@@ -45,8 +45,10 @@ var frontCalls = map[needs.Need]map[string]string{
 	onTable(acl.Metadata):                        {"Aerospike info": "config-set set-config sindex-create sindex-delete"},
 	{Scope: needs.OnCluster, Want: acl.Grant}:    {"Aerospike": "admin", "Aerospike info": "arion-rules"},
 	{Scope: needs.OnCluster, Want: acl.Metadata}: {"Aerospike info": "udf-put udf-remove"},
-	{Scope: needs.ForNodes}:                      {"Aerospike info": "arion-deputy arion-job arion-led arion-plan arion-refresh arion-replicas"},
 	{Scope: needs.ForAll}:                        {"Aerospike info": "build status"},
+	{Scope: needs.ForNodes}: {
+		"Aerospike info": "arion-deputy arion-job arion-led arion-plan arion-refresh arion-replicas arion-smallest",
+	},
 	{Scope: loggedIn}: {"Aerospike info": `cluster-name edition features namespace namespaces node partition-generation partitions
 		peers-clear-alt peers-clear-std peers-generation peers-tls-alt peers-tls-std query-abort query-abort-all query-show rack-ids racks release replicas
 		roster service service-clear-alt service-clear-std service-tls-alt service-tls-std sindex sindex-exists sindex-list sindex-stat
