@@ -6,104 +6,42 @@ import (
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
-	"github.com/arionkv/arion/internal/cached"
-	"github.com/arionkv/arion/internal/panics"
-	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/replica/inventory"
 	"github.com/arionkv/arion/replica/setcount"
 )
 
 // Applications use info commands to get the number of records in a set, so these counts are updated on every
-// write; see package setcount. This file decides when a replica corrects its counts by scanning its records
-// (a recount).
+// write; see packages setcount and recount.
 
-const (
-	// catchUpWait is how long a request waits for followers to apply the acknowledged writes.
-	catchUpWait = 500 * time.Millisecond
-	// A recount that takes longer than quickCensus is followed by a pause of recountRest times its duration.
-	recountRest = 4
-	// recountCheck is the interval between checks for invalid counts.
-	recountCheck = 2 * time.Second
-)
-
-// recount describes the latest recount of a table.
-type recount struct {
-	ended time.Time
-	took  time.Duration
-}
-
-func (r recount) resting() bool {
-	return r.took > quickCensus && time.Since(r.ended) < recountRest*r.took
-}
-
-// recounts runs at most one recount for each table.
-type recounts struct {
-	perTable[cached.Value[recount]]
-	ctx  context.Context // cancelled when the front closes
-	stop context.CancelFunc
-}
-
-// startRecounts starts a goroutine that corrects invalid counts in the background. Without it, the next
-// request would receive the invalid counts.
-func (f *Front) startRecounts() {
-	r := &f.recounts
-	r.ctx, r.stop = context.WithCancel(context.Background())
-	go func() {
-		defer panics.Contain("aerospike", nil)
-		for wait.Sleep(r.ctx, recountCheck) {
-			for table, accuracy := range f.o.Inventory.CountAccuracies() {
-				if accuracy == setcount.Invalid && !f.recountOf(table).Last().resting() {
-					_, _ = f.recountOf(table).Fresh(r.ctx, 0) // fails only if the front closes
-				}
-			}
-		}
-	}()
-}
-
-func (f *Front) recountOf(table int32) *cached.Value[recount] {
-	return f.recounts.of(f.o.Inventory, table, func() *cached.Value[recount] {
-		return &cached.Value[recount]{Fetch: func() (recount, error) {
-			defer panics.Contain("aerospike", nil)
-			ctx, began := f.recounts.ctx, time.Now()
-			err := f.o.Inventory.Recount(ctx, table)
-			if err != nil && ctx.Err() == nil {
-				f.throttledError(err, "failed to count records")
-			}
-			return recount{ended: time.Now(), took: time.Since(began)}, nil
-		}}
-	})
-}
+// catchUpWait is how long a request waits for followers to apply the acknowledged writes.
+const catchUpWait = 500 * time.Millisecond
 
 // mayCount returns an error unless the caller is allowed to see the record counts of a namespace.
 func (s *session) mayCount(t *mapped) error { return s.front.o.Guard.May(s.who, acl.Read, t.Name) }
 
-// updateCounts brings the record counts of the given namespaces up to date. It stops waiting when the request
-// runs out of time, in which case the counts may be inexact.
+// maySeeSet returns an error unless the caller is allowed to see the record count of a set.
+func (s *session) maySeeSet(t *mapped, set string) error {
+	return s.front.o.Gate.AllowsSet(s.who, acl.Read, t.Name, []byte(set))
+}
+
+// updateCounts brings the record counts of the given namespaces up to date, if the caller is allowed to read any
+// of their sets. It stops waiting when the request runs out of time, in which case the counts may be inexact.
 func (s *session) updateCounts(tables ...mapped) {
 	f := s.front
 	var ids []int32
-	for i := range tables {
-		if t := &tables[i]; t.elsewhere == nil && s.mayCount(t) == nil {
+	for _, t := range tables {
+		if _, err := f.o.Guard.Parts(s.who, acl.Read, t.Name); err == nil && t.elsewhere == nil {
 			ids = append(ids, t.ID)
 		}
 	}
-	catchUp, cancel := context.WithDeadline(f.recounts.ctx, s.infoBegan.Add(catchUpWait))
+	catchUp, cancel := context.WithDeadline(context.Background(), s.infoBegan.Add(catchUpWait))
 	defer cancel()
 	f.o.Gate.CatchUp(catchUp, ids)
 
-	ctx, cancel := context.WithDeadline(f.recounts.ctx, s.infoBegan.Add(censusWait))
+	ctx, cancel := context.WithDeadline(context.Background(), s.infoBegan.Add(censusWait))
 	defer cancel()
-	accuracies := f.o.Inventory.CountAccuracies()
 	for _, id := range ids {
-		value := f.recountOf(id)
-		last := value.Last()
-		switch {
-		case accuracies[id] == setcount.Exact, last.resting():
-		case last.took > censusWait: // the recount would not finish in time
-			value.Peek(0)
-		default:
-			_, _ = value.Fresh(ctx, 0) // on timeout, the request gets inexact counts
-		}
+		f.o.Inventory.RefreshCounts(ctx, id, censusWait)
 	}
 }
 

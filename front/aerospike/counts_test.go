@@ -3,12 +3,13 @@ package aerospike
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/aerospike"
+	background "github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/setcount"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -17,10 +18,7 @@ func TestCountsFollowWritesWithoutARecount(t *testing.T) {
 	s, c := alone(t)
 	c.fill(20)
 	require.Equal(t, "20", c.counted("objects"))
-	value := s.recountOf(gatetest.Table)
-	value.Fetch = func() (recount, error) { return recount{ended: time.Now(), took: time.Hour}, nil }
-	_, err := value.Fresh(t.Context(), 0)
-	require.NoError(t, err)
+	s.Host.Jobs().SetLimit(background.Recount, 0)
 
 	objects := regexp.MustCompile(`set=(\w+):objects=(\d+)`)
 	expect := func(want string) {
@@ -45,7 +43,10 @@ func TestCountsFollowWritesWithoutARecount(t *testing.T) {
 	c.expect(aerospike.OK, add("few", 0, 1)) // replaces a truncated record
 	expect("few=1 s=19 ")
 	followed := c.ask("sets")
+	s.Host.Jobs().SetLimit(background.Recount, 1)
 	require.Equal(t, followed, c.counted("sets"), "a recount finds the same, also in bytes")
+	paced := func(s background.Status) bool { return s.Kind == "recount" && s.Bytes > 0 }
+	require.True(t, slices.ContainsFunc(s.Host.Jobs().Status(), paced), "the scan is charged to the budget")
 
 	require.Equal(t, "ok", c.ask("truncate-namespace:namespace=t"))
 	expect("few=0 s=0 ")

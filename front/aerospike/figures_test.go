@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/inventory"
+	"github.com/arionkv/arion/replica/setcount"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -26,7 +27,11 @@ func (c *client) counted(command string) string {
 	f.mu.Unlock()
 	_, err := c.front.count(gatetest.Table, time.Now(), gatetest.Patience)
 	require.NoError(c.t, err)
-	require.NoError(c.t, c.front.o.Inventory.Recount(c.t.Context(), gatetest.Table))
+	local := c.front.o.Inventory
+	require.Eventually(c.t, func() bool { // a slow recount is followed by a pause
+		local.RefreshCounts(c.t.Context(), gatetest.Table, gatetest.Patience)
+		return local.CountAccuracies()[gatetest.Table] == setcount.Exact
+	}, gatetest.Patience, time.Millisecond)
 	return c.ask(command)
 }
 

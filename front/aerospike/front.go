@@ -19,7 +19,7 @@
 //	one record               command.go, form.go (validation), reply.go
 //	batch                    batch.go, which makes a command of each row
 //	scan, index query        query.go, find.go
-//	expressions as text      text.go, explain.go (the plan of a query), package ael
+//	expressions as text      text.go, explain.go and estimate.go (the plan of a query), package ael
 //	Lua function             function.go, aggregate.go, package udf
 //	background query         job.go, plan.go, jobwrite.go, jobresume.go, jobstatus.go
 //	transaction              txn.go; resolver.go finishes abandoned ones
@@ -132,7 +132,6 @@ type Front struct {
 	clients  clients
 	traffic  perTable[tally]
 	censuses censuses
-	recounts recounts
 }
 
 // perTable has a value for each table. The zero perTable is ready.
@@ -176,7 +175,6 @@ func New(o Options) *Front {
 	}
 	o.Router.Answer(infoTopic, f.answerServer)
 	f.resolver = startResolver(f)
-	f.startRecounts()
 	f.jobs.resume(f.restoreJob)
 	return f
 }
@@ -203,7 +201,6 @@ func (f *Front) Close(context.Context) error {
 	f.resolver.close()
 	f.jobs.close()
 	f.censuses.close()
-	f.recounts.stop()
 	f.watches.close()
 	return nil
 }

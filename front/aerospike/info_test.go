@@ -26,7 +26,6 @@ func TestWhoSeesANamespace(t *testing.T) {
 		require.NotContains(t, eve.ask(command), shown)
 		require.Regexp(t, "^ERROR:80:", stranger.ask(command))
 	}
-	require.Empty(t, s.dial("ada").ask("sets"), "the names of other sets")
 	require.Equal(t, build, stranger.ask("build"))
 }
 

@@ -6,25 +6,28 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/replica/setcount"
 )
 
-// listSets answers sets, sets/NAMESPACE and sets/NAMESPACE/SET for the replicas on this node.
+// listSets answers sets, sets/NAMESPACE and sets/NAMESPACE/SET for the replicas on this node. It lists only the
+// sets that the caller is allowed to read.
 func (s *session) listSets(v *view, q *question) string {
 	wanted := q.namespace()
-	tables := slices.DeleteFunc(slices.Clone(v.tables), func(t mapped) bool {
-		return (wanted != "" && wanted != t.Name) || s.mayCount(&t) != nil
-	})
+	tables := slices.DeleteFunc(slices.Clone(v.tables), func(t mapped) bool { return wanted != "" && wanted != t.Name })
 	s.updateCounts(tables...)
 	var b strings.Builder
 	for i := range tables {
 		t := &tables[i]
 		sets := s.countSets(t)
 		if len(q.args) > 1 {
+			if err := s.maySeeSet(t, q.args[1]); err != nil { // an empty answer would mean that the set has no records
+				return infoError(aerospike.RoleViolation, err)
+			}
 			return s.describeSet(t, q.args[1], sets[q.args[1]])
 		}
 		for _, set := range slices.Sorted(maps.Keys(sets)) {
-			if set != "" && !strings.ContainsAny(set, ":;\t\n") {
+			if set != "" && !strings.ContainsAny(set, ":;\t\n") && s.maySeeSet(t, set) == nil {
 				fmt.Fprintf(&b, "ns=%s:set=%s:%s", t.Name, set, s.describeSet(t, set, sets[set]))
 			}
 		}
@@ -44,11 +47,10 @@ func (s *session) describeSet(t *mapped, set string, has setcount.Amount) string
 }
 
 // countSets returns the sets of a namespace, with those that have had records since the node started and
-// those that have an index.
+// those that have an index. It does not check rights.
 func (s *session) countSets(t *mapped) map[string]setcount.Amount {
-	replicas, _ := s.counts(t) // the caller has checked the right
 	sets := map[string]setcount.Amount{}
-	for _, r := range replicas {
+	for _, r := range s.front.o.Inventory.Counts(t.ID) {
 		for set, has := range r.Sets {
 			sets[set] = sets[set].Plus(has)
 		}

@@ -30,3 +30,24 @@ func TestEmptiedSetIsStillListed(t *testing.T) {
 	const empty = "ns=t:set=s:objects=0:tombstones=0:data_used_bytes=0:sindexes=0:enable-index=false;"
 	require.Equal(t, empty, c.counted("sets"))
 }
+
+func TestUserSeesTheCountsOfTheSetsThatTheUserMayRead(t *testing.T) {
+	s, c := alone(t)
+	c.fill(3)
+	c.expect(aerospike.OK, add("other", 1, 1))
+	figures := c.counted("sets/t/s")
+	require.Regexp(t, "^objects=3:", figures)
+
+	ada := s.dial("ada") // has rights only on the set s
+	require.Equal(t, figures, ada.ask("sets/t/s"))
+	require.Equal(t, "ns=t:set=s:"+figures, ada.ask("sets"))
+	require.Equal(t, "ns=t:set=s:"+figures, ada.ask("sets/t"))
+	for _, command := range []string{"sets/t/other", "sets/t/absent", "sets/t/"} {
+		require.Regexp(t, "^"+refusedAnswer, ada.ask(command), command)
+	}
+	require.NotContains(t, ada.ask("namespace/t"), "objects=")
+
+	dan := s.dial("dan") // may only write
+	require.Empty(t, dan.ask("sets"))
+	require.Regexp(t, "^"+refusedAnswer, dan.ask("sets/t/s"))
+}

@@ -126,6 +126,11 @@ var (
 		effect: "an index is not being built or dropped",
 		advice: checkDisk,
 	}
+	Recount = &Kind{
+		name: "recount", grace: time.Minute,
+		effect: "the record counts that Aerospike clients receive are wrong",
+		advice: checkDisk,
+	}
 	Sweep = &Kind{
 		name: "sweep", grace: 5 * time.Minute,
 		effect: "compaction rules are not being applied, and cleared records still use disk space",

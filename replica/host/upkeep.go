@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/replica/bulkload"
 	"github.com/arionkv/arion/replica/compact"
 	"github.com/arionkv/arion/replica/jobs"
+	"github.com/arionkv/arion/replica/recount"
 	"github.com/arionkv/arion/replica/throttle"
 	"github.com/arionkv/arion/replica/upkeep"
 )
@@ -128,6 +129,9 @@ func (h *Host) BulkLoads() *bulkload.Runner { return h.work.BulkLoads }
 // Known returns the version up to which r's writes have been duplicated to the remote table with
 // that number, or 0 if unknown.
 func (h *Host) Known(r *Replica, table uint64) uint64 { return h.work.Duplicates.Known(r.Shard, table) }
+
+// Recounts is the runner that corrects the record counts of sets.
+func (h *Host) Recounts() *recount.Runner { return h.work.Recounts }
 
 // Compactions is the runner of manual compactions.
 func (h *Host) Compactions() *compact.Runner { return h.work.Compactions }

@@ -2,10 +2,11 @@ package inventory
 
 import (
 	"context"
-	"errors"
+	"time"
 
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/recount"
 	"github.com/arionkv/arion/replica/setcount"
 )
 
@@ -43,13 +44,11 @@ func (v *Inventory) CountAccuracies() map[int32]setcount.Accuracy {
 	return worst
 }
 
-// Recount recounts the records of each replica of the table whose counts are not exact, one replica at a
-// time.
-func (v *Inventory) Recount(ctx context.Context, table int32) (err error) {
+// RefreshCounts corrects the record counts of this node's replicas of a table; see recount.Runner.Refresh.
+func (v *Inventory) RefreshCounts(ctx context.Context, table int32, maxWait time.Duration) {
+	t := recount.Target{Table: table}
 	for _, r := range v.replicasOf(table) {
-		if r.CountAccuracy() != setcount.Exact {
-			err = errors.Join(err, r.Recount(ctx))
-		}
+		t.Replicas = append(t.Replicas, r)
 	}
-	return err
+	v.host.Recounts().Refresh(ctx, t, maxWait)
 }

@@ -21,6 +21,7 @@ const (
 	Relieve               // a compaction that frees a full disk
 	Gradual               // a Compact, Reclaim or Relieve job while the disk has no room for a copy of the replica
 	Checksum              // reading a whole replica on request, for example before a repair removes another replica
+	Recount               // counting the records of each set in a table of model bins
 	kinds
 )
 
@@ -35,7 +36,7 @@ const (
 	priorities
 )
 
-// unlimited is the concurrency limit for kinds that have at most one job per shard anyway.
+// unlimited is the concurrency limit for kinds that have at most one job per shard or table anyway.
 const unlimited = 1 << 30
 
 // policies lists the name, priority and default concurrency limit of each job kind.
@@ -60,6 +61,7 @@ var policies = [kinds]struct {
 	Relieve:   {"relieve", housekeeping, 1},
 	Gradual:   {"gradual_compact", housekeeping, 1},
 	Checksum:  {"checksum", redundancy, unlimited},
+	Recount:   {"recount", requested, unlimited},
 }
 
 const (

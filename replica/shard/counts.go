@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/record"
 	"github.com/arionkv/arion/replica/setcount"
 )
@@ -82,6 +84,7 @@ func (p *Shard) takeCensus(ctx context.Context) (err error) {
 	var page engine.Page
 	var found setcount.Changes
 	for nowSec := p.NowSec(); ctx.Err() == nil; census.Found(&found) {
+		began := time.Now()
 		if err := it.Next(pageRows, pageBytes, &page); err != nil || page.Len() == 0 {
 			return err
 		}
@@ -95,6 +98,7 @@ func (p *Shard) takeCensus(ctx context.Context) (err error) {
 				found.Add(value, header.Expire)
 			}
 		}
+		_ = jobs.Pace(ctx, page.Bytes(), began) // the loop checks ctx
 	}
 	return ctx.Err()
 }

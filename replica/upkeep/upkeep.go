@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +25,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/index"
 	"github.com/arionkv/arion/replica/jobs"
+	"github.com/arionkv/arion/replica/recount"
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/replica/storage"
 	"github.com/arionkv/arion/replica/sweep"
@@ -74,6 +76,7 @@ type Work struct {
 	BulkLoads   *bulkload.Runner
 	Compactions *compact.Runner
 	Duplicates  *duplicate.Runner
+	Recounts    *recount.Runner
 
 	o       Options
 	log     *logrus.Entry
@@ -99,6 +102,7 @@ func New(o Options) *Work {
 		}),
 		Compactions: compact.NewRunner(o.Jobs, log("compact"), o.Now),
 		Duplicates:  duplicate.New(o.Jobs, o.Now, filepath.Join(o.Dir, "certs"), log("duplicate")),
+		Recounts:    recount.NewRunner(o.Jobs, log("recount")),
 		indexes:     index.NewRunner(o.Jobs, log("index")),
 		sweeps:      sweep.NewRunner(o.Jobs, log("sweep")),
 		relieving:   jobs.NewGroup[*Replica, bool](o.Jobs, jobs.Relieve),
@@ -130,6 +134,7 @@ type targets struct {
 	duplicates  []duplicate.Target
 	loads       []bulkload.Target
 	indexes     []index.Target
+	recounts    []recount.Target
 }
 
 // Tick must be called about once a second with all open replicas. It applies their engine settings, starts
@@ -159,6 +164,7 @@ func (w *Work) Tick(serving []*Replica, now time.Time) {
 	w.Duplicates.Tick(all.duplicates)
 	w.BulkLoads.Tick(all.loads)
 	w.indexes.Tick(all.indexes)
+	w.Recounts.Tick(all.recounts)
 	w.compare(serving, now)
 	w.tasks.Prune()
 	w.o.Tasks.Task(tasks.Upkeep, "").Report(nil)
@@ -190,6 +196,14 @@ func (w *Work) maintainReplica(r *Replica, t *table.Table, all *targets) {
 		ID: r.ID, Dir: r.Dir, Schedule: compactionOf(r, &t.Settings), Compact: w.compactor(r),
 		Task: w.task(tasks.Compaction, r),
 	})
+	if t.Settings.Model == setting.ModelBins {
+		i := slices.IndexFunc(all.recounts, func(other recount.Target) bool { return other.Table == t.ID })
+		if i < 0 {
+			i = len(all.recounts)
+			all.recounts = append(all.recounts, recount.Target{Table: t.ID, Task: w.tasks.Task(tasks.Recount, "table "+t.Name)})
+		}
+		all.recounts[i].Replicas = append(all.recounts[i].Replicas, r.Shard)
+	}
 }
 
 // maintainLeader schedules the work that is done once per shard, by its leader. Such work either goes through
