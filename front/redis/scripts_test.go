@@ -44,6 +44,10 @@ return {pcall(cjson.decode, '{"a" 1}')}
 return {(pcall(cjson.decode, '[1,]')), (pcall(cjson.decode, '')), (pcall(cjson.encode, {[100] = 1})), (pcall(cjson.encode, 0/0))}
 return cmsgpack.pack(0, -1, -33, 200, -200, 70000, 2^32, -2^31 - 1, 1.5, 0.1, 'a', string.rep('b', 40), {1, {}}, {a = true}, nil)
 return {cmsgpack.unpack(cmsgpack.pack(300, -300, 'a', {1, {2}}, 2^40))}
+local t = {} for b = 0, 40 do for d = -1, 1 do t[#t+1] = 2^b + d t[#t+1] = d - 2^b end end return cmsgpack.pack(t)
+local t = {} for i = -140, 140 do t[#t + 1] = i end return cmsgpack.unpack(cmsgpack.pack(t))
+return cmsgpack.pack({[2] = 'b', [1] = 'a'}, {[2] = 1}, {{1, {a = {}}}, 2}, {1, [3] = 3})
+return {(pcall(cmsgpack.unpack, '\146\1')), (pcall(cmsgpack.unpack, '\205\1'))}
 return {cmsgpack.unpack_one(cmsgpack.pack(1, 2))}
 return {bit.band(0xff, 0x3c, 0xf), bit.bnot(0), bit.lshift(1, 31), bit.rshift(-1, 28), bit.arshift(-16, 2), bit.tohex(255, -4), bit.rol(0x80000001, 1), bit.bswap(1)}
 return {struct.pack('>HbI3sc2d', 1, -1, 70000, 'a', 'xyz', 1.5), struct.size('!4bi'), struct.unpack('<hBc0', '\254\255\2abc')}

@@ -1,20 +1,25 @@
 -- The library cmsgpack, for MessagePack.
 local host = ...
 local pack, unpack, char, type = string.pack, string.unpack, string.char, type
+local byte, tointeger = string.byte, math.tointeger
 
 local MAX_DEPTH = 16 -- deeper tables are packed as nil
 local cmsgpack = {}
 host.globals.cmsgpack = cmsgpack
 
 local function pack_number(x)
-  local n = math.tointeger(x)
+  local n = tointeger(x)
   if not n then return unpack("f", pack("f", x)) == x and pack(">Bf", 0xca, x) or pack(">Bd", 0xcb, x) end
-  if n >= -32 and n < 128 then return pack("b", n) end
-  for step = 0, 3 do
-    local bits = 8 << step
-    if n >= 0 and n >> bits == 0 then return pack(">BI" .. bits // 8, 0xcc + step, n) end
-    if n < 0 and ~n >> bits - 1 == 0 then return pack(">Bi" .. bits // 8, 0xd0 + step, n) end
+  if n >= 0 then
+    if n < 1 << 7 then return char(n) end
+    if n < 1 << 8 then return char(0xcc, n) end
+    if n < 1 << 16 then return pack(">BI2", 0xcd, n) end
+    return n < 1 << 32 and pack(">BI4", 0xce, n) or pack(">BI8", 0xcf, n)
   end
+  if n >= -32 then return char(n & 0xff) end
+  if n >= -(1 << 7) then return char(0xd0, n & 0xff) end
+  if n >= -(1 << 15) then return pack(">Bi2", 0xd1, n) end
+  return n >= -(1 << 31) and pack(">Bi4", 0xd2, n) or pack(">Bi8", 0xd3, n)
 end
 
 -- header begins a string, an array or a map, whose forms begin with these bytes.
@@ -23,30 +28,35 @@ local function header(n, short, most, long)
   return n < 1 << 16 and pack(">BI2", long, n) or pack(">BI4", long + 1, n)
 end
 
-local function write(out, v, depth)
+-- write stores the pieces of v in out, from the position at on. It returns the next free position.
+local function write(out, at, v, depth)
   local kind = type(v)
-  if kind == "string" then
-    out[#out + 1] = (#v > 31 and #v < 256 and char(0xd9, #v) or header(#v, 0xa0, 31, 0xda)) .. v
-  elseif kind == "number" then
-    out[#out + 1] = pack_number(v)
+  if kind == "number" then
+    out[at] = pack_number(v)
+  elseif kind == "string" then
+    out[at] = (#v > 31 and #v < 256 and char(0xd9, #v) or header(#v, 0xa0, 31, 0xda)) .. v
   elseif kind == "boolean" then
-    out[#out + 1] = v and "\xc3" or "\xc2"
+    out[at] = v and "\xc3" or "\xc2"
   elseif kind ~= "table" or depth == MAX_DEPTH then
-    out[#out + 1] = "\xc0"
+    out[at] = "\xc0"
   else
     local count, last = host.extent(v)
-    out[#out + 1] = last == count and header(count, 0x90, 15, 0xdc) or header(count, 0x80, 15, 0xde)
-    for _, key in ipairs(host.sorted_keys(v)) do
-      if last ~= count then write(out, key, depth + 1) end
-      write(out, v[key], depth + 1)
+    out[at] = last == count and header(count, 0x90, 15, 0xdc) or header(count, 0x80, 15, 0xde)
+    at, depth = at + 1, depth + 1
+    if last == count then
+      for i = 1, count do at = write(out, at, v[i], depth) end
+    else
+      for _, key in ipairs(host.sorted_keys(v)) do at = write(out, write(out, at, key, depth), v[key], depth) end
     end
+    return at
   end
+  return at + 1
 end
 
 function cmsgpack.pack(...)
   local out, values, count = {}, { ... }, select("#", ...)
   if count == 0 then error("bad argument #0 to 'pack' (MessagePack pack needs input.)", 2) end
-  for i = 1, count do write(out, values[i], 0) end
+  for i = 1, count do write(out, #out + 1, values[i], 0) end
   return table.concat(out)
 end
 
@@ -75,8 +85,10 @@ local function read_table(data, at, count, map)
 end
 
 function read(data, from)
-  local first, at = take("B", data, from)
-  if first < 0x80 or first >= 0xe0 then return unpack("b", data, from) * 1.0, at end
+  local first, at = byte(data, from), from + 1
+  if not first then error("Missing bytes in input.", 0) end
+  if first < 0x80 then return first + 0.0, at end
+  if first >= 0xe0 then return first - 256.0, at end
   if first < 0xa0 then return read_table(data, at, first & 15, first < 0x90) end
   if first < 0xc0 then return take("c" .. (first & 31), data, at) end
   if first == 0xc0 then return nil, at end

@@ -6,7 +6,11 @@ function host.extent(t)
   local count, last = 0, 0
   for key in next, t do
     count = count + 1
-    last = last and math.type(key) == "integer" and key > 0 and (key > last and key or last)
+    if key == count and last == count - 1 then -- the usual case of an array
+      last = count
+    else
+      last = last and math.type(key) == "integer" and key > 0 and (key > last and key or last)
+    end
   end
   return count, last
 end
