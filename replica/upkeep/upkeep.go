@@ -243,6 +243,7 @@ func (w *Work) maintainLeader(r *Replica, t *table.Table, all *targets) {
 			Shard: r.Shard, Want: want, Level: w.level, DiskLow: low, Idle: idle, Task: w.task(tasks.Index, r),
 		})
 	}
+	r.forgetRules(t)
 	rules := t.Settings.RulesAt(int64(r.NowSec()) + key.EpochUnix)
 	if (!rules.None() || r.Drops() != nil) && t.Settings.Model != setting.ModelOrdered {
 		all.sweeps = append(all.sweeps, w.sweepTarget(r, rules, t.Settings.Model))
@@ -265,7 +266,7 @@ func (w *Work) duplicateTargets(r *Replica, t *table.Table) (all []duplicate.Tar
 
 func (w *Work) sweepTarget(r *Replica, rules *setting.Rules, model setting.Model) sweep.Target {
 	return sweep.Target{
-		Table: r.ID.Table, Shard: r.ID.Shard, Rules: rules, Drops: r.Drops(), Model: model,
+		Table: r.ID.Table, Shard: r.ID.Shard, Rules: rules, Drops: r.Drops(), Model: model, Retires: r.RetiresDrops(),
 		Acquire: func() (sweep.View, error) { return r.Acquire() },
 		Barrier: r.ReadBarrier, Sweep: r.Sweep, NowSec: r.NowSec, Task: w.task(tasks.Sweep, r),
 	}
