@@ -58,6 +58,8 @@ func TestTablesThatClientsCannotNameAreLeftOut(t *testing.T) {
 	for name, shown := range map[string]bool{strings.Repeat("n", 31): true, strings.Repeat("n", 32): false, "a:b": false, "a.b-c": true} {
 		s.Change(func(c *arion.TableConfig) { c.Name = name })
 		s.Await("the name", func() bool { return s.Inventory.Held(setting.ModelBins)[0].Name == name })
+		_, err := s.catalog.Fresh(t.Context(), 0) // the cached list may still have the former name
+		require.NoError(t, err)
 		require.Equal(t, shown, c.ask("replicas") != "", name)
 	}
 }
