@@ -42,27 +42,30 @@ func (c *Cache) Prompt(ctx context.Context, network, host string) Answer {
 // addresses. The last argument is the index of the address to try first. Dial may use a cached address that DNS
 // has not confirmed. If a later lookup shows that the host no longer has that address, the connection is closed.
 func (c *Cache) Dial(ctx context.Context, network, address string, first uint) (net.Conn, error) {
-	var dialer net.Dialer
+	connect := c.Connect
+	if connect == nil {
+		connect = new(net.Dialer).DialContext
+	}
 	host, port, err := net.SplitHostPort(address)
 	if _, notIP := netip.ParseAddr(host); err != nil || network != "tcp" || host == "" || notIP == nil {
-		return dialer.DialContext(ctx, network, address)
+		return connect(ctx, network, address)
 	}
 	answer := c.Prompt(ctx, "ip", host)
 	if len(answer.IPs) == 0 {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: answer.Err}
 	}
 	conn, ip, err := Race(ctx, answer.IPs, first, func(ctx context.Context, ip netip.Addr) (net.Conn, error) {
-		return dialer.DialContext(ctx, network, net.JoinHostPort(ip.String(), port))
+		return connect(ctx, network, net.JoinHostPort(ip.String(), port))
 	})
-	if tcp, ok := conn.(*net.TCPConn); ok && answer.Err != nil {
-		go c.verify(tcp, host, ip)
+	if err == nil && answer.Err != nil {
+		go c.verify(conn, host, ip)
 	}
 	return conn, err
 }
 
 // verify closes conn if the next successful lookup of host does not include ip. Otherwise, a connection to a
 // server that has taken over the address could last forever. verify also returns once conn is closed.
-func (c *Cache) verify(conn *net.TCPConn, host string, ip netip.Addr) {
+func (c *Cache) verify(conn net.Conn, host string, ip netip.Addr) {
 	for ; isOpen(conn); time.Sleep(verifyInterval) {
 		answer := c.Lookup(context.Background(), "ip", host)
 		if answer.Err != nil {
@@ -75,9 +78,15 @@ func (c *Cache) verify(conn *net.TCPConn, host string, ip netip.Addr) {
 	}
 }
 
-func isOpen(conn syscall.Conn) bool {
-	raw, err := conn.SyscallConn()
-	return err == nil && raw.Control(func(uintptr) {}) == nil
+func isOpen(conn net.Conn) bool {
+	switch conn := conn.(type) {
+	case syscall.Conn:
+		raw, err := conn.SyscallConn()
+		return err == nil && raw.Control(func(uintptr) {}) == nil
+	case interface{ IsOpen() bool }: // a simulated connection
+		return conn.IsOpen()
+	}
+	return false
 }
 
 // Race connects to one of several addresses. It starts with addrs[first%len(addrs)], and tries the next address

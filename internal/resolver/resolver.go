@@ -35,6 +35,8 @@ type LookupFunc func(ctx context.Context, network, host string) ([]netip.Addr, e
 type Cache struct {
 	// DNS, if not nil, is used instead of the system resolver.
 	DNS LookupFunc
+	// Connect, if not nil, is used instead of net.Dialer.DialContext.
+	Connect func(ctx context.Context, network, address string) (net.Conn, error)
 
 	mu      sync.Mutex
 	entries map[query]*entry
