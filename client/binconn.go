@@ -128,7 +128,7 @@ func (b *Bins) dialLeader(ctx context.Context, c *Client) error {
 			continue
 		}
 		tried[addr] = true
-		if err = b.dial(ctx, addr, c.checked(c.pool.Dial, true)); err == nil {
+		if err = b.dial(ctx, addr, c.dialIdentified); err == nil {
 			break
 		}
 	}

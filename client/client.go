@@ -143,6 +143,7 @@ func newClient(cfg config, metas []string) *Client {
 		OnConnect: h.onConnect, OnDisconnect: c.onDisconnect, OnBreaker: h.onBreaker,
 	}, c.wheel)
 	c.metas = route.NewMetas(c.pool, metas)
+	c.metas.OnSwitch = h.onClusterSwitch
 	if cfg.pinned && cfg.knownCluster != cfg.pinnedCluster {
 		c.metas.Resume(cfg.pinnedCluster, nil)
 	} else {

@@ -7,38 +7,49 @@ import (
 	"net"
 
 	"github.com/arionkv/arion/client/internal/timeouts"
+	"github.com/arionkv/arion/internal/mux"
 )
 
 // Dial connects to the server at addr using the client's dialer and TLS configuration. It is intended for
 // tools that speak one of the other protocols on that port. The connection is not logged in, and the caller
 // must close it. Dial fails if the server belongs to a different cluster.
 func (c *Client) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	return c.checked(c.pool.Dial, false)(ctx, addr)
+	return c.dialVerified(ctx, addr, false)
 }
 
-type dialFunc = func(ctx context.Context, addr string) (net.Conn, error)
+// dialIdentified is like Dial, but also rejects a server that does not respond to the check of its cluster.
+func (c *Client) dialIdentified(ctx context.Context, addr string) (net.Conn, error) {
+	return c.dialVerified(ctx, addr, true)
+}
 
-// checked wraps dial with a check that the server belongs to the client's cluster. The check uses one of the
-// client's own connections, because other protocols cannot query the cluster ID. It runs after the dial, so
-// it also detects an address that is reassigned to another server in between. A server that does not respond
-// to the check is accepted, unless mustAnswer is set or the client is pinned.
-func (c *Client) checked(dial dialFunc, mustAnswer bool) dialFunc {
-	return func(ctx context.Context, addr string) (net.Conn, error) {
-		nc, err := dial(ctx, addr)
-		if err != nil || c.ClusterID() == 0 {
-			return nc, timeouts.Expose(err)
+// dialVerified opens every connection that the pool does not manage. If the server's host name has led to another
+// cluster, dialVerified tries once more, and the pool then avoids that name.
+func (c *Client) dialVerified(ctx context.Context, addr string, mustAnswer bool) (net.Conn, error) {
+	nc, target, err := c.dialAndVerify(ctx, addr, mustAnswer)
+	if errors.Is(err, ErrOtherCluster) && target.IsFallback() {
+		second, _, failure := c.dialAndVerify(ctx, addr, mustAnswer)
+		if failure == nil {
+			return second, nil
 		}
-		ctx, cancel := c.metaContext(ctx)
-		defer cancel()
-		if c.cfg.pinned { // an existing connection may lead to a different server than the new one
-			err = c.pool.Recheck(ctx, addr)
-		} else {
-			_, err = c.pool.Connect(ctx, addr)
-		}
-		if err != nil && (mustAnswer || c.cfg.pinned || errors.Is(err, ErrOtherCluster)) {
-			nc.Close()
-			return nil, timeouts.Expose(fmt.Errorf("%s: %w", addr, err))
-		}
-		return nc, nil
 	}
+	return nc, timeouts.Expose(err)
+}
+
+// dialAndVerify connects, and then checks that the server belongs to the client's cluster. A server that accepts
+// connections but does not respond to the check passes, unless mustAnswer is set, the client is pinned, the address may
+// be stale, or ctx has ended.
+func (c *Client) dialAndVerify(ctx context.Context, addr string, mustAnswer bool) (net.Conn, mux.Target, error) {
+	nc, target, err := c.pool.Dial(ctx, addr)
+	if err != nil || (c.ClusterID() == 0 && !target.Unconfirmed()) {
+		return nc, target, err
+	}
+	check, cancel := c.metaContext(ctx)
+	defer cancel()
+	err = c.pool.Verify(check, target)
+	lenient := !mustAnswer && !c.cfg.pinned && !target.Unconfirmed() && ctx.Err() == nil
+	if err == nil || (lenient && errors.Is(err, mux.ErrNoAnswer)) {
+		return nc, target, nil
+	}
+	nc.Close()
+	return nil, target, fmt.Errorf("%s: %w", addr, err)
 }

@@ -101,6 +101,10 @@ type RouteHook interface {
 	OnRoute(table string, took time.Duration, err error)
 }
 
+// ClusterHook is told when the client switches to another cluster, which has replaced the client's own at the
+// configured addresses. The arguments are cluster IDs. WithClusterID prevents such a switch.
+type ClusterHook interface{ OnClusterSwitch(from, to int64) }
+
 // UnhandledHook is told about the error of a Deferred that no errback has handled and nobody has read. That is certain
 // only once the Deferred is unreachable, so the report comes after a garbage collection, or from Client.Drain.
 // Then, Chain and the gathering functions take an error over from the Deferreds for which they wait.
@@ -117,6 +121,7 @@ type hooks struct {
 	conn    []ConnHook
 	breaker []BreakerHook
 	route   []RouteHook
+	cluster []ClusterHook
 
 	unhandled []UnhandledHook
 }
@@ -131,6 +136,7 @@ func (h *hooks) add(hook Hook) {
 	collect(&h.conn, hook)
 	collect(&h.breaker, hook)
 	collect(&h.route, hook)
+	collect(&h.cluster, hook)
 	collect(&h.unhandled, hook)
 }
 
@@ -169,6 +175,13 @@ func (h *hooks) onBreaker(node string, open bool) {
 	h.logf(LevelWarn, "circuit breaker changed state", "node", node, "open", open)
 	for _, x := range h.breaker {
 		x.OnBreaker(node, open)
+	}
+}
+
+func (h *hooks) onClusterSwitch(from, to int64) {
+	h.logf(LevelWarn, "switched to another cluster", "from", from, "to", to)
+	for _, x := range h.cluster {
+		x.OnClusterSwitch(from, to)
 	}
 }
 

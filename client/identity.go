@@ -39,9 +39,9 @@ func WithClusterID(id int64) Option {
 	return func(c *config) { c.pinned, c.pinnedCluster = true, id }
 }
 
-func (c *Client) admit(addr string, server *arion.MetasResponse) bool {
+func (c *Client) admit(addr string, server *arion.MetasResponse, unconfirmed bool) bool {
 	c.mismatch.Store(nil)
-	return c.metas.Admit(addr, server)
+	return c.metas.Admit(addr, server, unconfirmed)
 }
 
 func (c *Client) onDisconnect(addr string, err error) {

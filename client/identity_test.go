@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -69,6 +70,27 @@ func TestNoCallOfAPinnedClientReachesAnotherCluster(t *testing.T) {
 		require.EqualValues(t, 222, free.Client().ClusterID())
 		s.becomeCluster(111)
 		require.NoError(t, pinned.Set(ctx, b("h"), nil, nil))
+	})
+}
+
+type warnings chan string
+
+func (w warnings) Log(level client.Level, message string, fields ...any) {
+	if level == client.LevelWarn {
+		w <- fmt.Sprint(message, " ", fields)
+	}
+}
+
+func TestSwitchingClustersLogsBothIDs(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.becomeCluster(111)
+		logged := make(warnings, 100)
+		tab := s.open(t, client.WithLogger(logged))
+		require.Empty(t, logged, "the first choice is not a switch")
+		s.becomeCluster(222)
+		require.NoError(t, tab.Set(t.Context(), b("h"), nil, nil))
+		require.Len(t, logged, 1)
+		require.Equal(t, "switched to another cluster [from 111 to 222]", <-logged)
 	})
 }
 

@@ -67,6 +67,9 @@ func (c *config) login(ctx context.Context, nc net.Conn) error {
 	}
 	switch said, known := code.Parse(h.Error); {
 	case known && said == code.OK:
+	case known && said == code.Unauthenticated && c.pinned: // the server reports its cluster only after a login
+		return code.Errorf(said, "%v; the server may belong to another cluster than the pinned cluster %d",
+			secrets.ErrUnproven, c.pinnedCluster)
 	case known && said == code.Unauthenticated:
 		return code.Errorf(said, "%v", secrets.ErrUnproven)
 	default:

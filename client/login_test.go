@@ -91,6 +91,19 @@ func TestFailedLogins(t *testing.T) {
 	})
 }
 
+func TestRejectedLoginOfAPinnedClientMentionsAnotherCluster(t *testing.T) {
+	withTLS(t, func(t *testing.T, s *secured) {
+		s.Script(fakekv.Match{RPC: frame.RPCArionLogin}, 0, fakekv.Action{Error: code.Unauthenticated.String()})
+		options := []client.Option{
+			client.WithDialer(s.net.Dial), client.WithAuthority(s.dir + "/user/ca.crt"), client.WithPassword("ada", "x"),
+		}
+		require.NotContains(t, errOf(client.Open(t.Context(), s.Metas(), options...)).Error(), "cluster")
+		err := errOf(client.Open(t.Context(), s.Metas(), append(options, client.WithClusterID(111))...))
+		require.ErrorIs(t, err, client.ErrDenied)
+		require.ErrorContains(t, err, "may belong to another cluster than the pinned cluster 111")
+	})
+}
+
 func TestSecretsGoToTrustedServersOnly(t *testing.T) {
 	withTLS(t, func(t *testing.T, s *secured) {
 		options := []client.Option{client.WithDialer(s.net.Dial), client.WithPassword("ada", "secret")}

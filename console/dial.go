@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/mux"
 )
 
 var (
@@ -27,7 +28,7 @@ func (v *visitor) dial(ctx context.Context, network, address string) (net.Conn, 
 	if network != "tcp" && !slices.Contains(v.metas(), client.Local+address) {
 		return nil, errSocket
 	}
-	return v.dialer.Dial(ctx, network, address)
+	return mux.DefaultDial(ctx, network, address)
 }
 
 // dialMember is like dial, but connects only to the cluster's own servers. It is used for namingServers, so

@@ -17,7 +17,6 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/internal/mux"
 	"github.com/arionkv/arion/shell/command"
 )
 
@@ -28,7 +27,6 @@ type visitor struct {
 	metas    func() []string
 	proof    command.Proof
 	open     opener
-	dialer   mux.Dialer
 	looks    looks
 	sessions sessions
 	closed   atomic.Bool

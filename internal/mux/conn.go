@@ -102,7 +102,8 @@ type Conn struct {
 	lastRead atomic.Int64 // wheel.Time
 	cluster  atomic.Int64 // that the server has named, or 0
 
-	dialled atomic.Pointer[string] // the node's address or its name; nil while dialling
+	target  *Target                // if set before the connection starts, it replaces the node's own choice
+	dialled atomic.Pointer[Target] // nil until the dial has succeeded
 
 	mu        sync.Mutex
 	bulks     bulks  // frames that are not copied into wbuf

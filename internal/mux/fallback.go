@@ -37,14 +37,14 @@ func (p *Pool) SetName(addr, name string) {
 		return
 	}
 	for _, c := range p.connections() {
-		if dialled := c.dialled.Load(); c.node == n && dialled != nil && *dialled == former {
+		if dialled := c.dialled.Load(); c.node == n && dialled != nil && dialled.addr == former {
 			c.fail(errRenamed, 0)
 		}
 	}
 }
 
-// dial opens a connection to the node, and returns the address that it used.
-func (n *Node) dial(ctx context.Context) (net.Conn, string, error) {
+// dial opens a connection to the node, and returns what it has dialled.
+func (n *Node) dial(ctx context.Context) (net.Conn, Target, error) {
 	n.mu.Lock()
 	name := n.name
 	foreign, misnamed := n.foreign != nil, n.misnamed
@@ -59,8 +59,7 @@ func (n *Node) dial(ctx context.Context) (net.Conn, string, error) {
 	default:
 		return n.dialBoth(ctx, name, foreign)
 	}
-	nc, err := n.pool.dialAddress(ctx, addr)
-	return nc, addr, err
+	return n.pool.dialTarget(ctx, Target{node: n.addr, addr: addr})
 }
 
 // isRemote reports whether the node appears to run on another machine even though its address is a loopback
@@ -81,17 +80,18 @@ func (n *Node) isRemote(ctx context.Context, name string) bool {
 
 // dialBoth races connections to the IP address and to the host name. Once the IP address has worked, later
 // dials skip the name, so that a server failure is detected without waiting for DNS.
-func (n *Node) dialBoth(ctx context.Context, name string, nameFirst bool) (net.Conn, string, error) {
+func (n *Node) dialBoth(ctx context.Context, name string, nameFirst bool) (net.Conn, Target, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.pool.opts.DialTimeout)
 	defer cancel()
-	addrs := []string{n.addr, name}
+	byAddr, byName := &Target{node: n.addr, addr: n.addr}, &Target{node: n.addr, addr: name}
+	targets := []*Target{byAddr, byName}
 	if nameFirst {
-		addrs = []string{name, n.addr}
+		slices.Reverse(targets)
 	}
 	var addrErr, nameErr error
-	nc, used, err := resolver.Race(ctx, addrs, 0, func(ctx context.Context, addr string) (net.Conn, error) {
-		nc, err := n.pool.dialAddress(ctx, addr)
-		if addr == name {
+	nc, used, err := resolver.Race(ctx, targets, 0, func(ctx context.Context, t *Target) (nc net.Conn, err error) {
+		nc, *t, err = n.pool.dialTarget(ctx, *t)
+		if t == byName {
 			nameErr = err
 		} else {
 			addrErr = err
@@ -99,10 +99,10 @@ func (n *Node) dialBoth(ctx context.Context, name string, nameFirst bool) (net.C
 		return nc, err
 	})
 	if err != nil { // wrap only the IP address's error, which callers classify
-		return nil, "", fmt.Errorf("%w (also tried %s: %s)", addrErr, name, nameErr.Error())
+		return nil, Target{}, fmt.Errorf("%w (also tried %s: %s)", addrErr, name, nameErr.Error())
 	}
 	n.mu.Lock()
-	n.reachable = used == n.addr && n.name == name
+	n.reachable = used == byAddr && n.name == name
 	n.mu.Unlock()
-	return nc, used, nil
+	return nc, *used, nil
 }

@@ -106,13 +106,13 @@ func TestNameIsNotTriedOnceTheAddressHasWorked(t *testing.T) {
 		n := new(network)
 		p := n.pool(t, "", "10.0.0.1:1", "db1:1")
 		p.SetName("10.0.0.1:1", "db1:1")
-		nc, err := p.Dial(t.Context(), "10.0.0.1:1")
+		nc, _, err := p.Dial(t.Context(), "10.0.0.1:1")
 		require.NoError(t, err)
 		require.NoError(t, nc.Close())
 
 		n.servers["10.0.0.1:1"].down.Store(true)
 		p.SetName("10.0.0.1:1", "db1:1")
-		_, err = p.Dial(t.Context(), "10.0.0.1:1")
+		_, _, err = p.Dial(t.Context(), "10.0.0.1:1")
 		require.ErrorIs(t, err, syscall.ECONNREFUSED)
 	})
 }

@@ -22,6 +22,8 @@ import (
 // ErrOtherCluster is the error with which a connection is closed if its server belongs to another cluster.
 var ErrOtherCluster = errors.New("the server belongs to another cluster")
 
+var errUnconfirmed = fmt.Errorf("%w, and the name service has not confirmed its cached address", ErrOtherCluster)
+
 var identityRequest = frame.AppendRequest(nil, &frame.Header{Name: frame.RPCArionMetas}, arion.NewMetasRequest())
 
 // identification is the state of a connection's check of the server's cluster id.
@@ -74,7 +76,7 @@ func (i *identifier) OnReply(_ uint32, r Reply) {
 	}
 	answer, state := decodeIdentity(r)
 	c.cluster.Store(answer.ClusterID)
-	if err := c.node.pool.opts.checkCluster(c.node.addr, answer); err != nil {
+	if err := c.checkCluster(answer); err != nil {
 		c.fail(err, 1)
 		return
 	}
@@ -86,17 +88,25 @@ func (i *identifier) OnReply(_ uint32, r Reply) {
 	c.wakeAndUnlock(!c.writing && c.readyLocked() && c.wakeLocked())
 }
 
-// checkCluster returns an error that matches ErrOtherCluster if requests must not be sent to the server at
-// addr.
-func (o *Options) checkCluster(addr string, server *arion.MetasResponse) error {
-	if o.Cluster != 0 && server.ClusterID != o.Cluster {
-		return &PinError{Pinned: o.Cluster, Found: server.ClusterID}
+// checkCluster returns an error that matches ErrOtherCluster if requests must not be sent to the server.
+func (c *Conn) checkCluster(server *arion.MetasResponse) error {
+	p := c.node.pool
+	if p.opts.Cluster != 0 && server.ClusterID != p.opts.Cluster {
+		return &PinError{Pinned: p.opts.Cluster, Found: server.ClusterID}
 	}
-	if !o.Admit(addr, server) {
-		return ErrOtherCluster
+	admitted := p.opts.Admit(c.node.addr, server, c.Unconfirmed())
+	switch {
+	case admitted:
+		return nil
+	case c.Unconfirmed():
+		p.confirmLater(*c.dialled.Load())
+		return errUnconfirmed
 	}
-	return nil
+	return ErrOtherCluster
 }
+
+// Unconfirmed is Target.Unconfirmed for a connection on which the server has replied.
+func (c *Conn) Unconfirmed() bool { return c.dialled.Load().Unconfirmed() }
 
 // PinError reports that a server's cluster id does not match Options.Cluster. It wraps ErrOtherCluster.
 type PinError struct {
@@ -160,6 +170,5 @@ func (p *Pool) Recheck(ctx context.Context, addr string) error {
 		return err
 	}
 	defer c.fail(errIdle, 0)
-	_, err = c.Call(ctx, p.ping) // the identity request is sent before the ping
-	return err
+	return c.ping(ctx)
 }

@@ -23,7 +23,8 @@ type Node struct {
 	addr  string
 	lanes []atomic.Pointer[Conn]
 
-	distance distance
+	distance   distance
+	confirming atomic.Bool // see Pool.confirmLater
 
 	mu        sync.Mutex
 	failures  int
@@ -145,12 +146,7 @@ func (n *Node) proven(c *Conn) {
 // prolong it.
 func (n *Node) ended(c *Conn, err error, weight int) {
 	n.mu.Lock()
-	n.foreign, n.misnamed = nil, false
-	if errors.Is(err, ErrOtherCluster) {
-		n.foreign = fmt.Errorf("%w: %w", ErrOpen, err)
-		dialled := c.dialled.Load()
-		n.misnamed = dialled != nil && *dialled == n.name
-	}
+	n.noteForeignLocked(c, err)
 	n.lanes[c.lane].CompareAndSwap(c, nil)
 	probed := n.probe == c
 	if probed {
@@ -174,9 +170,19 @@ func (n *Node) ended(c *Conn, err error, weight int) {
 	}
 }
 
-// waitConn is Conn for callers that can wait: it sits out an open breaker, unless
+// noteForeignLocked records whether a connection that has ended with err led to another cluster, and by which address.
+func (n *Node) noteForeignLocked(c *Conn, err error) {
+	n.foreign, n.misnamed = nil, false
+	if errors.Is(err, ErrOtherCluster) {
+		n.foreign = fmt.Errorf("%w: %w", ErrOpen, err)
+		dialled := c.dialled.Load()
+		n.misnamed = dialled != nil && dialled.addr == n.name
+	}
+}
+
+// WaitConn is Conn for callers that can wait: it sits out an open breaker, unless
 // the pool is to fail fast.
-func (n *Node) waitConn(ctx context.Context) (*Conn, error) {
+func (n *Node) WaitConn(ctx context.Context) (*Conn, error) {
 	for {
 		c, err := n.conn(0, joinProbe)
 		if !errors.Is(err, ErrOpen) || n.pool.opts.FailFast {

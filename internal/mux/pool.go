@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/mux/wheel"
+	"github.com/arionkv/arion/internal/resolver"
 	"github.com/arionkv/arion/internal/socket"
 )
 
@@ -34,7 +35,8 @@ type Options struct {
 	Greet func(context.Context, net.Conn) error
 	// Admit, if set, judges each new connection by what the server says of its cluster; see identify.go. ClusterID is
 	// 0 if the server does not tell. After false, the queued requests fail as not sent. It must not block.
-	Admit func(addr string, server *arion.MetasResponse) bool
+	// unconfirmed is the result of Target.Unconfirmed.
+	Admit func(addr string, server *arion.MetasResponse, unconfirmed bool) bool
 	// Cluster, unless 0, is the id that a server must report before Admit is asked. It has no effect without Admit.
 	Cluster int64
 
@@ -85,7 +87,7 @@ type Pool struct {
 
 	spinners socket.Spinners
 
-	dialer Dialer
+	dialer dialer
 	ctx    context.Context // of dialling
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -116,7 +118,7 @@ func (p *Pool) Now() wheel.Time { return p.wheel.Now() }
 
 // Call sends frame to addr and waits for the reply.
 func (p *Pool) Call(ctx context.Context, addr string, frame []byte) (Reply, error) {
-	c, err := p.Node(addr).waitConn(ctx)
+	c, err := p.Node(addr).WaitConn(ctx)
 	if err != nil {
 		return Reply{}, err
 	}
@@ -167,10 +169,13 @@ const greetTimeout = 10 * time.Second
 // dial connects and greets on behalf of a Conn. Many requests may wait for it, so it runs under
 // the pool's context and not that of any caller.
 func (p *Pool) dial(c *Conn) (net.Conn, error) {
-	nc, addr, err := c.node.dial(p.ctx)
-	c.dialled.Store(&addr)
-	if err != nil || p.opts.Greet == nil {
-		return nc, err
+	nc, target, err := c.dial(p.ctx)
+	if err != nil {
+		return nil, err
+	}
+	c.dialled.Store(&target)
+	if p.opts.Greet == nil {
+		return nc, nil
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, max(p.opts.DialTimeout, greetTimeout))
 	defer cancel()
@@ -182,31 +187,31 @@ func (p *Pool) dial(c *Conn) (net.Conn, error) {
 	return nc, nil
 }
 
-// Dial opens a connection with the pool's dialer and TLS settings, without calling Options.Greet.
-// The caller owns it; closing the pool does not close it.
-func (p *Pool) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	if n, known := p.nodes.Load(addr); known {
-		nc, _, err := n.(*Node).dial(ctx)
-		return nc, err
+func (c *Conn) dial(ctx context.Context) (net.Conn, Target, error) {
+	if c.target != nil {
+		return c.node.pool.dialTarget(ctx, *c.target)
 	}
-	return p.dialAddress(ctx, addr)
+	return c.node.dial(ctx)
 }
 
-func (p *Pool) dialAddress(ctx context.Context, addr string) (net.Conn, error) {
+// dialTarget connects to t. It returns t together with the IP address that was chosen for a host name.
+func (p *Pool) dialTarget(ctx context.Context, t Target) (net.Conn, Target, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.opts.DialTimeout)
 	defer cancel()
+	ctx = resolver.WithChoice(context.WithValue(ctx, dialerKey{}, &p.dialer), &t.choice)
 	dial := p.opts.Dial
 	if dial == nil {
-		dial = p.dialer.Dial
+		dial = DefaultDial
 	}
-	if path, local := strings.CutPrefix(addr, Local); local {
-		return dial(ctx, "unix", path)
+	if path, local := strings.CutPrefix(t.addr, Local); local {
+		nc, err := dial(ctx, "unix", path)
+		return nc, t, err
 	}
-	nc, err := dial(ctx, "tcp", addr)
-	if err != nil || p.opts.TLS == nil {
-		return nc, err
+	nc, err := dial(ctx, "tcp", t.addr)
+	if err == nil && p.opts.TLS != nil {
+		nc, err = handshake(ctx, nc, t.addr, p.opts.TLS)
 	}
-	return handshake(ctx, nc, addr, p.opts.TLS)
+	return nc, t, err
 }
 
 // handshake starts TLS on nc and closes nc on failure. The server name defaults to the host in
@@ -231,12 +236,18 @@ func handshake(ctx context.Context, nc net.Conn, addr string, cfg *tls.Config) (
 // Connect returns a connection on which addr has just answered a ping. It lets a caller find out
 // that a server is unreachable before sending a request that cannot be repeated.
 func (p *Pool) Connect(ctx context.Context, addr string) (*Conn, error) {
-	c, err := p.Node(addr).waitConn(ctx)
+	c, err := p.Node(addr).WaitConn(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := c.Call(ctx, p.ping); err != nil {
+	if err := c.ping(ctx); err != nil {
 		return nil, err
 	}
 	return c, nil
+}
+
+// ping waits for the server to answer. On a new connection, that also means that the server has been admitted.
+func (c *Conn) ping(ctx context.Context) error {
+	_, err := c.Call(ctx, c.node.pool.ping)
+	return err
 }

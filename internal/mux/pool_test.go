@@ -80,11 +80,11 @@ func TestEachServerIsAskedForItsOwnCertificate(t *testing.T) {
 		}
 	}, func(t *testing.T, _ *peer, p *Pool) {
 		for _, host := range []string{"one", "two"} {
-			_, err := p.Dial(t.Context(), host+":1")
+			_, _, err := p.Dial(t.Context(), host+":1")
 			require.Error(t, err)
 			require.Equal(t, host, <-names)
 		}
-		nc, err := p.Dial(t.Context(), Local+"/socket")
+		nc, _, err := p.Dial(t.Context(), Local+"/socket")
 		require.NoError(t, err, "there is no handshake on a Unix socket")
 		nc.Close()
 	})

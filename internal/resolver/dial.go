@@ -41,6 +41,7 @@ func (c *Cache) Prompt(ctx context.Context, network, host string) Answer {
 // Dial is like net.Dialer.DialContext, but uses Cache.Prompt to resolve the host and Race to try the host's
 // addresses. The last argument is the index of the address to try first. Dial may use a cached address that DNS
 // has not confirmed. If a later lookup shows that the host no longer has that address, the connection is closed.
+// To learn which address was used, or to use it again, see WithChoice.
 func (c *Cache) Dial(ctx context.Context, network, address string, first uint) (net.Conn, error) {
 	connect := c.Connect
 	if connect == nil {
@@ -50,17 +51,26 @@ func (c *Cache) Dial(ctx context.Context, network, address string, first uint) (
 	if _, notIP := netip.ParseAddr(host); err != nil || network != "tcp" || host == "" || notIP == nil {
 		return connect(ctx, network, address)
 	}
-	answer := c.Prompt(ctx, "ip", host)
-	if len(answer.IPs) == 0 {
-		return nil, &net.OpError{Op: "dial", Net: network, Err: answer.Err}
+	choice := choiceOf(ctx)
+	ips, unconfirmed := []netip.Addr{choice.ip}, choice.Unconfirmed
+	if choice.host != host {
+		answer := c.Prompt(ctx, "ip", host)
+		if len(answer.IPs) == 0 {
+			return nil, &net.OpError{Op: "dial", Net: network, Err: answer.Err}
+		}
+		ips, unconfirmed = answer.IPs, answer.Err != nil
 	}
-	conn, ip, err := Race(ctx, answer.IPs, first, func(ctx context.Context, ip netip.Addr) (net.Conn, error) {
+	conn, ip, err := Race(ctx, ips, first, func(ctx context.Context, ip netip.Addr) (net.Conn, error) {
 		return connect(ctx, network, net.JoinHostPort(ip.String(), port))
 	})
-	if err == nil && answer.Err != nil {
+	if err != nil {
+		return nil, err
+	}
+	*choice = Choice{Unconfirmed: unconfirmed, ip: ip, host: host, cache: c}
+	if unconfirmed {
 		go c.verify(conn, host, ip)
 	}
-	return conn, err
+	return conn, nil
 }
 
 // verify closes conn if the next successful lookup of host does not include ip. Otherwise, a connection to a

@@ -93,7 +93,7 @@ func NewPool(o PoolOptions) *Pool {
 	return p
 }
 
-func (p *Pool) admit(_ string, server *arion.MetasResponse) bool {
+func (p *Pool) admit(_ string, server *arion.MetasResponse, _ bool) bool {
 	own := p.opts.Cluster()
 	return own == 0 || server.ClusterID == 0 || server.ClusterID == own
 }

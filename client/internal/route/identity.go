@@ -26,6 +26,8 @@ import (
 //     respond on a majority of the given addresses.
 //   - A cluster without nodes never replaces another. Its meta servers may merely have lost their data
 //     directories, while the nodes of the current cluster are still serving.
+//   - A cached IP address that the name service has not confirmed may lead only to the current cluster. What any
+//     other server reports there is ignored.
 //
 // A cluster "has" an address if it has responded on that address, or if it lists the address among its meta
 // servers and no other cluster has responded there.
@@ -85,10 +87,15 @@ func (m *Metas) Resume(cluster int64, metas []string) {
 	}
 }
 
-// Admit implements mux.Options.Admit. A server that does not report a cluster ID is always admitted.
-func (m *Metas) Admit(addr string, server *arion.MetasResponse) bool {
+// Admit implements mux.Options.Admit. A server that does not report a cluster ID is admitted, unless its address is
+// unconfirmed.
+func (m *Metas) Admit(addr string, server *arion.MetasResponse, unconfirmed bool) bool {
 	said := claim{server.ClusterID, server.Metas[:min(len(server.Metas), maxMetas)], len(server.Servers) > 0}
 	m.mu.Lock()
+	if unconfirmed && said.cluster != m.cluster {
+		m.mu.Unlock()
+		return false
+	}
 	if said.cluster == 0 {
 		delete(m.claims, addr)
 		m.mu.Unlock()
@@ -196,6 +203,7 @@ func (m *Metas) countLocked(said claim, addrs []string) (count int) {
 
 // joinAndUnlock switches to the given cluster, and closes the connections to all other clusters.
 func (m *Metas) joinAndUnlock(cluster int64) {
+	former := m.cluster
 	if cluster == m.left {
 		m.left = 0
 	} else if m.cluster != 0 {
@@ -206,4 +214,7 @@ func (m *Metas) joinAndUnlock(cluster int64) {
 	m.cluster, m.confirmed = cluster, m.hasMajorityLocked(cluster)
 	m.mu.Unlock()
 	m.pool.KeepCluster(cluster)
+	if former != 0 && m.OnSwitch != nil {
+		m.OnSwitch(former, cluster)
+	}
 }

@@ -125,18 +125,26 @@ func (m *Metas) ask(ctx context.Context, addrs []string) map[string]*arion.Metas
 	ctx, cancel := context.WithTimeout(ctx, learnTimeout)
 	defer cancel()
 	request, answers := encode(ctx, frame.RPCArionMetas, arion.NewMetasRequest()), make([]arion.MetasResponse, len(addrs))
+	unconfirmed := make([]bool, len(addrs))
 	var calls sync.WaitGroup
 	for i, addr := range addrs {
 		calls.Go(func() {
-			if reply, err := m.pool.Call(ctx, addr, request); err != nil || !reply.OK() || wire.Decode(reply.Body, &answers[i]) != nil {
-				answers[i].ClusterID = 0
+			c, err := m.pool.Node(addr).WaitConn(ctx)
+			if err != nil {
+				return
 			}
+			reply, err := c.Call(ctx, request)
+			if err != nil || !reply.OK() || wire.Decode(reply.Body, &answers[i]) != nil {
+				answers[i].ClusterID = 0
+				return
+			}
+			unconfirmed[i] = c.Unconfirmed()
 		})
 	}
 	calls.Wait()
 	for i, addr := range addrs {
 		if answers[i].ClusterID != 0 { // since connecting, the server may have joined a cluster or gained its first node
-			m.Admit(addr, &answers[i])
+			m.Admit(addr, &answers[i], unconfirmed[i])
 		}
 	}
 	m.Settle()

@@ -34,6 +34,9 @@ const (
 
 // Metas is the set of meta servers, in the order to ask them.
 type Metas struct {
+	// OnSwitch, if set before the first use, is called when another cluster has replaced the client's cluster.
+	OnSwitch func(from, to int64)
+
 	pool *mux.Pool
 
 	mu    sync.Mutex
