@@ -140,6 +140,9 @@ type conn struct {
 	unanswered    atomic.Bool // it has written since it was silenced
 }
 
+// Pipe returns the two ends of a connection without faults. Unlike net.Pipe, it has buffers.
+func Pipe() (near, far net.Conn) { return connected() }
+
 func connected() (near, far *conn) {
 	there, back := newStream(nil, socketBuffer), newStream(nil, socketBuffer)
 	return &conn{in: back, out: there, local: memory{}, remote: memory{}}, &conn{in: there, out: back, local: memory{}, remote: memory{}}

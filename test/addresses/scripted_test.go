@@ -1,0 +1,69 @@
+package addresses
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/test/memnet"
+)
+
+// scripted runs a fixed history with two clusters, each of which has one meta server.
+func scripted(t *testing.T, kind string, script func(t *testing.T, h *history, own, other *cluster)) {
+	memnet.Run(t, func(t *testing.T, _ *memnet.Network) {
+		defer time.Sleep(time.Minute) // for the last lookups
+		h := newHistory(kind, true, shape{metas: 1, named: true}, shape{metas: 1, named: true})
+		defer h.open(t)()
+		script(t, h, h.clusters[0], h.clusters[1])
+		h.locked(h.rules.checkWarnings)
+		require.Empty(t, h.rules.violations, strings.Join(h.events, "\n"))
+	})
+}
+
+func (h *history) callNamed(name string) call {
+	return h.calls[slices.IndexFunc(h.calls, func(c call) bool { return c.name == name })]
+}
+
+func TestCachedAddressOfADeletedNameIsNotFollowed(t *testing.T) {
+	for _, dns := range dnsModes {
+		scripted(t, plainClient, func(t *testing.T, h *history, own, other *cluster) {
+			time.Sleep(time.Minute)
+			h.locked(func() {
+				h.setDNS(dns)
+				h.stop(own.node)
+				h.start(other.metas[0], own.metas[0].ip)
+			})
+			for range 30 {
+				require.Error(t, h.try(t.Context(), h.callNamed("Set"), ""), dns.name)
+			}
+			err := h.try(t.Context(), h.callNamed("Dial"), own.metas[0].name())
+			require.ErrorIs(t, err, client.ErrOtherCluster, dns.name)
+			require.ErrorContains(t, err, "the name service has not confirmed")
+
+			h.locked(func() {
+				h.setDNS(verySlowDNS)
+				h.point(own.metas[0].host, other.metas[0].ip)
+			})
+			h.expectRecovery(t.Context(), other)
+		})
+	}
+}
+
+func TestFallbackToAWrongNameEndsAtTheRightServer(t *testing.T) {
+	for _, kind := range []string{plainClient, pinnedClient} {
+		for _, name := range []string{"Bins", "Dial", "HTTPGet"} {
+			scripted(t, kind, func(t *testing.T, h *history, own, other *cluster) {
+				require.NoError(t, h.try(t.Context(), h.callNamed("QueryRouting"), ""))
+				h.locked(func() {
+					h.point(own.node.host, other.node.ip)
+					h.delay(own.node.ip, time.Second)
+				})
+				require.NoError(t, h.try(t.Context(), h.callNamed(name), own.node.numeric()), "%s of a %s client", name, kind)
+			})
+		}
+	}
+}
