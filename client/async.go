@@ -17,8 +17,9 @@ import (
 // reflects whether they wrote anything, including changes made through package admin.
 //
 // The context of f is cancelled when f returns, which cancels its unfinished reads and the remaining steps of
-// its callback chains. Writes that f has already issued run to completion if f returns no error, and are
-// cancelled otherwise. Use context.WithoutCancel for work that must continue in either case.
+// its callback chains. Writes that f has already issued run to completion if f returns no error. Otherwise they are
+// cancelled, which withdraws only those that have not been sent, so wait for a write before you retry f. Use
+// context.WithoutCancel for work that must continue in either case.
 //
 // If the context passed to Wait is done, Wait can return while f is still running. f should therefore close
 // its own resources, such as a Bins.
@@ -88,6 +89,9 @@ func (s *spawned[T]) start(ctx context.Context, write bool, f func(context.Conte
 func (s *spawned[T]) run(f func(context.Context) (T, error), end func(cause error)) (T, error) {
 	var cause error
 	defer func() { end(cause) }()
+	if s.d.chain.foreign {
+		s.task.releaseSlots()
+	}
 	if s.task.slot.Load() != nil {
 		defer s.task.releaseSlots()
 		stopTimer := afterFunc(maxSlotHold, s.task.releaseSlots)

@@ -18,7 +18,7 @@ type task struct {
 	stop   context.CancelCauseFunc
 	chain  *chain
 	parent *task
-	// slot is the limiter in which the function holds a slot until its first call, or nil.
+	// slot is the limiter in which the function holds a slot, or nil; see admit.
 	slot atomic.Pointer[limit.Limiter]
 }
 
@@ -114,15 +114,17 @@ func (t *task) countWrites(n int64) {
 	}
 }
 
-// maxSlotHold limits how long an asynchronous function counts towards the concurrency limit in task.admit.
-// Normally a function counts until it makes its first call. The timeout is needed because a function may never
-// make a call, or may wait for another function that is started later.
+// maxSlotHold limits how long one of the client's own compound calls holds its slot; see task.admit. The timeout is
+// needed because such a call may be waiting for something other than the limit.
 const maxSlotHold = 100 * time.Millisecond
 
-// admit blocks until c can accept another call, as a single call would. The limit on calls in flight does not
-// cover functions that have not made their first call yet, so such functions have a separate limit. Without
-// it, a fast caller would accumulate goroutines that time out while waiting. If ctx is done, admit returns
-// and leaves it to the function to report the error.
+// admit blocks until c can accept another call, as a single call would, behind any calls that are waiting. If ctx is
+// done, admit returns and leaves it to the function to report the error.
+//
+// The limit on calls in flight does not cover functions that have not made their first call yet, so admit also takes
+// one of a limited number of slots. Without them, a fast caller would accumulate goroutines that time out while
+// waiting. The client's own compound calls hold the slot until their first request. An application's function may wait
+// for anything before its first call, so it holds the slot only until its goroutine runs.
 func (t *task) admit(ctx context.Context, c *Client) {
 	if c.cfg.overload != Block {
 		return
@@ -136,8 +138,7 @@ func (t *task) admit(ctx context.Context, c *Client) {
 	}
 }
 
-// releaseSlots releases the concurrency slots that admit acquired for t and its parent tasks. It is called when
-// the task makes a call, or when maxSlotHold has passed.
+// releaseSlots releases the concurrency slots that admit acquired for t and its parent tasks.
 func (t *task) releaseSlots() {
 	for ; t != nil; t = t.parent {
 		if slot := t.slot.Swap(nil); slot != nil {

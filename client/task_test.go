@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -157,6 +158,42 @@ func TestBlockPacesUpdatesWithoutStoppingIdleFunctions(t *testing.T) {
 		require.NoError(t, errOf(client.GatherValues(all...).Wait(ctx)))
 		require.Equal(t, 600, s.Len("temp"))
 	}, client.WithMaxInFlight(8, 1<<20, client.Block))
+}
+
+func TestAsyncOnDoesNotPaceFunctionsThatWaitForSomethingElse(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		ctx, start := within(t, 5*time.Second), time.Now()
+		var all []*number
+		for range 3000 {
+			all = append(all, client.AsyncOn(ctx, s.tab.Client(), func(ctx context.Context) (int64, error) {
+				time.Sleep(150 * time.Millisecond)
+				return s.tab.SortKeyCount(ctx, b("h"))
+			}))
+		}
+		require.Zero(t, time.Since(start), "in virtual time")
+		require.NoError(t, errOf(client.GatherValues(all...).Wait(ctx)))
+	}, client.WithMaxInFlight(32, 64<<20, client.Block))
+}
+
+func TestAsyncOnPacesFunctionsWhileCallsWaitForTheLimit(t *testing.T) {
+	for _, pause := range []time.Duration{0, time.Millisecond} {
+		simulate(t, func(t *testing.T, s *sim) {
+			s.Script(fakekv.Match{Table: "temp"}, 0, fakekv.Action{Delay: 200 * time.Millisecond})
+			var running atomic.Int64
+			var all []*number
+			for range 500 { // without pacing, the last calls would time out
+				running.Add(1)
+				all = append(all, client.AsyncOn(t.Context(), s.tab.Client(), func(ctx context.Context) (int64, error) {
+					defer running.Add(-1)
+					time.Sleep(pause)
+					return s.tab.SortKeyCount(ctx, b("h"))
+				}))
+				time.Sleep(pause)
+				require.Less(t, running.Load(), int64(40))
+			}
+			require.NoError(t, errOf(client.GatherValues(all...).Wait(t.Context())))
+		}, client.WithMaxInFlight(8, 1<<20, client.Block))
+	}
 }
 
 // The runtime keeps a stopped timer, with all that it refers to, for as long as there are many other timers.
