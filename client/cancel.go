@@ -114,7 +114,7 @@ func (t *chainTimeout) reach(err error) error {
 	}
 	return amended(err, func(e *Error) {
 		e.Kind, e.Cause = ErrTimeout, nil
-		e.Unknown, e.partial = IsUnknownOutcome(err), isPartial(err)
+		e.Unknown, e.partial = isMarkedUnknown(err), isPartial(err)
 	})
 }
 

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -14,8 +15,9 @@ import (
 // A doubt marks an error's outcome as provisionally unknown. It is used when a Deferred that waits for several
 // other Deferreds (a gathering) has delivered its result while some of them are still running and may yet write.
 //
-// Error callbacks receive the error immediately, with an unknown outcome. Wait and Result remove the mark if the
-// remaining Deferreds finish without writing.
+// Error callbacks receive the error immediately, with an unknown outcome. IsUnknownOutcome ignores the mark as soon as
+// the remaining Deferreds have finished without writing. The error's fields cannot change, because other goroutines
+// may be reading them, so Wait and Result return a copy without the mark where they can.
 type doubt struct {
 	original, marked error // the error without and with the unknown outcome
 	class            Class // the class of the original error
@@ -35,7 +37,7 @@ const longestDelay = 10 * time.Second
 // doubt type), because the given operations are still running and may finish without writing. If err already has
 // provisional marks, those marks now also depend on the given operations.
 func inDoubt(err error, work []*gatheredWork) error {
-	if isInterruption(err) && !IsUnknownOutcome(err) {
+	if isInterruption(err) && !isMarkedUnknown(err) {
 		d := &doubt{original: err, until: time.Now().Add(longestDelay)}
 		if !IsRetryable(err) {
 			d.until = time.Now().Add(callbackGrace)
@@ -51,6 +53,13 @@ func inDoubt(err error, work []*gatheredWork) error {
 	}
 	return err
 }
+
+// isMarkedUnknown is like IsUnknownOutcome, but also counts doubts that no longer stand.
+func isMarkedUnknown(err error) bool {
+	return anyError(err, func(e *Error) bool { return e.Unknown })
+}
+
+func (e *Error) isUnknown() bool { return e.Unknown && (e.doubt == nil || e.doubt.stands()) }
 
 // isDefinitelyUnknown reports whether err has an unknown outcome that is final, as opposed to a doubt that
 // may be cleared later.
@@ -85,8 +94,14 @@ func (d *doubt) endDelayBy(deadline time.Time) {
 	d.until = earlier(d.until, deadline)
 }
 
-// remains reports whether the work that caused the doubt has written or may still write. It waits to find out,
-// but not beyond the given time limit.
+// stands reports whether the work that caused the doubt has written or may still write.
+func (d *doubt) stands() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.ContainsFunc(d.work, (*gatheredWork).mayWrite)
+}
+
+// remains is like stands, but waits to find out, though not beyond the given time limit.
 func (d *doubt) remains(ctx context.Context, limit time.Time) bool {
 	d.mu.Lock()
 	work := d.work
@@ -126,7 +141,20 @@ func withoutDoubt(ctx context.Context, err error, delay time.Duration) error {
 	if e, ok := err.(*Error); ok && len(doubts) == 1 && e.doubt != nil { //nolint:errorlint // as in amended
 		return e.cleared()
 	}
-	return &clearedError{err}
+	if isPlainWrapper(err) {
+		return &clearedError{err}
+	}
+	return err
+}
+
+// isPlainWrapper reports whether err has a type that no application can assert, such as the result of fmt.Errorf.
+func isPlainWrapper(err error) bool {
+	t := reflect.TypeOf(err)
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	pkg := t.PkgPath()
+	return pkg == "fmt" || pkg == "errors" || t == reflect.TypeFor[amendedError]() || timeouts.IsWrapper(err)
 }
 
 func (e *Error) cleared() *Error {
@@ -138,8 +166,8 @@ func (e *Error) cleared() *Error {
 	return &own
 }
 
-// clearedError replaces an application's error that wraps client errors. It is used when those client errors
-// were provisionally marked as having an unknown outcome, and the mark has since been removed.
+// clearedError replaces a plain wrapper of client errors whose doubts no longer stand. It corrects the wrapper's text,
+// and the fields of the *Error that errors.As finds.
 type clearedError struct{ wrapper error }
 
 func (e *clearedError) Error() string {

@@ -92,7 +92,8 @@ type Error struct {
 	// Status is the storage status the server gave, if that is what failed.
 	Status code.Status
 	Class  Class
-	// Unknown is set if the call is a write that may have taken effect, or may yet.
+	// Unknown is set if the call is a write that may have taken effect, or may yet. Prefer IsUnknownOutcome, which
+	// is also up to date for an error of GatherValues.
 	Unknown  bool
 	Attempts int
 	// Kind is one of the sentinels of this package.
@@ -140,10 +141,11 @@ func (e *Error) Error() string {
 	if e.Attempts > 1 {
 		fmt.Fprintf(&b, " (%d attempts)", e.Attempts)
 	}
-	if e.Unknown && e.TransactionID != "" {
+	unknown := e.isUnknown()
+	if unknown && e.TransactionID != "" {
 		fmt.Fprintf(&b, " (id %q)", e.TransactionID)
 	}
-	if e.Unknown {
+	if unknown {
 		b.WriteString(unknownSuffix)
 	}
 	return b.String()
@@ -168,9 +170,8 @@ func (e *Error) Timeout() bool { return errors.Is(e.Kind, ErrTimeout) || timeout
 // effect nevertheless. Reading the record back tells; for a call that can be
 // applied twice without harm, so does calling again.
 // It is also true of a chain, or of a write of several requests, that was interrupted half-way.
-func IsUnknownOutcome(err error) bool {
-	return anyError(err, func(e *Error) bool { return e.Unknown })
-}
+// For an error of GatherValues, it becomes false once the other members have ended without writing.
+func IsUnknownOutcome(err error) bool { return anyError(err, (*Error).isUnknown) }
 
 // anyError reports whether an *Error in the tree of err passes a test. errors.As would stop at the first one, and a
 // joined error may have several.

@@ -55,6 +55,9 @@ type Outcome[T any] struct {
 
 // Gather fires when every one has fired, with all outcomes in the order given,
 // and never with an error of its own. Cancelling it cancels them all.
+//
+// Gather does not wait for the members that a failed GatherValues has left running. Such an outcome becomes retryable
+// once those members have ended without writing.
 func Gather[T any](ds ...*Deferred[T]) *Deferred[[]Outcome[T]] {
 	all, out := new(Deferred[[]Outcome[T]]), make([]Outcome[T], len(ds))
 	watch(&gathering{chain: &all.chain}, ds, func(i int, v T, err error) *chain {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -234,5 +235,76 @@ func TestWaitWithdrawsAnUnknownOutcomeOnlyIfNothingWasWritten(t *testing.T) {
 		assert.True(t, client.IsUnknownOutcome(errOf(polled.Result())))
 		time.Sleep(time.Second)
 		assert.True(t, client.IsRetryable(errOf(polled.Result())))
+	}, noRetries)
+}
+
+type pageError struct{ cause error }
+
+func (e *pageError) Error() string { return "page: " + e.cause.Error() }
+func (e *pageError) Unwrap() error { return e.cause }
+
+// forEachLastStep calls test with a function that gathers a busy read and a chain, whose last step reads or writes.
+func forEachLastStep(t *testing.T, test func(t *testing.T, page func() *number, writes bool)) {
+	for _, writes := range []bool{false, true} {
+		simulate(t, func(t *testing.T, s *sim) {
+			s.createFaultyTables()
+			ctx := t.Context()
+			step := func(int64) *number {
+				if writes {
+					return s.incr(ctx)
+				}
+				return s.read(ctx, "ok3")
+			}
+			test(t, func() *number {
+				return lengthOf(client.GatherValues(s.read(ctx, "busy1"), s.read(ctx, "ok3").Chain(step)))
+			}, writes)
+		}, noRetries)
+	}
+}
+
+func TestWaitReturnsAnErrbacksOwnError(t *testing.T) {
+	forEachLastStep(t, func(t *testing.T, page func() *number, writes bool) {
+		own := new(pageError)
+		d := page().AddErrback(func(err error) (int64, error) {
+			own.cause = err
+			return 0, own
+		})
+		err := errOf(d.Wait(t.Context()))
+		require.Same(t, own, err)
+		require.Same(t, own, errOf(d.Result()))
+		require.Equal(t, !writes, client.IsRetryable(err))
+		require.Equal(t, writes, client.IsUnknownOutcome(err))
+		require.Equal(t, writes, strings.Contains(err.Error(), "outcome unknown"))
+	})
+}
+
+func TestOutcomeOfGatherBecomesRetryableIfNothingWasWritten(t *testing.T) {
+	forEachLastStep(t, func(t *testing.T, page func() *number, writes bool) {
+		err := must(client.Gather(page()).Wait(t.Context()))[0].Err
+		require.True(t, client.IsUnknownOutcome(err), "a member is still running")
+		time.Sleep(time.Second)
+		require.Equal(t, !writes, client.IsRetryable(err))
+		require.Equal(t, writes, client.IsUnknownOutcome(err))
+	})
+}
+
+func TestClearedErrorIsUnknownAgainBesideAWrite(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.createFaultyTables()
+		ctx := t.Context()
+		page := func(step func(int64) *number) *number {
+			return lengthOf(client.GatherValues(s.read(ctx, "busy1"), s.read(ctx, "ok3").Chain(step)))
+		}
+		write := func(int64) *number { return s.incr(ctx) }
+		for name, writer := range map[string]func() *number{
+			"an earlier write": func() *number { return write(0) },
+			"a later write":    func() *number { return page(write) },
+		} {
+			cleared := must(client.Gather(page(func(int64) *number { return s.read(ctx, "ok3") })).Wait(ctx))[0].Err
+			time.Sleep(time.Second)
+			require.True(t, client.IsRetryable(cleared))
+			d := writer().AddBoth(func(int64, error) (int64, error) { return 0, &pageError{cleared} })
+			require.True(t, client.IsUnknownOutcome(errOf(d.Wait(ctx))), name)
+		}
 	}, noRetries)
 }

@@ -44,7 +44,7 @@ func (e *amendedError) Unwrap() []error { return []error{e.inner, e.original} }
 func (e *amendedError) Timeout() bool { return timeouts.Is(e.inner) || timeouts.Is(e.original) }
 
 func (e *amendedError) Error() string {
-	if IsUnknownOutcome(e.inner) && !IsUnknownOutcome(e.original) {
+	if IsUnknownOutcome(e.inner) && !isMarkedUnknown(e.original) {
 		return e.original.Error() + unknownSuffix
 	}
 	return e.original.Error()
