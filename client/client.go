@@ -83,6 +83,7 @@ func Open(ctx context.Context, metas []string, opts ...Option) (*Client, error) 
 	if err := checkAddresses(metas); err != nil {
 		return nil, err
 	}
+	cfg.hooks.warnOfIgnored()
 	c := newClient(cfg, metas)
 	if err := c.join(ctx); err != nil {
 		c.Close()

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -22,7 +23,7 @@ const (
 
 // Logger receives the few lines a client writes: connections, routing, breakers,
 // panics in callbacks, and the failures that an UnhandledHook gets.
-// fields alternate names and values. It must not block.
+// fields alternate names and values. It must not block. SlogLogger adapts a *slog.Logger.
 type Logger interface {
 	Log(level Level, message string, fields ...any)
 }
@@ -124,26 +125,42 @@ type hooks struct {
 	cluster []ClusterHook
 
 	unhandled []UnhandledHook
+	ignored   []Hook // these implement no hook interface
 }
 
 func (h *hooks) add(hook Hook) {
-	if x, ok := hook.(TraceHook); ok {
-		h.trace = x
+	trace, traces := hook.(TraceHook)
+	if traces {
+		h.trace = trace
 	}
-	collect(&h.call, hook)
-	collect(&h.retry, hook)
-	collect(&h.hedge, hook)
-	collect(&h.conn, hook)
-	collect(&h.breaker, hook)
-	collect(&h.route, hook)
-	collect(&h.cluster, hook)
-	collect(&h.unhandled, hook)
+	kinds := []bool{
+		traces, collect(&h.call, hook), collect(&h.retry, hook), collect(&h.hedge, hook), collect(&h.conn, hook),
+		collect(&h.breaker, hook), collect(&h.route, hook), collect(&h.cluster, hook), collect(&h.unhandled, hook),
+	}
+	if hook != nil && !slices.Contains(kinds, true) {
+		h.ignored = append(h.ignored, hook)
+	}
 }
 
-// collect adds a hook to a list if it is of that kind.
-func collect[H any](list *[]H, hook Hook) {
-	if h, ok := hook.(H); ok {
+// collect adds a hook to a list if it is of that kind, and reports whether it is.
+func collect[H any](list *[]H, hook Hook) bool {
+	h, ok := hook.(H)
+	if ok {
 		*list = append(*list, h)
+	}
+	return ok
+}
+
+// warnOfIgnored reports the values that implement no hook. That is a mistake in the program, so the warning goes to
+// the default logger of package slog if the client has no Logger.
+func (h *hooks) warnOfIgnored() {
+	log := h.log
+	if log == nil {
+		log = SlogLogger(nil)
+	}
+	for _, hook := range h.ignored {
+		log.Log(LevelWarn, "client.WithHooks ignores a value that implements no hook interface; "+
+			"check its method signatures, and whether they need a pointer", "type", fmt.Sprintf("%T", hook))
 	}
 }
 

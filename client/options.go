@@ -202,7 +202,7 @@ func WithDialer(dial func(ctx context.Context, network, addr string) (net.Conn, 
 // WithLogger sets where the client's few log lines go; the default is nowhere.
 func WithLogger(l Logger) Option { return func(c *config) { c.hooks.log = l } }
 
-// WithHooks adds hooks.
+// WithHooks adds hooks. Open logs a warning for a value that implements none of the hook interfaces.
 func WithHooks(hs ...Hook) Option {
 	return func(c *config) {
 		for _, h := range hs {
