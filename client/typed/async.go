@@ -43,6 +43,11 @@ func (t *Table[V]) DelAsync(ctx context.Context, hashKey, sortKey string) *clien
 	return t.raw.DelAsync(ctx, []byte(hashKey), []byte(sortKey))
 }
 
+// IncrAsync is the asynchronous version of Incr.
+func (t *Table[V]) IncrAsync(ctx context.Context, hashKey, sortKey string, by int64) *client.Deferred[int64] {
+	return t.raw.IncrAsync(ctx, []byte(hashKey), []byte(sortKey), by)
+}
+
 // UpdateAsync is the asynchronous version of Update. The change callback runs on its own goroutine.
 func (t *Table[V]) UpdateAsync(
 	ctx context.Context, hashKey, sortKey string, change func(old V, found bool) (V, error),

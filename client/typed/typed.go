@@ -70,6 +70,12 @@ func (t *Table[V]) Del(ctx context.Context, hashKey, sortKey string) error {
 	return t.raw.Del(ctx, []byte(hashKey), []byte(sortKey))
 }
 
+// Incr adds by to a counter, which starts at 0, and returns the sum; see client.Table.Incr. The counter is stored as
+// decimal text, whatever the table's codec. To read it with Get, use a Table with the codec JSON[int64].
+func (t *Table[V]) Incr(ctx context.Context, hashKey, sortKey string, by int64) (int64, error) {
+	return t.raw.Incr(ctx, []byte(hashKey), []byte(sortKey), by)
+}
+
 // Record is a decoded record, as returned by Scan, All and ParallelScan.
 type Record[V any] struct {
 	HashKey, SortKey string
@@ -122,7 +128,19 @@ func (t *Table[V]) All(ctx context.Context) iter.Seq2[Record[V], error] {
 // An iterator can be used only once, and holds resources only while it is running. Errors are reported in the
 // same way as by Scan.
 func (t *Table[V]) ParallelScan(ctx context.Context, n int) ([]iter.Seq2[Record[V], error], error) {
-	scanners, err := t.raw.UnorderedScanners(ctx, n, client.ScanOptions{})
+	return t.ParallelScanPrefix(ctx, n, "")
+}
+
+// ParallelScanPrefix is like ParallelScan, but returns only the records whose sort key starts with prefix. The servers
+// apply the filter, so other records may have values of another type.
+func (t *Table[V]) ParallelScanPrefix(
+	ctx context.Context, n int, prefix string,
+) ([]iter.Seq2[Record[V], error], error) {
+	var o client.ScanOptions
+	if prefix != "" {
+		o.SortKeys = client.Filter{Type: client.MatchPrefix, Pattern: []byte(prefix)}
+	}
+	scanners, err := t.raw.UnorderedScanners(ctx, n, o)
 	if err != nil {
 		return nil, err
 	}

@@ -227,3 +227,36 @@ func TestParallelScanDeliversEachRecordOnce(t *testing.T) {
 		require.ErrorIs(t, err, client.ErrInvalidArgument)
 	})
 }
+
+func TestCountersBesideDocuments(t *testing.T) {
+	withTable(t, func(t *testing.T, _ *fakekv.Cluster, numbers *typed.Table[float64]) {
+		type message struct{ Text string }
+		ctx, messages := t.Context(), typed.New(numbers.Raw(), typed.JSON[message]())
+		var want, got []string
+		for i := range 20 {
+			user := fmt.Sprint("user", i)
+			want = append(want, user)
+			require.NoError(t, messages.Set(ctx, user, "message/1", message{user}))
+			_, err := messages.Incr(ctx, user, "unread", 3)
+			require.NoError(t, err)
+		}
+		unread, err := messages.IncrAsync(ctx, "user1", "unread", -1).Wait(ctx)
+		require.NoError(t, err)
+		require.EqualValues(t, 2, unread)
+		stored, err := numbers.Get(ctx, "user1", "unread")
+		require.NoError(t, err)
+		require.EqualValues(t, 2, stored)
+		_, err = messages.Incr(ctx, "user1", "message/1", 1)
+		require.ErrorIs(t, err, client.ErrInvalidArgument)
+
+		parts, err := messages.ParallelScanPrefix(ctx, 3, "message/")
+		require.NoError(t, err)
+		for _, part := range parts {
+			for r, err := range part {
+				require.NoError(t, err)
+				got = append(got, r.Value.Text)
+			}
+		}
+		require.ElementsMatch(t, want, got)
+	})
+}
