@@ -1,10 +1,11 @@
 """Sphinx configuration for `make site`.
 
 The pages are written to be read on GitHub. MyST parses the same CommonMark, and the hooks below add what is
-missing: navigation, and links to files that are not pages.
+missing: navigation, links to files that are not pages, and the summaries by which scorer.js ranks search results.
 """
 
 import functools
+import json
 import re
 from pathlib import Path
 from typing import Any
@@ -14,6 +15,7 @@ REPOSITORY = "https://github.com/arionkv/arion/blob/main/"
 INDEX = "docs/README"
 
 project = "Arion"
+[release] = re.findall(r'^const Release = "(.*)"', (ROOT / "internal/version/version.go").read_text(), re.MULTILINE)
 extensions = ["myst_parser"]
 root_doc = "README"
 include_patterns = ["*.md", "docs/*.md", "docs/*/*.md"]
@@ -24,13 +26,20 @@ highlight_language = "none"
 suppress_warnings = ["misc.highlighting_failure"]  # some examples are fragments
 
 html_theme = "furo"
-html_title = "Arion"
+html_title = f"Arion {release}"
+html_search_scorer = str(ROOT / "scripts/site/scorer.js")
+html_static_path = ["static"]
+html_css_files = ["tables.css"]
+html_js_files = ["tables.js"]
 html_copy_source = False
 html_show_copyright = False
 html_use_index = False
 
 # The first alternative consumes code blocks and spans, so that links inside them are not matched.
 LINK = re.compile(r"(?P<code>^```.*?^```|`[^`\n]*`)|\]\((?P<path>[^)#:\s]+)(?P<anchor>#[^)\s]*)?\)", re.DOTALL | re.MULTILINE)
+
+# A heading that was reworded keeps its former anchor, because released programs and alert rules print it.
+FORMER_ANCHOR = re.compile(r'^<a id="([\w-]+)"></a>\n\n#+ (.*)$', re.MULTILINE)
 
 
 def resolve(page: str, path: str) -> str:
@@ -43,16 +52,28 @@ def resolve(page: str, path: str) -> str:
     return target.relative_to(ROOT).as_posix()
 
 
-def link_to_repository(page: str, text: str, pages: frozenset[str]) -> str:
-    """Rewrites links to source files and directories so that they point to the GitHub repository."""
+@functools.cache
+def former_anchors(path: str) -> dict[str, str]:
+    """Maps a page's former anchors to the anchors of its current headings, which are the only ones that MyST knows."""
+    return {
+        f"#{former}": "#" + re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
+        for former, heading in FORMER_ANCHOR.findall((ROOT / path).read_text())
+    }
+
+
+def rewrite_links(page: str, text: str, pages: frozenset[str]) -> str:
+    """Points links to source files and directories at the GitHub repository, and replaces former anchors."""
 
     def rewrite(link: re.Match[str]) -> str:
         if link["code"]:
             return link[0]
         target = resolve(page, link["path"])
-        if target.removesuffix(".md") in pages or target.endswith((".png", ".svg")):
+        anchor = link["anchor"] or ""
+        if target.endswith((".png", ".svg")):
             return link[0]
-        return f"]({REPOSITORY}{target}{link['anchor'] or ''})"
+        if target.removesuffix(".md") in pages:
+            return f"]({link['path']}{former_anchors(target).get(anchor, anchor)})"
+        return f"]({REPOSITORY}{target}{anchor})"
 
     return LINK.sub(rewrite, text)
 
@@ -81,6 +102,18 @@ def navigation(pages: frozenset[str]) -> dict[str, dict[str, list[str]]]:
     return menu
 
 
+@functools.cache
+def summaries() -> dict[str, str]:
+    """Returns what the manual's index says about each page: the text of its link, and the purpose in the same row."""
+    found = {}
+    for row in re.findall(r"^\|.*\|$", (ROOT / f"{INDEX}.md").read_text(), re.MULTILINE):
+        last_cell = row.split("|")[-2]
+        purpose = re.sub(r"\]\(.*?\)", "", last_cell) if last_cell.endswith(". ") else ""
+        for text, path in re.findall(r"\[([^]]+)\]\(([^)#]+\.md)\)", row):
+            found[resolve(INDEX, path).removesuffix(".md")] = text + purpose
+    return found
+
+
 def toctree(caption: str, entries: list[str]) -> str:
     options = ":hidden:\n" + (f":caption: {caption}\n" if caption else "")
     return "\n```{toctree}\n" + options + "\n" + "".join(f"/{entry}\n" for entry in entries) + "```\n"
@@ -89,11 +122,21 @@ def toctree(caption: str, entries: list[str]) -> str:
 def prepare_page(app: Any, page: str, source: list[str]) -> None:
     pages = frozenset(app.env.found_docs)
     menu = navigation(pages)
-    source[0] = link_to_repository(page, source[0], pages)
+    source[0] = rewrite_links(page, source[0], pages)
     source[0] += "".join(toctree(caption, entries) for caption, entries in menu.get(page, {}).items())
     in_menu = any(page in entries for sections in menu.values() for entries in sections.values())
-    if not in_menu:  # for example, the stub pages that keep old URLs working
-        source[0] = "---\norphan: true\n---\n" + source[0]
+    metadata: dict[str, Any] = {"orphan": not in_menu}
+    if not in_menu and page.startswith("docs/"):  # a stub page that keeps an old URL working
+        metadata["nosearch"] = True
+    if page in summaries():  # a search also finds the page by the words of its summary
+        metadata["myst"] = {"html_meta": {"keywords": ", ".join(re.findall(r"\w+", summaries()[page]))}}
+    front_matter = json.dumps({name: value for name, value in metadata.items() if value})
+    source[0] = f"---\n{front_matter}\n---\n{source[0]}"
+
+
+def add_summaries(app: Any, page: str, *_: object) -> None:
+    if page == "search":
+        app.add_js_file(None, body=f"const PAGE_SUMMARIES = {json.dumps(summaries())};")
 
 
 def write_entry_page(app: Any, error: Exception | None) -> None:
@@ -104,4 +147,5 @@ def write_entry_page(app: Any, error: Exception | None) -> None:
 
 def setup(app: Any) -> None:
     app.connect("source-read", prepare_page)
+    app.connect("html-page-context", add_summaries)
     app.connect("build-finished", write_entry_page)
