@@ -24,7 +24,7 @@ import (
 
 var former = flag.String("released.former", "", "the build of commit 849759f; see make test-migration")
 
-// TestMigration takes the steps of docs/reference/retired-builds.md from a real cluster of commit 849759f.
+// TestMigration takes the steps of docs/history/retired-builds.md from a real cluster of commit 849759f.
 func TestMigration(t *testing.T) {
 	if *former == "" {
 		t.Skip("needs a build of commit 849759f; make test-migration makes one")
@@ -128,7 +128,8 @@ func (s *site) fingerprint(dir string) map[string]string {
 
 // documentedSteps returns the arguments of the page's commands that copy.
 func documentedSteps(t *testing.T, source, target string) (steps [][]string) {
-	page := strings.NewReplacer("$OLD", source, "$NEW", target).Replace(readFile(t, Root(t), "docs/reference/retired-builds.md"))
+	page := readFile(t, Root(t), "docs/history/retired-builds.md")
+	page = strings.NewReplacer("$OLD", source, "$NEW", target).Replace(page)
 	for _, line := range regexp.MustCompile(`(?m)^ +arion (.*copy_cluster.*)`).FindAllStringSubmatch(page, -1) {
 		steps = append(steps, strings.Fields(line[1]))
 	}
