@@ -161,7 +161,9 @@ func runList(ctx context.Context, c *cli.Run) error {
 			state, percent := "ready", any(100)
 			if j, err := a.Job(ctx, admin.JobIndex, admin.IndexJob(table, x.Name).Object); err != nil {
 				state, percent = "unknown", nil
-				warnings = []warn.Warning{warn.IndexProgressUnknown.New("cannot get the build progress from a shard: " + err.Error())}
+				warnings = []warn.Warning{
+					warn.IndexProgressUnknown.New("cannot get the build progress from a shard: " + err.Error()),
+				}
 			} else if j != nil {
 				state, percent = j.State, cli.PercentCell(j.Percent)
 			}
@@ -169,8 +171,9 @@ func runList(ctx context.Context, c *cli.Run) error {
 				used.sizes[x.Name], used.reads[x.Name])
 		}
 		if used.buildsWait {
-			warnings = append(warnings, warn.IndexNeedsSpace.New("the build is waiting for disk space, because a replica has less than twice "+
-				"replica.disk_low_water free; run node disk to see the disks"))
+			warnings = append(warnings, warn.IndexNeedsSpace.New(
+				"the build is waiting for disk space, because a replica has less than twice "+
+					"replica.disk_low_water free; run node disk to see the disks"))
 		}
 		return c.DoneWithWarnings(render.Summary{Text: plural.Count(c.Shown(len(all)), "index")}, warnings)
 	})
