@@ -119,13 +119,26 @@ func (s *Service) unusedSecond(lastID string) time.Time {
 // oldPlan is how long a finished one-off plan is kept so that operators can see its result.
 const oldPlan = 7 * 24 * time.Hour
 
-// deleteOldPlans deletes one-off plans that ended more than oldPlan ago, but keeps their backups. The except
-// argument names a plan to skip, because the caller is about to update that plan with a compare-and-swap.
-func (s *Service) deleteOldPlans(ctx context.Context, state *catalog.State, except string) {
+// deleteOldPlans deletes finished one-off plans, but keeps their backups. It deletes those that ended more than oldPlan
+// ago, and more recent ones, oldest first, if the catalog would otherwise have no room for the plan named next. That
+// plan is never deleted, because the caller is about to update it with a compare-and-swap.
+func (s *Service) deleteOldPlans(ctx context.Context, state *catalog.State, next string) {
+	var finished []plan.Plan
 	for name, text := range state.Plans() {
-		if p, err := plan.Parse(text); err == nil && name != except && p.Every == 0 && p.Run == "" && s.Now().Sub(time.Unix(p.Last.UnixSec, 0)) > oldPlan {
-			_ = s.apply(ctx, &catalog.ChangePlan{Name: name, Was: text}) // on failure, the next call retries
+		p, err := plan.Parse(text)
+		if err == nil && name != next && p.Every == 0 && p.Run == "" {
+			finished = append(finished, p)
 		}
+	}
+	slices.SortFunc(finished, func(a, b plan.Plan) int { return cmp.Compare(a.Last.UnixSec, b.Last.UnixSec) })
+	full := state.Plans()[next] == "" && len(state.Plans()) >= catalog.MaxPlans
+	for _, p := range finished {
+		if !full && s.Now().Sub(time.Unix(p.Last.UnixSec, 0)) <= oldPlan {
+			return
+		}
+		// After a failure, the next call tries again.
+		err := s.apply(ctx, &catalog.ChangePlan{Name: p.Name, Was: state.Plans()[p.Name]})
+		full = full && err != nil
 	}
 }
 

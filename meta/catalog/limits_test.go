@@ -35,7 +35,8 @@ func TestLimitsAreNoDeadEnd(t *testing.T) {
 		change, remove Command // of "0"
 	}{
 		"options": {MaxOptions, func(n string) Command { return &SetOption{n, 1} }, fault.Invalid, &SetOption{"0", 2}, &SetOption{"0", -1}},
-		"plans":   {maxPlans, func(n string) Command { return &ChangePlan{n, "", "a"} }, fault.LimitExceeded, &ChangePlan{"0", "a", "b"}, &ChangePlan{"0", "b", ""}},
+		"plans": {MaxPlans, func(n string) Command { return &ChangePlan{n, "", "a"} }, fault.LimitExceeded,
+			&ChangePlan{"0", "a", "b"}, &ChangePlan{"0", "b", ""}},
 		"modules": {maxModules, func(n string) Command { return &PutModule{n, "a", false} }, fault.LimitExceeded, &PutModule{"0", "b", false}, &PutModule{File: "0"}},
 		"envs":    {MaxEnvs, func(n string) Command { return setEnv(n, "a") }, fault.Invalid, setEnv("0", "b"), &UpdateEnvs{Name: "t", Op: EnvDel, Keys: []string{"0"}}},
 	} {

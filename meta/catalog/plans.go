@@ -6,11 +6,11 @@ import (
 	"github.com/arionkv/arion/idl/arion/fault"
 )
 
-// maxPlans bounds the plans of backups, and maxPlanLen the bytes of one.
-const (
-	maxPlans   = 256
-	maxPlanLen = 1 << 20
-)
+// MaxPlans is the maximum number of backup plans.
+const MaxPlans = 256
+
+// maxPlanLen bounds the bytes of one plan.
+const maxPlanLen = 1 << 20
 
 // ChangePlan creates, replaces or deletes a backup plan by compare-and-swap, since operators and
 // the backup scheduler both update plans. The text is opaque here; see package backup/plan.
@@ -28,8 +28,12 @@ func (c *ChangePlan) apply(s *State) Result {
 		return refuse(fault.Invalid, "%q is not a valid plan name", c.Name)
 	case s.plans[c.Name] != c.Was:
 		return refuse(fault.TryAgain, "plan %q was changed concurrently", c.Name)
-	case len(c.Now) > maxPlanLen || c.Was == "" && len(s.plans) >= maxPlans:
-		return refuse(fault.LimitExceeded, "there are too many plans (%d), or this plan is too long", len(s.plans))
+	case len(c.Now) > maxPlanLen:
+		return refuse(fault.LimitExceeded, "plan %q is longer than %d bytes; name fewer tables", c.Name, maxPlanLen)
+	case c.Was == "" && len(s.plans) >= MaxPlans:
+		return refuse(fault.LimitExceeded,
+			"the limit of %d backup plans has been reached; list them with backup plans, and remove one with backup cancel",
+			MaxPlans)
 	}
 	s.plans = maps.Clone(s.plans)
 	if c.Now == "" {
