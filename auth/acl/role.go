@@ -118,7 +118,7 @@ func (r *Rules) changeRole(c Change) error {
 	}
 	role.change(c)
 	if r.Roles[c.Role] = role; len(r.Roles) > MaxRoles {
-		return fmt.Errorf("the limit of %d roles has been reached", MaxRoles)
+		return fmt.Errorf("the limit of %d roles has been reached; remove one with role drop", MaxRoles)
 	}
 	return role.validate()
 }

@@ -288,10 +288,11 @@ func (r *Rules) changeUser(c Change, number uint64) error {
 		return err
 	}
 	if r.Users[c.User] = u; len(r.Users) > MaxUsers {
-		return fmt.Errorf("the limit of %d users has been reached", MaxUsers)
+		return fmt.Errorf("the limit of %d users has been reached; remove one with user drop", MaxUsers)
 	}
 	if max(len(u.Grants), len(u.From), len(u.Tokens)) > maxOfUser {
-		return fmt.Errorf("a user can have at most %d grants; the same limit applies to networks and tokens", maxOfUser)
+		return fmt.Errorf("a user can have at most %d grants, and as many networks and tokens; "+
+			"remove some with revoke, user from or token drop", maxOfUser)
 	}
 	return nil
 }

@@ -67,7 +67,8 @@ func (a *Admin) StartIndex(ctx context.Context, table string, x Index) error {
 	err = a.editIndexes(ctx, table, x.Name, func(all []listedIndex, i int) ([]listedIndex, error) {
 		switch {
 		case i < 0 && len(all) >= fieldindex.MaxPerTable:
-			return nil, failure(client.ErrInvalidArgument, "a table can have at most %d indexes", fieldindex.MaxPerTable)
+			return nil, failure(client.ErrInvalidArgument,
+				"a table can have at most %d indexes; remove one with index drop", fieldindex.MaxPerTable)
 		case i < 0:
 			return append(all, newListedIndex(added)), nil
 		case all[i].parsed == nil:

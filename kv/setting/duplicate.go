@@ -112,7 +112,7 @@ func ParseDuplications(text string) (all []Duplication, err error) {
 		return nil, errors.New("not a JSON list of duplications")
 	}
 	if len(all) > maxDuplications {
-		return nil, fmt.Errorf("more than %d duplications", maxDuplications)
+		return nil, fmt.Errorf("more than %d duplications; remove one with dup rm", maxDuplications)
 	}
 	for i, d := range all {
 		if d.ID == 0 || d.Table == "" || len(d.Metas) == 0 || slices.Contains(d.Metas, "") {

@@ -68,7 +68,8 @@ func (c *RegisterNode) check(s *State) Result {
 			"the cluster is at release level %d, but version %s only supports level %d: start the server with the newer release",
 			s.Settings.ReleaseLevel, n.Version, n.ReleaseLevel)
 	case old == nil && len(s.nodes) >= MaxNodes:
-		return refuse(fault.LimitExceeded, "the limit of %d nodes has been reached", len(s.nodes))
+		return refuse(fault.LimitExceeded,
+			"the limit of %d nodes has been reached; remove dead nodes with node forget", len(s.nodes))
 	}
 	if holder := s.certHolder(&n); old == nil && holder != nil {
 		return refuse(fault.Inconsistent, "the certificate of %q belongs to the server at %s: issue this server its "+

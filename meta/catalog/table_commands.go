@@ -131,8 +131,8 @@ func (c *CreateTable) Check(s *State) Result {
 		return c.onExisting(t)
 	}
 	if len(s.tables) >= MaxTables || s.Settings.NextTableID < 1 {
-		return refuse(fault.LimitExceeded, "the cluster has reached the limit of %d tables, including dropped tables",
-			len(s.tables))
+		return refuse(fault.LimitExceeded, "the cluster has reached the limit of %d tables, including dropped tables; "+
+			"remove one with table drop --reserve 1s, after table recall if it is already dropped", len(s.tables))
 	}
 	if c.Envs[setting.RestoredFrom] == "" { // a restored table does without the number
 		return s.checkRedisDatabase(c.Envs, 0)
