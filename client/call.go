@@ -399,6 +399,9 @@ func (c *pendingCall) OnReply(attempt uint32, r mux.Reply) {
 	if e := codeError(r.Error); e.Code == code.InvalidVersion && c.identifiedLocked() && r.Body != nil {
 		c.untimelyAndUnlock(r.Body)
 	} else {
+		if c.op == &opWipe && e.Code == code.Busy {
+			e.Hint = wipeRefusal(r.Body)
+		}
 		c.refusedAndUnlock(e)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -60,8 +61,8 @@ var opWipe = opSpec{name: "wipe", class: classWrite, write: true}
 //
 // It goes shard by shard and is not atomic: after IsUnknownOutcome some shards may be done. A repetition
 // by the caller also deletes what was written in between,
-// unless Wipe.Before is set. ErrBusy means that a shard has a thousand wipes whose space is not yet
-// reclaimed. Servers of Apache Pegasus answer ErrNotSupported.
+// unless Wipe.Before is set. ErrBusy can mean that a shard is being split, or has a thousand wipes whose
+// space is not yet reclaimed. Servers of Apache Pegasus answer ErrNotSupported.
 func (t *Table) Wipe(ctx context.Context, w Wipe) error {
 	defer t.c.work.begin().end()
 	rule := w.rule()
@@ -93,6 +94,15 @@ func partlyWiped(e Error) error {
 		e.Cause = fmt.Errorf("%w; %s", e.Cause, done)
 	}
 	return &e
+}
+
+// wipeRefusal returns the reason for which a server has rejected a wipe as busy. Earlier servers send none.
+func wipeRefusal(body []byte) string {
+	var reason base.String
+	if len(body) == 0 || wire.Decode(body, &reason) != nil {
+		return ""
+	}
+	return reason.V
 }
 
 // decodeWipe gives the slot to go on with.

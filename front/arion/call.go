@@ -1,9 +1,12 @@
 package arion
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/kvrpc"
@@ -119,4 +122,11 @@ func versioned(exists bool, r *kv.Record) *arion.VersionedRecord {
 }
 
 // Refuse implements gate.Caller.
-func (c *nativeRequest) Refuse(err error) { kvrpc.Refuse(c.Request, err) }
+func (c *nativeRequest) Refuse(err error) {
+	// A wipe is busy for reasons that the code does not tell apart. Earlier clients ignore the body.
+	if c.Name == frame.RPCArionWipe && errors.Is(err, kv.ErrBusy) {
+		c.FailWith(kvcode.CodeOf(err), &base.String{V: strings.TrimPrefix(err.Error(), kv.ErrBusy.Error()+": ")})
+		return
+	}
+	kvrpc.Refuse(c.Request, err)
+}

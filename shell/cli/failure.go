@@ -316,6 +316,10 @@ func remedy(err error) (exit int, try string) {
 	if errors.Is(err, client.ErrDenied) && refusedAsAnonymous(err) {
 		return ExitRefused, logIn
 	}
+	e, ok := errors.AsType[*client.Error](err)
+	if ok && e.Op == "wipe" && errors.Is(err, client.ErrBusy) {
+		return ExitBusy, "doctor shows whether earlier wipes are waiting for something; otherwise repeat the command"
+	}
 	for _, r := range remedies {
 		if errors.Is(err, r.kind) {
 			return r.exit, r.try
