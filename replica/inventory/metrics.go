@@ -38,6 +38,7 @@ type loads struct {
 	requests, bytes, byOp, bytesByOp, waiting *prometheus.Desc
 	throttled, hot, durations, slow           *prometheus.Desc
 	rejected, queued, shed, examined          *prometheus.Desc
+	rules                                     *prometheus.Desc
 }
 
 func newLoads(h *host.Host) *loads {
@@ -66,6 +67,9 @@ func newLoads(h *host.Host) *loads {
 			"Time that completed requests waited for a read worker or for the raft log.", "table", "kind"),
 		shed: desc("shard_overload_rejections_per_second", "Rate at which a replica rejected requests because of "+
 			"overload, over the last ten seconds. Absent if there were none.", "table", "shard", "kind"),
+		rules: desc("shard_wipe_rules_usage_ratio", "Wipes and truncations that a leader stores, as a fraction of their "+
+			"limit. Pending ones still hide records, and swept ones are kept for duplication. Absent if there are none.",
+			"table", "shard", "stage"),
 		examined: desc("examined_rows_total", "Records and index entries examined by a table's reads.", "table"),
 		waiting:  desc("throttle_waiting", "Requests currently being delayed by rate limits."),
 	}
@@ -82,6 +86,9 @@ func (l *loads) Collect(out chan<- prometheus.Metric) {
 		if t := r.Table(); t != nil {
 			tables[t.Name] = r
 			l.shard(out, r, t.Name, strconv.Itoa(int(index)))
+			if r.Leading() && !t.Dropped {
+				l.wipeRules(out, r, t.Name, strconv.Itoa(int(index)))
+			}
 		}
 	})
 	for name, r := range tables {
@@ -143,6 +150,15 @@ func (l *loads) shard(out chan<- prometheus.Metric, r *host.Replica, table, inde
 		out <- prometheus.MustNewConstMetric(l.hot, prometheus.GaugeValue, share, table, index, name)
 		if shed[kind] > 0 {
 			out <- prometheus.MustNewConstMetric(l.shed, prometheus.GaugeValue, shed[kind], table, index, name)
+		}
+	}
+}
+
+// wipeRules emits how close a shard is to its limits on wipes and truncations.
+func (l *loads) wipeRules(out chan<- prometheus.Metric, r *host.Replica, table, index string) {
+	for stage, usage := range map[string]float64{"pending": r.Drops().Usage(), "swept": r.SweptRules().Usage()} {
+		if usage > 0 {
+			out <- prometheus.MustNewConstMetric(l.rules, prometheus.GaugeValue, usage, table, index, stage)
 		}
 	}
 }
