@@ -15,7 +15,7 @@ const bitsPartial = 8 // besides the write… flags: do it as far as there are b
 func callBits(s *scope, v value, b []byte, changes bool) (after, result value, code uint8) {
 	return s.callAtPath(v, s.parse(b), changes, func(v value, q request) (after, result value, code uint8) {
 		switch {
-		case v.particle != ParticleNone && !v.isBytes():
+		case v.particle != ParticleNone && !v.isBytes() && (q.args.level13 || !changes):
 			code = BinType
 		case !s.left.spend(8 * len(v.data)):
 			code = Parameter
@@ -256,9 +256,15 @@ func changeBits(v value, q *request) (value, uint8) {
 		return v, Parameter
 	}
 	code := writable(v.particle != ParticleNone, flags, change.makes)
+	if code == OK && v.particle != ParticleNone && !v.isBytes() {
+		return v, BinType
+	}
 	if code == OK {
 		var b []byte
 		if b, code = do(slices.Clone(v.data), flags&bitsPartial != 0); code == OK {
+			if v.particle == ParticleNone && len(b) == 0 && !q.args.level13 {
+				return v, OK // an empty blob is not created
+			}
 			// A blob keeps the mark of its language, and a new one is plain bytes.
 			return value{max(v.particle, ParticleBytes), b}, OK
 		}

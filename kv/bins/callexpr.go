@@ -19,7 +19,7 @@ func callExpression(c *compiler, a *arguments) expression {
 	c.mistyped = cmp.Or(c.mistyped, checkOperand(module&^changes, request, on.is))
 	t := c.template(request)
 	return expression{is, func(s *scope) operand {
-		o := s.inKeyOrder(on.eval(s))
+		o := s.normalized(on.eval(s))
 		request := t.fill(s)
 		if o.is == typeUnknown || request == nil || !s.left.spend(perElement+len(o.data)+perArgumentByte*len(request)) {
 			return unknown
@@ -51,6 +51,12 @@ func (s *scope) inKeyOrder(o operand) operand {
 		}
 	}
 	return o
+}
+
+// normalized is inKeyOrder that also sorts a literal, since clients send an unordered map in any order.
+func (s *scope) normalized(o operand) operand {
+	o.picked = o.picked || o.unsorted
+	return s.inKeyOrder(o)
 }
 
 // The protocol's numbers for the families of operations.

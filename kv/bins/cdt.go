@@ -1,5 +1,7 @@
 package bins
 
+import "slices"
+
 // Operations on lists and maps, which the protocol calls collection data types (CDT).
 
 // cdtOp is an operation on a list or map.
@@ -13,12 +15,13 @@ type cdtOp struct {
 }
 
 const (
-	maxCDT        = 128 // above all numbers
-	numberOfSort  = 13
-	numberOfJoin  = 28
-	numberOfSize  = 16 // of lists; that of maps:
-	numberOfLen   = 96
-	numberOfCount = 253 // the size of a list or a map
+	maxCDT           = 128 // above all numbers
+	numberOfSort     = 13
+	numberOfJoin     = 28
+	numberOfSize     = 16 // of lists; that of maps:
+	numberOfLen      = 96
+	numberOfGetByKey = 97
+	numberOfCount    = 253 // the size of a list or a map
 )
 
 // cdtOps is indexed by opcode. An entry with a nil run is not supported.
@@ -92,6 +95,7 @@ func (g get) run(remove bool) func(c *collection, a *arguments) (value, uint8) {
 			returns = a.integer()
 		}
 		p, code := g.pick(c, a)
+		negated, found := false, false
 		switch {
 		case a.bad:
 			return value{}, Parameter
@@ -100,14 +104,22 @@ func (g get) run(remove bool) func(c *collection, a *arguments) (value, uint8) {
 		case returns&returnInverted == 0:
 		case p.one && remove && len(c.values) == 0:
 			// Nothing to remove is no error.
-		case returns == returnInverted|returnExists && c.kind == kindList && len(c.values) == 0 && p.by == valueOrder:
-			return boolean(true), OK // as recorded
+		case g.get == numberOfGetByKey && len(p.at) == 0 && c.flags&ordered != 0 && !a.level13:
+			// An ordered map reports a missing key before it looks at the flag.
+		case a.level13 && returns == returnInverted|returnExists && c.kind == kindList && len(c.values) == 0 &&
+			p.by == valueOrder:
+			return boolean(true), OK
 		case p.one:
 			return value{}, NotApplicable
 		default:
-			p = c.inverted(p)
+			negated = returns == returnInverted|returnExists && !a.level13 && g.negatesExists(c, p)
+			found = len(p.at) > 0
+			p = c.complement(p, a)
 		}
 		v, code := c.result(p, returns, a)
+		if negated {
+			v = boolean(!found)
+		}
 		if remove && code == OK {
 			c.remove(p.at)
 		}
@@ -115,17 +127,57 @@ func (g get) run(remove bool) func(c *collection, a *arguments) (value, uint8) {
 	}
 }
 
+// negatesExists reports whether the flag returnInverted negates the answer to returnExists for the selection p.
+// Otherwise the answer is whether any element was not selected. Aerospike is inconsistent about this, and filters
+// depend on it.
+func (g get) negatesExists(c *collection, p pick) bool {
+	unordered := c.flags&ordered == 0
+	switch g.get {
+	case 22, 25: // a list, by value or value interval
+		return unordered
+	case 26, 27: // a list, by ranks
+		return unordered && len(c.values) > 0
+	case 102, 105: // a map, by value or value interval
+		return len(c.values) > 0
+	case 103: // a map, by key interval
+		return unordered
+	case 104, 109: // a map, by indexes
+		return unordered && c.isInterior(p.at)
+	case 106, 110: // a map, by ranks
+		return c.isInterior(p.ranks)
+	}
+	return false
+}
+
+// isInterior reports whether a range of positions is not empty, and includes neither the first nor the last.
+func (c *collection) isInterior(positions []int) bool {
+	return len(positions) > 0 && positions[0] > 0 && positions[len(positions)-1] < len(c.values)-1
+}
+
+// complement inverts the selection of an operation. The entries of a map on both sides of a range of ranks are
+// returned in key order.
+func (c *collection) complement(p pick, a *arguments) pick {
+	others := c.inverted(p)
+	if c.kind == kindMap && p.by == rankOrder && c.isInterior(p.ranks) && !a.level13 {
+		slices.Sort(others.at)
+	}
+	return others
+}
+
 // result returns what a request wants to know about the elements p.
 func (c *collection) result(p pick, returns int64, a *arguments) (value, uint8) {
 	if p.runs != nil && returnsEachMatch(returns) {
 		return c.inRequestOrder(p.runs, returns)
 	}
+	p.distinctRanks = !a.level13 && (c.orderedList() || len(p.at) == len(c.values))
 	v, code := c.returned(c.inOrderOfOriginal(p, returns, a), returns&^returnInverted)
 	if code == Parameter && !a.level0 { // no such return type
 		code = NotApplicable
 	}
 	return v, code
 }
+
+func (v value) isCollection() bool { return v.particle == ParticleList || v.particle == ParticleMap }
 
 func size(c *collection, _ *arguments) (value, uint8) {
 	return integer(int64(len(c.values))), OK
@@ -152,6 +204,8 @@ func callCDT(s *scope, v value, b []byte, changes bool) (after, result value, co
 		return v, value{}, Parameter
 	case v.particle == ParticleNone && q.number == numberOfSort && q.path == nil:
 		return v, value{}, BinType // so does the original, unlike all others
+	case len(q.path) > 0 && v.particle != ParticleNone && !v.isCollection() && !q.args.level13:
+		return v, value{}, Parameter
 	}
 	after, code = s.follow(v, &q, changes, func(v value) (value, uint8) {
 		if v.particle == ParticleNone && !op.makes {
@@ -167,6 +221,9 @@ func callCDT(s *scope, v value, b []byte, changes bool) (after, result value, co
 		}
 		if result, code = op.run(c, &q.args); code != OK || !changes || c.absent {
 			return v, code
+		}
+		if c.declined && len(c.values) == 0 && len(q.path) > 0 && !q.args.level13 {
+			return v, OK // a path is not created for a write that its flags have cancelled
 		}
 		return c.value(), OK
 	})

@@ -51,6 +51,15 @@ func clearAll(c *collection, _ *arguments) (value, uint8) {
 
 var packedOne = []byte{1}
 
+// amount reads the number that an increment adds. Nil means 1.
+func (a *arguments) amount() []byte {
+	by := a.any()
+	if next(by).kind == kindNil && !a.level13 {
+		return packedOne
+	}
+	return by
+}
+
 // plus returns a number inside a list or map plus or minus another one. It keeps its
 // type: an integer loses the fraction of what is added. Where there was none, a is nil.
 func plus(a, b []byte, minus bool) ([]byte, uint8) {

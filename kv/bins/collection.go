@@ -18,6 +18,8 @@ type collection struct {
 	values [][]byte
 	ranks  []int // see ranked
 	absent bool  // there is no such list or map, see create
+	// declined is set if write flags have kept an operation from adding its elements, without an error.
+	declined bool
 	// left is charged for sorting and filling. It is nil, which is unlimited, for collections that
 	// are not from scope.open.
 	left *budget

@@ -73,15 +73,18 @@ func (c *compiler) expression(b []byte) expression {
 
 // literal compiles a constant. A wildcard or infinity on its own evaluates to unknown; inside a
 // quoted list they are kept, and take effect in comparisons. The protocol requires the keys of a
-// literal map to be in order, so they are not sorted here.
+// literal map to be in order only for searches, so they are not sorted here.
 func (c *compiler) literal(b []byte) expression {
+	checked := check{rest: b}
 	switch {
-	case !argument(b):
+	case !checked.value(0) || len(checked.rest) > 0:
 		return c.wrong()
 	case next(b).kind == kindNil:
 		return constant(operand{is: typeNil})
 	}
-	return constant(unpacked(b).operand())
+	o := unpacked(b).operand()
+	o.unsorted = checked.disorder && !c.level13
+	return constant(o)
 }
 
 // next compiles the next argument. It must have the type, unless that is typeUnknown.

@@ -47,10 +47,11 @@ var particleOf = [endOfTypes]byte{
 
 // operand is a value while expressions are evaluated.
 type operand struct {
-	is     dataType
-	picked bool   // it is a map that a call has read, and may be in rank order; see inKeyOrder
-	number int64  // of a bool (0 or 1) or integer, or the bits of a float
-	data   []byte // of all others, as in a value
+	is       dataType
+	picked   bool   // it is a map that a call has read, and may be in rank order; see inKeyOrder
+	unsorted bool   // it is a literal with a map whose keys are out of order; see normalized
+	number   int64  // of a bool (0 or 1) or integer, or the bits of a float
+	data     []byte // of all others, as in a value
 }
 
 var unknown = operand{is: typeUnknown}

@@ -43,10 +43,7 @@ func init() { // not a literal, since these functions compile their arguments
 			floats:   func(a, b float64) float64 { return a - b },
 			opposite: true,
 		}.compile,
-		22: arithmetic{
-			integers: func(a, b int64) int64 { return a * b },
-			floats:   func(a, b float64) float64 { return a * b },
-		}.compile,
+		22: multiplication.compile,
 		23: arithmetic{
 			integers: func(a, b int64) int64 { return a / b },
 			floats:   func(a, b float64) float64 { return a / b },
@@ -75,14 +72,14 @@ func init() { // not a literal, since these functions compile their arguments
 		40: firstBit(bits.LeadingZeros64),
 		41: firstBit(func(n uint64) int { return 63 - bits.TrailingZeros64(n) }),
 
-		50: arithmetic{
+		50: extreme(arithmetic{
 			integers: func(a, b int64) int64 { return min(a, b) },
 			floats:   func(a, b float64) float64 { return min(a, b) },
-		}.compile,
-		51: arithmetic{
+		}, func(a, b float64) bool { return a < b }),
+		51: extreme(arithmetic{
 			integers: func(a, b int64) int64 { return max(a, b) },
 			floats:   func(a, b float64) float64 { return max(a, b) },
-		}.compile,
+		}, func(a, b float64) bool { return a > b }),
 
 		// Record metadata. These opcodes must lie between firstMetadata and lastMetadata.
 		64: digestModulo,

@@ -27,7 +27,7 @@ func callHLL(s *scope, v value, b []byte, changes bool) (after, result value, co
 
 // hllReads has the operations that read a sketch, by number from firstHLLRead on.
 var hllReads = [...]func(k *sketch, a *arguments) (value, uint8){
-	func(k *sketch, _ *arguments) (value, uint8) { return integer(k.count()), OK },
+	func(k *sketch, a *arguments) (value, uint8) { return integer(k.countFor(a)), OK },
 	hllUnion,
 	hllUnionCount,
 	hllIntersectCount,
@@ -85,9 +85,9 @@ func (k *sketch) with(a *arguments) []*sketch {
 	return alike(ks)
 }
 
-// intersect is intersection for k and the sketches of the next argument. Of more than maxIntersected
-// sketches all need the same minhash bits.
-func (k *sketch) intersect(a *arguments) (common, all float64, code uint8) {
+// intersect estimates the size of the intersection of k and the sketches of the next argument, and their
+// similarity. Of more than maxIntersected sketches all need the same minhash bits.
+func (k *sketch) intersect(a *arguments) (common, similarity float64, code uint8) {
 	peek := *a
 	if others := peek.sketches(); !peek.bad && !a.level0 && len(others) >= maxIntersected {
 		switch minhash := alike(others)[0].minhash; {
@@ -97,7 +97,16 @@ func (k *sketch) intersect(a *arguments) (common, all float64, code uint8) {
 			return 0, 0, a.cause.fail(NotApplicable, SubMinhashMismatch)
 		}
 	}
-	return intersection(k.with(a))
+	if a.level13 {
+		common, all, code := intersection(k.with(a))
+		return common, common / all, code
+	}
+	others := a.sketches()
+	if a.bad {
+		return 0, 0, Parameter
+	}
+	common, similarity = overlap(append(others, k))
+	return common, similarity, OK
 }
 
 func hllUnion(k *sketch, a *arguments) (value, uint8) {
@@ -113,7 +122,7 @@ func hllUnionCount(k *sketch, a *arguments) (value, uint8) {
 	if all == nil {
 		return value{}, NotApplicable
 	}
-	return integer(all.count()), OK
+	return integer(all.countFor(a)), OK
 }
 
 func hllIntersectCount(k *sketch, a *arguments) (value, uint8) {
@@ -124,8 +133,8 @@ func hllIntersectCount(k *sketch, a *arguments) (value, uint8) {
 // hllSimilarity estimates the Jaccard index: the size of the intersection divided by that of the
 // union.
 func hllSimilarity(k *sketch, a *arguments) (value, uint8) {
-	common, all, code := k.intersect(a)
-	return float(common / all), code
+	_, similarity, code := k.intersect(a)
+	return float(similarity), code
 }
 
 // hllDescribe returns the list [index bits, minhash bits].
@@ -282,7 +291,7 @@ func hllRefreshCount(k *sketch, a *arguments) (*sketch, value, int64, uint8) {
 	if k == nil {
 		return nil, value{}, 0, a.cause.fail(BinNotFound, SubNoSketch)
 	}
-	return nil, integer(k.count()), 0, OK
+	return nil, integer(k.countFor(a)), 0, OK
 }
 
 // hllReduce folds a sketch to fewer index bits.

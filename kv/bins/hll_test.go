@@ -116,7 +116,8 @@ func TestForgedSketches(t *testing.T) {
 	require.Equal(t, good, after, "a count in the wrong byte order is dropped")
 	after, _, _ = attempt(t, nil, write(with(3, 99)))
 	require.Equal(t, with(3, 99), after.data, "that of the original is kept")
-	requireExamples(t, OpHLLRead, []example{{after, list(50), int(readSketch(good.data).count())}}) // and not believed
+	count := int(readSketch(good.data).cardinality())
+	requireExamples(t, OpHLLRead, []example{{after, list(50), count}}) // and not believed
 }
 
 func TestEachSketchOperationHasItsOwnFlags(t *testing.T) {

@@ -187,8 +187,8 @@ func TestExistsStopsAtTheFirstMatch(t *testing.T) {
 	deep := append(list(stepChildren, true), five...)
 	requireExamples(t, OpCDTRead, []example{
 		{list(5, "a"), list(selectInPath, five, selectExists), true},
-		{list(5, "a"), list(selectInPath, five, selectCount), NotApplicable},
-		{list("a", 5), list(selectInPath, five, selectExists), NotApplicable},
+		{list(5, "a"), list(selectInPath, five, selectCount), Parameter},
+		{list("a", 5), list(selectInPath, five, selectExists), Parameter},
 		{list("a", 5), list(selectInPath, five, selectExists|selectNoFail), true},
 		{list(list(4), 7, list(5), list("a")), list(selectInPath, deep, selectExists), true},
 		{list(list(4), 5), list(selectInPath, deep, selectExists), false},

@@ -56,7 +56,10 @@ func (c *collection) insert(a *arguments, at int, add [][]byte) (value, uint8) {
 		return value{}, NotApplicable
 	case len(add) == 0, c.skips(a, at, flags):
 		c.create(0)
+		c.declined = len(add) > 0
 		return size(c, a)
+	case !a.level13:
+		c.create(0)
 	}
 	at, code := c.reach(a, at, flags)
 	if code != OK {
@@ -124,6 +127,7 @@ func setElement(c *collection, a *arguments) (value, uint8) {
 func (c *collection) overwrite(a *arguments, i int, v []byte, flags int64) uint8 {
 	if c.skips(a, i, flags) {
 		c.create(0)
+		c.declined = true
 		return OK
 	}
 	i, code := c.reach(a, i, flags)
@@ -158,6 +162,7 @@ func (c *collection) admitted(a *arguments, add [][]byte, flags int64) ([][]byte
 	case flags&listNoFail == 0:
 		return nil, ElementExists
 	case flags&listPartial == 0:
+		c.declined = true
 		return nil, OK
 	}
 	return fresh, OK
@@ -212,7 +217,7 @@ func (c *collection) fresh(add [][]byte) (fresh [][]byte) {
 func incrementElement(c *collection, a *arguments) (value, uint8) {
 	i, by := a.place(), packedOne
 	if a.left > 0 {
-		by = a.any()
+		by = a.amount()
 	}
 	order, flags := a.integerOr(0), a.integerOr(0)
 	if a.bad {
@@ -233,6 +238,9 @@ func incrementElement(c *collection, a *arguments) (value, uint8) {
 		old = c.values[i]
 	}
 	sum, code := plus(old, by, false)
+	if code == OK && !a.level13 && c.orderedList() && old != nil && compare(sum, old) == 0 && c.below(old) == i {
+		flags &^= listUnique // the first of several equal elements is not a duplicate
+	}
 	if code == OK {
 		code = c.overwrite(a, i, sum, flags)
 	}
@@ -261,18 +269,20 @@ func (c *collection) incrementAtLevel0(a *arguments, i int, by []byte, flags int
 	return unpacked(sum), OK
 }
 
-// sortList sorts a list once, without marking it as ordered. A list that is marked is left
-// unchanged, even if dropping duplicates was requested.
+// sortList sorts a list once, without marking it as ordered. A list that is marked stays in ascending order.
 func sortList(c *collection, a *arguments) (value, uint8) {
 	const descending, dropDuplicates = 1, 2
 	flags := a.integerOr(0)
 	if a.bad {
 		return value{}, Parameter
 	}
-	if c.flags&ordered != 0 || len(c.values) == 0 {
+	differs := func(v []byte) bool { return compare(v, c.values[0]) != 0 }
+	switch {
+	case len(c.values) == 0, c.orderedList() && a.level13:
 		return value{}, OK
-	}
-	if flags == descending|dropDuplicates {
+	case c.orderedList():
+		flags &^= descending
+	case flags == descending|dropDuplicates && (a.level13 || slices.ContainsFunc(c.values, differs)):
 		return value{}, Parameter // as the original does
 	}
 	c.sortBy(c.values)

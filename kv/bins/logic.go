@@ -3,6 +3,7 @@ package bins
 import (
 	"bytes"
 	"cmp"
+	"math"
 	"slices"
 )
 
@@ -13,9 +14,12 @@ func relation(holds func(order int) bool) function {
 		x := c.next(a, typeUnknown)
 		y := c.next(a, x.is)
 		return expression{typeBool, func(s *scope) operand {
-			p, q := s.inKeyOrder(x.eval(s)), s.inKeyOrder(y.eval(s))
+			p, q := s.normalized(x.eval(s)), s.normalized(y.eval(s))
 			if p.is != q.is || p.is == typeUnknown || !s.left.spend(len(p.data)+len(q.data)) {
 				return unknown
+			}
+			if p.is == typeFloat && (math.IsNaN(p.float()) || math.IsNaN(q.float())) && !s.env.level13() {
+				return boolOperand(holds(-1) && holds(1)) // only "not equal" holds for NaN
 			}
 			return boolOperand(holds(p.compare(q)))
 		}}

@@ -13,10 +13,18 @@ var mapChanges = map[byte]func(*collection, *arguments) (value, uint8){
 	67: func(c *collection, a *arguments) (value, uint8) { return c.putAll(a, a.entry(), 0) },
 	68: func(c *collection, a *arguments) (value, uint8) { return c.putAll(a, a.of(kindMap), 0) },
 	69: func(c *collection, a *arguments) (value, uint8) { return c.putAll(a, a.entry(), writeUpdateOnly) },
-	70: func(c *collection, a *arguments) (value, uint8) { return c.putAll(a, a.of(kindMap), writeUpdateOnly) },
+	70: replaceAll,
 	73: func(c *collection, a *arguments) (value, uint8) { return c.increment(a, false) },
 	74: func(c *collection, a *arguments) (value, uint8) { return c.increment(a, true) },
 	75: clearAll,
+}
+
+// replaceAll overwrites existing entries. It never creates a map, even if there are no entries to write.
+func replaceAll(c *collection, a *arguments) (value, uint8) {
+	if c.absent && !a.level13 {
+		return value{}, ElementNotFound
+	}
+	return c.putAll(a, a.of(kindMap), writeUpdateOnly)
 }
 
 // entry returns a map of one entry, whose key and value are the next arguments.
@@ -34,10 +42,12 @@ func (c *collection) putAll(a *arguments, add *collection, flags int64) (value, 
 	if a.bad {
 		return value{}, Parameter
 	}
+	offered := len(add.keys)
 	add, code := c.allowed(add, flags)
 	if code != OK {
 		return value{}, code
 	}
+	c.declined = offered > 0 && len(add.keys) == 0
 	c.create(order)
 	c.merge(add)
 	return size(c, a)
@@ -93,7 +103,8 @@ func (c *collection) merge(add *collection) {
 // increment adds to or subtracts from the value of a key, creating the entry and the map if
 // necessary, and returns the new value.
 func (c *collection) increment(a *arguments, minus bool) (value, uint8) {
-	key, by, order := a.stored(), a.any(), a.integerOr(0)
+	key, by := a.stored(), a.amount()
+	order := a.integerOr(0)
 	if a.bad || !isKey(next(key).kind) {
 		return value{}, Parameter
 	}

@@ -27,6 +27,36 @@ func (f arithmetic) compile(c *compiler, a *arguments) expression {
 	if f.opposite && len(es) == 1 {
 		es = []expression{constant(number(is, f.neutral)), es[0]}
 	}
+	if f.divides && len(es) > 2 && !c.level13 { // the divisor is the product of all the other operands
+		es = []expression{es[0], multiplication.fold(is, es[1:])}
+	}
+	return f.fold(is, es)
+}
+
+var multiplication = arithmetic{
+	integers: func(a, b int64) int64 { return a * b },
+	floats:   func(a, b float64) float64 { return a * b },
+}
+
+// extreme compiles min or max. A float replaces the result so far only if beats says so, so a NaN counts only
+// as the first operand.
+func extreme(f arithmetic, beats func(a, b float64) bool) function {
+	return func(c *compiler, a *arguments) expression {
+		operator := f
+		if !c.level13 {
+			operator.floats = func(best, other float64) float64 {
+				if beats(other, best) {
+					return other
+				}
+				return best
+			}
+		}
+		return operator.compile(c, a)
+	}
+}
+
+// fold returns the expression that applies the operator to the operands es.
+func (f arithmetic) fold(is dataType, es []expression) expression {
 	return expression{is, func(s *scope) operand {
 		if !s.left.spend(f.price) {
 			return unknown

@@ -1,5 +1,7 @@
 package bins
 
+import "slices"
+
 // Operations on values that have parts are MessagePack lists:
 //
 //	[number, argument, …]                on the bin's value
@@ -101,6 +103,7 @@ const (
 	stepList    = 0x10
 	stepMap     = 0x20
 	stepMake    = 0xc0  // 0: nothing is made
+	makePlain   = 0x40  // an unordered list without gaps; an unordered map
 	makeFilled  = 0x80  // a list that may have gaps, filled with nil; a map by key
 	makeOrdered = 0xc0  // a list in order; a map by key and value
 	stepPersist = 0x100 // asks for an index structure that this implementation does not have
@@ -108,10 +111,11 @@ const (
 	stepByIndex = 0
 	stepByRank  = 1
 	stepByKey   = 2
+	stepByValue = 3
 )
 
 // stepHows have the pickers by stepHow.
-var stepHows = [...]picker{stepByIndex: byIndex, stepByRank: byRank, stepByKey: byKey, byFirstValue}
+var stepHows = [...]picker{stepByIndex: byIndex, stepByRank: byRank, stepByKey: byKey, stepByValue: byFirstValue}
 
 // path reads the steps. There are at most as many as values can lie in each other.
 func path(list [][]byte, level12 bool) ([]step, bool) {
@@ -163,9 +167,9 @@ func (s *step) order() int64 {
 func (s *step) where() *arguments { return &arguments{rest: s.to, left: 1} }
 
 // find returns the index of the element that the step selects. If it is missing but may be created,
-// found is false, code is OK, and i is where it belongs. Only a map key, or a list index at or
-// beyond the end, can be created.
-func (s *step) find(c *collection) (i int, found bool, code uint8) {
+// found is false, code is OK, and i is where it belongs. Only a map key or a position in a list can
+// be created.
+func (s *step) find(c *collection, level13 bool) (i int, found bool, code uint8) {
 	a := s.where()
 	p, _ := stepHows[s.kind&stepHow](c, a) // out of range picks nothing
 	switch {
@@ -180,11 +184,28 @@ func (s *step) find(c *collection) (i int, found bool, code uint8) {
 		return i, false, OK
 	case s.in() == kindList && s.kind&stepHow == stepByIndex:
 		i = s.where().place()
-		if i == len(c.values) || i > len(c.values) && s.kind&stepMake == makeFilled {
+		pads := s.kind&stepMake == makeFilled && (level13 || !c.orderedList())
+		if i == len(c.values) || (i > len(c.values) && pads) {
 			return i, false, OK
 		}
 	}
+	if !level13 && s.appends(c) {
+		return len(c.values), false, OK
+	}
 	return 0, false, NotApplicable
+}
+
+// appends reports whether a creating step adds an element to the end of a list, although it asks for another
+// position that does not exist. An ordered list then moves the element to its place.
+func (s *step) appends(c *collection) bool {
+	how, i := s.kind&stepHow, s.where().place()
+	switch {
+	case c.orderedList():
+		return how == stepByIndex || how == stepByRank
+	case c.kind != kindList || how != stepByIndex:
+		return false
+	}
+	return i == -1 || (i > 0 && c.absent && s.kind&stepMake == makeOrdered)
 }
 
 // subcode returns the subcode for a step that finds no element.
@@ -233,7 +254,7 @@ func (s *scope) within(v value, path []step, changes bool, end func(value) (valu
 	if code != OK {
 		return v, code
 	}
-	i, found, code := path[0].find(c)
+	i, found, code := path[0].find(c, s.env.level13())
 	switch {
 	case c.absent && !changes:
 		return v, OK
@@ -253,16 +274,22 @@ func (s *scope) within(v value, path []step, changes bool, end func(value) (valu
 			return v, BinType // nil is there, which is not the same as nothing
 		}
 	}
-	child, code = s.within(child, path[1:], changes, end)
+	rest := path[1:]
+	if !found && len(rest) > 0 && rest[0].kind&stepMake == 0 && !s.env.level13() {
+		// Inside an element that is being created, a step creates its own even without a flag.
+		rest = slices.Clone(rest)
+		rest[0].kind |= makePlain
+	}
+	child, code = s.within(child, rest, changes, end)
 	if code != OK || !changes || child.particle == ParticleNone {
 		return v, code
 	}
-	return path[0].put(c, i, found, child.packed())
+	return path[0].put(c, i, found, child.packed(), s.env.level13())
 }
 
 // put stores v at the place that find has returned, and encodes the collection. In an ordered list
 // the changed element may move.
-func (s *step) put(c *collection, i int, found bool, v []byte) (value, uint8) {
+func (s *step) put(c *collection, i int, found bool, v []byte, level13 bool) (value, uint8) {
 	if c.left.exhausted() { // each step on the way back could fill a long list
 		return value{}, Parameter
 	}
@@ -271,8 +298,13 @@ func (s *step) put(c *collection, i int, found bool, v []byte) (value, uint8) {
 	} else if code := s.add(c, i, v); code != OK {
 		return value{}, code
 	}
-	if c.kind == kindList {
+	if level13 && c.kind == kindList {
 		c.sort()
+	} else if c.orderedList() {
+		// The element goes in front of equal ones, which may differ from it in their order flags.
+		c.values = slices.Delete(c.values, i, i+1)
+		to, _ := slices.BinarySearchFunc(c.values, v, compare)
+		c.values = slices.Insert(c.values, to, v)
 	}
 	return c.value(), OK
 }

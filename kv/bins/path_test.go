@@ -30,10 +30,10 @@ func TestSelectionsOverMixedElements(t *testing.T) {
 	mixed, big := list(1, "two", 3, list(4)), list(exGt, elementOf(typeInteger), 2)
 	all, next := list(stepChildren, true), list(exAdd, elementOf(typeInteger), 1)
 	requireExamples(t, OpCDTRead, []example{
-		{mixed, list(selectInPath, list(stepChildren, big), selectValues), NotApplicable},
+		{mixed, list(selectInPath, list(stepChildren, big), selectValues), Parameter},
 		{mixed, list(selectInPath, list(stepChildren, big), selectValues|selectNoFail), list(3)},
 		{mixed, list(selectInPath, times(2, all...), selectValues), list(4)},
-		{mixed, list(selectInPath, times(2, all...), selectTree), list(list(4))},
+		{mixed, list(selectInPath, times(2, all...), selectTree), mixed},
 		{mixed, list(selectInPath, list(stepList, 9), selectValues), list()},
 		{mixed, list(selectInPath, list(0x22, "k"), selectValues), list()},
 		{nil, list(selectInPath, all, selectValues), nil},
@@ -120,7 +120,7 @@ func TestSelectionsInMaps(t *testing.T) {
 	second := list(stepChildren, list(exEq, list(exElement, int(typeInteger), 2), 1))
 	requireExamples(t, OpCDTRead, []example{
 		{m, list(selectInPath, second, selectKeys), list("a")},
-		{m, list(selectInPath, second, selectTree), flagged(pairs{"a", 10}, ordered)},
+		{m, list(selectInPath, second, selectTree), pairs{"a", 10}},
 		{m, list(selectInPath, list(0x21, -1), selectKeys|selectValues), list(1, 30)},
 		{m, list(selectInPath, list(0x23, 20), selectKeys), list("c")},
 		{m, list(selectInPath, list(stepKeys, list("c", "none", "c")), selectValues), list(20)},
@@ -147,7 +147,7 @@ func TestOnlyKeysAndListIndexesAreMade(t *testing.T) {
 	requireExamples(t, OpCDTModify, []example{
 		{list(), appendAt(0x11|makeFilled, 0), NotApplicable},
 		{list(), appendAt(0x13|makeFilled, 0), NotApplicable},
-		{list(), appendAt(0x10|makeFilled, -1), NotApplicable},
+		{list(), appendAt(0x10|makeFilled, -2), NotApplicable},
 		{list(), appendAt(0x10|makeFilled, MaxBytes+1), TooBig},
 		{pairs{}, appendAt(0x20|makeFilled, 0), NotApplicable},
 		{pairs{}, appendAt(0x21|makeFilled, 0), NotApplicable},

@@ -22,6 +22,8 @@ type pick struct {
 	ranks []int
 	// runs is set for a list of values in an ordered list. It has the matches of each value, in the order of the request.
 	runs []matchRun
+	// distinctRanks gives equal elements of a list different ranks, even if they were selected by index.
+	distinctRanks bool
 }
 
 // order is how elements were picked, which decides in what order places are returned.

@@ -118,7 +118,7 @@ func (c *collection) follow(p pick, in order) bool {
 // may modify.
 func (c *collection) placesIn(p pick, in order) []int {
 	// Equal elements of a list that were picked by index have the same rank, the lowest.
-	same := p.by == indexOrder && c.kind == kindList
+	same := p.by == indexOrder && c.kind == kindList && !p.distinctRanks
 	switch {
 	case in == indexOrder && p.asked != nil:
 		return slices.Clone(p.asked)

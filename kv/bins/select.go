@@ -99,6 +99,11 @@ func (x *selection) compile(b []byte) (*compiled, bool) {
 // is reports whether the selection has the mode selectCount or selectExists.
 func (x *selection) is(mode int64) bool { return x.flags&selectMode == mode && !x.s.env.level12() }
 
+// returnsKeys reports whether the selection returns the keys of maps, with or without their values.
+func (x *selection) returnsKeys() bool {
+	return x.change == nil && x.flags&selectKeys != 0 && !x.is(selectCount) && !x.is(selectExists)
+}
+
 // usesMetadata reports whether one of its expressions depends on more than the bins.
 func (x *selection) usesMetadata() bool {
 	return x.change != nil && x.change.metadata ||
@@ -185,6 +190,13 @@ func (x *selection) into(v value, path []branch) (value, uint8) {
 	if code != OK {
 		return v, code
 	}
+	if len(path) == 1 && c.kind == kindList && x.returnsKeys() && !x.s.env.level13() {
+		// A list has no keys, and its values alone would shift the pairs that follow.
+		if x.flags&selectValues != 0 && x.flags&selectNoFail == 0 && (len(c.values) > 0 || c.flags != 0) {
+			return v, BinType
+		}
+		return v, OK
+	}
 	at, code := x.children(c, &path[0])
 	if code == OK && x.is(selectExists) {
 		return value{}, x.untilFound(c, at, path)
@@ -202,6 +214,8 @@ func (x *selection) into(v value, path []branch) (value, uint8) {
 	}
 	if x.change != nil {
 		at = places(c, 0, len(c.values))
+	} else if len(c.values) > 0 && !x.s.env.level13() {
+		c.flags = 0 // a tree has no order flags
 	}
 	return c.only(at).value(), OK
 }
@@ -235,6 +249,8 @@ func (x *selection) children(c *collection, b *branch) (at []int, code uint8) {
 	a := b.where()
 	multi, isMulti := multiSteps[b.kind&^stepInverted]
 	switch {
+	case !isMulti && b.kind&stepHow == stepByValue && !x.s.env.level13():
+		multi.pick = byEqualValue // unlike in a plain path, which takes only the first match
 	case !isMulti:
 		multi.pick = stepHows[b.kind&stepHow]
 	case !multi.enumerates:
@@ -261,16 +277,19 @@ func (x *selection) accepted(c *collection, at []int, when *compiled) (accepted 
 		switch o := when.run(x.s); {
 		case o.isTrue():
 			accepted = append(accepted, i)
-		case o.is != typeBool && x.flags&selectNoFail == 0:
+		case o.is == typeBool || x.flags&selectNoFail != 0:
+		case x.s.env.level13():
 			return nil, NotApplicable
+		default:
+			return nil, Parameter
 		}
 	}
 	return accepted, OK
 }
 
 // child processes element i, which path[0] has selected, and returns its replacement or nil to drop
-// it. A scalar in the middle of the path is a dead end: a read omits it from the result, and a
-// modification keeps it unchanged.
+// it. A scalar in the middle of the path is a dead end: it is not selected, but stays in a
+// tree and in a modified collection.
 func (x *selection) child(c *collection, i int, path []branch) ([]byte, uint8) {
 	child := c.values[i]
 	switch {
@@ -279,7 +298,7 @@ func (x *selection) child(c *collection, i int, path []branch) ([]byte, uint8) {
 		if code != OK || v.particle != ParticleNone {
 			return v.packed(), code
 		}
-		if x.change == nil {
+		if x.change == nil && x.s.env.level13() {
 			return nil, OK
 		}
 		return child, OK

@@ -62,7 +62,7 @@ func TestFailureInOneBranchOfASelection(t *testing.T) {
 	tree := list(list(1), list("two"), list(3))
 	positive := list(exGt, elementOf(typeInteger), 0)
 	requireExamples(t, OpCDTRead, []example{
-		{tree, list(selectInPath, list(stepChildren, true, stepChildren, positive), selectValues), NotApplicable},
+		{tree, list(selectInPath, list(stepChildren, true, stepChildren, positive), selectValues), Parameter},
 	})
 	requireExamples(t, OpCDTModify, []example{
 		{tree, list(selectInPath, times(2, stepChildren, true), selectChange, positive), NotApplicable},

@@ -208,7 +208,12 @@ func intersection(ks []*sketch) (common, all float64, code uint8) {
 // same estimates the Jaccard similarity of ks, whose union is k, as the fraction of the non-empty
 // registers on which they all agree.
 func (k *sketch) same(ks []*sketch) float64 {
-	same, used := 0, 0
+	same, used := k.agreement(ks)
+	return same / used
+}
+
+// agreement counts the non-empty registers of k, the union of ks, and those among them on which all of ks agree.
+func (k *sketch) agreement(ks []*sketch) (same, used float64) {
 	for i := range k.size() {
 		register := k.get(i)
 		if register == 0 {
@@ -219,7 +224,7 @@ func (k *sketch) same(ks []*sketch) float64 {
 			same++
 		}
 	}
-	return float64(same) / float64(used)
+	return same, used
 }
 
 // included estimates the size of the intersection by inclusion and exclusion: it adds the union
@@ -246,6 +251,12 @@ func included(ks []*sketch) (common float64) {
 // cardinality estimation algorithms for HyperLogLog sketches" (2017), section 4. Products
 // are converted before they are added to, which keeps machines from rounding but once.
 func (k *sketch) count() int64 {
+	size := float64(k.size())
+	return int64(min(math.Round(size*size/(2*math.Ln2*k.harmonicSum())), maxEstimate))
+}
+
+// harmonicSum is the denominator of the estimate.
+func (k *sketch) harmonicSum() float64 {
 	var ranks [1 << rankBits]int
 	for i := range k.size() {
 		ranks[k.get(i)>>k.minhash]++
@@ -255,8 +266,7 @@ func (k *sketch) count() int64 {
 	for rank := len(ranks) - 1; rank > 0; rank-- {
 		sum = float64(sum+float64(ranks[rank])) / 2
 	}
-	sum += float64(size * sigma(float64(ranks[0])/size))
-	return int64(min(math.Round(size*size/(2*math.Ln2*sum)), maxEstimate))
+	return sum + float64(size*sigma(float64(ranks[0])/size))
 }
 
 // maxEstimate is for sketches that a client has made up: processors differ in what they make of a
