@@ -41,7 +41,7 @@ func (s goStatement) draw() string {
 	form := func(name string, args ...string) string {
 		return expression(name, append([]string{context}, args...)...)
 	}
-	switch choice := s.IntN(20); {
+	switch choice := s.IntN(24); {
 	case choice < 3:
 		return form("Call", s.loneCall())
 	case choice < 6:
@@ -61,8 +61,24 @@ func (s goStatement) draw() string {
 		return form("Wait", expression("Gather", s.chain(1), s.chain(1)))
 	}
 	context = "Background" // its end would fail all members at once, and any of them could be the first
-	gathering := pick(s.dice, "GatherValues", "GatherValues", "GatherValues", "GatherFirst")
-	return form(pick(s.dice, "Wait", "Wait", "Drain"), expression(gathering, s.chain(1), s.chain(1), s.chain(1)))
+	if s.percent(55) {
+		gathering := pick(s.dice, "GatherValues", "GatherValues", "GatherValues", "GatherFirst")
+		return form(pick(s.dice, "Wait", "Wait", "Drain"), expression(gathering, s.chain(1), s.chain(1), s.chain(1)))
+	}
+	switch s.IntN(5) {
+	case 0:
+		return form("Wait", expression("RetryErrback", s.page(), s.call()))
+	case 1:
+		return form("Result", s.page())
+	case 2:
+		return form(pick(s.dice, "Outcomes", "OutcomesLater"), s.page(), s.call())
+	}
+	return form(pick(s.dice, "Wait", "Wait", "Drain"), expression(pick(s.dice, "Wrap", "WrapInOwnType"), s.page()))
+}
+
+// page draws a gathering that usually fails while one member still has a step to come.
+func (s goStatement) page() string {
+	return expression("GatherValues", s.callOf(goReads, []string{"busy"}), expression("Chain", s.call(), s.call()))
 }
 
 func expression(name string, args ...string) string {

@@ -137,6 +137,12 @@ func (p *goProgram) await(ctx context.Context, way string, work []term) string {
 		return describeResult(goCalls[work[0].name].awaited(ctx, p.tableFor(work[0])))
 	case "WaitForEach":
 		return waitForEach(ctx, startAll(ctx, p.prepareAll(work)))
+	case "Outcomes", "OutcomesLater":
+		outcomes, err := client.Gather(startAll(ctx, p.prepareAll(work))...).Wait(ctx)
+		if way == "OutcomesLater" {
+			time.Sleep(callTimeout)
+		}
+		return describeResult(printResult(outcomes, err))
 	}
 	d := p.prepare(work[0])(ctx)
 	switch way {
@@ -214,6 +220,10 @@ func (p *goProgram) prepare(work term) asyncWork {
 
 var errOfApplication = errors.New("the application has failed")
 
+type ownError struct{ error }
+
+func (e *ownError) Unwrap() error { return e.error }
+
 func combine(ctx context.Context, combinator string, parts []asyncWork) deferred {
 	next := func([]byte) deferred { return parts[1](ctx) }
 	switch combinator {
@@ -223,6 +233,15 @@ func combine(ctx context.Context, combinator string, parts []asyncWork) deferred
 		return client.ThenAsync(parts[0](ctx), next)
 	case "ChainErrback":
 		return parts[0](ctx).ChainErrback(func(error) deferred { return next(nil) })
+	case "RetryErrback":
+		return parts[0](ctx).ChainErrback(func(err error) deferred {
+			if client.IsRetryable(err) {
+				return next(nil)
+			}
+			return client.Fail[[]byte](err)
+		})
+	case "WrapInOwnType":
+		return parts[0](ctx).AddErrback(func(err error) ([]byte, error) { return nil, &ownError{err} })
 	case "Recover":
 		return parts[0](ctx).AddErrback(func(error) ([]byte, error) { return []byte("recovered"), nil })
 	case "Wrap":
@@ -282,6 +301,7 @@ func describeResult(value []byte, err error) string {
 		"IsUnknownOutcome": client.IsUnknownOutcome(err),
 		"os.IsTimeout":     os.IsTimeout(err),
 	}
+	_, facts["has its own type"] = err.(*ownError) //nolint:errorlint // programs do assert types
 	for _, target := range comparedErrors {
 		facts["is "+target.Error()] = errors.Is(err, target)
 		facts["== "+target.Error()] = err == target //nolint:errorlint // programs do compare errors in this way
