@@ -63,7 +63,7 @@ func List(ctx context.Context, s store.Store) ([]plan.Summary, error) {
 			End int64 `json:"end_time_ms"`
 		}
 		if err := read(ctx, s, o.Name, &info); err != nil {
-			b.Trouble = err.Error()
+			b.Trouble, b.Unread = err.Error(), !backup.IsDamage(err)
 		}
 		b.Ended = time.UnixMilli(info.End)
 		tables := map[string]int64{}

@@ -41,6 +41,7 @@ type Summary struct {
 	Trouble           string `json:",omitempty"`
 	All               bool   `json:",omitempty"` // it is known to have all tables of its time
 	Users             bool   `json:",omitempty"` // it has users or roles
+	Unread            bool   `json:",omitempty"` // Trouble is a failure to read it, which does not show damage
 }
 
 // TableSummary is a table of a Summary.

@@ -49,6 +49,8 @@ func (r *restore) eachBackup(all []plan.Summary, id string, visit func(*plan.Sum
 		}
 		switch {
 		case id != "" && b.ID != id, id == "" && r.untilMS > 0 && b.Ended.UnixMilli() > r.untilMS:
+		case b.Unread: // advising another backup would lead to older data, although this one may be intact
+			return failure(ErrState, "backup %s could not be read: %s", b.ID, b.Trouble)
 		case b.Trouble != "":
 			return failure(ErrState, "backup %s: %s; use --backup to select another backup", b.ID, b.Trouble)
 		case !visit(&b):

@@ -38,3 +38,12 @@ func TestWhichBackupIsRestored(t *testing.T) {
 		require.Equal(t, tc.want, b.ID)
 	}
 }
+
+func TestAnotherBackupIsAdvisedOnlyForDamage(t *testing.T) {
+	r := restore{RestoreOptions: RestoreOptions{All: true}}
+	_, err := r.choose([]plan.Summary{{ID: "intact"}, {ID: "last", Trouble: "wrong checksum"}}, "")
+	require.ErrorContains(t, err, "use --backup")
+	_, err = r.choose([]plan.Summary{{ID: "intact"}, {ID: "last", Trouble: "unexpected EOF", Unread: true}}, "")
+	require.ErrorContains(t, err, "backup last could not be read: unexpected EOF")
+	require.NotContains(t, err.Error(), "--backup")
+}

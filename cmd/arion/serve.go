@@ -12,6 +12,7 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/spf13/cobra"
 
+	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/cmd/arion/dirformat"
 	"github.com/arionkv/arion/cmd/arion/dirlock"
 	"github.com/arionkv/arion/cmd/arion/server"
@@ -169,6 +170,9 @@ func setUpProcess(cfg *config.Config, message string, hasStorage bool) *logrus.L
 	log.WithFields(logrus.Fields(cfg.Effective())).WithField("go_heap_limit", heap.String()).Info(message)
 	for _, p := range cfg.Warnings() {
 		log.WithField("setting", p.Key).Warn(p.Key + " " + p.Text)
+	}
+	if err := store.IgnoredEndpoint(); err != nil {
+		log.Warn(err)
 	}
 	addProcs(machine.Throttled())
 	logResources(log, cfg, heap, hasStorage)

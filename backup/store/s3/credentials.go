@@ -65,7 +65,7 @@ func newKeyChain() *keyChain {
 		{"the MINIO_ variables", &credentials.EnvMinio{}},
 		{"the credentials file", &credentials.FileAWSCredentials{}},
 	}}
-	role := &credentials.IAM{Client: &http.Client{Timeout: roleTimeout}}
+	role := &credentials.IAM{Client: &http.Client{Timeout: roleTimeout, Transport: roleTransport{}}}
 	switch {
 	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
 		role.Endpoint = os.Getenv("AWS_ENDPOINT_URL_STS")

@@ -36,6 +36,8 @@ type bucket struct {
 	// ignoredPath is the path component of the endpoint URL, which the library does not support. It is kept for
 	// error messages.
 	ignoredPath string
+	// ignoredEndpoint is the result of store.IgnoredEndpoint, if the URL has no endpoint.
+	ignoredEndpoint error
 }
 
 const amazon = "https://s3.amazonaws.com"
@@ -70,6 +72,9 @@ func open(u *url.URL) (store.Store, error) {
 	}
 	b := &bucket{keys: newKeyChain(), name: u.Host, prefix: strings.Trim(u.Path, "/")}
 	b.ignoredPath = strings.TrimRight(at.Path, "/")
+	if q.Get("endpoint") == "" {
+		b.ignoredEndpoint = store.IgnoredEndpoint()
+	}
 	o := minio.Options{Secure: at.Scheme == "https", Region: q.Get("region"), Transport: transport, Creds: credentials.New(b.keys)}
 	o.Region = cmp.Or(o.Region, s3utils.GetRegionFromURL(*at))
 	if b.client, err = newClient(u, at, &o); err != nil {
@@ -128,6 +133,9 @@ func (b *bucket) failed(name string, err error) error {
 	if b.ignoredPath != "" {
 		err = fmt.Errorf("%w (the endpoint's path %q was ignored: only its host and port are used)", err, b.ignoredPath)
 	}
+	if b.ignoredEndpoint != nil {
+		err = fmt.Errorf("%w (%w)", err, b.ignoredEndpoint)
+	}
 	return fmt.Errorf("s3://%s/%s%s: %w", b.name, b.prefix, name, err)
 }
 
@@ -176,14 +184,25 @@ func (b *bucket) Put(ctx context.Context, name string, size int64, r io.Reader) 
 	return b.failed(name, b.do(func(c *minio.Client) error { return put(c, bytes.NewReader(content)) }))
 }
 
-// Get downloads an object with a single unconditional request. It avoids the MinIO library's default reader,
+func (b *bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	body, info, err := b.get(ctx, name)
+	if err != nil || info.Size < 0 || info.Size > maxBufferedBytes {
+		return body, err
+	}
+	return &smallObject{ctx: ctx, body: body, reopen: func() (io.ReadCloser, error) {
+		body, _, err := b.get(ctx, name)
+		return body, err
+	}}, nil
+}
+
+// get downloads an object with a single unconditional request. It avoids the MinIO library's default reader,
 // which sends two requests and fails if the object is replaced between them.
-func (b *bucket) Get(ctx context.Context, name string) (body io.ReadCloser, err error) {
+func (b *bucket) get(ctx context.Context, name string) (body io.ReadCloser, info minio.ObjectInfo, err error) {
 	err = b.do(func(c *minio.Client) (err error) {
-		body, _, _, err = minio.Core{Client: c}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
+		body, info, _, err = minio.Core{Client: c}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
 		return err
 	})
-	return body, b.failedOrMissing(ctx, name, err)
+	return body, info, b.failedOrMissing(ctx, name, err)
 }
 
 // failedOrMissing is like failed, but wraps store.ErrNotExist if err means that the object does not exist.
