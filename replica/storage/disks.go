@@ -53,6 +53,8 @@ type Set struct {
 	diskMu  sync.Mutex
 	trashMu sync.Mutex // held while the trash is aged or emptied
 	diskLow chan struct{}
+
+	trashSizes trashSizes
 }
 
 // OpenDisks starts using the disks in the layout. The Set's background work stops when ctx is done.

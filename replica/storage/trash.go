@@ -146,14 +146,6 @@ func trashed(dir string) []string {
 	return all
 }
 
-// TrashBytes returns the total size of the files in the trash.
-func (s *Set) TrashBytes() (bytes int64) {
-	for _, d := range s.WorkingDisks() {
-		bytes += DirBytes(filepath.Join(d.dir, trashDir))
-	}
-	return bytes
-}
-
 // deleteReplica permanently deletes a replica. It deletes the database first, because removing the raft log
 // requires a write and the disk may be full. It deletes the rest of the directory last, because that
 // identifies the replica's log.

@@ -188,3 +188,27 @@ func TestOnlyListedReplicasAreDeletedByName(t *testing.T) {
 	require.NoError(t, h.DeleteFromTrash(listed[0].Name))
 	require.NoDirExists(t, dir)
 }
+
+func TestTrashedReplicaIsMeasuredOnce(t *testing.T) {
+	s, _ := withReplica(t.Context(), t)
+	dir := s.Dir
+	require.Zero(t, s.TrashBytes())
+	first, second := filepath.Join(dir, "trash", "1.2.3-a.0"), filepath.Join(dir, "trash", "1.2.4-b.0")
+	write := func(replica string, size int) {
+		require.NoError(t, os.MkdirAll(filepath.Join(replica, "db"), 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(replica, "db", "1.sst"), make([]byte, size), 0o644))
+		require.NoError(t, os.Chtimes(replica, time.Time{}, time.Unix(1, 0)))
+	}
+	write(first, 100)
+	require.EqualValues(t, 100, s.TrashBytes())
+
+	write(first, 999) // no server does this, and only another walk would notice it
+	write(second, 20)
+	require.EqualValues(t, 120, s.TrashBytes())
+
+	require.NoError(t, os.RemoveAll(filepath.Join(first, "db")))
+	require.EqualValues(t, 20, s.TrashBytes(), "a deletion that has stopped halfway")
+	require.NoError(t, os.RemoveAll(second))
+	require.Zero(t, s.TrashBytes())
+	require.Len(t, s.trashSizes.byPath, 1)
+}
