@@ -51,10 +51,40 @@ const unresponsiveTimeout = 20 * time.Second
 // It returns the remaining entries of CheckStop, which waiting cannot resolve. If ctx is done first, the error
 // describes what still prevents the server from stopping.
 func (a *Admin) WaitCanStop(ctx context.Context, addr string) (lasting []Need, err error) {
+	return a.waitUntilSpared(ctx, addr, a.CheckStop)
+}
+
+// WaitStopPermit is WaitCanStop for a caller that stops the server at addr immediately afterwards. For the next 20
+// seconds, or until the server has restarted, the meta leader counts the server as stopped. Several callers that
+// wait at the same time therefore cannot stop a majority. It requires the control right.
+//
+// With meta servers of release 1.2 or earlier, it does the same as WaitCanStop.
+func (a *Admin) WaitStopPermit(ctx context.Context, addr string) (lasting []Need, err error) {
+	return a.waitUntilSpared(ctx, addr, a.requestPermit)
+}
+
+// requestPermit starts with CheckStop, which notices some things before the meta leader does: a node that has just
+// stopped, and a meta server that has not caught up.
+func (a *Admin) requestPermit(ctx context.Context, addr string) ([]Need, error) {
+	needs, err := a.CheckStop(ctx, addr)
+	if err != nil || ops.Blocking(needs) != nil {
+		return needs, err
+	}
+	current, err := Call(ctx, a, metacmd.NodeStopPermit, addr)
+	if errors.Is(err, client.ErrNotSupported) {
+		return needs, nil
+	}
+	return current, err
+}
+
+// waitUntilSpared repeats a check until it returns no need that waiting could resolve.
+func (a *Admin) waitUntilSpared(
+	ctx context.Context, addr string, check func(context.Context, string) ([]Need, error),
+) (lasting []Need, err error) {
 	var waitsFor string
 	for answered := time.Now(); ; {
 		err = a.step(ctx, func(ctx context.Context) (err error) {
-			lasting, err = a.CheckStop(ctx, addr)
+			lasting, err = check(ctx, addr)
 			return err
 		})
 		switch need := ops.Blocking(lasting); {

@@ -107,3 +107,21 @@ func TestDoctorFetchesSettingsAndTheHotKey(t *testing.T) {
 		require.Contains(t, keys, "the meta servers have different values for the setting raft.tick")
 	})
 }
+
+func TestWaitStopPermit(t *testing.T) {
+	onFake(t, "another server holds a permit", func(t *testing.T, fake *fakekv.Cluster, a *Admin) {
+		answerEach(fake, map[string]string{
+			"node.needed": `[]`, "node.stop-permit": `[{"group":"t.0","node":"n:1","why":"n:2 is about to stop"}]`,
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, err := a.WaitStopPermit(ctx, "n:1")
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorContains(t, err, "n:2 is about to stop")
+	})
+	onFake(t, "meta servers without permits", func(t *testing.T, fake *fakekv.Cluster, a *Admin) {
+		answerEach(fake, map[string]string{"node.needed": `[]`, "node.stop-permit": "unknown command"})
+		_, err := a.WaitStopPermit(t.Context(), "n:1")
+		require.NoError(t, err)
+	})
+}

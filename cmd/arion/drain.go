@@ -3,8 +3,6 @@
 package main
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -32,10 +30,13 @@ func newReplicaDrain() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			ctx := untilSignal()
-			needed := awaitSpare(ctx, cmd, cfg, patience) // if that fails, the stop still comes, so the leaders move
-			status, err := server.Drain(ctx, cfg)
-			if err = errors.Join(needed, err); err != nil {
+			var status string
+			if patience > 0 {
+				status, err = server.AwaitAndDrain(untilSignal(), cfg, patience, progressOf(cmd))
+			} else {
+				status, err = server.Drain(untilSignal(), cfg)
+			}
+			if err != nil {
 				return fmt.Errorf("drain %s: %w", cfg.RPCAddress(), err)
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), status)
@@ -44,7 +45,7 @@ func newReplicaDrain() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&file, "config", "", drainConfigHelp)
 	cmd.Flags().DurationVar(&patience, "wait", 0,
-		"first wait up to this long for every shard to have a quorum without this server")
+		"first wait up to this long for every shard to have a quorum without this server and others that are stopping")
 	return cmd
 }
 
@@ -59,7 +60,8 @@ func newMetaDrain() *cobra.Command {
 		Use:   "drain [--config FILE] [--wait DURATION]",
 		Short: "Wait until this running meta server can be stopped without losing the quorum",
 		Long: "Intended for stop hooks: the address, meta servers and certificate are read from the server's own " +
-			"settings.\nThe command changes nothing.",
+			"settings.\nOnce it succeeds, other stop hooks count this server as stopped for 20 seconds, or " +
+			"until it restarts.",
 		Example: "  arion meta drain --config meta.toml --wait 5m",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -67,7 +69,10 @@ func newMetaDrain() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := awaitSpare(untilSignal(), cmd, cfg, patience); err != nil {
+			if patience <= 0 {
+				return nil
+			}
+			if err := server.AwaitPermit(untilSignal(), cfg, patience, progressOf(cmd)); err != nil {
 				return fmt.Errorf("drain %s: %w", cfg.RPCAddress(), err)
 			}
 			return nil
@@ -78,10 +83,7 @@ func newMetaDrain() *cobra.Command {
 	return cmd
 }
 
-// awaitSpare is server.AwaitSpare with its messages on standard error. Without patience it does nothing.
-func awaitSpare(ctx context.Context, cmd *cobra.Command, cfg *config.Config, patience time.Duration) error {
-	if patience <= 0 {
-		return nil
-	}
-	return server.AwaitSpare(ctx, cfg, patience, func(text string) { cmd.PrintErrln(text) })
+// progressOf returns a function that prints a line on standard error.
+func progressOf(cmd *cobra.Command) func(string) {
+	return func(text string) { cmd.PrintErrln(text) }
 }

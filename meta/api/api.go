@@ -92,6 +92,7 @@ type Service struct {
 	Resolver resolve.Resolver
 
 	demand      demand
+	permits     stopPermits
 	compacted   sync.Map           // table id -> trigger time of the last compaction seen to finish
 	drops       singleflight.Group // keyed by table
 	cancelledMS atomic.Int64       // Unix time in the id of the latest cancelled backup; see unusedSecond

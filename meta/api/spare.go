@@ -11,13 +11,19 @@ import (
 
 // Needs lists the shards that would lose their quorum if node n stopped. If n is nil, it lists such shards for
 // every node. Shards that depend on a node only temporarily come first. A newly elected meta leader returns
-// ErrYoung.
+// ErrYoung. A node that holds a permit from PermitStop counts as stopped.
 func (s *Service) Needs(state *catalog.State, n *catalog.Node) ([]ops.Need, error) {
+	s.permits.mu.Lock()
+	defer s.permits.mu.Unlock()
+	return s.needsLocked(state, n)
+}
+
+func (s *Service) needsLocked(state *catalog.State, n *catalog.Node) ([]ops.Need, error) {
 	if s.Tracker.Young() {
 		return nil, ErrYoung
 	}
 	var passing, lasting []ops.Need
-	for _, need := range reconcile.Needs(state, s.Tracker) {
+	for _, need := range reconcile.Needs(state, s.Tracker, s.stoppingLocked(state)...) {
 		switch {
 		case n != nil && need.Node != n.RPCAddress:
 		case need.Always:

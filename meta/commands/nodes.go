@@ -88,6 +88,12 @@ func nodeNeeded(_ context.Context, r request) (_ []ops.Need, err error) {
 	return append([]ops.Need{}, needs[:min(len(needs), maxShown)]...), err
 }
 
+// nodeStopPermit is like nodeNeeded for one replica server or meta server, but also lets it stop if it can.
+func nodeStopPermit(ctx context.Context, r request) ([]ops.Need, error) {
+	needs, err := r.PermitStop(ctx, r.state, r.args[0])
+	return append([]ops.Need{}, needs[:min(len(needs), maxShown)]...), err
+}
+
 // nodeRefused lists the servers whose SYNC is rejected, and the servers that started with an empty directory
 // and are waiting in case the old disk returns.
 func nodeRefused(_ context.Context, r request) (all ops.RefusalList, _ error) {

@@ -40,6 +40,7 @@ var table = []command{
 	handle(metacmd.NodeResume, nodeResume),
 	handle(metacmd.NodeDrainStatus, drainStatus),
 	handle(metacmd.NodeNeeded, nodeNeeded),
+	handle(metacmd.NodeStopPermit, nodeStopPermit),
 	handle(metacmd.NodeRefused, nodeRefused),
 	handle(metacmd.NodeReplace, nodeReplace),
 	handle(metacmd.NodeForget, nodeForget),

@@ -10,17 +10,17 @@ import (
 )
 
 // Needs lists, for every shard of a live table, the running nodes without which the shard would currently
-// lose its quorum.
-func Needs(s *catalog.State, v View) (needs []ops.Need) {
+// lose its quorum. No quorum counts on the nodes whose ids are in stopping.
+func Needs(s *catalog.State, v View, stopping ...int64) (needs []ops.Need) {
 	cluster := newPicture(s, v, Input{})
 	for q := range cluster.all {
-		needs = append(needs, cluster.needs(q)...)
+		needs = append(needs, cluster.needs(q, stopping...)...)
 	}
 	return needs
 }
 
 // needs returns the entries of Needs for one shard.
-func (cluster *clusterState) needs(q *shardView) []ops.Need {
+func (cluster *clusterState) needs(q *shardView, stopping ...int64) []ops.Need {
 	if !q.table.Live() || !q.table.Made() {
 		return nil
 	}
@@ -41,6 +41,8 @@ func (cluster *clusterState) needs(q *shardView) []ops.Need {
 			voter.CaughtUp, voter.Trouble = false, "it has no leader"
 		} else if !r.CaughtUp {
 			voter.Trouble = cluster.describe(r)
+		} else if slices.Contains(stopping, r.NodeID) {
+			voter.CaughtUp, voter.Trouble = false, cluster.state.AddressOf(r.NodeID)+" is about to stop"
 		}
 	}
 	return g.Needs()

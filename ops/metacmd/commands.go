@@ -30,6 +30,10 @@ var (
 		Name: "node.needed", Args: "[ADDR]", Max: 1, Rights: acl.List,
 		Help: "list the shards that would lose their quorum without the given node, or without any one node, as JSON",
 	})
+	NodeStopPermit = document[[]ops.Need](Spec{
+		Name: "node.stop-permit", Args: "ADDR", Min: 1, Max: 1, Rights: acl.Control,
+		Help: "like node.needed, but a server that can be spared then counts as stopped for 20 s; called by stop hooks",
+	})
 	NodeRefused = listing(Spec{
 		Name: "node.refused", Max: Unlimited, Rights: acl.List,
 		Help: "list the replica servers that are refused or have no assignments yet, with the reasons",

@@ -49,7 +49,7 @@ func TestClusterOnOneNode(t *testing.T) {
 	// The only meta server restarts while the first replica server's stop hook runs.
 	r.sh("helm upgrade arion deploy/helm/arion --reuse-values --set settings.log.format=json")
 	r.awaitSettled()
-	require.Empty(t, r.sh("kubectl get events --field-selector=reason=FailedPreStopHook -o name"))
+	r.requireNoFailedHook()
 
 	// An operator's drain outlasts a reinstallation, and the drains of the stop hooks do not.
 	drained := r.address("replica", 0)

@@ -56,6 +56,7 @@ var addressCases = []struct{ line, prints string }{
 	{"remote_command -t meta-server node.drain-status NODE", "NAME +relieved"},
 	{"remote_command -t meta-server node.resume NODE", "NAME is active"},
 	{"remote_command -t meta-server node.needed NODE", "1 server, 0 failed"},
+	{"remote_command -t meta-server node.stop-permit NODE", "1 server, 0 failed"},
 	{"remote_command -t meta-server catalog.merge NODE", "1 server, 0 failed"},
 
 	{"balance -g ID.0 -p move_pri -f LEADER -t FOLLOWER --dry-run", "would"},

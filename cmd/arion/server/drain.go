@@ -28,6 +28,9 @@ const (
 // errFullDrain means that an operator has replaced the hook's drain with a full drain, which must stay.
 var errFullDrain = errors.New("the node's replicas are being drained")
 
+// errStillMoving means that the drain has not finished in time.
+var errStillMoving = errors.New("the node cannot be stopped safely yet")
+
 // Drain moves the leaders off the running replica server with these settings, ahead of its stop,
 // and returns the last status of the drain.
 //
@@ -47,7 +50,9 @@ func Drain(ctx context.Context, cfg *config.Config) (status string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if len(drains.Jobs()) > 0 {
+	_, noMarker := os.Stat(hookPath(cfg))
+	leftByHook := noMarker == nil && len(drains) == 1 && drains[0].State == "relieved" // by an earlier attempt
+	if len(drains.Jobs()) > 0 && !leftByHook {
 		return drains.Text(), nil
 	}
 	until := "it restarts or "
@@ -73,24 +78,6 @@ func Drain(ctx context.Context, cfg *config.Config) (status string, err error) {
 		return "", err
 	}
 	return awaitDrain(ctx, cluster, addr)
-}
-
-// AwaitSpare waits, for at most patience, until no shard and not the meta group needs the running server
-// with these settings for its majority. It tells say what it waits for, and which groups are too small
-// ever to spare the server.
-func AwaitSpare(ctx context.Context, cfg *config.Config, patience time.Duration, say func(string)) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	cluster, conn, err := administer(ctx, cfg, connectTimeout, say)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	lasting, err := cluster.WaitCanStop(ctx, cfg.RPCAddress())
-	for _, need := range lasting {
-		say("warning: " + need.String())
-	}
-	return err
 }
 
 // administer connects to the cluster as the server with these settings. It retries for retryFor while no meta server
@@ -127,12 +114,16 @@ func openWithin(
 
 // awaitDrain waits until every leader that can move has moved, and the shards can spare the node.
 func awaitDrain(ctx context.Context, cluster *admin.Admin, addr string) (string, error) {
+	var status string
 	for {
 		drains, err := admin.Call(ctx, cluster, metacmd.NodeDrainStatus, addr)
+		if err != nil && status != "" && ctx.Err() != nil {
+			return "", fmt.Errorf("%w (%s): %w", errStillMoving, status, err)
+		}
 		if err != nil {
 			return "", err
 		}
-		status := drains.Text()
+		status = drains.Text()
 		if len(drains) == 1 && drains[0].State == "draining" {
 			return status, errFullDrain
 		}
@@ -141,7 +132,7 @@ func awaitDrain(ctx context.Context, cluster *admin.Admin, addr string) (string,
 		}
 		select {
 		case <-ctx.Done():
-			return "", fmt.Errorf("the node cannot be stopped safely yet (%s): %w", status, ctx.Err())
+			return "", fmt.Errorf("%w (%s): %w", errStillMoving, status, ctx.Err())
 		case <-time.After(drainPoll):
 		}
 	}
