@@ -175,3 +175,16 @@ func TestMistakenValuesAreNamed(t *testing.T) {
 		require.ErrorContains(t, err, want, values)
 	}
 }
+
+func TestExtraVolumesAndTheGraceOfAFrozenServer(t *testing.T) {
+	objects := render(t, image, "--set=extraVolumes[0].name=s3-ca,extraVolumes[0].configMap.name=s3-ca",
+		"--set=extraVolumeMounts[0].name=s3-ca,extraVolumeMounts[0].mountPath=/s3-ca")
+	for _, role := range []string{"meta", "replica"} {
+		pod := objects["StatefulSet/arion-"+role].Spec.Template.Spec
+		require.Contains(t, pod.Volumes, struct{ Name string }{"s3-ca"})
+		require.Contains(t, pod.Containers[0].Mounts, struct{ Name string }{"s3-ca"})
+		require.Equal(t, 30, pod.Containers[0].Liveness.Grace)
+	}
+	_, err := helm(t, "template", "arion", chart, image, "--set=extraVolumeMounts[0].name=s3-ca")
+	require.ErrorContains(t, err, "mountPath")
+}

@@ -74,7 +74,10 @@ type container struct {
 			} `yaml:"fieldRef"`
 		} `yaml:"valueFrom"`
 	}
-	Mounts    []struct{ Name string } `yaml:"volumeMounts"`
+	Mounts   []struct{ Name string } `yaml:"volumeMounts"`
+	Liveness struct {
+		Grace int `yaml:"terminationGracePeriodSeconds"`
+	} `yaml:"livenessProbe"`
 	Lifecycle struct {
 		PreStop struct{ Exec struct{ Command []string } } `yaml:"preStop"`
 	}

@@ -69,6 +69,10 @@ backup:
 # Extra environment variables for the servers, in container spec format, such as S3 credentials or OTEL_ variables.
 env: []
 envFrom: []
+# Extra volumes for the servers, and where to mount them, in pod spec format: for example the CA certificate of a
+# private S3 server, or a Kerberos keytab.
+extraVolumes: []
+extraVolumeMounts: []
 podAnnotations: {}
 serviceAccountAnnotations: {}
 priorityClassName: ""

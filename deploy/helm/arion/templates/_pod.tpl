@@ -146,4 +146,7 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- with $.Values.backup.keySecret }}
 - {name: backup-key, secret: {secretName: {{ . | quote }}, defaultMode: 288}}
 {{- end }}
+{{- with $.Values.extraVolumes }}
+{{ toYaml . }}
+{{- end }}
 {{- end }}

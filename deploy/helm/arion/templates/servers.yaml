@@ -37,7 +37,7 @@ spec:
       serviceAccountName: {{ include "arion.name" $ }}
       automountServiceAccountToken: false
       enableServiceLinks: false # releases before 1.2 mistake the injected variables for misspelt settings
-      terminationGracePeriodSeconds: {{ add $.Values.stopWaitSeconds 100 }} # the extra 100 s allow up to 40 s for the drain, and the rest for shutdown
+      terminationGracePeriodSeconds: {{ add $.Values.stopWaitSeconds 100 }} # the extra 100 s allow up to 50 s for the drain, and the rest for shutdown
       {{- include "arion.podAccess" $ | nindent 6 }}
       {{- include "arion.placement" $this | nindent 6 }}
       {{- if $readsZone }}
@@ -68,9 +68,11 @@ spec:
           startupProbe:
             {{- include "arion.probe" (list $ "/healthz") | nindent 12 }}
             failureThreshold: {{ div $.Values.startupSeconds 5 }}
+            terminationGracePeriodSeconds: 30
           livenessProbe:
             {{- include "arion.probe" (list $ "/healthz") | nindent 12 }}
             failureThreshold: 20
+            terminationGracePeriodSeconds: 30 # a server that does not respond serves no quorum, so do not wait for its stop hook
           readinessProbe:
             {{- include "arion.probe" (list $ "/readyz") | nindent 12 }}
           volumeMounts:
@@ -87,6 +89,9 @@ spec:
             {{- end }}
             {{- if $.Values.backup.keySecret }}
             - {name: backup-key, mountPath: /backup-key, readOnly: true}
+            {{- end }}
+            {{- with $.Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes: {{- include "arion.volumes" $this | nindent 8 }}
   volumeClaimTemplates:
