@@ -53,6 +53,8 @@ type Cluster struct {
 
 	Unexamined []Unexamined // the questions that have failed, and have no error of their own above
 
+	PurgeObstacles []PurgeObstacle // only asked for if there are dropped tables
+
 	TroubleCodes map[string]TroubleCode // by the keys of Troubles; empty for meta servers before release 1.2
 }
 

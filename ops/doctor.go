@@ -87,6 +87,7 @@ func Findings(before, now *Cluster) []Finding {
 		d.changes()
 		d.pausedDuplications()
 		d.disks()
+		d.purges()
 		d.files()
 		d.certs()
 		d.unproven()

@@ -261,6 +261,11 @@ func (a *Admin) askLeader(ctx context.Context, now *Snapshot) {
 	}
 	ask("refused nodes", func() (err error) {
 		now.Refusals, err = Call(ctx, a, metacmd.NodeRefused)
+		if err != nil || len(now.DroppedTables) == 0 {
+			return err
+		}
+		nodes, err := Call(ctx, a, metacmd.NodeList)
+		now.PurgeObstacles = ops.PurgeObstacles(nodes, now.Refusals)
 		return err
 	})
 	ask("replica progress", func() (err error) {
