@@ -29,9 +29,11 @@ func (d *doctor) certs() {
 			kind = codeCertificateExpired
 			severity, what = Critical, "its certificate has expired"
 		}
-		d.find(kind, severity, subject, what,
-			"the expiry time is "+end.UTC().Format(time.RFC3339),
-			"arion cert node NAME, and copy the directory over the old one")
+		next := "arion cert node NAME, and copy the directory over the old one"
+		if issuerEndsBy(s, "", end) {
+			next = replaceAuthority
+		}
+		d.find(kind, severity, subject, what, "the expiry time is "+end.UTC().Format(time.RFC3339), next)
 	}
 }
 

@@ -90,6 +90,7 @@ func Findings(before, now *Cluster) []Finding {
 		d.purges()
 		d.files()
 		d.certs()
+		d.certChains()
 		d.unproven()
 		d.clocks()
 		d.shardClocks()

@@ -105,6 +105,9 @@ func OpenAuthority(dir string) (*Authority, error) {
 		"backup", dir, AuthorityKeyFile, AuthorityFile)
 }
 
+// End returns the expiry time of the CA. Issue shortens a certificate that would last longer.
+func (a *Authority) End() time.Time { return a.cert.NotAfter }
+
 // Request says what a certificate is for.
 type Request struct {
 	Name string
@@ -121,6 +124,9 @@ type Request struct {
 func (a *Authority) Issue(dir string, r Request) error {
 	if !NameForm.MatchString(r.Name) {
 		return fmt.Errorf("invalid name %q: use 1 to 64 letters, digits or the characters . _ @ -", r.Name)
+	}
+	if !a.End().After(time.Now()) {
+		return fmt.Errorf("the CA in %s expired at %s: %s", a.dir, a.End().Format(time.RFC3339), ReplaceAdvice)
 	}
 	if r.End.After(a.cert.NotAfter) {
 		r.End = a.cert.NotAfter

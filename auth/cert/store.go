@@ -22,6 +22,9 @@ const lookEvery = time.Second
 // Soon is how long before its end a certificate is worth a warning.
 const Soon = 30 * 24 * time.Hour
 
+// ReplaceAdvice says what to do about a CA that expires soon.
+const ReplaceAdvice = "replace the CA, see docs/operating/security.md#replacing-the-ca"
+
 // tls12Suites are the cipher suites of TLS 1.2 that have forward secrecy (ECDHE) and authenticated
 // encryption (AEAD), as all suites of TLS 1.3 do.
 var tls12Suites = []uint16{
@@ -58,6 +61,9 @@ type files struct {
 	server *tls.Config // for anybody
 	tls12  *tls.Config // like server, but also accepts TLS 1.2
 	peer   *tls.Config // for nodes
+
+	authorities []*x509.Certificate // the content of roots
+	issuers     []*x509.Certificate // the CAs in the chain of pair
 }
 
 // Open reads a directory.
@@ -108,6 +114,7 @@ func read(dir string) (*files, error) {
 	if err != nil {
 		return nil, fmt.Errorf("certificates in %s: %w", dir, err)
 	}
+	f.issuers, _ = issuersOf(f.pair.Leaf, parseAll(f.pair.Certificate[1:]), f.authorities)
 	if f.gossip, err = readGossipKeys(filepath.Join(dir, GossipFile)); err != nil {
 		return nil, err
 	}
@@ -231,6 +238,7 @@ func readTrust(file string) (*files, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load the CA certificate: %w", err)
 	}
+	f.authorities = parsePEM(ca)
 	f.nodes, err = readNodeNames(filepath.Dir(file))
 	return f, err
 }
@@ -248,7 +256,7 @@ func (f *files) verifyNode(cs tls.ConnectionState) error {
 	return f.nodes.mustBeNode(cs.PeerCertificates)
 }
 
-// End is when the certificate in use ends.
+// End is when the certificate in use ends. One of its CAs may end earlier; see ChainEnd.
 func (s *Store) End() time.Time {
 	return s.current().pair.Leaf.NotAfter
 }
@@ -274,10 +282,15 @@ func (s *Store) Trouble() error {
 	if s.problem != nil {
 		return fmt.Errorf("the old certificate remains in use: %w", s.problem)
 	}
-	if end := f.pair.Leaf.NotAfter; time.Until(end) < Soon {
-		return fmt.Errorf("the certificate in %s expires at %s: renew it with `arion cert`", s.dir, end.Format(time.RFC3339))
+	first := f.chainEnd()
+	end := first.End.Format(time.RFC3339)
+	switch {
+	case time.Until(first.End) >= Soon:
+		return nil
+	case first.Role == RoleIssuer:
+		return fmt.Errorf("the CA %q of the certificate in %s expires at %s: %s", first.Name, s.dir, end, ReplaceAdvice)
 	}
-	return nil
+	return fmt.Errorf("the certificate in %s expires at %s: renew it with `arion cert`", s.dir, end)
 }
 
 // GossipKeys are the keys of the gossip; the first is the one to send with.

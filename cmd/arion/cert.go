@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"path/filepath"
 	"time"
 
@@ -49,7 +48,7 @@ func newCert() *cobra.Command {
 			"Create or renew a certificate for a user or program; the name root has all permissions", false),
 		&cobra.Command{
 			Use: "show DIR...", Short: "Show the names and expiry dates of certificates", Args: cobra.MinimumNArgs(1),
-			RunE: func(c *cobra.Command, dirs []string) error { return showCerts(c.OutOrStdout(), dirs) },
+			RunE: func(c *cobra.Command, dirs []string) error { return showCerts(c, dirs) },
 		},
 	)
 	return cmd
@@ -78,6 +77,10 @@ func newIssue(dir *string, use, short string, node bool) *cobra.Command {
 				return err
 			}
 			fmt.Fprintf(c.OutOrStdout(), "%s: %s %s\n", to, role, words[0])
+			if r.End.After(authority.End()) {
+				c.PrintErrf("warning: the certificate is valid only until %s, when its CA expires; for a later date, %s\n",
+					authority.End().Format(time.RFC3339), cert.ReplaceAdvice)
+			}
 			if noFormer == nil {
 				_, _ = fmt.Fprintln(c.ErrOrStderr(),
 					"this replaces the existing certificate; copies of the old one stay valid until they expire")
@@ -89,9 +92,9 @@ func newIssue(dir *string, use, short string, node bool) *cobra.Command {
 	return cmd
 }
 
-// showCerts prints the role, name and expiry of each certificate. It loads them as a server or
-// client would, and stops at the first directory that cannot be used.
-func showCerts(out io.Writer, dirs []string) error {
+// showCerts prints the role and name of each certificate, and the earliest expiry in its chain. It loads them
+// as a server or client would, and stops at the first directory that cannot be used.
+func showCerts(c *cobra.Command, dirs []string) error {
 	for _, dir := range dirs {
 		store, err := cert.Open(dir)
 		if err != nil {
@@ -101,7 +104,12 @@ func showCerts(out io.Writer, dirs []string) error {
 		if store.Self().Node {
 			role = "node"
 		}
-		fmt.Fprintf(out, "%s: %s %s, until %s\n", dir, role, store.Self().Name, store.End().Format(time.RFC3339))
+		first := store.ChainEnd()
+		_, _ = fmt.Fprintf(c.OutOrStdout(), "%s: %s %s, until %s\n", dir, role, store.Self().Name,
+			first.End.Format(time.RFC3339))
+		if first.Role == cert.RoleIssuer {
+			c.PrintErrf("%s: that is when its CA %q expires; for a later date, %s\n", dir, first.Name, cert.ReplaceAdvice)
+		}
 	}
 	return nil
 }

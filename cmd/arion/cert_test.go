@@ -2,6 +2,7 @@ package main
 
 import (
 	"crypto/tls"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -23,4 +24,24 @@ func TestRenewedCertificateOfANodeHasOnlyItsNewHosts(t *testing.T) {
 
 	expect(t, "cert --dir pki client ada 10.0.0.1", statusUsage, "1 arg")
 	expect(t, "cert show pki/nodes/n1 pki/nodes/n2", statusFailed, "n2")
+}
+
+func TestCertificateThatItsAuthorityShortensIsReported(t *testing.T) {
+	isolate(t)
+	expect(t, "cert init", 0, "certs/ca.key")
+	for _, command := range []string{"cert node n1", "cert client ada"} {
+		expect(t, command+" --days 4000", 0, "when its CA expires; for a later date, replace the CA")
+	}
+	expect(t, "cert show certs/nodes/n1", 0, `that is when its CA "Arion authority" expires`)
+
+	var output strings.Builder
+	for _, args := range []string{"node n1 --days 3000", "show certs/nodes/n1"} {
+		cmd := newCert()
+		cmd.SetArgs(strings.Fields(args))
+		cmd.SetOut(&output)
+		cmd.SetErr(&output)
+		require.NoError(t, cmd.Execute())
+	}
+	require.Contains(t, output.String(), "node n1, until")
+	require.NotContains(t, output.String(), "CA")
 }

@@ -277,3 +277,19 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-certificate-ends-soon
+      - alert: ArionAuthorityEndsSoon
+        expr: >-
+          arion_certificate_authority_end_timestamp_seconds - time() < 30 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The CA {{ $labels.name }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-certificate-ends-soon
+      - alert: ArionDuplicationCertificateEndsSoon
+        expr: >-
+          arion_replica_duplication_certificate_end_timestamp_seconds - time() < 30 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate in certs/{{ $labels.certs }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-certificate-ends-soon

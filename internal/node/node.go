@@ -93,6 +93,7 @@ func New(c *config.Config, d Deps) (*Node, error) {
 			d.Log.WithError(err).Warn("certificate")
 		}
 	}
+	obs.Registered(d.Registerer(), authorityMetrics{trust.Certs})
 	n := &Node{Config: c, Deps: d, Trust: trust, kerberos: tickets}
 	obs.Registered(d.Registerer(), taskMetrics{&n.Tasks})
 	return n, nil

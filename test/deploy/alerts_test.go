@@ -52,6 +52,12 @@ var faults = map[string][]series{
 	"ArionConsumerGroupStalled":  {{"arion_replica_group_stalled", `table="t",group="g"`, "0", "1"}},
 	"ArionConsumerGroupLost":     {{"arion_replica_group_lost", `table="t",group="g"`, "0", "1"}},
 	"ArionCertificateEndsSoon":   {{"arion_certificate_end_timestamp_seconds", ``, "90000000", "90000"}},
+	"ArionAuthorityEndsSoon": {
+		{"arion_certificate_authority_end_timestamp_seconds", `role="issuer",name="ca"`, "90000000", "90000"},
+	},
+	"ArionDuplicationCertificateEndsSoon": {
+		{"arion_replica_duplication_certificate_end_timestamp_seconds", `certs="c",role="own"`, "90000000", "90000"},
+	},
 	"ArionSlowDisk": {
 		{"arion_raft_log_sync_seconds_bucket", `le="0.01"`, "0+100000", "0"},
 		{"arion_raft_log_sync_seconds_bucket", `le="1"`, "0+100000", "0+10"},

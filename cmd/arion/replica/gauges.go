@@ -27,6 +27,7 @@ func (s *Server) registerGauges(reg prometheus.Registerer) error {
 		reg.Register(copyCollector{corruptKeptCopy, s.host.CorruptKeptCopies}),
 		reg.Register(groupCollector{s}),
 		reg.Register(cutShortCollector{s}),
+		reg.Register(duplicationCertCollector{s}),
 		gauge("shards_asleep",
 			"Number of local replicas whose shard is idle and therefore needs no raft ticks or heartbeats.",
 			func() float64 { return float64(s.raft.Asleep()) }),
