@@ -98,6 +98,7 @@ func Findings(before, now *Cluster) []Finding {
 		d.throttles()
 		d.redisLimits()
 		d.tableIDs()
+		d.wipeRules()
 		d.metaCalls()
 		d.logSyncs()
 		d.slowNodes("read")
