@@ -10,25 +10,16 @@
 # django-redis. thrift generates clients for Python, Node and Java. It requires the Thrift compiler, a JDK,
 # and Thrift's libraries for Python and Java ($THRIFT_CLASSPATH, by default Debian's).
 #
-# The script requires bin/arion (or $ARION or $ARION_BIN), Go, and Node 20 or later with npm. PORT sets the
-# first port to use (default 32001, below the ephemeral range). The server logs are kept after a failure.
+# The script requires bin/arion (or $ARION or $ARION_BIN), Go, and Node 20 or later with npm. The server logs are
+# kept after a failure.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
-port=${PORT:-32001}
-work=$(mktemp -d)
+source "$root/test/clients/setup.sh"
 (($#)) || set -- go node redis thrift
 
-# The tests locate the cluster through these variables.
-export ARION=${ARION:-${ARION_BIN:-$root/bin/arion}} CLUSTER_SCRIPT=$root/scripts/cluster.sh CLUSTER_DIR=$work/cluster
-export CLUSTER_META=127.0.0.1:$port
-
-finish() {
-  local status=$?
-  if [[ -d $CLUSTER_DIR ]]; then "$CLUSTER_SCRIPT" --dir "$CLUSTER_DIR" stop; fi
-  if ((status == 0)); then rm -rf "$work"; else echo "the logs of the servers are in $CLUSTER_DIR" >&2; fi
-}
-trap finish EXIT
+# The tests locate the cluster through these variables, and those of setup.sh.
+export CLUSTER_DIR=$work/cluster CLUSTER_META=127.0.0.1:$meta_port
 
 test_go() { (cd "$root/test/clients" && GOWORK=off go test -trimpath -vet=off -count=1 .); }
 
@@ -39,11 +30,9 @@ test_node() {
   (cd "$work/node" && npm ci --ignore-scripts --no-audit --no-fund --prefer-offline && npm test)
 }
 
-as_root() { "$ARION" --meta "$CLUSTER_META" --cert "$CLUSTER_DIR/certs/clients/root" "$@"; }
-
 test_redis() {
   local tests=$root/test/clients/redis
-  export REDIS_PORT=$((port + 200)) REDIS_USER=app REDIS_PASSWORD=a-password-for-tests REDIS_NODE_DIR=$work/redis PYTHON=${PYTHON:-/usr/bin/python3}
+  export REDIS_PORT=$replica_port REDIS_USER=app REDIS_PASSWORD=a-password-for-tests REDIS_NODE_DIR=$work/redis PYTHON=${PYTHON:-/usr/bin/python3}
   as_root grant app writer '*'
   as_root role set scripts script
   as_root grant app scripts '*'
@@ -59,7 +48,7 @@ test_redis() {
 # The guide's example does not log in, so it runs against an unsecured cluster. The shell must then be able
 # to read the example's record with the same key.
 test_node_example() (
-  local meta=$((port + 10)) replica=$((port + 210))
+  local meta=$((meta_port + 2)) replica=$((replica_port + 5))
   "$CLUSTER_SCRIPT" start --dir "$work/open" --metas 1 --replicas 1 --meta-port $meta --replica-port $replica
   trap '"$CLUSTER_SCRIPT" --dir "$work/open" stop' EXIT
   "$ARION" --meta 127.0.0.1:$meta table create temp
@@ -70,7 +59,7 @@ test_node_example() (
 
 test_thrift() (
   local password=a-password-for-tests jars=/usr/share/java
-  local target=("$((port + 200))" generated "$CLUSTER_DIR/certs/clients/root/ca.crt" thrift "$password")
+  local target=("$replica_port" generated "$CLUSTER_DIR/certs/clients/root/ca.crt" thrift "$password")
   export CLASSPATH=classes:${THRIFT_CLASSPATH:-$jars/thrift.jar:$jars/slf4j-api.jar:$jars/slf4j-nop.jar}
   as_root grant thrift writer generated
   ARION_NEW_PASSWORD=$password as_root user passwd thrift
@@ -87,8 +76,8 @@ test_thrift() (
 )
 
 for client in "$@"; do
-  [[ $client =~ ^(go|node|redis|thrift)$ ]] || { echo "error: there are no tests for '$client', only for go, node, redis and thrift" >&2 && exit 2; }
+  [[ $client =~ ^(go|node|redis|thrift)$ ]] ||
+    fail "there are no tests for '$client', only for go, node, redis and thrift"
 done
-"$CLUSTER_SCRIPT" start --dir "$CLUSTER_DIR" --metas 1 --secure --meta-port "$port" --replica-port "$((port + 200))"
-as_root table create test --model bins
+start_processes --secure
 for client in "$@"; do "test_$client"; done

@@ -4,30 +4,28 @@
 #
 #   test-published.sh [SETUP]... [CLIENT]...    the default is all set-ups and all clients
 #
-# SETUP is one (a single replica server), three (separate processes), container (the image's onebox) or tls
-# (with a login). CLIENT is aerospike, aerospike-15, aerospike-sdk, oxia, pegasus, ikv, java, or manual (the
-# `pip install` lines of the manual).
+# SETUP is one (a single replica server), three (separate processes), five (of which one is drained), container
+# (the image's onebox) or tls (with a login). CLIENT is aerospike, aerospike-15, aerospike-sdk, oxia, pegasus, ikv,
+# java, or manual (the `pip install` lines of the manual).
 #
+# The set-up five runs a first program of each client with the client's default settings, and adds a sixth server
+# while they run.
+#
+#   FULL=1       also run the clients' other tests in the set-up five
 #   NEWEST=1     install the newest releases instead of the pinned ones
 #   ARION_BIN    the binary to test instead of bin/arion; ARION works too
 #   WHEELS       a directory with the IKV wheel; by default the wheel is built from the binary
-#   PORT         the first port to use; the default is 32301, below the ephemeral range
 #   PYTHON       Python 3.11 or 3.12, which the older packages require; the default is python3
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
+source "$root/test/clients/setup.sh"
 tests=$root/test/published
-port=${PORT:-32301}
 python=${PYTHON:-python3}
-all_setups=(one three container tls)
+all_setups=(one three five container tls)
 # aerospike-sdk runs last because it kills a server
 all_clients=(aerospike aerospike-15 oxia pegasus ikv java manual aerospike-sdk)
 jvm_flags=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC)                            # these start faster
-
-fail() {
-  printf 'error: %s\n' "$1" >&2
-  exit 1
-}
 
 setups=() clients=()
 for word; do
@@ -43,12 +41,9 @@ done
 ((${#clients[@]})) || clients=("${all_clients[@]}")
 wants() { [[ " ${clients[*]} " == *" $1 "* ]]; }
 
-work=$(mktemp -d)
-onebox=
-export ARION=${ARION:-${ARION_BIN:-$root/bin/arion}} CLUSTER_SCRIPT=$root/scripts/cluster.sh
-export ARION_META=127.0.0.1:$port REPLICA_PORT=$((port + 200)) PASSWORD=a-password-for-tests
+export ARION_META=127.0.0.1:$meta_port REPLICA_PORT=$replica_port PASSWORD=a-password-for-tests
 export PYTHONDONTWRITEBYTECODE=1 PIP_DISABLE_PIP_VERSION_CHECK=1
-export SETUP CLUSTER_DIR TOKEN WHEEL
+export SETUP TOKEN WHEEL
 
 # --- installing -------------------------------------------------------------
 
@@ -109,52 +104,32 @@ install() {
 # --- set-ups ----------------------------------------------------------------
 
 start_onebox() {
-  "$ARION" onebox --dir "$CLUSTER_DIR" --meta-port "$port" --replica-port "$REPLICA_PORT" "$@" >"$CLUSTER_DIR.log" 2>&1 &
-  onebox=$!
+  "$ARION" onebox --dir "$CLUSTER_DIR" --meta-port "$meta_port" --replica-port "$replica_port" "$@" \
+    >"$CLUSTER_DIR.log" 2>&1 &
   env -u ARION_META "$ARION" onebox health --wait 2m "$ARION_META" >/dev/null || fail "the onebox did not start; see $CLUSTER_DIR.log"
 }
 
-start_processes() {
-  "$CLUSTER_SCRIPT" start --dir "$CLUSTER_DIR" --metas 1 --meta-port "$port" --replica-port "$REPLICA_PORT" "$@" >/dev/null
-  as_root table create test --model bins >/dev/null
+start_cluster() {
+  start_processes "$@"
   as_root table create default --model ordered >/dev/null
-}
-
-as_root() {
-  local login=()
-  [[ $SETUP != tls ]] || login=(--cert "$CLUSTER_DIR/certs/clients/root")
-  "$ARION" "${login[@]}" "$@"
 }
 
 start() {
   case $SETUP in
     one) start_onebox --replicas 1 ;;
     container) start_onebox --container ;;
-    three) start_processes ;;
+    three) start_cluster ;;
+    five)
+      start_cluster --replicas 5
+      as_root node drain "127.0.0.1:$replica_port" --wait --yes --quiet >/dev/null # the clients' seed
+      ;;
     tls)
-      start_processes --secure
+      start_cluster --secure
       as_root grant app admin '*' >/dev/null
       ARION_NEW_PASSWORD=$PASSWORD as_root user passwd app >/dev/null
       TOKEN=$(as_root token create app 2>/dev/null | grep -o 'arion_[^[:space:]]*')
       ;;
   esac
-}
-
-stop() {
-  if [[ -n $onebox ]]; then
-    kill "$onebox" 2>/dev/null || true
-    wait "$onebox" || true
-    onebox=
-  elif [[ -e ${CLUSTER_DIR:-}/cluster.conf ]]; then
-    "$CLUSTER_SCRIPT" --dir "$CLUSTER_DIR" stop
-  fi
-}
-
-finish() {
-  local status=$?
-  stop
-  rm -rf "$work/wheel"
-  if ((status == 0)); then rm -rf "$work"; else echo "the logs of the servers are in $work" >&2; fi
 }
 
 # --- testing ----------------------------------------------------------------
@@ -178,23 +153,67 @@ test_client() {
   esac
 }
 
-trap finish EXIT
+# first_program CLIENT replaces the current shell with that program. See test/published/test_first.py.
+first_program() {
+  case $1 in
+    aerospike-15) exec "$installed/aerospike-15/bin/python" "$tests/test_first.py" "$1" ;;
+    java) exec java "${jvm_flags[@]}" -cp "$installed/classes:$installed/jars/*" published.First ;;
+    *) exec "$installed/python/bin/python" "$tests/test_first.py" "$1" ;;
+  esac
+}
+
+# report STATUS SETUP CLIENT OUTPUT prints the result of a test that started at $began.
+report() {
+  local result=ok
+  if (($1 != 0)); then
+    cat "$4"
+    result=FAIL
+    failures+=("$3/$2")
+  fi
+  printf '%-4s %-9s %-13s %3d s\n' $result "$2" "$3" $((SECONDS - began))
+}
+
+run_tests() {
+  local client began status
+  for client in "${clients[@]}"; do
+    applies "$client" || continue
+    began=$SECONDS status=0
+    test_client "$client" >"$work/output" 2>&1 </dev/null || status=$?
+    report $status "$SETUP" "$client" "$work/output"
+  done
+}
+
+# run_first_programs starts the programs one after another, and then adds a server while they all run.
+run_first_programs() {
+  local client began=$SECONDS status
+  local -A pids=()
+  for client in "${clients[@]}"; do
+    applies "$client" || continue
+    first_program "$client" >"$work/$client.output" 2>&1 </dev/null &
+    pids[$client]=$!
+    while [[ ! -e $CLUSTER_DIR/$client.connected && -d /proc/$! ]]; do
+      ((SECONDS - began < 900)) || fail "the first program of $client has not connected; see $work/$client.output"
+      sleep 0.05
+    done
+  done
+  "$CLUSTER_SCRIPT" --dir "$CLUSTER_DIR" add >/dev/null
+  touch "$CLUSTER_DIR/added"
+  for client in "${!pids[@]}"; do
+    status=0
+    timeout 900 tail --pid "${pids[$client]}" --sleep-interval 0.1 --follow /dev/null || kill -KILL "${pids[$client]}"
+    wait "${pids[$client]}" || status=$?
+    report $status five+1 "$client" "$work/$client.output"
+  done
+}
+
 install
 failures=()
 cd "$work" # pypegasus3 writes its log into the current directory
 for SETUP in "${setups[@]}"; do
   CLUSTER_DIR=$work/$SETUP
   start
-  for client in "${clients[@]}"; do
-    applies "$client" || continue
-    began=$SECONDS result=ok
-    if ! test_client "$client" >"$work/output" 2>&1 </dev/null; then
-      cat "$work/output"
-      result=FAIL
-      failures+=("$client/$SETUP")
-    fi
-    printf '%-4s %-9s %-13s %3d s\n' $result "$SETUP" "$client" $((SECONDS - began))
-  done
+  if [[ $SETUP != five || -n ${FULL:-} ]]; then run_tests; fi
+  if [[ $SETUP == five ]]; then run_first_programs; fi
   stop
 done
 ((${#failures[@]} == 0)) || fail "these tests failed: ${failures[*]}"

@@ -6,15 +6,16 @@ import time
 import uuid
 from collections.abc import Callable
 
-NAME = os.environ["SETUP"]  # one, three, container or tls
+NAME = os.environ["SETUP"]  # one, three, five, container or tls
 HOST = "127.0.0.1"
 PORT = int(os.environ["REPLICA_PORT"])
 META = os.environ["ARION_META"]
+DIRECTORY = os.environ["CLUSTER_DIR"]
 SECURED = NAME == "tls"
-HAS_PROCESSES = NAME in ("three", "tls")  # the others are oneboxes, whose servers cannot be killed one by one
+HAS_PROCESSES = NAME in ("three", "five", "tls")  # the servers of a onebox cannot be killed one by one
 
 # The login of a secured cluster. The user has all rights.
-CA = os.environ["CLUSTER_DIR"] + "/certs/clients/root/ca.crt"
+CA = DIRECTORY + "/certs/clients/root/ca.crt"
 TLS_NAME = "replica1"
 USER = "app"
 PASSWORD = os.environ["PASSWORD"]
@@ -31,7 +32,7 @@ def arion(*args: str) -> str:
 
 def cluster(*args: str) -> None:
     """Runs a command of scripts/cluster.sh, such as `kill replica1`."""
-    subprocess.check_call([os.environ["CLUSTER_SCRIPT"], "--dir", os.environ["CLUSTER_DIR"], *args])
+    subprocess.check_call([os.environ["CLUSTER_SCRIPT"], "--dir", DIRECTORY, *args])
 
 
 def unique(prefix: str) -> str:

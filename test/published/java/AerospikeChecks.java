@@ -26,6 +26,9 @@ final class AerospikeChecks {
     }
 
     static ClientPolicy configure(ClientPolicy policy) {
+        if (Main.defaultTimeouts) {
+            return policy;
+        }
         policy.timeout = Main.TIMEOUT_MS;
         policy.loginTimeout = Main.TIMEOUT_MS;
         policy.infoPolicyDefault.timeout = Main.TIMEOUT_MS;

@@ -13,6 +13,8 @@ public final class Main {
     static final boolean SECURED = System.getenv("SETUP").equals("tls");
     /** The timeout of all calls. The clients' defaults of about a second are too short for a busy machine. */
     static final int TIMEOUT_MS = 30_000;
+    /** Whether Aerospike's clients keep their own timeouts instead. */
+    static boolean defaultTimeouts;
 
     interface Check {
         void run() throws Exception;
@@ -27,6 +29,11 @@ public final class Main {
         run("Aerospike's client", AerospikeChecks::run);
         run("Spring Data Aerospike", SpringChecks::run);
         run("Oxia's client", OxiaChecks::run);
+        exit();
+    }
+
+    /** Ends the JVM, with an error status if a check has failed. */
+    static void exit() {
         System.exit(failed ? 1 : 0);
     }
 
