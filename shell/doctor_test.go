@@ -40,7 +40,7 @@ func TestDoctorFinds(t *testing.T) {
 		shows []string // severity and finding, evidence, next
 		exit  int
 	}{
-		{"nothing", func(*stage, *world) {}, []string{"nothing found"}, 0},
+		{"nothing", func(*stage, *world) {}, []string{"no problems found"}, 0},
 		{"a clock", clocks(0, 0, -3600, 0), []string{"warning: node <3>: its clock is wrong", "1h0m0s behind", "time synchronisation"}, 0},
 		{"clock of a meta server", clocks(0, 0, 0, 31536000), []string{"warning: meta <m>: its clock is wrong", "8760h0m0s ahead"}, 0},
 		{"all clocks", clocks(600, 600, 600, 600), []string{"warning: cluster: most clocks differ", "4 of 4 clocks", "10m0s ahead", "clock.follow"}, 0},
@@ -175,7 +175,7 @@ func TestDoctorSeesTheMetaQuorum(t *testing.T) {
 		newWorld(cluster)
 		st.session.Timeout = 2 * time.Second
 		require.Zero(t, st.run(t, "doctor --watch_for 1ms"), st.out.String())
-		require.Contains(t, st.out.String(), "nothing found")
+		require.Contains(t, st.out.String(), "no problems found")
 		cluster.Meta(2).Stop()
 		require.Zero(t, st.run(t, "doctor --watch_for 1ms"), st.out.String())
 		require.Contains(t, st.out.String(), "warning: meta "+cluster.Metas()[2]+": it does not respond")

@@ -12,6 +12,8 @@ import (
 
 	"github.com/arionkv/arion/cmd/arion/bench"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/profile"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // errViolations makes a verifying run fail when it found something wrong.
@@ -33,11 +35,11 @@ func newBench() *cobra.Command {
 			"  arion bench --meta 127.0.0.1:34601 --table temp --workload ycsb-a --rate 10000 --in-flight 1000",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := fromRoot(cmd, "meta", "table", "cert", "output", "quiet"); err != nil {
+			if err := fromRoot(cmd, "meta", "cluster-id", "table", "cert", "output", "quiet"); err != nil {
 				return err
 			}
 			var err error
-			if o.ClusterID, err = clusterIDFromRoot(cmd); err != nil {
+			if o.ClusterID, err = clusterIDOf(cmd); err != nil {
 				return usageError{err}
 			}
 			o.Metas = splitList(metas)
@@ -58,6 +60,7 @@ func newBench() *cobra.Command {
 	f.StringVar(&metas, "meta", cmp.Or(os.Getenv(envOf("meta")), defaultMeta), "comma-separated meta servers (host:port)")
 	f.StringVar(&o.Table, "table", os.Getenv(envOf("table")), "table to use (required)")
 	f.StringVar(&o.Cert, "cert", os.Getenv(envOf("cert")), certHelp)
+	f.String("cluster-id", "", clusterIDHelp)
 	f.StringVar(&o.Workload, "workload", o.Workload, "workload to run; see the list above")
 	f.IntVar(&o.Records, "records", o.Records, "number of records in the key space; load writes each one once")
 	f.IntVar(&o.SortKeys, "sort-keys", o.SortKeys, "records per hash key")
@@ -85,7 +88,7 @@ func newBench() *cobra.Command {
 
 // fromRoot copies the named flags from the root command, so that `arion --meta X bench` means the
 // same as `arion bench --meta X`. The subcommand's own flag wins. It rejects --ctx and --user,
-// which would otherwise be ignored silently.
+// which would otherwise be ignored silently, and warns if it ignores the current profile.
 func fromRoot(cmd *cobra.Command, names ...string) error {
 	if root := cmd.Root().Flags(); root.Changed("ctx") || root.Changed("user") {
 		return usageError{fmt.Errorf("%s does not support --ctx or --user: use --meta and --cert", cmd.Name())}
@@ -99,13 +102,26 @@ func fromRoot(cmd *cobra.Command, names ...string) error {
 			return usageError{err}
 		}
 	}
+	if name := currentProfile(); name != "" && !cmd.Flags().Changed("meta") && os.Getenv(envOf("meta")) == "" {
+		cmd.PrintErrln("warning:", warn.ProfileIgnored.Newf("%s ignores the profile %q, and connects to %s; "+
+			"choose the cluster with --meta", cmd.Name(), name, defaultMeta))
+	}
 	return nil
 }
 
-// clusterIDFromRoot returns the id in the root command's --cluster-id, or else in the environment, or else 0.
-func clusterIDFromRoot(cmd *cobra.Command) (int64, error) {
+// currentProfile returns the name of the profile that the shell would use, or "" if there is none.
+func currentProfile() string {
+	if name := os.Getenv(envOf("ctx")); name != "" {
+		return name
+	}
+	_, used, _ := profile.Default().List() // an unreadable file only suppresses a warning
+	return used
+}
+
+// clusterIDOf returns the id in the command's --cluster-id, or else in the environment, or else 0.
+func clusterIDOf(cmd *cobra.Command) (int64, error) {
 	const name = "cluster-id"
-	if flags := cmd.Root().Flags(); flags.Changed(name) {
+	if flags := cmd.Flags(); flags.Changed(name) {
 		return cli.ParseClusterID("--"+name, flags.Lookup(name).Value.String())
 	}
 	if text := os.Getenv(envOf(name)); text != "" {

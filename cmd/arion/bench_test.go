@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -35,4 +36,26 @@ func TestBenchNeverFallsBackToPlainText(t *testing.T) {
 	expect(t, "--cert lost bench --table t", statusFailed, "lost")
 	t.Setenv("ARION_CERT", "gone")
 	expect(t, "bench --table t", statusFailed, "gone")
+}
+
+func TestBenchWarnsThatItIgnoresTheProfile(t *testing.T) {
+	isolate(t)
+	// A missing --table ends the command before anything is dialled.
+	warns := func(line string) bool {
+		status, printed := runLine(t, line)
+		require.Equal(t, statusUsage, status, printed)
+		return strings.Contains(printed, `ignores the profile "prod"`)
+	}
+	expect(t, "ctx add prod a:1", 0, "")
+	require.False(t, warns("bench"))
+	t.Setenv("ARION_CTX", "prod")
+	require.True(t, warns("bench"))
+	t.Setenv("ARION_CTX", "")
+	expect(t, "ctx use prod", 0, "")
+	require.True(t, warns("bench"))
+	require.True(t, warns("follow"))
+	require.False(t, warns("bench --meta b:1"))
+	require.False(t, warns("--meta b:1 bench"))
+	t.Setenv("ARION_META", "b:1")
+	require.False(t, warns("bench"))
 }

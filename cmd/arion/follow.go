@@ -50,7 +50,7 @@ func newFollow() *cobra.Command {
 			"  arion follow --meta 127.0.0.1:34601 --table users --dir /var/lib/users",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := fromRoot(cmd, "meta", "table", "cert"); err != nil {
+			if err := fromRoot(cmd, "meta", "cluster-id", "table", "cert"); err != nil {
 				return err
 			}
 			switch {
@@ -65,7 +65,7 @@ func newFollow() *cobra.Command {
 				return usageError{err}
 			}
 			o.options = append(documents.Login(cert, account, os.Getenv(envOf("password"))), o.log.ClientOptions()...)
-			id, err := clusterIDFromRoot(cmd)
+			id, err := clusterIDOf(cmd)
 			if err != nil {
 				return usageError{err}
 			}
@@ -78,6 +78,7 @@ func newFollow() *cobra.Command {
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringVar(&metas, "meta", cmp.Or(os.Getenv(envOf("meta")), defaultMeta), "comma-separated meta servers (host:port)")
+	f.String("cluster-id", "", clusterIDHelp)
 	f.StringVar(&o.table, "table", "", "table to follow (required)")
 	f.StringVar(&o.dir, "dir", "", "directory for the copy (required)")
 	f.StringVar(&cert, "cert", os.Getenv(envOf("cert")), strings.Replace(certHelp, "--user", "--account", 1))

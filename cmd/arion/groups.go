@@ -6,21 +6,21 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command"
 )
 
-// The headings that `arion help all` shows in addition to those of the shell's help.
+// The headings that `arion help all` shows in addition to the groups of the shell.
 const (
 	startGroup   = "Getting started"
 	serverGroup  = "Servers and tools"
-	pegasusGroup = "Pegasus shell commands (their aliases, such as ls and create, also work)"
+	pegasusGroup = cli.InheritedTitle
 )
 
-// ownGroups maps a help heading to additional commands. The command-line help lists these commands under that
-// heading, whereas the interactive shell's help does not.
+// ownGroups maps a help heading to the commands that are listed under it instead of under their group.
 var ownGroups = map[string][]string{
 	startGroup:   {"onebox", "shell"},
-	pegasusGroup: {"balance", "propose", "ddd_diagnose", "detect_hotkey", "flush_log", "server_info", "server_stat"},
+	pegasusGroup: cli.Inherited,
 }
 
 // groupByTask assigns every subcommand of root to a help heading. Call it after all commands have been added.

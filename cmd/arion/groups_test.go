@@ -20,7 +20,7 @@ func TestHelpIsGroupedByTask(t *testing.T) {
 	}
 	for _, names := range ownGroups {
 		for _, name := range names {
-			require.Contains(t, help, "\n  "+name+" ")
+			require.Equal(t, !promptOnly[name], strings.Contains(help, "\n  "+name+" "), name)
 		}
 	}
 }

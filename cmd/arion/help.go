@@ -41,6 +41,7 @@ func ownPage(root *cobra.Command, words []string) (page string, found bool) {
 	case cli.AllTopics:
 		return root.UsageString(), true
 	case flagsTopic:
+		cli.HideBoolValues(root.Flags())
 		return "Flags that can precede any shell command:\n" + root.Flags().FlagUsages(), true
 	case serversTopic:
 		lines := []string{serverGroup}
@@ -52,4 +53,14 @@ func ownPage(root *cobra.Command, words []string) (page string, found bool) {
 		return strings.Join(lines, "\n") + "\n", true
 	}
 	return "", false
+}
+
+// hideBoolValues applies cli.HideBoolValues to the usage text of root and of all its subcommands.
+func hideBoolValues(root *cobra.Command) {
+	usage := root.UsageFunc()
+	root.SetUsageFunc(func(cmd *cobra.Command) error {
+		cli.HideBoolValues(cmd.LocalFlags())
+		cli.HideBoolValues(cmd.InheritedFlags())
+		return usage(cmd)
+	})
 }

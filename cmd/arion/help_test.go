@@ -43,3 +43,13 @@ func TestTopicsLeadToEveryCommand(t *testing.T) {
 	expect(t, "help all", 0, "\n  replica ")
 	expect(t, "__complete help ser", 0, "servers")
 }
+
+func TestHelpListsBooleanFlagsWithoutValues(t *testing.T) {
+	isolate(t)
+	for _, line := range []string{"help flags", "help all", "shell --help", "meta --help", "help cert node", "help get"} {
+		status, page := runLine(t, line)
+		require.Zero(t, status, line)
+		assert.Contains(t, page, "  --", line)
+		assert.NotContains(t, page, "true|false", line)
+	}
+}

@@ -136,6 +136,7 @@ func newRoot() (root *cobra.Command, explain func(*cobra.Command, []string) erro
 	})
 	root.InitDefaultHelpCmd()
 	groupByTask(root)
+	hideBoolValues(root)
 	return root, explain
 }
 

@@ -24,7 +24,7 @@ func checkMissingValues(root *cobra.Command, args []string) error {
 		owner := root
 		if cmd.Name() == "shell" {
 			owner = cmd
-		} else if cmd != root && !slices.Contains(clusterFlags, args[i]) {
+		} else if cmd != root && !slices.Contains(cli.ClusterFlags, args[i]) {
 			continue
 		}
 		// use a copy, so that the command's own flag set stays unparsed

@@ -40,7 +40,7 @@ func (s *shellFlags) add(f *pflag.FlagSet) {
 	f.SortFlags = false
 	f.StringVar(&s.ctx, "ctx", "", "saved cluster profile to use (see ctx add); default: the one selected with ctx use")
 	f.StringVar(&s.metas, "meta", defaultMeta, "comma-separated meta servers (host:port)")
-	f.StringVar(&s.clusterID, "cluster-id", "", "send requests only to the cluster with this `id`; see cluster info")
+	f.StringVar(&s.clusterID, "cluster-id", "", clusterIDHelp)
 	f.StringVar(&s.cert, "cert", "", certHelp)
 	f.StringVar(&s.user, "user", "",
 		"user to log in as; the password is prompted for or read from ARION_PASSWORD. Not needed with ARION_TOKEN")
@@ -59,6 +59,8 @@ func (s *shellFlags) add(f *pflag.FlagSet) {
 }
 
 const certHelp = "certificate `directory` created by arion cert client, or the file ca.crt when using --user"
+
+const clusterIDHelp = "send requests only to the cluster with this `id`; see cluster info"
 
 var defaultMeta = config.Default().Meta.Servers[0]
 
@@ -313,10 +315,7 @@ func addVerbs(root *cobra.Command, s *shellFlags) (run func(words []string) erro
 	return run
 }
 
-// clusterFlags are the flags of the program that may also follow a command.
-var clusterFlags = []string{"--meta", "--ctx", "--cert"}
-
-// take removes --meta, --ctx and --cert from words and applies them, so that they may also follow
+// take removes cli.ClusterFlags from words and applies them, so that they may also follow
 // the command. It stops at "--" or shell.Literal, after which words are data.
 func (s *shellFlags) take(words []string) []string {
 	var rest []string
@@ -325,7 +324,8 @@ func (s *shellFlags) take(words []string) []string {
 		if words[i] == "--" || words[i] == shell.Literal {
 			return append(rest, words[i:]...)
 		}
-		if !slices.Contains(clusterFlags, name) {
+		// ctx add must reject --cluster-id, because it would save a profile without the pin.
+		if !slices.Contains(cli.ClusterFlags, name) || (name == "--cluster-id" && words[0] == "ctx") {
 			rest = append(rest, words[i])
 			continue
 		}

@@ -146,6 +146,8 @@ func TestTheShellCanBePinnedToAClusterID(t *testing.T) {
 
 	expect(t, "--meta "+meta+" cluster info", 0, "222")
 	expect(t, "--meta "+meta+" --cluster-id 111"+set, cli.ExitUnreachable, refusal)
+	expect(t, "--meta "+meta+set+" --cluster-id 111", cli.ExitUnreachable, refusal)
+	expect(t, "ctx add old "+meta+" --cluster-id 111", statusUsage, "--pin_cluster_id")
 	for _, bad := range []string{"--cluster-id=", "--cluster-id 0", "--cluster-id prod"} {
 		expect(t, bad+set, statusUsage, "must be a positive number")
 	}
@@ -154,6 +156,7 @@ func TestTheShellCanBePinnedToAClusterID(t *testing.T) {
 	expect(t, "--ctx old"+set, cli.ExitUnreachable, refusal)
 	load := " bench --meta " + meta + " --table temp --workload load --quiet"
 	expect(t, "--cluster-id 111"+load, statusFailed, refusal)
+	expect(t, load+" --cluster-id 111", statusFailed, refusal)
 	expect(t, "--cluster-id prod"+load, statusUsage, "must be a positive number")
 	t.Setenv("ARION_CLUSTER_ID", "111")
 	expect(t, load, statusFailed, refusal)

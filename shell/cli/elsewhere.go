@@ -48,6 +48,8 @@ var Elsewhere = []struct{ Words, Here, Reason string }{
 	{Words: "show", Reason: "in Arion, use show tables, or table show <table>"},
 	{Words: "create_table", Here: "table create"},
 	{Words: "drop_table", Here: "table drop"},
+	{Words: "alter", Reason: "a table has no declared columns; envs set changes its settings, table rename its name, " +
+		"and table replicas its replica count"},
 	{Words: "mv", Here: "table rename"},
 	{Words: "stat stats", Here: "table stat"},
 	{Words: "leader", Here: "shard lead"},
@@ -67,6 +69,7 @@ var Elsewhere = []struct{ Words, Here, Reason string }{
 	{Words: `\copy`, Here: "import or export"},
 	{Words: `\password`, Here: "user passwd"},
 	{Words: `\pset \a`, Here: "output or pager"},
+	{Words: `\timing`, Reason: "the footer of each result shows how long the command took, unless you pass -q"},
 	{Words: `\watch`, Here: "watch"},
 	{Words: `\!`, Reason: "Ctrl-Z suspends the shell"},
 	{Words: "db", Here: "select, set, update or delete"},
@@ -111,6 +114,7 @@ func AdviceFor(word string) string {
 	if strings.HasPrefix(word, "db.") { // as in db.orders.find()
 		word = "db"
 	}
+	word = strings.Replace(word, "\t", `\t`, 1) // the parser has decoded the escape in \timing
 	word = strings.ReplaceAll(strings.ToLower(word), "-", "_")
 	for _, e := range Elsewhere {
 		switch {

@@ -117,11 +117,15 @@ func parseExpression[T any](
 	return parsed, nil
 }
 
-// Done returns a usage error if there are more values than placeholders.
+// Done returns a usage error if there are more values than placeholders. It also warns about single quotes; see
+// Run.CheckQuotes.
 func (p *Parameters) Done() error {
 	if len(p.left) > 0 {
 		return Usagef(fmt.Sprintf("too many values for the ? placeholders (%d extra); write an unquoted ? for each --arg",
 			len(p.left)))
+	}
+	if p.run.Flags.Lookup("as_written") == nil {
+		p.run.CheckQuotes()
 	}
 	return nil
 }

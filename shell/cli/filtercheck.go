@@ -72,8 +72,7 @@ type filterCheck struct {
 func (c *Run) continuesListing() bool { return c.Position != "" || c.Flags.Changed("cursor") }
 
 // CheckRead prints warnings about likely mistakes in the filter of a read-only query. It detects a time whose
-// format differs from the format of the stored times, a name such as $hash_key written without the $, and an
-// escape sequence or variable inside single quotes.
+// format differs from the format of the stored times, and a name such as $hash_key written without the $.
 func (c *Run) CheckRead(ctx context.Context, q client.Query) {
 	if c.continuesListing() { // the warnings were printed with the first page
 		return
@@ -81,7 +80,6 @@ func (c *Run) CheckRead(ctx context.Context, q client.Query) {
 	check := filterCheck{c: c, query: q}
 	check.missingDollars(ctx, check.terms())
 	check.times(ctx)
-	check.singleQuotes()
 	c.PrintWarnings(check.warnings()...)
 }
 

@@ -48,6 +48,21 @@ func (e writtenExpression) operandsOf(visit func(path, operand string, isUsual b
 	}
 }
 
+// CheckQuotes prints a warning for each escape sequence or variable in single quotes in the command's expressions.
+// Parameters.Done calls it, except for the commands that can change records by a filter. They call either CheckQuotes
+// or CheckChange.
+func (c *Run) CheckQuotes() {
+	if c.continuesListing() { // the warnings were printed with the first page
+		return
+	}
+	check := filterCheck{c: c}
+	check.singleQuotes()
+	printed := c.warned.list()
+	c.PrintWarnings(slices.DeleteFunc(check.warnings(), func(w warn.Warning) bool {
+		return slices.Contains(printed, w)
+	})...)
+}
+
 // singleQuotes looks for escapes and variables in quoted strings that may not behave as the user expects.
 func (f *filterCheck) singleQuotes() {
 	for _, e := range f.c.expressions {
@@ -107,9 +122,18 @@ func (f *filterCheck) fieldsAsTexts(ctx context.Context) {
 			if e.isFilter {
 				d.fix = warn.QuoteComparedString.With(operand)
 			}
+			if isUsual && f.mayAssignWord(ctx, path, field) {
+				d.cause = warn.StringLikeField.New(d.cause.Text)
+			}
 			f.note(d)
 		})
 	}
+}
+
+// mayAssignWord reports whether an assignment such as channel = "email" is plausible as it is written, although email
+// is also a field. That is so if email holds strings, and channel holds strings or nothing yet.
+func (f *filterCheck) mayAssignWord(ctx context.Context, path, field string) bool {
+	return f.holdsTexts(ctx, field) && (f.holdsTexts(ctx, path) || len(f.search(ctx, path+" is not null", 1)) == 0)
 }
 
 func (f *filterCheck) holdsTexts(ctx context.Context, path string) bool {

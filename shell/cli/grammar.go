@@ -19,6 +19,9 @@ import (
 // This file contains the flag parsing rules that all verbs share: the same option has the same name
 // everywhere, and no value is silently ignored.
 
+// ClusterFlags are the flags of the program that may also follow a command on the command line.
+var ClusterFlags = []string{"--meta", "--ctx", "--cert", "--cluster-id"}
+
 // standardNames gives the standard name for flags that have a different name in some verbs, usually a name
 // inherited from the Pegasus tools. Each key is a flag's name and type, separated by a space. A verb with such a
 // flag accepts both names.
@@ -30,12 +33,13 @@ var standardNames = map[string]string{
 // aliasMark is the annotation key of an alias flag. Its value is the name of the real flag.
 const aliasMark = "alias"
 
+func standardName(f *pflag.Flag) string { return standardNames[f.Name+" "+f.Value.Type()] }
+
 func addStandardNames(flags *pflag.FlagSet) {
 	var added []*pflag.Flag
 	flags.VisitAll(func(f *pflag.Flag) {
-		if name := standardNames[f.Name+" "+f.Value.Type()]; name != "" {
+		if name := standardName(f); name != "" {
 			added = append(added, &pflag.Flag{Name: name, Usage: f.Usage, Value: f.Value, DefValue: f.DefValue, Annotations: map[string][]string{aliasMark: {f.Name}}})
-			f.Usage = "the same as --" + name
 		}
 	})
 	for _, f := range added {
@@ -198,6 +202,12 @@ func withoutUnits(f *pflag.Flag, text string) string {
 // if err is a different error.
 func adviseOnFlag(flags *pflag.FlagSet, err error) string {
 	typed, unknown := strings.CutPrefix(err.Error(), "unknown flag: ")
+	if typed == "--cluster-id" && flags.Lookup("pin_cluster_id") != nil {
+		return "did you mean: --pin_cluster_id"
+	}
+	if slices.Contains(ClusterFlags, typed) {
+		return typed + " applies to the whole shell: pass it to arion shell, or switch to a profile with cc"
+	}
 	if near := Nearest([]string{typed}, flagNames(flags)); unknown && len(near) > 0 {
 		return "did you mean: " + strings.Join(near, ", ")
 	}

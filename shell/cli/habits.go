@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/shell/parse"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // This file handles SQL statements that users type out of habit and that start like a shell command.
@@ -29,6 +30,9 @@ var habits = []struct{ pattern, try string }{
 	{`^table create [^-]*\(`, "a table has no declared columns: table create <table>"},
 	{`^create user \S+ (with|password|identified) `, "user passwd <user> creates a user, and asks for the password"},
 	{`^(multi_)?set .* \{ ?\w+: `, `JSON member names need double quotes, as in {"status": "open"}`},
+	{`^set .* (ex|px) \d+( nx| xx)?$`, "give the TTL without EX or PX: set <hash_key> <sort_key> <value> 60s"},
+	{`^((get|multi_get\w*|table) (\S+ )*|select .* from \S+ )>>? ?[^ =]\S*$`,
+		"the prompt does not redirect with >; run output_file FILE before the command, and output_file after it"},
 	{` \| (less|more)$`, "the shell has no pipes; pager on shows long results in a pager"},
 	{`^select .*\\gx?$`, "-o vertical prints a line for each column"},
 	{`^update (\S+ )*(set|where)( [^-]|$)`, `update <table> set status = "paid" where id = 7, with any flags at the end`},
@@ -50,6 +54,18 @@ func adviseOnHabit(words []string) string {
 		}
 	}
 	return ""
+}
+
+// warnOfExpiryOption warns about Redis's "set KEY VALUE EX 60", which is a valid command that stores the word EX.
+func (c *Run) warnOfExpiryOption() {
+	if c.Verb != "set" || len(c.Args) != 4 {
+		return
+	}
+	word := parse.WordOf(c.Args[2])
+	if isBare(word) && (strings.EqualFold(word.Text, "ex") || strings.EqualFold(word.Text, "px")) {
+		c.PrintWarnings(warn.ExpiryOptionAsValue.Newf("%s is stored as the value, because set takes two keys and has "+
+			"no such option; write set <hash_key> <sort_key> <value> 60s", word.Text))
+	}
 }
 
 // HintAtTable prints a hint if the first argument, which was used as a hash key, is also the name of a table.

@@ -47,7 +47,11 @@ func runHelp(ctx context.Context, c *Run) error {
 	case len(words) == 0:
 		firstPage(out)
 	case groupsOfTopic(words) != nil:
-		listVerbs(out, groupsOfTopic(words), "")
+		groups := groupsOfTopic(words)
+		if strings.EqualFold(words[0], AllTopics) {
+			groups = withInheritedLast(groups)
+		}
+		listVerbs(out, groups, "")
 		_, _ = fmt.Fprintln(out, "\nhelp COMMAND explains one.")
 	case v != nil && n == len(words):
 		c.explain(c.Session.formFor(ctx, v, c.Session.Table, nil))
@@ -122,20 +126,9 @@ func (i *Invocation) explain(v *Verb) {
 	if v.Details != "" {
 		_, _ = fmt.Fprintf(out, "\n%s\n", v.Details)
 	}
-	flags := pflag.NewFlagSet(v.Name(), pflag.ContinueOnError)
-	v.AddFlags(flags)
-	own := pflag.NewFlagSet(v.Name(), pflag.ContinueOnError)
-	own.SortFlags = false
+	own, shared := v.FlagsInHelp()
 	var common []string
-	flags.VisitAll(func(f *pflag.Flag) {
-		switch _, isCommon := f.Annotations[commonMark]; {
-		case isCommon && v.printsNoRowsFor(f.Name):
-		case isCommon:
-			common = append(common, flagName(f))
-		case f.Name != "help":
-			own.AddFlag(withoutBoolValues(f))
-		}
-	})
+	shared.VisitAll(func(f *pflag.Flag) { common = append(common, flagName(f)) })
 	if own.HasFlags() {
 		_, _ = fmt.Fprintf(out, "\nflags:\n%s", own.FlagUsages())
 	}
@@ -147,15 +140,6 @@ func (i *Invocation) explain(v *Verb) {
 		_, _ = fmt.Fprintln(out, bytesHelp)
 	}
 	_, _ = fmt.Fprintf(out, "common flags: %s\n%s\n", strings.Join(common, " "), exitHelp)
-}
-
-// withoutBoolValues returns a flag that pflag lists as --name, and not as --name[=true|false].
-func withoutBoolValues(f *pflag.Flag) *pflag.Flag {
-	shown := *f
-	if f.Value.Type() == "bool" {
-		shown.Value = struct{ pflag.Value }{f.Value} // hides the method IsBoolFlag
-	}
-	return &shown
 }
 
 func flagName(f *pflag.Flag) string {

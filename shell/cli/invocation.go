@@ -83,7 +83,7 @@ func (i *Invocation) Done(s render.Summary) error {
 		i.Open(nil, nil)
 	}
 	i.incomplete = slices.Contains(s.Fields, render.Field{Name: "completed", Value: false})
-	s.Took = time.Since(i.begin)
+	s.Took, s.Exit = time.Since(i.begin), i.Exit
 	return i.Result.Done(s)
 }
 
@@ -117,6 +117,10 @@ func (i *Invocation) fail(err error) int {
 	}
 	if errors.Is(err, client.ErrTooLarge) {
 		f.Try = i.Session.adviseOnSize(err)
+	}
+	f.OtherCluster = errors.Is(err, client.ErrOtherCluster)
+	if pinned := i.Session.ClusterID; pinned != 0 && code.Of(err) == code.Unauthenticated {
+		f.Try = fmt.Sprintf("check --meta, because the server may not belong to the pinned cluster %d; %s", pinned, f.Try)
 	}
 	if f.Try == askForRight {
 		f.Try = i.Session.adviseOnRight()

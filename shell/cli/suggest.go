@@ -18,6 +18,10 @@ func Suggestion(words []string) string {
 		return "flags must follow their command; a comment starts with #, or with -- and a space"
 	}
 	if below := Under(name); len(below) > 0 {
+		// A word such as describe is an alias of table show, but only without the noun.
+		if meant := Name(words[1:]); strings.HasPrefix(meant, name+" ") {
+			return "did you mean: " + meant
+		}
 		return name + " needs a verb: " + strings.Join(below, ", ")
 	}
 	for _, names := range [][]string{Names(), slices.Sorted(maps.Keys(nouns))} {

@@ -66,6 +66,32 @@ func groupsOfTopic(words []string) []Group {
 	return nil
 }
 
+// InheritedTitle is the last heading of "help all".
+const InheritedTitle = "Pegasus shell commands (their aliases, such as ls and create, also work)"
+
+// Inherited lists the commands that exist for users of the Pegasus shell.
+var Inherited = []string{
+	"multi_get_sortkeys", "hash_scan", "full_scan", "enable_atomic_idempotent", "disable_atomic_idempotent",
+	"balance", "propose", "ddd_diagnose", "detect_hotkey", "flush_log", "server_info", "server_stat",
+}
+
+// withInheritedLast moves the Inherited commands into a group of their own, after all other groups.
+func withInheritedLast(groups []Group) (moved []Group) {
+	last := Group{Title: InheritedTitle}
+	for _, g := range groups {
+		rest := Group{Title: g.Title}
+		for _, v := range g.Verbs {
+			if slices.Contains(Inherited, v.Name()) {
+				last.Verbs = append(last.Verbs, v)
+			} else {
+				rest.Verbs = append(rest.Verbs, v)
+			}
+		}
+		moved = append(moved, rest)
+	}
+	return append(moved, last)
+}
+
 // firstPage prints the page that help shows without arguments.
 func firstPage(out io.Writer) {
 	_, _ = fmt.Fprint(out, `  table list             show the tables

@@ -90,6 +90,9 @@ var registry struct {
 // Groups returns the listed verbs, in the order of the help.
 func Groups() []Group { return registry.groups }
 
+// OrderedForms returns the variants that replace the verb of the same name for ordered tables.
+func OrderedForms() []Verb { return registry.ordered }
+
 // enter registers a verb under its name and its aliases. It panics if a name is already registered, so a
 // duplicate name fails every test that runs a command.
 func enter(v *Verb) {

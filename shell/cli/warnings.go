@@ -58,3 +58,27 @@ func (l *warningLog) list() []warn.Warning {
 	defer l.mu.Unlock()
 	return slices.Clone(l.warnings)
 }
+
+// clusterSwitches is a client hook that collects a warning for each switch to another cluster. The client calls it
+// from its own goroutines, so the warnings are printed later, at the end of a command.
+type clusterSwitches struct{ warningLog }
+
+// OnClusterSwitch implements client.ClusterHook.
+func (l *clusterSwitches) OnClusterSwitch(from, to int64) {
+	w := warn.ClusterSwitched.Newf("switched from cluster %d to cluster %d, which now responds at the same addresses; "+
+		"--cluster-id prevents this", from, to)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !slices.Contains(l.warnings, w) { // this bounds the list if the client alternates between clusters
+		l.warnings = append(l.warnings, w)
+	}
+}
+
+// take returns the collected warnings, and forgets them.
+func (l *clusterSwitches) take() []warn.Warning {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	warnings := l.warnings
+	l.warnings = nil
+	return warnings
+}

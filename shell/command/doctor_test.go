@@ -21,7 +21,7 @@ func TestExitStatusOfDoctor(t *testing.T) {
 		findings []ops.Finding
 		exit     int
 	}{
-		"nothing found":                  {nil, ExitOK},
+		"no problems found":              {nil, ExitOK},
 		"0 critical, 1 warning, 2 notes": {[]ops.Finding{warning, note, note}, ExitOK},
 		"1 critical, 0 warnings, 1 note": {[]ops.Finding{critical, note}, ExitFailed},
 	} {
@@ -32,6 +32,29 @@ func TestExitStatusOfDoctor(t *testing.T) {
 			require.Contains(t, s.out.String(), summary)
 		})
 	}
+}
+
+func TestDoctorPrintsTheCodesOfFindings(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.kv.Node(1).Pause()
+		require.Regexp(t, `(?m)^warning: node .* \[node-[a-z-]+\]$`, s.ok("doctor --watch_for 0"))
+		require.Regexp(t, `"next":"[^"]*","code":"node-`, s.ok("doctor --watch_for 0 -o json"))
+		require.Regexp(t, "^severity,subject,finding,evidence,next\n", s.ok("doctor --watch_for 0 -o csv"))
+	})
+}
+
+func TestHealthyClusterIsNotReportedAsZeroRows(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.Printer.Quiet = false
+		c := &cli.Run{Invocation: &cli.Invocation{Session: s.Session}}
+		require.NoError(t, diagnose.ShowFindings(c, &ops.Cluster{}, nil))
+		require.NotContains(t, s.errs.String(), "rows")
+
+		s.says("repair.status", "every shard has all of its replicas at work\n")
+		out := s.ok("cluster status")
+		require.Contains(t, out, "no problems found")
+		require.NotContains(t, out, "rows")
+	})
 }
 
 // The doctor is called when servers hang. Waiting for them, and watching, must not use up its timeout.

@@ -183,7 +183,7 @@ func TestSpellingsOfSQLStopAStrictChange(t *testing.T) {
 			`delete from temp where email not in ('y', null)`:     "write email is not null",
 			`delete from temp where "ship" = "bill"`:              `"bill" is treated as a string`,
 			`delete from temp where ship <> "bill"`:               `"bill" is treated as a string`,
-			`update temp set ship = "bill" where id = 1`:          `"bill" is treated as a string`,
+			`update temp set Age = "bill" where id = 1`:           `"bill" is treated as a string`,
 			`delete temp --where 'not (email = null)'`:            "write email is not null",
 		} {
 			assert.Contains(t, s.ends(ExitRefused, line+" --yes --strict"), warning, line)

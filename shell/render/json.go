@@ -52,6 +52,9 @@ func (r *jsonResult) Done(s Summary) error { return r.summary(r.closeRows(), s) 
 func (r *jsonResult) summary(buf []byte, s Summary) error {
 	buf = appendMember(buf, "ok", s.Code == "")
 	buf = appendMember(buf, "code", cmp.Or(s.Code, "OK"))
+	if s.Code == "" && s.Exit != 0 { // the command ran to its end, but found or rejected something
+		buf = appendMember(buf, "exit", s.Exit)
+	}
 	buf = appendElapsed(buf, s.Took)
 	for _, f := range s.Fields {
 		buf = appendMember(buf, f.Name, f.Value)
@@ -81,6 +84,9 @@ func (r *jsonResult) failure(buf []byte, f Failure, took time.Duration) error {
 	buf = appendMember(buf, "try", f.Try)
 	if f.At != "" {
 		buf = appendMember(buf, "at", f.At)
+	}
+	if f.OtherCluster {
+		buf = appendMember(buf, "other_cluster", true)
 	}
 	buf = appendMember(buf, "exit", f.Exit)
 	return r.end(append(buf, '}'))

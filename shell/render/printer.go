@@ -138,6 +138,10 @@ type Summary struct {
 	Took   time.Duration
 	// Local commands asked no server: they have no footer.
 	Local bool
+	// Uncounted omits the number of rows from the footer, for a result in which no rows are good news.
+	Uncounted bool
+	// Exit is the exit status of the command.
+	Exit int
 }
 
 // Field is a named value beside the rows.
@@ -163,6 +167,8 @@ type Failure struct {
 	Try   string
 	At    string // file and line of the script; empty elsewhere
 	Exit  int
+	// OtherCluster is true if a server of another cluster responded, which has the same code as an outage.
+	OtherCluster bool
 }
 
 // Result receives the rows of one command. Exactly one of Done and Fail ends it.
@@ -279,7 +285,7 @@ func (p *Printer) footer(rows int, withRows bool, s Summary) {
 		return
 	}
 	var parts []string
-	if withRows {
+	if withRows && !s.Uncounted {
 		parts = append(parts, plural.Count(rows, "row"))
 	}
 	parts = append(parts, milliseconds(s.Took)+" ms")

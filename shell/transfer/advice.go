@@ -212,7 +212,14 @@ func (a *advice) wording() warn.Wording {
 		flags = append(flags, "--types auto")
 	}
 	flags, effects = append(flags, a.flags...), append(effects, a.effects...)
-	return warn.Plainf("add %s to store %s", strings.Join(flags, " "), strings.Join(effects, ", and "))
+	w := warn.Plainf("add %s to store %s", strings.Join(flags, " "), strings.Join(effects, ", and "))
+	for _, text := range a.nulls {
+		if names := a.survey.columnsWithValue(text); len(names) > 0 {
+			w.Text += fmt.Sprintf("; caution: that also erases %q in %.200s, where it may be a real value",
+				text, strings.Join(names, ", "))
+		}
+	}
+	return w
 }
 
 // warning returns the warning about a problem in column c. If the advice converts only this column, the warning

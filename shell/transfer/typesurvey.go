@@ -30,6 +30,7 @@ type TypeSurvey struct {
 	// wordKeys holds a sample of the short keys that contain no digits. The advice must not suggest treating
 	// them as NULL: NA is also the code for Namibia.
 	wordKeys map[string]bool
+	words    wordSample
 }
 
 type columnID struct {
@@ -126,6 +127,9 @@ func (s *TypeSurvey) observeAny(m *mapper, r *row, c *cell, given cellType) {
 		return
 	}
 	s.observePoint(r, c, given)
+	if r.couldBeNull(c) {
+		s.words.add(c.name, c.text)
+	}
 	isKey := c.folded == m.key.folded || (m.sortKey != nil && c.folded == m.sortKey.folded)
 	if isKey && len(s.wordKeys) < maxWordKeys && mayMeanMissing(c.text) {
 		if s.wordKeys == nil {

@@ -24,6 +24,8 @@ var (
 		"Ephemeral records are not exported.")
 	EscapesWritten = Define("escapes-written",
 		"An export wrote escapes that only `import` decodes.")
+	ExpiryOptionAsValue = Define("expiry-option-as-value",
+		"`set KEY VALUE EX 60` stores the word `EX`, because `set` takes two keys.")
 	ExpiryTooLate = Define("expiry-too-late",
 		"An expiry time after the year 2152 is shortened or dropped.")
 	ExportIncomplete = Define("export-incomplete",
@@ -72,6 +74,8 @@ var (
 		"The pager could not be run.")
 	PartialResult = Define("partial-result",
 		"`--sort` or `--like` was applied only to the rows before the limit.")
+	ProfileIgnored = Define("profile-ignored",
+		"`bench` and `follow` do not use the current profile.")
 	RecordRepeated = Define("record-repeated",
 		"A batch names a record more than once.")
 	RecordsMissed = Define("records-missed",

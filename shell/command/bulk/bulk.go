@@ -152,6 +152,9 @@ func copyTarget(ctx context.Context, c *cli.Run) (*client.Table, func(), error) 
 		return conn.Table(name), func() {}, err
 	}
 	metas, proof := strings.Split(cluster, ","), cli.Proof{Cert: c.Session.Cert}
+	if !slices.ContainsFunc(metas, func(addr string) bool { return !slices.Contains(c.Session.Metas, addr) }) {
+		proof.ClusterID = c.Session.ClusterID // these are the session's own addresses
+	}
 	if p, err := c.Session.Profiles.Get(cluster); err == nil && p != nil {
 		metas, proof = p.Metas, cli.Proof{Cert: p.Cert, ClusterID: p.ClusterID}
 	} else if errors.Is(err, profile.ErrFormerTLS) {

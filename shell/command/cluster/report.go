@@ -28,10 +28,15 @@ func runStatus(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	summary := describeRepairs(status)
 	if c.Session.Printer.People() {
 		topology, err := admin.Call(ctx, a, metacmd.ZoneStatus)
-		if err != nil && !errors.Is(err, client.ErrNotSupported) { // older servers have no zones
+		checked := err == nil || errors.Is(err, client.ErrNotSupported) // older servers have no zones
+		if !checked {
 			c.PrintWarnings(warn.ZonesUnchecked.New("the zones were not checked: " + err.Error()))
 		}
-		summary = strings.Join(append([]string{summary}, topology.Hazards()...), "; ")
+		remarks := topology.Hazards()
+		if status.Unhealthy == 0 && len(remarks) == 0 && checked {
+			remarks = []string{"no problems found"}
+		}
+		summary = strings.Join(append([]string{summary}, remarks...), "; ")
 	}
 	return showReport(c, status, summary, []string{"shard", "trouble"}, rows)
 }
@@ -84,5 +89,7 @@ func showReport(c *cli.Run, r report, summary string, columns []string, rows [][
 		c.Row(append(row, whole)...)
 		whole = nil
 	}
-	return c.Done(cli.SummaryWith(summary, "message", r.Headline()))
+	s := cli.SummaryWith(summary, "message", r.Headline())
+	s.Uncounted = len(rows) == 0
+	return c.Done(s)
 }

@@ -36,8 +36,13 @@ func runDoctor(ctx context.Context, c *cli.Run) error {
 // that monitoring can alert on the status.
 func ShowFindings(c *cli.Run, now *ops.Cluster, findings []ops.Finding) error {
 	var counts [3]int
-	c.Open(render.Columns("severity", "subject", "finding", "evidence", "next"), func(p *render.Printer, row []any) string {
-		return fmt.Sprintf("%s: %s: %s\n    evidence: %s\n    next:     %s", p.Text(row[0]), p.Text(row[1]), p.Text(row[2]), p.Text(row[3]), p.Text(row[4]))
+	columns := render.Columns("severity", "subject", "finding", "evidence", "next")
+	if c.MayAddColumns() || c.Session.Printer.People() {
+		columns = append(columns, render.Column{Name: "code"})
+	}
+	c.Open(columns, func(p *render.Printer, row []any) string {
+		return fmt.Sprintf("%s: %s: %s [%s]\n    evidence: %s\n    next:     %s",
+			p.Text(row[0]), p.Text(row[1]), p.Text(row[2]), p.Text(row[5]), p.Text(row[3]), p.Text(row[4]))
 	})
 	for _, f := range findings {
 		counts[f.Severity]++
@@ -47,16 +52,17 @@ func ShowFindings(c *cli.Run, now *ops.Cluster, findings []ops.Finding) error {
 		if c.Session.Printer.People() {
 			f.Evidence, f.Next = explainEvidence(f.Evidence), commentOutProse(f.Next, cli.Name)
 		}
-		c.Row(f.Severity.String(), f.Subject, f.What, f.Evidence, f.Next)
+		c.Row([]any{f.Severity.String(), f.Subject, f.What, f.Evidence, f.Next, f.Code}[:len(columns)]...)
 	}
 	if counts[ops.Critical] > 0 {
 		c.Exit = cli.ExitFailed
 	}
-	text := "nothing found"
+	text := "no problems found"
 	if len(findings) > 0 {
 		text = fmt.Sprintf("%d critical, %s, %s", counts[ops.Critical], plural.Count(counts[ops.Warning], "warning"), plural.Count(counts[ops.Note], "note"))
 	}
-	return c.Done(render.Summary{Text: fmt.Sprintf("%s, %s: %s", plural.Count(len(now.Nodes), "node"), plural.Count(len(now.Tables), "table"), text), Fields: []render.Field{
+	text = fmt.Sprintf("%s, %s: %s", plural.Count(len(now.Nodes), "node"), plural.Count(len(now.Tables), "table"), text)
+	return c.Done(render.Summary{Text: text, Uncounted: true, Fields: []render.Field{
 		{Name: "critical", Value: counts[ops.Critical]}, {Name: "warnings", Value: counts[ops.Warning]}, {Name: "notes", Value: counts[ops.Note]},
 	}})
 }

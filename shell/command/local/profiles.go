@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -141,10 +142,22 @@ func runCtxList(_ context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	c.ColumnsWithFormer([]string{"tls", "tls_key"}, "context", "used", "meta", "table", "timeout", "output", "cert")
+	columns := []string{"context", "used", "meta", "table", "timeout", "output", "cert"}
+	if c.MayAddColumns() {
+		columns = append(columns, "cluster_id")
+	}
+	c.ColumnsWithFormer([]string{"tls", "tls_key"}, columns...)
 	for _, p := range all {
+		var pin any
+		if p.ClusterID != 0 {
+			pin = strconv.FormatInt(p.ClusterID, 10) // a string, because JSON tools would round the number
+		}
+		row := []any{
+			p.Name, p.Name == used, p.Metas, cli.OrNil(p.Table), cli.OrNil(p.Timeout), cli.OrNil(p.Output),
+			cli.OrNil(p.Cert), pin,
+		}
 		tls, key := formerTLSCells(p)
-		c.Row(p.Name, p.Name == used, p.Metas, cli.OrNil(p.Table), cli.OrNil(p.Timeout), cli.OrNil(p.Output), cli.OrNil(p.Cert), tls, key)
+		c.Row(append(row[:len(columns)], tls, key)...)
 	}
 	return c.Done(render.Summary{Local: true})
 }

@@ -108,6 +108,9 @@ func runUpdate(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
+	if !c.FlagOn("as_written") {
+		c.CheckQuotes()
+	}
 	u := client.Update{Set: actions.String(), If: filters["if"], Create: c.FlagOn("create"), Return: c.FlagOn("show")}
 	if u.Return { // validate first: a usage error must mean that nothing was sent
 		if err := c.Session.Printer.CheckView(render.Columns("hash_key", "sort_key", "value")); err != nil {

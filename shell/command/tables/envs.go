@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -228,14 +229,15 @@ func runClearEnvs(ctx context.Context, c *cli.Run) error {
 // server's reply, which lists the deleted settings one per line. The "pegasus" parameter is the Pegasus shell's
 // message, which is used for compatible output.
 func deletedEnvsText(c *cli.Run, pegasus, hint string) string {
-	text := c.Wording("OK", pegasus)
-	if strings.HasPrefix(hint, "deleted keys") {
-		text = c.Wording("settings removed", pegasus)
+	text := "OK"
+	hint = render.SafeText(strings.Join(strings.Fields(hint), " "))
+	if hint != "" {
+		text, pegasus = text+": "+hint, pegasus+": "+hint
 	}
-	if words := strings.Fields(hint); len(words) > 0 {
-		text += ": " + render.SafeText(strings.Join(words, " "))
+	if names, listed := strings.CutPrefix(hint, "deleted keys:"); listed {
+		text = "settings removed:" + cmp.Or(names, " none")
 	}
-	return text
+	return c.Wording(text, pegasus)
 }
 
 // onEnvs changes the settings of the current table by calling f, and prints the text that f returns. If the

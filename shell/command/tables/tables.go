@@ -217,9 +217,10 @@ func showPartitions(ctx context.Context, c *cli.Run, a *admin.Admin, table strin
 }
 
 func createFlags(f *pflag.FlagSet) {
-	f.IntP("partition_count", "p", admin.DefaultPartitions, "number of partitions, a power of two of at least 2; "+
-		"also the maximum number of shards; default 1 for an ordered table")
-	f.IntP("replica_count", "r", 3, "number of replicas; defaults to 1 if the only replica server listens on loopback")
+	f.IntP("partition_count", "p", admin.DefaultPartitions, fmt.Sprintf("number of partitions, a power of two "+
+		"of at least 2, which limits the number of shards (default %d, or 1 for an ordered table)", admin.DefaultPartitions))
+	f.IntP("replica_count", "r", 3,
+		"number of replicas (default 3, or 1 if the only replica server listens on loopback)")
 	f.BoolP("fail_if_exist", "f", false, "fail if the table already exists")
 	f.String("model", "", "data model, which cannot be changed later: records (the default), ordered or bins")
 	cli.Choices(f, "model", cli.ModelRecords, cli.ModelOrdered, cli.ModelBins)

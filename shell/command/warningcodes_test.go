@@ -1,0 +1,114 @@
+package command
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestAcceptTakesACodeOrTheWordingOfRelease120(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`set h 1 '{"Age":3,"ship":"a","bill":"b","email":"x"}'`)
+		s.ok(`set h 2 '{"ship":"a"}'`)
+		s.write("total.csv", "id,n\na,x\nTotal,y\n")
+		cases := []struct{ line, code, former string }{
+			{`update temp set age = 30 where ship = 'a'`, "misspelt-field", "names must match exactly"},
+			{`delete from temp where "ship" <> "bill"`, "field-as-string", "is taken as a text"},
+			{`delete from temp where ship = 'C:\temp'`, "control-escape", "is a control character"},
+			{`delete from temp where email != null`, "null-comparison", "also holds for records that lack the field"},
+			{`delete temp --where 'sent is null'`, "missing-field", "the field sent,"},
+			{`delete temp --where 'ship = "a"' --limit 1 --limit 2`, "flag-repeated", "only the last value counts"},
+			{"import total.csv --spread --hash_key_column id", "total-row", "is stored like the others"},
+		}
+		for _, c := range cases {
+			line := c.line + " --strict --dry-run"
+			require.Contains(t, s.ends(ExitRefused, line), "add --accept "+c.code+";")
+			for _, other := range cases {
+				want := ExitRefused
+				if other == c {
+					want = ExitOK
+				}
+				assert.Equal(t, want, s.run(line+" --accept "+other.code), "%s, %s", line, other.code)
+				assert.Equal(t, want, s.run(line+" --accept '"+other.former+"'"), "%s, %s", line, other.former)
+			}
+			require.Contains(t, s.ok(line+" --accept "+c.code), " ["+c.code+"]")
+		}
+	})
+}
+
+func TestJSONHasTheCodesOfWarnings(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.write("x.csv", "id,n\na,x\nTotal,y\n")
+		result := s.object("import x.csv --spread --hash_key_column id")
+		require.Equal(t, []any{"line 3: the row looks like a total, but is stored like any other row"}, result["warnings"])
+		require.Equal(t, []any{"total-row"}, result["warning_codes"])
+		require.NotContains(t, result, "exit")
+
+		s.ok("scan --count --limit 1 -o jsonl")
+		require.JSONEq(t, `{"warning":"--limit has no effect on --count","warning_code":"flag-ignored"}`, s.errs.String())
+	})
+}
+
+func TestJSONShowsTheExitStatusOfAnImportWithRejects(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.write("x.csv", "id,n\na,x\nb\n")
+		out := s.ends(ExitFailed, "import x.csv --spread --hash_key_column id -o json")
+		require.Contains(t, out, `"ok":true,"code":"OK","exit":1,`)
+	})
+}
+
+func TestEveryExpressionIsCheckedForEscapesInSingleQuotes(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		const warning = `\t in single quotes is a control character`
+		s.ok(`set h 1 {"dir":"a"}`)
+		for _, line := range []string{
+			`update h 1 --set "dir = QUOTED"`,
+			`update h 1 --set 'n = 1' --if "dir != QUOTED or exists(dir)"`,
+			`update h 1 --append "QUOTED to dirs" --strict`,
+			`update temp --set "dir = QUOTED" --where 'exists(dir)'`,
+			`transaction update h 1 "dir = QUOTED"`,
+			`count h --where "dir = QUOTED"`,
+			`multi_get_range h '' '' --where "dir = QUOTED"`,
+			`scan --where "dir = QUOTED"`,
+			`query temp --scan --where "dir = QUOTED"`,
+			`count_data --where "dir = QUOTED"`,
+			`export x.jsonl --overwrite --where "dir = QUOTED"`,
+		} {
+			with := func(text string) string { return s.ok(strings.ReplaceAll(line, "QUOTED", text)) }
+			assert.Equal(t, 1, strings.Count(with(`'C:\\temp'`), warning), line)
+			assert.NotContains(t, with(`'C:\\\\temp'`), warning, line)
+			assert.NotContains(t, with(`\"a\\tb\"`), warning, line)
+		}
+		require.NotContains(t, s.ok(`update h 1 --set "dir = 'C:\\temp'" --as_written`), "warning")
+	})
+}
+
+func TestAssigningAWordThatNamesAFieldDoesNotStopStrictMode(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`set h 1 {"id":1,"channel":"sms","email":"a@b.c","total":5,"price":6}`)
+		for _, change := range []string{`channel = "email"`, `fresh = "email"`} {
+			require.Contains(t, s.ok("update temp set "+change+" where id = 1 --strict"), "[string-like-field]")
+		}
+		require.Contains(t, s.ok("get h 1 -o raw"), `"channel":"email"`)
+		for _, change := range []string{`total = "price"`, `total = "email"`, `copy = "price"`, `"email" = "channel"`} {
+			s.stopsStrictly("update temp set "+change+" where id = 1 --strict", "[field-as-string]")
+		}
+	})
+}
+
+func TestAdviceOnNullNamesTheColumnsThatWouldLoseValues(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		advice := func(others string) string {
+			s.write("x.csv", "id,country,grade,size\na,DE,1,1\nb,FR,2,2\nc,IT,3,3\nd,ES,PK,4\ne,"+others+"\n")
+			out := s.ok("import x.csv --document --types auto --dry-run")
+			require.Contains(t, out, "--null 'PK'")
+			return out
+		}
+		require.Contains(t, advice("PK,5,5"), `caution: that also erases "PK" in "country", where`)
+		require.NotContains(t, advice("NL,5,5"), "caution")
+		require.NotContains(t, advice("NL,5,PK"), "caution", "PK marks a missing number in both columns")
+		require.NotContains(t, advice(`"PK",5,5`), "caution", "--null keeps a quoted cell")
+	})
+}
