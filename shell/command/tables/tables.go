@@ -357,7 +357,7 @@ func runDrop(ctx context.Context, c *cli.Run) error {
 		if reserve > 0 {
 			left = "it can be recalled for " + options.Reserve.String()
 		}
-		warnings = dropWarnings(t)
+		warnings = append(dropWarnings(t), purgeWarnings(ctx, a)...)
 		return cli.Plan{
 			Act: "drop table " + cli.Quoted(t.Name), Radius: Radius(ctx, a, t) + "; " + left, Object: t.Name,
 			Notes: warn.Texts(warnings),
