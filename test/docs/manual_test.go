@@ -58,6 +58,7 @@ var movedPages = map[string]string{
 	"upgrading.md":                    "history/retired-builds.md",
 	"reference/retired-builds.md":     "history/retired-builds.md",
 	"reference/upgrading-from-0.x.md": "history/upgrading-from-0.x.md",
+	"reference/upgrading-from-1.1.md": "history/upgrading-from-1.1.md",
 }
 
 func TestOldAddressesLeadOn(t *testing.T) {
