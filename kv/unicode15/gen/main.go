@@ -40,6 +40,10 @@ func main() {
 	writeMapping(out, "toFolded", cases.Fold())
 	writeSigmaContexts(out)
 	writeClasses(out)
+	for _, name := range []string{"Alphabetic", "Lowercase", "Uppercase", "Grapheme_Extend"} {
+		others := func(r rune) bool { return unicode.Is(unicode.Properties["Other_"+name], r) }
+		fmt.Fprintf(out, "\nvar other%s = %s\n", strings.ReplaceAll(name, "_", ""), setSource(setOf(others)))
+	}
 	source, err := format.Source(out.Bytes())
 	if err == nil {
 		err = os.WriteFile("tables.go", source, 0o644)
