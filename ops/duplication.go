@@ -30,6 +30,9 @@ type Duplication struct {
 	// ClusterID identifies the cluster that receives the changes. It is 0 until that cluster has answered, for
 	// Apache Pegasus, and from a server before release 1.2.
 	ClusterID int64 `json:"cluster_id,omitempty"`
+	// Undecided counts the writes that were not sent because the filter exceeded its limit on work. It starts at 0
+	// when the shard's leader or the duplication's settings change.
+	Undecided uint64 `json:"undecided,omitempty"`
 }
 
 // DuplicationSummary is how far a table is.
@@ -55,6 +58,8 @@ func SumDuplications(shards []Duplication) map[uint64]DuplicationSummary {
 		sum, known := all[d.ID]
 		if !known {
 			sum.Duplication = d
+		} else {
+			sum.Undecided += d.Undecided
 		}
 		// A former leader may not know yet that it is one. Its shard counts once, with the worse of both.
 		if at := (place{d.ID, d.Slots}); !seen[at] {

@@ -28,7 +28,7 @@ func (s *session) aggregate(m *aerospike.Message) {
 		s.replyOp(appendFailure(nil, err))
 		code = queryError(aerospike.FunctionFailed)
 	}
-	s.last(s.resultForAbsentSet(m.Fields, uint8(code)))
+	s.endJobOrAggregation(s.resultForAbsentSet(m.Fields, uint8(code)))
 }
 
 // stream feeds the records of the partitions through a Lua stream function and sends its output. A

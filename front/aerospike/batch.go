@@ -82,11 +82,11 @@ func (s *session) checkFilter(filter []byte) uint8 {
 	defer s.hold()()
 	defer s.settle()
 	filter, err := s.compiler(ael.Filter).Expression(filter)
+	if err == nil {
+		err = s.affordRequest(new(aerospike.Message), filter)
+	}
 	if err != nil {
 		return s.fail(textFailure(err))
-	}
-	if !s.affordRequest(new(aerospike.Message), filter) {
-		return aerospike.Overload
 	}
 	if _, err := bins.NewClientFilter(filter); err != nil {
 		return s.fail(aerospike.Parameter, invalidExpression(err))

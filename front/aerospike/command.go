@@ -2,6 +2,7 @@ package aerospike
 
 import (
 	"encoding/binary"
+	"errors"
 	"slices"
 	"time"
 
@@ -130,11 +131,11 @@ func (c *command) read(digest, filter []byte) uint8 {
 	if err == nil {
 		err = c.session.compileOps(&c.request)
 	}
+	if err == nil {
+		err = c.session.affordRequest(&c.request, filter)
+	}
 	if err != nil {
 		return c.fail(textFailure(err))
-	}
-	if !c.session.affordRequest(&c.request, filter) {
-		return aerospike.Overload
 	}
 	f := c.request.Fields
 	c.digest, c.set, c.userKey = digest, f.Get(aerospike.FieldSet), f.Get(aerospike.FieldUserKey)
@@ -382,7 +383,12 @@ func (c *command) Found(s kv.Status, r *kv.Record, now uint32) {
 		Key: c.stored, Set: c.setToExpect(r), UserKey: c.userKey, Filter: c.filter, Ops: ops, NowMS: c.readTime(r, now),
 		Level: c.session.front.level(),
 	})
-	if err != nil {
+	switch {
+	case errors.Is(err, row.ErrUndecided) && c.copyTo != nil: // a function call, which follows the rule for writes
+	case errors.Is(err, row.ErrUndecided):
+		c.refuse(c.fail(c.session.front.undecided(c.request.Fields.Get(aerospike.FieldNamespace), c.set, c.digest)))
+		return
+	case err != nil:
 		c.session.front.throttledError(err, "failed to read a record")
 		c.refuse(aerospike.ServerError)
 		return

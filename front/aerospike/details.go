@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
@@ -21,6 +23,16 @@ var invalidTTL = aerospike.Details{Subcode: subcodeTTL, Message: "the time to li
 
 func invalidExpression(err error) aerospike.Details {
 	return aerospike.Details{Message: err.Error(), InExpression: true}
+}
+
+// undecided returns the failure of a read whose filter has exhausted its budget on a record. It also logs the
+// record, since most clients do not ask for error details.
+func (f *Front) undecided(namespace, set, digest []byte) (uint8, aerospike.Details) {
+	err := fmt.Errorf("namespace %s, set %q, digest %x: %w; simplify the filter, or exclude the record in its first term",
+		namespace, set, digest, row.ErrUndecided)
+	const what = "failed to evaluate a filter"
+	f.throttle.Log(f.o.Log.WithError(err), logrus.WarnLevel, what, what)
+	return aerospike.Parameter, aerospike.Details{Message: err.Error()}
 }
 
 // resultMessages holds the default message for each result code. It is used when an error has no more
@@ -70,7 +82,8 @@ var subcodeMessages = map[[2]uint8]string{
 	{bins.Parameter, bins.SubBitOffset}:       "the bit offset is out of bounds",
 	{bins.Parameter, bins.SubBitSize}:         "the number of bits is out of bounds",
 	{bins.Parameter, bins.SubBinCount}:        "the record has too many bins",
-	{bins.Parameter, bins.SubPattern}:         "the regular expression is not valid",
+	{bins.Parameter, bins.SubPattern}:         "the regular expression or its replacement is not valid",
+	{bins.Parameter, bins.SubTextIndex}:       "the position is outside the string",
 	{bins.Parameter, bins.SubUTF8}:            "an argument is not valid UTF-8",
 	{bins.NotApplicable, bins.SubIndex}:       "the index is out of bounds",
 	{bins.NotApplicable, bins.SubRank}:        "the rank is out of bounds",

@@ -43,9 +43,6 @@ func indexDefinition(q *question, level int32) (setting.Index, error) {
 	if err != nil || err2 != nil {
 		return setting.Index{}, errors.New("context and expression must be base64-encoded")
 	}
-	if err := bins.CheckOperands(expression); err != nil {
-		return setting.Index{}, err
-	}
 	x, err := setting.IndexText{
 		Name: q.keys["indexname"], Set: q.keys["set"], Bin: bin, Type: kind, Of: strings.ToLower(q.keys["indextype"]), Context: context, Expression: expression,
 		Revised: len(expression) > 0 && release.Aerospike82.In(level),
@@ -72,11 +69,14 @@ func (s *session) createIndex(_ *view, q *question) string {
 	if err != nil {
 		return infoError(aerospike.Parameter, err)
 	}
+	invalid := s.checkNewIndex(&x)
 	err = s.front.o.EditIndexes(s.who, q.namespace(), func(all []setting.Index) ([]setting.Index, error) {
 		if x.Of == bins.Members {
 			all = withoutUnnamed(all, x.Set)
 		}
 		switch i := slices.IndexFunc(all, func(o setting.Index) bool { return o.Name == x.Name }); {
+		case invalid != nil && (i < 0 || !all[i].SameSource(x.Index)):
+			return nil, invalid
 		case i < 0 && len(all) >= kv.MaxIndexes:
 			return nil, errIndexCount
 		case i < 0:
@@ -86,6 +86,9 @@ func (s *session) createIndex(_ *view, q *question) string {
 		}
 		return all, nil
 	})
+	if invalid != nil && errors.Is(err, invalid) {
+		return infoError(aerospike.Parameter, invalid)
+	}
 	if err == nil {
 		s.awaitEverywhere(fmt.Sprintf("sindex-exists:namespace=%s;indexname=%s", q.namespace(), x.Name), func(exists string) bool { return exists == "true" })
 	}

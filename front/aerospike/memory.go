@@ -1,6 +1,8 @@
 package aerospike
 
 import (
+	"errors"
+
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 )
@@ -21,9 +23,26 @@ const (
 
 // affordRequest takes the memory for a message with its filter, once they are taken apart.
 // Sessions without a connection only repeat requests that were let in.
-func (s *session) affordRequest(m *aerospike.Message, filter []byte) bool {
+func (s *session) affordRequest(m *aerospike.Message, filter []byte) error {
 	n := opBytes*int(m.OpCount) + filterFactor*len(filter)
-	return n <= freeBytes || s.nc == nil || s.afford(n)
+	if n <= freeBytes || s.nc == nil || s.afford(n) {
+		return nil
+	}
+	return s.memoryError(0, n)
+}
+
+var (
+	errNoMemory  = errors.New("not enough memory for the request; retry it")
+	errNeverFits = errors.New("the request needs more memory than this server allows for one request; " +
+		"use a shorter expression or fewer operations, or raise node.memory")
+)
+
+// memoryError explains why a request was denied n bytes, while it held s.owed and reserved bytes.
+func (s *session) memoryError(reserved int64, n int) error {
+	if s.front.budget.FitsWhenIdle(s.owed.Load()+reserved, int64(n), true) {
+		return errNoMemory
+	}
+	return errNeverFits
 }
 
 // affordAnswer reserves memory for the results in o, less the taken bytes that the gate has already

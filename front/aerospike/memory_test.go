@@ -25,7 +25,11 @@ func sessionWith(budget int64) *session {
 
 func TestRequestsAndAnswersAreCounted(t *testing.T) {
 	c := &command{anyCaller: anyCaller{session: sessionWith(1 << 20)}, request: aerospike.Message{OpCount: 60000}, ops: make([]bins.Op, 1)}
+	require.EqualValues(t, aerospike.Parameter, c.read(make([]byte, aerospike.DigestLen), nil), "it can never fit")
+	c.request.OpCount = 6000
+	c.session.front.budget.Add(1 << 20)
 	require.EqualValues(t, aerospike.Overload, c.read(make([]byte, aerospike.DigestLen), nil))
+	c.session.front.budget.Add(-1 << 20)
 
 	large := kv.Outcome{Operated: &kv.Operated{Results: []bins.Result{{Value: make([]byte, 600<<10)}}}}
 	for _, want := range []uint8{aerospike.OK, aerospike.Timeout} {

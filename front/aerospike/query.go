@@ -26,12 +26,12 @@ func (s *session) clientQuery(m *aerospike.Message) error {
 	if m.Fields.Get(aerospike.FieldQueryText) != nil && !s.readQueryText(m) {
 		return nil
 	}
-	if err := s.compileQuery(m); err != nil {
-		s.last(s.fail(textFailure(err)))
-		return nil
+	err := s.compileQuery(m)
+	if err == nil {
+		err = s.affordRequest(m, m.Fields.Get(aerospike.FieldFilter))
 	}
-	if !s.affordRequest(m, m.Fields.Get(aerospike.FieldFilter)) {
-		s.last(aerospike.Overload)
+	if err != nil {
+		s.last(s.fail(textFailure(err)))
 		return nil
 	}
 	defer s.hold()()
@@ -51,7 +51,7 @@ func (s *session) query(m *aerospike.Message) error {
 	}
 	switch {
 	case op.Write():
-		s.last(s.background(m))
+		s.endJobOrAggregation(s.background(m))
 		return nil
 	case m.Fields.Get(aerospike.FieldModule) != nil:
 		s.aggregate(m)
@@ -64,6 +64,16 @@ func (s *session) query(m *aerospike.Message) error {
 	q := new(query)
 	q.bind(s, m, q)
 	return q.run()
+}
+
+// endJobOrAggregation sends the result of such a request. NotFound, for a set that was never written, must not be
+// marked as the last message: clients would treat it as an error instead of an empty result.
+func (s *session) endJobOrAggregation(code uint8) {
+	if code == aerospike.NotFound {
+		s.refuse(code)
+	} else {
+		s.last(code)
+	}
 }
 
 // query is a scan in progress. It is the gate.Caller and the kv.Encoder of each page.
@@ -344,8 +354,12 @@ func (q *query) maxRows() int {
 
 // wants tests the set and the filter. It advances q.last even for rejected records, so that a
 // page without matches still makes progress. It leaves q.row and q.results for AppendRecord, which
-// must be called before the next record is examined. An undecodable record fails the query.
+// must be called before the next record is examined. An undecodable record fails the query, and so does an
+// undecided filter, except in a job.
 func (q *query) wants(stored []byte, rec *kv.Record) bool {
+	if q.code != aerospike.OK {
+		return false
+	}
 	q.last = append(q.last[:0], stored...)
 	var err error
 	if q.row, err = row.Decode(rec.Value); err != nil {
@@ -363,6 +377,9 @@ func (q *query) wants(stored []byte, rec *kv.Record) bool {
 		Level: q.session.front.level(),
 	})
 	q.results = out.Results
+	if errors.Is(err, row.ErrUndecided) && !q.session.ofJob {
+		q.code = q.session.fail(q.session.front.undecided(q.namespace, q.row.Set, stored[key.SlotLen:]))
+	}
 	if err == nil && out.Code == bins.OK && (len(q.ops) == 0 || len(out.Results) > 0) {
 		return true
 	}

@@ -157,7 +157,9 @@ func TestRefusedQueries(t *testing.T) {
 	c.expect(aerospike.NoIndex, between(0, 1).with(aerospike.FieldIndexName, "by_m"))
 	c.expect(aerospike.NoIndex, between(0, 1).with(aerospike.FieldIndexType, "\x01"))
 	c.expect(aerospike.Unsupported, scan("s").with(aerospike.FieldTransaction, u64(1)))
-	c.expect(aerospike.Overload, scan("s").with(aerospike.FieldFilter, strings.Repeat("x", testBudget/filterFactor+1)))
+	s.budget.Add(testBudget / 2)
+	c.expect(aerospike.Overload, scan("s").with(aerospike.FieldFilter, strings.Repeat("x", testBudget/2/filterFactor)))
+	s.budget.Add(-testBudget / 2)
 	for name, m := range map[string]request{
 		"half a partition":     scan("s").with(aerospike.FieldPartitions, "\x01"),
 		"short digest":         scan("s").with(aerospike.FieldDigests, "short"),

@@ -30,37 +30,50 @@ func (f *Front) servesText() bool { return release.Aerospike82.In(f.level()) }
 
 // compileText compiles an AEL expression, or returns the cached result of an earlier compilation.
 func (s *session) compileText(text []byte, use ael.Use) (*ael.Program, error) {
+	return s.compileTextAt(text, use, s.front.level())
+}
+
+// compileTextAt is compileText with the patterns that a given release level accepts.
+func (s *session) compileTextAt(text []byte, use ael.Use, level int32) (*ael.Program, error) {
 	f := s.front
 	if !f.servesText() {
 		return nil, errTextTooEarly
 	}
-	if known, ok := f.texts.get(text, use); ok {
+	if known, ok := f.texts.get(text, use, level); ok {
 		return known.program, known.err
 	}
 	var reserved int64
+	var denial error
 	defer func() { f.budget.Add(-reserved) }()
 	source := string(text)
-	program, err := ael.CompileWithin(source, use, func(size int) bool {
+	program, err := ael.CompileWithin(source, use, level, func(size int) bool {
 		if !f.budget.TryAcquire(s.owed.Load()+reserved, int64(size), true) {
+			denial = s.memoryError(reserved, size)
 			return false
 		}
 		reserved += int64(size)
 		return true
 	})
-	if !errors.Is(err, ael.ErrNoMemory) {
-		f.texts.put(textKey{source, use}, compiledText{program, err})
+	if denial != nil {
+		return nil, denial
 	}
+	f.texts.put(textKey{source, use, level}, compiledText{program, err})
 	return program, err
 }
 
 // compiler returns a function that compiles the AEL text embedded in an expression. The argument specifies what
 // the expression is used for, and applies only if the text makes up the entire expression.
 func (s *session) compiler(whole ael.Use) bins.SourceCompiler {
+	return s.compilerUpTo(whole, release.Latest)
+}
+
+// compilerUpTo is compiler with the patterns of a release level, or of the cluster's level if that is lower.
+func (s *session) compilerUpTo(whole ael.Use, level int32) bins.SourceCompiler {
 	return func(text []byte, role bins.SourceRole) ([]byte, error) {
 		uses := [...]ael.Use{
 			bins.WholeSource: whole, bins.StepSource: ael.ElementFilter, bins.ChangeSource: ael.ElementValue,
 		}
-		program, err := s.compileText(text, uses[role])
+		program, err := s.compileTextAt(text, uses[role], min(level, s.front.level()))
 		if err != nil {
 			return nil, err
 		}
@@ -68,10 +81,26 @@ func (s *session) compiler(whole ael.Use) bins.SourceCompiler {
 	}
 }
 
-// textFailure converts a compiler error to a result code and error details.
+// compileIndexExpression compiles the text in an expression that may identify an existing index. It therefore also
+// accepts the patterns of release level 13.
+func (s *session) compileIndexExpression(sent []byte) ([]byte, error) {
+	compiled, err := s.compiler(ael.Value).Expression(sent)
+	if _, invalid := errors.AsType[*ael.Error](err); !invalid {
+		return compiled, err
+	}
+	if compiled, oldErr := s.compilerUpTo(ael.Value, release.Aerospike82.Level()).Expression(sent); oldErr == nil {
+		return compiled, nil
+	}
+	return nil, err
+}
+
+// textFailure converts an error from the compiler or from memoryError to a result code and error details.
 func textFailure(err error) (uint8, aerospike.Details) {
-	if errors.Is(err, ael.ErrNoMemory) {
+	switch {
+	case errors.Is(err, errNoMemory):
 		return aerospike.Overload, aerospike.Details{Message: err.Error()}
+	case errors.Is(err, errNeverFits):
+		return aerospike.Parameter, aerospike.Details{Message: err.Error()}
 	}
 	details := invalidExpression(err)
 	if mistake, ok := errors.AsType[*ael.Error](err); ok {
@@ -101,8 +130,8 @@ func (s *session) compileOps(m *aerospike.Message) error {
 			return err
 		}
 		if !bytes.Equal(value, op.Value) {
-			if s.nc != nil && !s.afford(len(m.Ops)-done-len(tail)+len(value)) {
-				return ael.ErrNoMemory
+			if n := len(m.Ops) - done - len(tail) + len(value); s.nc != nil && !s.afford(n) {
+				return s.memoryError(0, n)
 			}
 			compiled = append(compiled, m.Ops[done:len(m.Ops)-len(rest)]...)
 			compiled, done = aerospike.AppendOp(compiled, op.Code, op.Particle, op.Name, value), len(m.Ops)-len(tail)
@@ -132,11 +161,11 @@ func mayHaveText(ops []byte) bool {
 // FieldQueryText.
 func (s *session) compileQuery(m *aerospike.Message) error {
 	for _, field := range [...]aerospike.FieldType{aerospike.FieldFilter, aerospike.FieldIndexExpression} {
-		sent, use := m.Fields.Get(field), ael.Value
+		sent, compile := m.Fields.Get(field), s.compileIndexExpression
 		if field == aerospike.FieldFilter {
-			use = ael.Filter
+			compile = s.compiler(ael.Filter).Expression
 		}
-		compiled, err := s.compiler(use).Expression(sent)
+		compiled, err := compile(sent)
 		if err != nil {
 			return err
 		}
@@ -160,7 +189,7 @@ func (s *session) compileIndex(q *question) (setting.Index, error) {
 	if err != nil || len(source) == 0 {
 		return indexDefinition(q, s.front.level())
 	}
-	compiled, err := s.compiler(ael.Value).Expression(source)
+	compiled, err := s.compileIndexExpression(source)
 	switch {
 	case err != nil:
 		return setting.Index{}, err
@@ -174,4 +203,12 @@ func (s *session) compileIndex(q *question) (setting.Index, error) {
 	x, err := indexDefinition(&definition, s.front.level())
 	x.Source = string(source)
 	return x, err
+}
+
+// checkNewIndex runs the checks that an existing index may fail, because an earlier release lacked them.
+func (s *session) checkNewIndex(x *setting.Index) error {
+	if _, err := s.compiler(ael.Value).Expression([]byte(x.Source)); err != nil {
+		return err
+	}
+	return bins.CheckOperands([]byte(x.Expression))
 }

@@ -110,9 +110,19 @@ func TestTextWaitsForItsReleaseLevel(t *testing.T) {
 
 // The server's cleanup checks that the memory is given back.
 func TestCompilationIsChargedToTheBudget(t *testing.T) {
-	_, c := alone(t)
-	c.expect(aerospike.Overload, get("s", 0).matching("true"+strings.Repeat(" or true", 20_000)))
-	c.expect(aerospike.NotFound, get("s", 0).matching("true"+strings.Repeat(" or true", 2000)))
+	s, c := alone(t)
+	terms := func(n int) request { return get("s", 0).matching("true" + strings.Repeat(" or true", n)) }
+	tooLarge := terms(20_000)
+	tooLarge.RaiseDetailLevel(aerospike.DetailTrace)
+	answer := c.call(tooLarge)
+	require.Equal(t, aerospike.Parameter, answer.Result, "no retry can succeed")
+	require.Contains(t, string(answer.Fields.Get(aerospike.FieldErrorDetails)), "raise node.memory")
+
+	heldByOthers := s.o.MaxBytes - 1<<20
+	s.budget.Add(heldByOthers)
+	c.expect(aerospike.Overload, terms(2000))
+	s.budget.Add(-heldByOthers)
+	c.expect(aerospike.NotFound, terms(2000))
 }
 
 func TestIndexOnText(t *testing.T) {
@@ -141,14 +151,14 @@ func TestIndexOnText(t *testing.T) {
 func TestTextCacheIsBoundedAndKeepsWhatIsUsed(t *testing.T) {
 	var cache textCache
 	used, filler := []byte("used"), strings.Repeat(" ", 100<<10)
-	cache.put(textKey{string(used), ael.Filter}, compiledText{})
+	cache.put(textKey{string(used), ael.Filter, release.Latest}, compiledText{})
 	for i := range 3 * textCacheBytes / len(filler) {
-		cache.put(textKey{fmt.Sprint(i, filler), ael.Filter}, compiledText{})
-		_, ok := cache.get(used, ael.Filter)
+		cache.put(textKey{fmt.Sprint(i, filler), ael.Filter, release.Latest}, compiledText{})
+		_, ok := cache.get(used, ael.Filter, release.Latest)
 		require.True(t, ok)
 		require.LessOrEqual(t, (len(cache.young)+len(cache.old)-2)*len(filler), textCacheBytes)
 	}
-	_, ok := cache.get(used, ael.Value)
+	_, ok := cache.get(used, ael.Value, release.Latest)
 	require.False(t, ok)
 }
 

@@ -14,8 +14,9 @@ const (
 )
 
 type textKey struct {
-	text string
-	use  ael.Use
+	text  string
+	use   ael.Use
+	level int32
 }
 
 // compiledText is the result of a compilation. Errors are cached too, because every row of a batch may
@@ -34,17 +35,17 @@ type textCache struct {
 	youngBytes int
 }
 
-func (c *textCache) get(text []byte, use ael.Use) (compiledText, bool) {
+func (c *textCache) get(text []byte, use ael.Use, level int32) (compiledText, bool) {
 	c.mu.RLock()
-	found, ok := c.young[textKey{string(text), use}]
+	found, ok := c.young[textKey{string(text), use, level}]
 	if ok {
 		c.mu.RUnlock()
 		return found, true
 	}
-	found, ok = c.old[textKey{string(text), use}]
+	found, ok = c.old[textKey{string(text), use, level}]
 	c.mu.RUnlock()
 	if ok {
-		c.put(textKey{string(text), use}, found)
+		c.put(textKey{string(text), use, level}, found)
 	}
 	return found, ok
 }

@@ -41,6 +41,7 @@ func (s *session) walk(selection *aerospike.Message, partitions []byte, take fun
 	}
 	m.AddField(aerospike.FieldPartitions, partitions)
 	reader := s.worker()
+	reader.ofJob = s.ofJob
 	defer reader.settle()
 	reader.sink = func(frames []byte) error {
 		records, err := recordsIn(frames)
@@ -54,6 +55,9 @@ func (s *session) walk(selection *aerospike.Message, partitions []byte, take fun
 	}
 	if err := reader.query(&m); err != nil {
 		return err
+	}
+	if !s.ofJob {
+		s.cause = reader.cause
 	}
 	return reader.flush()
 }

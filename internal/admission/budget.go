@@ -41,6 +41,12 @@ func (b *Budget) Fits(others, n int64, proven bool) bool {
 	return b.allows(others, n, b.used.Load()+n, proven)
 }
 
+// FitsWhenIdle reports whether TryAcquire would succeed if no other connection held anything. If not, a retry is
+// pointless.
+func (b *Budget) FitsWhenIdle(others, n int64, proven bool) bool {
+	return b.allows(others, n, others+n, proven)
+}
+
 func (b *Budget) allows(others, n, used int64, proven bool) bool {
 	left := b.limit - used
 	if !proven {

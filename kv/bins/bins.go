@@ -17,7 +17,7 @@
 //	list.go, map.go           change them
 //	path.go, select.go        where inside a value an operation takes place
 //	bits.go, hll.go           operations on bits, and on HyperLogLog sketches (sketch.go)
-//	text.go, textchange.go    operations on text
+//	text.go, textchange.go    operations on text, and their patterns (pattern.go)
 //	index.go, search.go       what of a record is indexed, and what a query finds (cells.go)
 //	expr.go, compile.go       expressions, with their functions (functions.go) and their
 //	filter.go                 use as filters and as operations
@@ -77,6 +77,9 @@ type Env struct {
 	MaxBytes int
 	// Meter may be nil. Otherwise the results count only if it is not exceeded afterwards.
 	Meter *Meter
+
+	// checksConstants is set while a front checks a request. Apply does not pay for those checks.
+	checksConstants bool
 }
 
 func (e *Env) maxBytes() int { return cmp.Or(e.MaxBytes, MaxBytes) }
@@ -170,6 +173,7 @@ type scope struct {
 	// hand while that is done for each of a list or map.
 	variables []operand
 	element   element
+	patterns  paidPatterns
 }
 
 // all executes ops in order and stops at the first failure. absent says that the record does not

@@ -144,9 +144,9 @@ func TestWorkOnABinIsPaidFor(t *testing.T) {
 		"comparing":            {text, onB(OpExpRead, list(exEq, asText, asText)), 2},
 		"turning into text":    {text, onB(OpToText), 1},
 		"the same, evaluated":  {text, onB(OpExpRead, list(99, asText)), 1},
-		"matching":             {text, onB(OpTextRead, 16, "^b{100}"), 100},
+		"matching":             {text, onB(OpTextRead, 16, "a{100}[bc]"), 100},
 		"matching, evaluated":  {text, onB(OpExpRead, list(exRegex, 1, plain("^b{100}"), asText)), 100},
-		"replacing no match":   {text, onB(OpTextModify, 66, list("^b{100}", "")), 100},
+		"replacing no match":   {text, onB(OpTextModify, 66, list("a{100}[bc]", "")), 100},
 		"parsing a place":      {place, onB(OpExpRead, list(exGeo, asGeo, asGeo)), 2 * perGeoByte},
 		"storing a place":      {place, onB(OpExpWrite, asGeo), perGeoByte},
 		"sorting":              {numbers, onB(OpCDTModify, 13), perElement},
@@ -154,10 +154,12 @@ func TestWorkOnABinIsPaidFor(t *testing.T) {
 		"judging each element": {numbers, onB(OpCDTRead, selectInPath, list(stepChildren, append(list(exAnd), times(50, false)...)), selectValues), 50},
 		"joining":              {listOf(times(n, "")...), onB(OpCDTRead, 28, strings.Repeat("-", 50)), 50},
 	} {
-		r := run{scope: scope{left: maxWork}}
-		r.rec.set("b", c.bin)
-		require.Equal(t, OK, r.all([]Op{c.op}, false), name)
-		require.GreaterOrEqual(t, maxWork-r.left, n*c.each, name)
+		for _, env := range []Env{{}, {Level13: true}} {
+			r := run{scope: scope{env: env, left: maxWork}}
+			r.rec.set("b", c.bin)
+			require.Equal(t, OK, r.all([]Op{c.op}, false), name)
+			require.GreaterOrEqual(t, maxWork-r.left, n*c.each, name)
+		}
 	}
 }
 

@@ -22,9 +22,20 @@ func NewFilterIn(expression []byte, env Env) (*Filter, uint8) {
 // Match reports whether the filter is true for the stored bins. An unknown result or an undecodable
 // record does not match. Each call has a full budget of its own.
 func (f *Filter) Match(stored []byte, env Env) bool {
+	match, _ := f.Decide(stored, env)
+	return match
+}
+
+// Decide is like Match, but also reports whether the filter was decided. It is undecided if its result is unknown
+// and its budget is exhausted.
+func (f *Filter) Decide(stored []byte, env Env) (match, decided bool) {
 	s := scope{env: env, left: maxWork}
 	defer env.Meter.addSpent(&s.left)
-	return s.rec.decode(stored) && f.when.run(&s).isTrue()
+	if !s.rec.decode(stored) {
+		return false, true
+	}
+	o := f.when.run(&s)
+	return o.isTrue(), o.is == typeBool || !s.left.exhausted()
 }
 
 // Flags of an expression that is run as an operation, besides writeCreateOnly and writeUpdateOnly.
@@ -66,7 +77,7 @@ func (r *run) expWrite(op *Op) (value, uint8) {
 		return value{}, code
 	}
 	code = refusal
-	if code == OK && o.is == typeNil && flags&expNilRemoves == 0 {
+	if code == OK && o.is == typeNil && flags&expNilRemoves == 0 && (exists || r.env.level13()) {
 		code = NotApplicable
 	}
 	switch {

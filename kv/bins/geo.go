@@ -1,6 +1,7 @@
 package bins
 
 import (
+	"errors"
 	"math"
 	"slices"
 )
@@ -24,6 +25,17 @@ func within(c *compiler, a *arguments) expression {
 		}
 		return boolOperand(one.meets(other))
 	}}
+}
+
+var errInvalidGeoJSON = errors.New("a GeoJSON constant is not a valid Point, Polygon, MultiPolygon or AeroCircle")
+
+// checkGeoConstant returns an error if a constant is invalid GeoJSON. Only a front rejects such a constant. In the
+// raft log it is valid, and makes within unknown.
+func checkGeoConstant(o operand) error {
+	if o.is == typeGeo && newPlace(o.data[geoHead:]) == nil {
+		return errInvalidGeoJSON
+	}
+	return nil
 }
 
 // meets reports whether one of the two is a point and lies inside the other. Two regions never

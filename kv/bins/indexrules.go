@@ -1,6 +1,10 @@
 package bins
 
-import "github.com/arionkv/arion/kv/release"
+import (
+	"slices"
+
+	"github.com/arionkv/arion/kv/release"
+)
 
 // An index keeps the rules under which it was created, whereas a filter follows the cluster's release level. This
 // file decides whether the two can give different results. Apply does not depend on that decision.
@@ -22,22 +26,43 @@ func (x *Index) AgreesWithFilters(level int32) bool {
 
 // correctionsAffect reports whether release.OriginalResults may have changed the value of an encoded expression.
 func correctionsAffect(e []byte, depth int) (affected bool) {
-	const quote, callCode = 126, 127
+	const firstRelation, lastRelation, divide, least, greatest, quote, callCode = 1, 6, 23, 50, 51, 126, 127
 	if next(e).kind != kindList {
-		return false
+		return isUnsorted(e)
 	}
 	a, code := call(e)
 	switch {
 	case depth > maxDepth:
 		return true
 	case code == quote:
-		return false
+		return isUnsorted(a.any())
+	case code == divide:
+		affected = a.left > 2
+	case code >= firstRelation && code <= lastRelation, code == least, code == greatest:
+		affected = mayBeFloats(a)
 	case code == callCode:
 		a.any() // the type of the result
 		module, request := a.integer(), a.any()
 		affected = correctionsAffectCall(module, request, depth+1)
 	}
 	return affected || correctionsAffectAny(a, depth+1)
+}
+
+// isUnsorted reports whether a literal is not in the order in which it would be stored.
+func isUnsorted(literal []byte) bool {
+	c := check{rest: literal}
+	return c.value(0) && c.disorder
+}
+
+// mayBeFloats reports whether none of the operands, which all have the same type, is known to have another type.
+func mayBeFloats(a arguments) bool {
+	for a.left > 0 && !a.bad {
+		// An operand that uses a variable does not compile on its own.
+		if c, valid := compile(a.any(), new(maxWork)); valid && c.is != typeUnknown {
+			return c.is == typeFloat
+		}
+	}
+	return true
 }
 
 // correctionsAffectAny is correctionsAffect for the remaining arguments.
@@ -55,24 +80,29 @@ func correctionsAffectAny(a arguments, depth int) bool {
 func correctionsAffectCall(module int64, request []byte, depth int) bool {
 	const changes = 0x40
 	q := new(scope).parse(request)
-	for _, s := range q.path {
-		if s.kind&stepMake != 0 || (s.kind&stepHow != stepByKey && s.kind&stepHow != stepByIndex) {
-			return true
-		}
-	}
 	unchanged := false
 	switch module {
 	case moduleText, moduleText | changes:
 		const matches, overwrite, replaceMatches = 16, 51, 66
 		unchanged = q.number != matches && q.number != overwrite && q.number != replaceMatches
+		unchanged = unchanged && (module == moduleText || len(q.path) == 0)
+	case moduleBits:
+		unchanged = true
 	case moduleCDT:
-		const listByIndex, mapByKey, mapByIndex = 19, 97, 98
-		switch q.number {
-		case numberOfSize, numberOfLen, numberOfCount:
-			unchanged = true
-		case listByIndex, mapByKey, mapByIndex:
-			unchanged = q.args.integer()&returnInverted == 0
-		}
+		unchanged = isUnchangedRead(q.number, q.args)
 	}
 	return !unchanged || correctionsAffectAny(q.args, depth)
+}
+
+// isUnchangedRead reports whether release.OriginalResults has kept the result of a read of a list or map.
+func isUnchangedRead(number int64, a arguments) bool {
+	i := slices.IndexFunc(gets, func(g get) bool { return int64(g.get) == number })
+	switch {
+	case i < 0:
+		return number == numberOfSize || number == numberOfLen || number == numberOfCount
+	case gets[i].returns != 0:
+		return true
+	}
+	returns := a.integer()
+	return !a.bad && returns&returnInverted == 0 && returns != returnRank && returns != returnReverseRank
 }

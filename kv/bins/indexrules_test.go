@@ -29,6 +29,14 @@ func TestIndexAdoptsOnlyTheRulesThatAffectIt(t *testing.T) {
 		"nested in a sum":     {list(20, 1, callOn(replaced, text, 0)), true},
 		"nested in a request": {callOn(s, changedText, 67, replaced), true},
 		"inverted existence":  {callOn(l, moduleCDT, 22, returnExists|returnInverted, 1), true},
+		"rank":                {callOn(l, moduleCDT, 19, returnRank, 0), true},
+		"count of a value":    {callOn(l, moduleCDT, 22, returnCount, 1), false},
+		"integer comparison":  {list(3, binOf(typeInteger, "n"), 7), false},
+		"float comparison":    {list(3, binOf(typeFloat, "f"), 1.5), true},
+		"two operands of /":   {list(23, binOf(typeInteger, "n"), 7), false},
+		"three operands of /": {list(23, binOf(typeInteger, "n"), 7, 2), true},
+		"sorted literal":      {list(1, binOf(typeMap, "m"), pairs{"a", 1, "b", 2}), false},
+		"unsorted literal":    {list(1, binOf(typeMap, "m"), pairs{"b", 1, "a", 2}), true},
 		"sort":                {callOn(l, moduleCDT|0x40, numberOfSort, 2), true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -32,10 +32,10 @@ func TestMeterStopsOnlySlowPatterns(t *testing.T) {
 	} {
 		for i, op := range usesOf(pattern) {
 			meter := &Meter{patterns: maxPatternWork - left}
-			next, results, code := Apply(stored, []Op{op}, Env{Meter: meter})
+			next, results, code := Apply(stored, []Op{op}, Env{Meter: meter, Level13: true})
 			require.Equal(t, slow, meter.Exceeded(), "use %d of %.20s", i, pattern)
 			if !slow {
-				wantNext, wantResults, _ := Apply(stored, []Op{op}, Env{})
+				wantNext, wantResults, _ := Apply(stored, []Op{op}, Env{Level13: true})
 				require.Equal(t, []any{wantNext, wantResults, OK}, []any{next, results, code})
 			}
 		}

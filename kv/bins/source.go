@@ -1,6 +1,9 @@
 package bins
 
-import "bytes"
+import (
+	"bytes"
+	"errors"
+)
 
 // Clients may send an expression as source text, in the form [128, text]. The evaluator does not support that
 // form, so a front compiles the text before the expression is evaluated or logged. This file contains the
@@ -184,16 +187,46 @@ func Compare(a, b []byte) int { return compare(a, b) }
 // A Validator detects invalid constants, which would make an expression evaluate to unknown for every record.
 // All its checks share the work budget of one request. The zero value is ready to use.
 type Validator struct {
-	spent budget
+	// Level13 selects the rules for patterns; see Env.
+	Level13 bool
+
+	spent    budget
+	patterns paidPatterns
 }
 
-// Pattern reports whether pattern is a regular expression that the string operations accept.
-func (v *Validator) Pattern(pattern string, flags int64) bool {
+var (
+	errCostlyPatterns = errors.New("the patterns are too costly to compile")
+	errNotRE2         = errors.New("expected RE2 syntax, which has no look-around and no back references, " +
+		"and a pattern that is not too costly")
+)
+
+// Pattern returns an error unless the string operations accept a regular expression.
+func (v *Validator) Pattern(pattern string, flags int64) error {
 	left := maxWork - v.spent
-	c := textCall{args: new(arguments), left: &left}
-	re, _ := c.regexp(pattern, flags)
-	v.spent = maxWork - left
-	return re != nil
+	defer func() { v.spent = maxWork - left }()
+	if v.Level13 {
+		c := textCall{args: new(arguments), left: &left}
+		if re, _ := c.regexp(pattern, flags); re == nil {
+			return errNotRE2
+		}
+		return nil
+	}
+	p := v.patterns.get(newPatternKey(pattern, flags), &left, nil)
+	if p == nil {
+		return errCostlyPatterns
+	}
+	return p.err
+}
+
+// Replacement returns an error if a replacement refers to a group that its pattern lacks.
+func (v *Validator) Replacement(pattern string, flags int64, with string) error {
+	if v.Level13 {
+		return nil
+	}
+	if err := v.Pattern(pattern, flags); err != nil {
+		return err
+	}
+	return v.patterns.get(newPatternKey(pattern, flags), new(maxWork), nil).CheckReplacement(with)
 }
 
 // GeoJSON reports whether text is a valid point or region.

@@ -13,6 +13,7 @@ const (
 	SubTextArguments uint8 = 6
 	SubTextOperation uint8 = 7
 	SubTextPath      uint8 = 8
+	SubTextIndex     uint8 = 9
 	SubPattern       uint8 = 10
 )
 

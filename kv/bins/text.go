@@ -16,12 +16,14 @@ import (
 // textCall is the state of one text operation. The first failure sticks in code (see require), and
 // the operation's return value is then ignored.
 type textCall struct {
-	text  string
-	args  *arguments
-	left  *budget
-	meter *Meter
-	code  uint8
-	flags int64 // the write flags, once change has read them
+	text     string
+	absent   bool // there is no text yet
+	args     *arguments
+	left     *budget
+	meter    *Meter
+	patterns *paidPatterns
+	code     uint8
+	flags    int64 // the write flags, once change has read them
 }
 
 // callText carries out an operation on text.
@@ -61,7 +63,10 @@ func callText(s *scope, v value, b []byte, changes bool) (after, result value, c
 }
 
 func (s *scope) newTextCall(v value, q *request) textCall {
-	return textCall{text: string(v.data), args: &q.args, left: &s.left, meter: s.env.Meter}
+	return textCall{
+		text: string(v.data), absent: v.particle == ParticleNone,
+		args: &q.args, left: &s.left, meter: s.env.Meter, patterns: &s.patterns,
+	}
 }
 
 // textReads holds the operations that read text, indexed by opcode.
@@ -251,11 +256,15 @@ func (c *textCall) fromBase64() value {
 }
 
 func (c *textCall) matches() value {
-	re, search := c.regexp(c.args.text(), c.args.integerOr(0))
+	pattern, flags := c.args.text(), c.args.integerOr(0)
+	if !c.args.level13 {
+		return boolean(c.matchesPattern(pattern, flags))
+	}
+	re, search := c.regexp(pattern, flags)
 	return boolean(re != nil && c.spend(search) && c.meter.match(re, []byte(c.text)))
 }
 
-// regexp compiles a pattern in Perl's syntax as Go has it, and tells the most that one search of
+// regexp compiles a pattern in RE2 syntax, as release levels up to 13 do, and returns the most that one search of
 // the text can cost. It returns nil if the operation has failed.
 func (c *textCall) regexp(pattern string, flags int64) (re *matcher, search int) {
 	options := syntax.Perl

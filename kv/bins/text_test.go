@@ -83,8 +83,11 @@ func TestText(t *testing.T) {
 
 // TestReplacingOutOfBudget: it fails, and does not replace only some.
 func TestReplacingOutOfBudget(t *testing.T) {
-	_, _, code := callText(&scope{left: 1 << 20}, textValue(strings.Repeat("a", 5000)), pack(list(66, list("a", "b"), 16)), true)
-	require.Equal(t, Parameter, code)
+	text, request := textValue(strings.Repeat("a", 5000)), pack(list(66, list("a", "b"), 16))
+	for _, s := range []*scope{{left: 200_000}, {left: 1 << 20, env: Env{Level13: true}}} {
+		_, _, code := callText(s, text, request, true)
+		require.Equal(t, Parameter, code)
+	}
 }
 
 func TestMakingText(t *testing.T) {
@@ -134,7 +137,11 @@ func TestPositionsAgainstRunes(t *testing.T) {
 			requireExamples(t, OpTextModify, []example{{text, list(53, i, j), string(runes[:from]) + string(runes[to:])}})
 		}
 		at := clamp(i)
-		requireExamples(t, OpTextModify, []example{{text, list(51, i, "ßy"), string(runes[:at]) + "ßy" + string(runes[clamp(at+2):])}})
+		var overwritten any = string(runes[:at]) + "ßy" + string(runes[clamp(at+2):])
+		if max(i, -i) > len(runes) {
+			overwritten = Parameter
+		}
+		requireExamples(t, OpTextModify, []example{{text, list(51, i, "ßy"), overwritten}})
 	}
 }
 

@@ -97,8 +97,13 @@ func (a *arguments) textPair() (first, second string) {
 	return both[0], both[1]
 }
 
-// overwrite replaces as many code points as its argument has, extending the text if necessary.
+// overwrite replaces as many code points as its argument has, extending the text if necessary. The position must
+// lie in the text or at its end, unless the operation creates the text.
 func (c *textCall) overwrite() string {
+	if ahead := *c.args; !ahead.level13 && !c.absent {
+		n := ahead.place()
+		c.requireFor(max(n, -n) <= utf8.RuneCountInString(c.text), Parameter, SubTextIndex)
+	}
 	at, with := c.position(), c.args.text()
 	covered := firstRunes(c.text[at:], utf8.RuneCountInString(with))
 	return c.text[:at] + with + c.text[at+len(covered):]
@@ -139,17 +144,19 @@ func (c *textCall) padding() string {
 }
 
 // replaceMatches replaces the first or every match of a regular expression. Finding each match may
-// scan the rest of the text, so each is charged as a full search.
+// scan the rest of the text, so release levels up to 13 charge each as a full search.
 func (c *textCall) replaceMatches() string {
-	const everyMatch = 16
 	pattern, with := c.args.textPair()
 	flags := c.args.integerOr(0)
+	if !c.args.level13 {
+		return c.replacePattern(pattern, with, flags)
+	}
 	re, search := c.regexp(pattern, flags)
 	if re == nil || !c.spend(search) {
 		return ""
 	}
 	most, each := 1, search+len(with)
-	if flags&everyMatch != 0 {
+	if flags&patternEveryMatch != 0 {
 		// Ask for one match more than the budget covers, so that too many matches fail the
 		// operation instead of being left unreplaced.
 		most += int(*c.left) / each

@@ -66,8 +66,11 @@ func TestLongestTextThatAChangeMakes(t *testing.T) {
 func TestHugeReplacementIsNotBuilt(t *testing.T) {
 	long := strings.Repeat("a", 3000)
 	for number, pair := range map[int64][]any{55: list("a", long), 66: list("a+", strings.Repeat("$0", 3000))} {
-		c := textCall{text: long, args: &arguments{rest: pack(pair), left: 1}, left: new(maxWork)}
-		require.Zero(t, len(textChanges[number].run(&c)))
-		require.Equal(t, TooBig, c.code)
+		for _, level13 := range []bool{false, true} {
+			q := request{args: arguments{rest: pack(pair), left: 1, level13: level13, maxBytes: MaxBytes}}
+			c := (&scope{left: maxWork}).newTextCall(textValue(long), &q)
+			require.Zero(t, len(textChanges[number].run(&c)))
+			require.Equal(t, TooBig, c.code)
+		}
 	}
 }

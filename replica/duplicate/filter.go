@@ -3,14 +3,18 @@ package duplicate
 import (
 	"bytes"
 	"context"
+	"encoding/hex"
 	"errors"
 	"slices"
+
+	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -62,5 +66,25 @@ func (s *sending) passes(c *feed.Change) (bool, error) {
 	out, err := row.Read(&rec, &row.Request{
 		Key: c.Key, Set: r.Set, Filter: s.filter, NowMS: uint64(s.runner.now().UnixMilli()), Level: s.runner.level.Load(),
 	})
+	if errors.Is(err, row.ErrUndecided) {
+		s.noteUndecided(r.Set, c.Key[key.SlotLen:])
+		return false, nil
+	}
 	return err == nil && out.Code == bins.OK, err
+}
+
+// loggedUndecided is the number of skipped records that a sender names in the log.
+const loggedUndecided = 100
+
+// noteUndecided counts and logs a record that is skipped because the filter could not be evaluated. Stopping the
+// duplication instead would withhold all later writes.
+func (s *sending) noteUndecided(set, digest []byte) {
+	s.mu.Lock()
+	s.status.Undecided++
+	count := s.status.Undecided
+	s.mu.Unlock()
+	if count <= loggedUndecided {
+		record := logrus.Fields{"table": s.Table, "set": string(set), "digest": hex.EncodeToString(digest)}
+		s.runner.log.WithFields(record).WithError(row.ErrUndecided).Warn("duplication skipped a record")
+	}
 }

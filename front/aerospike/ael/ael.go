@@ -20,6 +20,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/arionkv/arion/kv/release"
 )
 
 // MaxBytes is the size limit for both the source text and the compiled form of an expression.
@@ -86,14 +88,15 @@ const (
 	memoryPerNode = 1024
 )
 
-// Compile compiles an AEL expression. A non-nil error is always an *Error.
+// Compile compiles an AEL expression for the latest release level. A non-nil error is always an *Error.
 func Compile(text string, use Use) (*Program, error) {
-	return CompileWithin(text, use, func(int) bool { return true })
+	return CompileWithin(text, use, release.Latest, func(int) bool { return true })
 }
 
 // CompileWithin is like Compile, but calls reserve before it allocates memory. It returns ErrNoMemory if
-// reserve returns false.
-func CompileWithin(text string, use Use, reserve func(bytes int) bool) (p *Program, err error) {
+// reserve returns false. The release level decides which patterns are valid. It never affects the compiled form,
+// which identifies an index.
+func CompileWithin(text string, use Use, level int32, reserve func(bytes int) bool) (p *Program, err error) {
 	defer func() {
 		switch cause := recover().(type) {
 		case nil:
@@ -111,7 +114,7 @@ func CompileWithin(text string, use Use, reserve func(bytes int) bool) (p *Progr
 	if len(text) > MaxBytes {
 		failAt(span{}, "an expression may have at most %d bytes (got %d)", MaxBytes, len(text))
 	}
-	tree := parse(text, reserve)
+	tree := parse(text, level, reserve)
 	check(tree, use)
 	p = &Program{Expression: emit(tree).bytes()}
 	if use == Query {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/seed"
 )
 
@@ -63,6 +64,8 @@ when(true => true, default => ‸1) → expected BOOL
 $.s =~ ‸'a' → expected a regular expression
 $.s =~ /a/‸g → unknown flag
 $.s =~ ‸/a(?=b)/ → look-around
+$.s =~ ‸/^[a-z&&[^aeiou]]+$/ → nested sets
+$.s.regexReplace(replace: ‸'$2', pattern: /(a)/) == '' → the group 2, which the pattern does not have
 geoCompare($.g, geoJson(‸'{}')) → expected GeoJSON
 $.digestModulo(‸0) == 1 → low 32 bits
 $.‸TTL() > 1 → expected ttl()
@@ -176,7 +179,7 @@ func TestLimitsAndMemory(t *testing.T) {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		reserved := 0
-		p, err := CompileWithin(c.text, Query, func(bytes int) bool {
+		p, err := CompileWithin(c.text, Query, release.Latest, func(bytes int) bool {
 			reserved += bytes
 			return true
 		})
@@ -193,7 +196,7 @@ func TestLimitsAndMemory(t *testing.T) {
 
 func TestRefusedReservationEndsTheCompilation(t *testing.T) {
 	for granted := range 3 {
-		_, err := CompileWithin("true"+strings.Repeat(" or true", 100), Filter, func(int) bool {
+		_, err := CompileWithin("true"+strings.Repeat(" or true", 100), Filter, release.Latest, func(int) bool {
 			granted--
 			return granted >= 0
 		})
@@ -202,10 +205,20 @@ func TestRefusedReservationEndsTheCompilation(t *testing.T) {
 }
 
 func TestPatternsShareOneBudget(t *testing.T) {
-	const term = ` or $.s =~ /[^a]/`
-	mustCompile(t, "false"+strings.Repeat(term, 10), Filter)
-	_, err := Compile("false"+strings.Repeat(term, 50_000), Filter)
-	require.ErrorContains(t, err, "too costly")
+	different := func(terms int) string {
+		text := "false"
+		for i := range terms {
+			text += fmt.Sprintf(" or $.s =~ /[^a]{900}%d/", i)
+		}
+		return text
+	}
+	for _, level := range []int32{release.Aerospike82.Level(), release.Latest} {
+		_, err := CompileWithin(different(10), Filter, level, func(int) bool { return true })
+		require.NoError(t, err)
+		_, err = CompileWithin(different(3000), Filter, level, func(int) bool { return true })
+		require.ErrorContains(t, err, "too costly")
+	}
+	mustCompile(t, "false"+strings.Repeat(" or $.s =~ /[^a]{900}/", 3000), Filter)
 }
 
 // checkText requires that a text is either refused at a position inside it, or accepted by the evaluator.

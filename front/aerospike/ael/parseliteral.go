@@ -225,9 +225,15 @@ func (p *parser) regex(allowed string) node {
 		}
 		n.flags |= regexFlags[letter]
 	}
-	if !p.validator.Pattern(n.pattern, n.flags) {
-		failAt(t.span, "invalid or too costly regular expression: expected RE2 syntax, "+
-			"which has no look-around and no back references")
+	if err := p.validator.Pattern(n.pattern, n.flags); err != nil {
+		failAt(t.span, "invalid regular expression: %v", err)
 	}
 	return p.finish(n, t.from)
+}
+
+// checkReplacement rejects a reference to a missing group, which would make regexReplace unknown for every match.
+func (p *parser) checkReplacement(pattern *regex, with *literal) {
+	if err := p.validator.Replacement(pattern.pattern, pattern.flags, with.text); err != nil {
+		failAt(with.span, "%v", err)
+	}
 }

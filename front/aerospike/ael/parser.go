@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // A parser builds the syntax tree by recursive descent.
@@ -19,8 +20,9 @@ type parser struct {
 	reserve   func(bytes int) bool
 }
 
-func parse(text string, reserve func(bytes int) bool) node {
+func parse(text string, level int32, reserve func(bytes int) bool) node {
 	p := parser{lexer: lexer{text: text}, reserve: reserve}
+	p.validator.Level13 = !release.OriginalResults.In(level)
 	if !reserve(memoryPerByte * len(text)) {
 		panic(noMemory{})
 	}
@@ -297,6 +299,9 @@ func (p *parser) arguments(of token, params []parameter, variadic bool) []node {
 		if args[i] == nil && !param.optional {
 			failAt(span{of.from, p.end}, "missing argument: expected %s", signature(of.text, params))
 		}
+	}
+	if slices.Equal(params, []parameter{patternArg, replaceArg}) {
+		p.checkReplacement(args[0].(*regex), args[1].(*literal))
 	}
 	return args
 }

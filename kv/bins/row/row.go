@@ -108,9 +108,12 @@ type Request struct {
 	Level   int32        // the cluster's release level, which selects the rules
 }
 
+// ErrUndecided reports that a filter has exhausted its budget on a record without reaching a result.
+var ErrUndecided = errors.New("the filter exceeds the limit on work for one record")
+
 // Read answers a request for an existing record; the caller has checked expiry and drops. The
-// results alias the record. A refusal is reported in out.Code, and an error means that the row is
-// damaged.
+// results alias the record. A refusal is reported in out.Code. The error is ErrMalformed if the row is
+// damaged. From release.OriginalResults on it may also be ErrUndecided, in which case out.Code is FilteredOut.
 func Read(rec *kv.Record, q *Request) (out kv.Operated, err error) {
 	r, err := Decode(rec.Value)
 	if err != nil {
@@ -118,7 +121,16 @@ func Read(rec *kv.Record, q *Request) (out kv.Operated, err error) {
 	}
 	out.Generation, out.Expire = r.Generation, r.Expiry(rec.Expire)
 	env := func() bins.Env { return r.env(q.Key, rec, q.NowMS, q.Level) }
-	out.Code = r.suits(q.Set, q.UserKey, func() bool { return q.Filter == nil || q.Filter.Match(r.Bins, env()) })
+	match, decided := true, true
+	out.Code = r.suits(q.Set, q.UserKey, func() bool {
+		if q.Filter != nil {
+			match, decided = q.Filter.Decide(r.Bins, env())
+		}
+		return match
+	})
+	if !decided && release.OriginalResults.In(q.Level) {
+		return out, ErrUndecided
+	}
 	if out.Code == bins.OK && len(q.Ops) > 0 {
 		_, results, status := bins.ApplyWithStatus(r.Bins, q.Ops, env())
 		out.Results = results
