@@ -28,6 +28,7 @@ func TestLevelsNeverChange(t *testing.T) {
 		11: {CountedEntries, OwnConditions, ElementWise, HiddenParameters, CheckedChanges},
 		12: {Allowances, MeteredPatterns, CompletedPages, UserNumbers, Extents},
 		13: {Aerospike82, LastSecond, FewerDeltas},
+		14: {OriginalResults, ForgottenRules, ClockBackEntries},
 	}
 	count := 0
 	for level, features := range pinned {
