@@ -18,7 +18,7 @@ declare -A targets=(
   [migration]=test-migration
   [engine]=test-engine
   [clients]=test-clients
-  [published]='test-published NEWEST=1 WHEELS=bin/packages'
+  [published]='test-published NEWEST=1 FULL=1 WHEELS=bin/packages'
   [package]=test-deb
   [docker]=test-docker
   [machines]=test-machines
