@@ -190,14 +190,14 @@ const NotMeta = "check --meta: it must name meta servers, not replica servers"
 // refusedBecause returns the likely reason for an invalid-argument error. For most operations the server
 // sends only an error code.
 func refusedBecause(e *client.Error) string {
-	if isExplained(e) && e.Cause != nil {
-		return e.Cause.Error()
-	}
 	if e.Op == "incr" {
 		return "the value is not a decimal number, or the sum would overflow a 64-bit integer"
 	}
 	if e.Op == "operate" {
 		return "an operation is not valid for the bin's type, or a name or value is not allowed"
+	}
+	if e.Cause != nil {
+		return e.Cause.Error()
 	}
 	return "the server has rejected the arguments as invalid"
 }
@@ -335,13 +335,13 @@ func place(e *client.Error) string {
 	return what
 }
 
-// codeName returns a stable error name for scripts: the server's error code if there is one, and otherwise a
-// name derived from the kind of client error.
+// codeName returns the error code for scripts: the server's code if there is one, and otherwise the code of the kind
+// of error.
 func codeName(c code.Code, kind error) string {
 	if c != code.OK {
 		return c.String()
 	}
-	return strings.ToUpper(strings.ReplaceAll(kind.Error(), " ", "_"))
+	return cmp.Or(codesOfKinds[kind], "FAILED")
 }
 
 // other describes an error that is neither a usage error nor a failed call. Examples are unreachable meta
@@ -365,7 +365,8 @@ func other(err error, verb string) render.Failure {
 		f.Code, f.Try = "UNREACHABLE", "check --cert and ARION_CERT: they must belong to the cluster at --meta"
 	case errors.Is(err, client.ErrOtherCluster):
 		f.Code, f.Exit = "UNREACHABLE", ExitUnreachable
-		f.Try = "check --meta; after replacing a pinned cluster, change --cluster-id or the profile's --pin_cluster_id"
+		f.Try = "check --meta before you retry; after replacing a pinned cluster, change --cluster-id or the " +
+			"profile's --pin_cluster_id"
 	case errors.Is(err, context.DeadlineExceeded):
 		f.Code, f.Exit, f.Try = "TIMED_OUT", ExitUnreachable, "check --meta; node list shows which nodes are alive"
 	case errors.Is(err, client.ErrUnavailable):
