@@ -71,6 +71,10 @@ func TestCorrectionsOfCollectionsAndExpressions(t *testing.T) {
 			list(1, 2, 1), modify(selectInPath, list(stepList|stepByValue, 1), selectChange, list(100)),
 			ok(list(2), nil), ok(list(2, 1), nil),
 		},
+		"unknown filter after an index": {
+			tags, read(selectInPath, list(index, 0, stepAnd|stepChildren, list(exEq, elementOf(typeInteger), 1)), selectValues),
+			ok(tags, list()), refused(NotApplicable),
+		},
 		"entries of a list": {tags, read(selectInPath, all, keysAndValue|selectNoFail), ok(tags, list()), ok(tags, tags)},
 		"empty blob":        {nil, onB(OpBitsModify, 0, 0), ok(nil, nil), ok(bytesOf(), nil)},
 		"NaN is unordered":  {1, evaluate(5, nan, 1.0), ok(1, false), ok(1, true)},

@@ -202,7 +202,7 @@ func (x *selection) into(v value, path []branch) (value, uint8) {
 		return value{}, x.untilFound(c, at, path)
 	}
 	if code == OK {
-		at, code = x.accepted(c, at, path[0].when)
+		at, code = x.accepted(c, at, &path[0])
 	}
 	if code != OK {
 		return v, code
@@ -224,7 +224,7 @@ func (x *selection) into(v value, path []branch) (value, uint8) {
 // cannot make the selection fail.
 func (x *selection) untilFound(c *collection, at []int, path []branch) uint8 {
 	for i := range at {
-		accepted, code := x.accepted(c, at[i:i+1], path[0].when)
+		accepted, code := x.accepted(c, at[i:i+1], &path[0])
 		if len(accepted) > 0 {
 			_, code = x.child(c, at[i], path)
 		}
@@ -266,18 +266,20 @@ func (x *selection) children(c *collection, b *branch) (at []int, code uint8) {
 	return slices.Sorted(slices.Values(p.at)), OK
 }
 
-// accepted evaluates when for each of the elements at, and returns those for which it is true. An
-// unknown result fails the operation unless selectNoFail is set.
-func (x *selection) accepted(c *collection, at []int, when *compiled) (accepted []int, code uint8) {
-	if when == nil {
+// accepted evaluates the filter of a step for each of the elements at, and returns those for which it is true. An
+// unknown result fails the operation, unless selectNoFail is set or the step selects one index or rank.
+func (x *selection) accepted(c *collection, at []int, b *branch) (accepted []int, code uint8) {
+	if b.when == nil {
 		return at, OK
 	}
+	how := b.kind & stepHow
+	mayFail := x.flags&selectNoFail != 0 || (how <= stepByRank && !x.s.env.level13())
 	for _, i := range at {
 		x.s.element = c.element(i)
-		switch o := when.run(x.s); {
+		switch o := b.when.run(x.s); {
 		case o.isTrue():
 			accepted = append(accepted, i)
-		case o.is == typeBool || x.flags&selectNoFail != 0:
+		case o.is == typeBool || mayFail:
 		case x.s.env.level13():
 			return nil, NotApplicable
 		default:
