@@ -96,6 +96,7 @@ func (c *compiler) template(request []byte) template {
 		// evaluation. Its expressions begin at depth 0, so it is the budget that limits how deeply
 		// selections nest.
 		s := scope{left: *c.left, env: Env{Meter: c.meter, Level12: c.level12, Level13: c.level13}}
+		s.env.checksConstants = c.checksConstants
 		x, _ := newSelection(&s, request)
 		*c.left, c.metadata = s.left, c.metadata || x.usesMetadata()
 		c.mistyped = cmp.Or(c.mistyped, x.mistyped)

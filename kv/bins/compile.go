@@ -1,14 +1,19 @@
 package bins
 
+import "cmp"
+
 // compile type-checks an encoded expression and turns it into a tree of closures, which may alias
 // b. It returns false if the expression is invalid or the budget runs out.
-func compile(b []byte, left *budget) (compiled, bool) { return compileIn(b, left, &Env{}) }
+func compile(b []byte, left *budget) (compiled, bool) {
+	return compileIn(b, left, &Env{checksConstants: true})
+}
 
 // compile compiles an expression of the request at hand.
 func (s *scope) compile(b []byte) (compiled, bool) { return compileIn(b, &s.left, &s.env) }
 
 func compileIn(b []byte, left *budget, env *Env) (compiled, bool) {
 	c := compiler{left: left, meter: env.Meter, level12: env.level12(), level13: env.level13()}
+	c.checksConstants = env.checksConstants
 	e := c.expression(b)
 	return compiled{e, c.variables, len(b), c.metadata, c.mistyped}, !c.bad
 }
@@ -26,6 +31,8 @@ type compiler struct {
 	variables int        // declared so far
 	metadata  bool       // see compiled
 	mistyped  error      // see compiled
+
+	checksConstants bool // see Env
 }
 
 // Functions with opcodes in this inclusive range read a record's metadata rather than its bins.
@@ -84,6 +91,9 @@ func (c *compiler) literal(b []byte) expression {
 	}
 	o := unpacked(b).operand()
 	o.unsorted = checked.disorder && !c.level13
+	if c.checksConstants {
+		c.mistyped = cmp.Or(c.mistyped, checkGeoConstant(o))
+	}
 	return constant(o)
 }
 

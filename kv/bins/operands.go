@@ -62,7 +62,7 @@ func CheckOps(ops []Op) error {
 			continue
 		}
 		if s == nil {
-			s = &scope{left: maxWork, env: Env{Meter: new(Meter)}}
+			s = &scope{left: maxWork, env: Env{Meter: new(Meter), checksConstants: true}}
 		}
 		if err := s.checkOp(op); err != nil {
 			return err
