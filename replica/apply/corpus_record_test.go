@@ -38,6 +38,7 @@ func TestRecordCorpus(t *testing.T) {
 		"records": (*history).ofAllRecords, "transactions": (*history).ofTransactions, "bins": (*history).ofBins, "ordered": (*history).ofOrdered,
 		"expressions": (*history).ofExpressions, "unhashed": (*history).ofUnhashed,
 		"operations": (*history).ofOperations, "sequences": (*history).ofSequences,
+		"patterns": (*history).ofPatterns,
 	} {
 		record("random-"+name, false, func(t *testing.T) [][][]byte { return randomLogs(t, write) })
 	}
@@ -47,6 +48,7 @@ func TestRecordCorpus(t *testing.T) {
 	record("random-indexes", true, indexLogs)
 	record("random-index-budgets", false, indexBudgetLogs)
 	record("random-allowances", false, allowanceLogs)
+	record("random-corrections", false, correctionLogs)
 	record("batches", false, func(*testing.T) [][][]byte { return [][][]byte{batchLog(quietly), batchLog(withFeed)} })
 	for _, l := range limitCases() {
 		record("limit-"+l.name, false, l.bothSides)
