@@ -54,7 +54,9 @@ func TestClusterHookOutlastsARestartOfTheOnlyMetaServer(t *testing.T) {
 	require.NotEmpty(t, leader)
 	r.sh("kubectl delete pod %s --wait=false", leader)
 	r.await(arion("-q node drain_status"), "moving")
-	r.sh("kubectl delete pod arion-meta-0")
+	// Keep the meta server away for longer than the timeout of one call, which is ten seconds.
+	t.Cleanup(func() { r.sh("kubectl uncordon node") })
+	r.sh("kubectl cordon node; kubectl delete pod arion-meta-0; sleep 11; kubectl uncordon node")
 	r.await(arion("cluster level steady"), "")
 
 	r.await("kubectl get pods -o jsonpath='{.items[*].metadata.deletionTimestamp}'", "^$")
