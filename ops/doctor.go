@@ -86,6 +86,7 @@ func Findings(before, now *Cluster) []Finding {
 		d.consumerGroups()
 		d.changes()
 		d.pausedDuplications()
+		d.skippedByDuplications()
 		d.disks()
 		d.purges()
 		d.files()
