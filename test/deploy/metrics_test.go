@@ -98,6 +98,8 @@ func measured(t *testing.T) map[string]map[string]bool {
 		"arion_meta_zone_majority_shards":       {"zone": true},
 		"arion_meta_replica_lag_entries":        {"table": true, "shard": true, "node": true, "state": true},
 		"arion_replica_disputed_copy":           {"directory": true},
+		// This one needs a duplication with a certificate.
+		"arion_replica_duplication_certificate_end_timestamp_seconds": {"certs": true, "role": true, "name": true},
 	}
 	for _, name := range c.Names() {
 		reply, err := http.Get("http://" + c.Addr(name) + "/metrics")
