@@ -12,6 +12,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -186,8 +187,11 @@ func (h *history) finish(ctx context.Context, origins []netip.Addr) {
 		}
 	})
 	h.expectRecovery(ctx, home)
-	if h.kind == duplication || len(home.metas) > 1 { // only the addresses that were just used are surely cached
+	if h.kind == duplication {
 		return
+	}
+	for _, addr := range h.rules.configured { // the client must know these addresses before DNS fails
+		h.expectSuccess(ctx, h.callNamed("NodeCall"), addr)
 	}
 	h.locked(func() {
 		h.setDNS(pick(h.random, silentDNS, failingDNS))
@@ -228,15 +232,8 @@ func (h *history) stopAllBut(kept *cluster) {
 
 // expectRecovery checks that every kind of call soon succeeds on the given cluster.
 func (h *history) expectRecovery(ctx context.Context, c *cluster) {
-	deadline := time.Now().Add(recoveryTimeout)
 	for _, call := range h.calls {
-		for h.try(ctx, call, h.addressOf(c.node)) != nil {
-			if time.Now().After(deadline) {
-				h.locked(func() { h.rules.violate("%s does not recover", call.name) })
-				return
-			}
-			time.Sleep(time.Second)
-		}
+		h.expectSuccess(ctx, call, h.addressOf(c.node))
 	}
 	h.locked(func() {
 		h.rules.observe()
@@ -244,6 +241,21 @@ func (h *history) expectRecovery(ctx context.Context, c *cluster) {
 			h.rules.violate("the client ends in cluster %d, not %d", h.rules.current().id, c.id)
 		}
 	})
+}
+
+func (h *history) expectSuccess(ctx context.Context, c call, addr string) {
+	deadline := time.Now().Add(recoveryTimeout)
+	for h.try(ctx, c, addr) != nil {
+		if time.Now().After(deadline) {
+			h.locked(func() { h.rules.violate("%s does not recover", c.name) })
+			return
+		}
+		time.Sleep(time.Second)
+	}
+}
+
+func (h *history) callNamed(name string) call {
+	return h.calls[slices.IndexFunc(h.calls, func(c call) bool { return c.name == name })]
 }
 
 // open creates the client and its calls, and returns a function that closes the client.
@@ -254,7 +266,7 @@ func (h *history) open(t *testing.T) (closeClient func()) {
 	}
 	if h.kind == forwarding {
 		pool := rpc.NewPool(rpc.PoolOptions{Dial: dial, Cluster: func() int64 { return 1 }})
-		h.calls = []call{{"forward", func(ctx context.Context, addr string) error {
+		h.calls = []call{{"NodeCall", func(ctx context.Context, addr string) error {
 			return pool.Call(ctx, addr, frame.RPCPut, &base.Blob{}, rrdb.NewUpdateResponse())
 		}}}
 		return pool.Close

@@ -16,8 +16,8 @@ const (
 	steadyAfter = 3500 * time.Millisecond
 )
 
-// rules models "Which cluster is the client's own" in docs/reference/addresses.md. It uses only what the network has
-// observed and the cluster id that the client reports. It is guarded by world.mu.
+// rules models "Switching clusters" in docs/internals/cluster-identity.md. It uses only what the network has observed
+// and the cluster id that the client reports. It is guarded by world.mu.
 type rules struct {
 	world      *world
 	configured []string
@@ -116,7 +116,9 @@ func (r *rules) maySwitchTo(c *cluster) bool {
 	case 2*held > len(r.configured):
 		return slices.Contains(r.joined, c) || !responds(current.metas)
 	}
-	return 2*held > len(c.metas) && !responds(current.servers())
+	// Without a meta server, the client cannot learn a node's new address, even if the application dials it.
+	nodeResponds := !current.node.moved && responds([]*server{current.node})
+	return 2*held > len(c.metas) && !responds(current.metas) && !nodeResponds
 }
 
 func responds(servers []*server) bool {

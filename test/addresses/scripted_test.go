@@ -1,7 +1,6 @@
 package addresses
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,10 +21,6 @@ func scripted(t *testing.T, kind string, script func(t *testing.T, h *history, o
 		h.locked(h.rules.checkWarnings)
 		require.Empty(t, h.rules.violations, strings.Join(h.events, "\n"))
 	})
-}
-
-func (h *history) callNamed(name string) call {
-	return h.calls[slices.IndexFunc(h.calls, func(c call) bool { return c.name == name })]
 }
 
 func TestCachedAddressOfADeletedNameIsNotFollowed(t *testing.T) {

@@ -30,6 +30,7 @@ type server struct {
 	// The following fields are guarded by world.mu.
 	running bool
 	ip      netip.Addr
+	moved   bool                   // it has had another IP address
 	conns   map[net.Conn]time.Time // when each was opened
 }
 

@@ -117,6 +117,7 @@ func (w *world) start(s *server, ip netip.Addr) {
 		w.stop(other)
 	}
 	s.closeConnections()
+	s.moved = s.moved || (s.ip.IsValid() && s.ip != ip)
 	s.running, s.ip = true, ip
 	w.records[s.host] = ip
 	w.logf("%s starts at %v", s.host, ip)

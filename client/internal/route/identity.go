@@ -102,6 +102,9 @@ func (m *Metas) Admit(addr string, server *arion.MetasResponse, unconfirmed bool
 		return true
 	}
 	m.claims[addr] = said
+	if said.cluster == m.cluster && slices.Contains(m.addrs, addr) {
+		m.replies++
+	}
 	m.confirmed = m.confirmed || m.hasMajorityLocked(m.cluster)
 	decides := said.cluster != m.cluster && m.decidesLocked(addr, said)
 	if decides && (said.hasNodes || m.cluster == 0) {

@@ -66,7 +66,7 @@ func (m *Metas) troubled() {
 // behind a tunnel or a NAT the address may lead to a different cluster.
 func (m *Metas) Learn(ctx context.Context) []string {
 	m.mu.Lock()
-	servers := slices.Clone(m.servers)
+	servers, replies := slices.Clone(m.servers), m.replies
 	m.mu.Unlock()
 	asked := m.order()
 	if slices.ContainsFunc(asked, func(addr string) bool { return strings.HasPrefix(addr, mux.Local) }) {
@@ -91,7 +91,10 @@ func (m *Metas) Learn(ctx context.Context) []string {
 	found := m.ask(ctx, slices.DeleteFunc(slices.Clone(named), func(addr string) bool { return slices.Contains(asked, addr) }))
 	members := slices.DeleteFunc(slices.Clone(named), func(addr string) bool { return told[addr] == nil && found[addr] == nil })
 	if len(members) == 0 {
-		if len(told) == 0 && ctx.Err() == nil {
+		m.mu.Lock()
+		silent := len(told) == 0 && m.replies == replies // a meta server may have returned while others were being asked
+		m.mu.Unlock()
+		if silent && ctx.Err() == nil {
 			m.followSuccessor(nodesAnswer)
 		}
 		return nil

@@ -1,7 +1,12 @@
 package route
 
 import (
+	"context"
+	"net"
+	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -9,6 +14,8 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/mux"
+	"github.com/arionkv/arion/internal/mux/wheel"
 )
 
 func whereabouts(cluster int64, metas []string, servers ...string) *arion.MetasResponse {
@@ -35,4 +42,27 @@ func TestServersThatDoNotTellChangeNothing(t *testing.T) {
 	m := NewMetas(newPool(t), []string{pegasus.addr})
 	require.Nil(t, m.Learn(bounded(t)))
 	require.Equal(t, []string{pegasus.addr}, m.order())
+}
+
+func TestClientStaysIfAMetaServerReturnsDuringTheRound(t *testing.T) {
+	for returns, want := range map[bool]int64{true: 1, false: 2} {
+		synctest.Test(t, func(t *testing.T) {
+			var m *Metas
+			timers := wheel.New()
+			defer timers.Close()
+			refuse := func(context.Context, string, string) (net.Conn, error) {
+				if returns { // on another connection
+					m.Admit("discovered:1", whereabouts(1, nil), false)
+				}
+				return nil, syscall.ECONNREFUSED
+			}
+			pool := mux.NewPool(mux.Options{Lanes: 1, DialTimeout: time.Second, BreakerFailures: 3, Dial: refuse}, timers)
+			defer pool.Close()
+			m = NewMetas(pool, []string{"given:1"})
+			m.Resume(1, []string{"discovered:1"})
+			require.False(t, m.Admit("given:1", whereabouts(2, []string{"other:1"}, "node:2"), false))
+			m.Learn(t.Context())
+			require.Equal(t, want, m.Cluster())
+		})
+	}
 }

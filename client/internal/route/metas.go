@@ -53,6 +53,7 @@ type Metas struct {
 	confirmed bool  // it has answered at most of the given addresses
 	left      int64 // the cluster that it has replaced, or 0
 	chosenAt  time.Time
+	replies   int              // counts how often its meta servers have reported its ID
 	claims    map[string]claim // by address, of the servers that have named their cluster
 }
 
