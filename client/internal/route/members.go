@@ -128,7 +128,6 @@ func (m *Metas) ask(ctx context.Context, addrs []string) map[string]*arion.Metas
 	ctx, cancel := context.WithTimeout(ctx, learnTimeout)
 	defer cancel()
 	request, answers := encode(ctx, frame.RPCArionMetas, arion.NewMetasRequest()), make([]arion.MetasResponse, len(addrs))
-	unconfirmed := make([]bool, len(addrs))
 	var calls sync.WaitGroup
 	for i, addr := range addrs {
 		calls.Go(func() {
@@ -141,15 +140,14 @@ func (m *Metas) ask(ctx context.Context, addrs []string) map[string]*arion.Metas
 				answers[i].ClusterID = 0
 				return
 			}
-			unconfirmed[i] = c.Unconfirmed()
+			// Since connecting, the server may have joined a cluster or gained its first node. The answer is applied
+			// immediately, because it may be out of date by the time that the slowest server has answered.
+			if answers[i].ClusterID != 0 {
+				m.Admit(addr, &answers[i], c.Unconfirmed())
+			}
 		})
 	}
 	calls.Wait()
-	for i, addr := range addrs {
-		if answers[i].ClusterID != 0 { // since connecting, the server may have joined a cluster or gained its first node
-			m.Admit(addr, &answers[i], unconfirmed[i])
-		}
-	}
 	m.Settle()
 	m.mu.Lock()
 	defer m.mu.Unlock()

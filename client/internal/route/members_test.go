@@ -44,21 +44,44 @@ func TestServersThatDoNotTellChangeNothing(t *testing.T) {
 	require.Equal(t, []string{pegasus.addr}, m.order())
 }
 
+func poolWithDialer(t *testing.T, dial func(ctx context.Context, network, addr string) (net.Conn, error)) *mux.Pool {
+	timers := wheel.New()
+	t.Cleanup(timers.Close)
+	pool := mux.NewPool(mux.Options{Lanes: 1, DialTimeout: time.Second, BreakerFailures: 3, Dial: dial}, timers)
+	t.Cleanup(pool.Close)
+	return pool
+}
+
+// An answer that is applied late could overwrite a newer one, and make the client return to a cluster that has gone.
+func TestAnswerIsAppliedWithoutWaitingForOtherServers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := NewMetas(poolWithDialer(t, func(ctx context.Context, _, addr string) (net.Conn, error) {
+			if addr == "silent:1" {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			near, far := net.Pipe()
+			go new(meta).serve(far, always(code.OK, whereabouts(2, nil, "node:2")))
+			return near, nil
+		}), []string{"given:1"})
+		m.Resume(1, nil)
+		go m.ask(t.Context(), []string{"given:1", "silent:1"})
+		synctest.Wait()
+		require.EqualValues(t, 2, m.Cluster())
+	})
+}
+
 func TestClientStaysIfAMetaServerReturnsDuringTheRound(t *testing.T) {
 	for returns, want := range map[bool]int64{true: 1, false: 2} {
 		synctest.Test(t, func(t *testing.T) {
 			var m *Metas
-			timers := wheel.New()
-			defer timers.Close()
 			refuse := func(context.Context, string, string) (net.Conn, error) {
 				if returns { // on another connection
 					m.Admit("discovered:1", whereabouts(1, nil), false)
 				}
 				return nil, syscall.ECONNREFUSED
 			}
-			pool := mux.NewPool(mux.Options{Lanes: 1, DialTimeout: time.Second, BreakerFailures: 3, Dial: refuse}, timers)
-			defer pool.Close()
-			m = NewMetas(pool, []string{"given:1"})
+			m = NewMetas(poolWithDialer(t, refuse), []string{"given:1"})
 			m.Resume(1, []string{"discovered:1"})
 			require.False(t, m.Admit("given:1", whereabouts(2, []string{"other:1"}, "node:2"), false))
 			m.Learn(t.Context())
