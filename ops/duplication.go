@@ -30,7 +30,7 @@ type Duplication struct {
 	// ClusterID identifies the cluster that receives the changes. It is 0 until that cluster has answered, for
 	// Apache Pegasus, and from a server before release 1.2.
 	ClusterID int64 `json:"cluster_id,omitempty"`
-	// Undecided counts the writes that were not sent because the filter exceeded its limit on work. It starts at 0
+	// Undecided counts the writes that were not sent because the filter could not be evaluated. It starts at 0
 	// when the shard's leader or the duplication's settings change.
 	Undecided uint64 `json:"undecided,omitempty"`
 }

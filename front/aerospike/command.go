@@ -386,7 +386,7 @@ func (c *command) Found(s kv.Status, r *kv.Record, now uint32) {
 	switch {
 	case errors.Is(err, row.ErrUndecided) && c.copyTo != nil: // a function call, which follows the rule for writes
 	case errors.Is(err, row.ErrUndecided):
-		c.refuse(c.fail(c.session.front.undecided(c.request.Fields.Get(aerospike.FieldNamespace), c.set, c.digest)))
+		c.refuse(c.fail(c.session.front.undecided(c.request.Fields.Get(aerospike.FieldNamespace), c.set, c.digest, err)))
 		return
 	case err != nil:
 		c.session.front.throttledError(err, "failed to read a record")

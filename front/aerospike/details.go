@@ -25,12 +25,11 @@ func invalidExpression(err error) aerospike.Details {
 	return aerospike.Details{Message: err.Error(), InExpression: true}
 }
 
-// undecided returns the failure of a read whose filter has exhausted its budget on a record. It also logs the
+// undecided returns the failure of a read whose filter could not be evaluated for a record. It also logs the
 // record, since most clients do not ask for error details.
-func (f *Front) undecided(namespace, set, digest []byte) (uint8, aerospike.Details) {
-	err := fmt.Errorf("namespace %s, set %q, digest %x: %w; simplify the filter, or exclude the record in its first term",
-		namespace, set, digest, row.ErrUndecided)
-	const what = "failed to evaluate a filter"
+func (f *Front) undecided(namespace, set, digest []byte, cause error) (uint8, aerospike.Details) {
+	err := fmt.Errorf("namespace %s, set %q, digest %x: %w", namespace, set, digest, cause)
+	const what = "refused a read"
 	f.throttle.Log(f.o.Log.WithError(err), logrus.WarnLevel, what, what)
 	return aerospike.Parameter, aerospike.Details{Message: err.Error()}
 }

@@ -137,6 +137,33 @@ func TestEmptyResultForUnwrittenSetIsNotMarkedAsLast(t *testing.T) {
 	}
 }
 
+func TestInvalidGeoJSONConstantIsRejected(t *testing.T) {
+	s, c := alone(t)
+	const point = `{"type":"Point","coordinates":[1,2]}`
+	c.expect(aerospike.OK, add("s", 0, 0).op(bins.OpWrite, bins.ParticleGeo, "g", "\x00\x00\x00"+point))
+	for region, want := range map[string]uint8{
+		`{"type":"AeroCircle","coordinates":[[1,2],100]}`:               aerospike.OK,
+		`{"type":"Polygone","coordinates":[[[0,0],[5,0],[5,5],[0,0]]]}`: aerospike.Parameter,
+		`{"type":"AeroCircle","coordinates":[[1,2]]}`:                   aerospike.Parameter,
+		`{"type":"AeroCircle","coordinates":[[1,95],100]}`:              aerospike.Parameter,
+	} {
+		within := "\x93\x08\x93\x51\x08\xa1g" + string(bins.Pack(bins.ParticleGeo, []byte("\x00\x00\x00"+region)))
+		selection := "\x93\xcc\xfe\x92\x04" + within + "\x01"
+		for _, m := range []request{
+			get("s", 0).with(aerospike.FieldFilter, within),
+			scan("s").with(aerospike.FieldFilter, within),
+			batch(get("s", 0)).with(aerospike.FieldFilter, within),
+			add("s", 0, 0).with(aerospike.FieldFilter, within),
+			about("s", 0).flags(aerospike.Info1Read, 0, 0, 0).op(bins.OpExpRead, bins.ParticleBytes, "x", "\x92"+within+"\x00"),
+			about("s", 0).flags(aerospike.Info1Read, 0, 0, 0).op(bins.OpCDTRead, bins.ParticleBytes, "l", selection),
+		} {
+			s.dial("root").expect(want, m, region) // a new connection, since further replies may follow
+		}
+		_, code := bins.NewFilter([]byte(within))
+		require.Equal(t, bins.OK, code, "log entries and stored filters stay valid")
+	}
+}
+
 func processorTime(b *testing.B) time.Duration {
 	var usage syscall.Rusage
 	require.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))

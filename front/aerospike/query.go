@@ -378,7 +378,7 @@ func (q *query) wants(stored []byte, rec *kv.Record) bool {
 	})
 	q.results = out.Results
 	if errors.Is(err, row.ErrUndecided) && !q.session.ofJob {
-		q.code = q.session.fail(q.session.front.undecided(q.namespace, q.row.Set, stored[key.SlotLen:]))
+		q.code = q.session.fail(q.session.front.undecided(q.namespace, q.row.Set, stored[key.SlotLen:], err))
 	}
 	if err == nil && out.Code == bins.OK && (len(q.ops) == 0 || len(out.Results) > 0) {
 		return true

@@ -1,5 +1,10 @@
 package bins
 
+import (
+	"errors"
+	"fmt"
+)
+
 // Filter is an expression that decides about records. It can be used by several
 // goroutines.
 type Filter struct{ when compiled }
@@ -26,16 +31,26 @@ func (f *Filter) Match(stored []byte, env Env) bool {
 	return match
 }
 
-// Decide is like Match, but also reports whether the filter was decided. It is undecided if its result is unknown
-// and its budget is exhausted.
-func (f *Filter) Decide(stored []byte, env Env) (match, decided bool) {
+var errTooMuchWork = errors.New("it exceeds the limit on work for one record")
+
+// Decide is like Match, but returns an error if the result is unknown and the cause may lie in the filter rather
+// than the record: its budget is exhausted, or one of its patterns was rejected.
+func (f *Filter) Decide(stored []byte, env Env) (match bool, err error) {
 	s := scope{env: env, left: maxWork}
 	defer env.Meter.addSpent(&s.left)
 	if !s.rec.decode(stored) {
-		return false, true
+		return false, nil
 	}
 	o := f.when.run(&s)
-	return o.isTrue(), o.is == typeBool || !s.left.exhausted()
+	switch {
+	case o.is == typeBool:
+		return o.isTrue(), nil
+	case s.left.exhausted():
+		return false, errTooMuchWork
+	case s.patterns.rejected != nil:
+		return false, fmt.Errorf("invalid regular expression: %w", s.patterns.rejected)
+	}
+	return false, nil
 }
 
 // Flags of an expression that is run as an operation, besides writeCreateOnly and writeUpdateOnly.

@@ -1,6 +1,7 @@
 package bins
 
 import (
+	"cmp"
 	"errors"
 	"sync"
 
@@ -76,6 +77,8 @@ func (c *patternCache) compile(key patternKey) *compiledPattern {
 type paidPatterns struct {
 	first  *compiledPattern
 	others map[patternKey]*compiledPattern
+	// rejected is the reason why an operation has refused a pattern or a replacement; see Filter.Decide.
+	rejected error
 }
 
 // get returns a pattern, and charges for it on first use. It returns nil if the budget or the Meter is exhausted.
@@ -106,10 +109,16 @@ func (paid *paidPatterns) get(key patternKey, left *budget, meter *Meter) *compi
 // pattern returns a compiled pattern, or nil if the operation has failed.
 func (c *textCall) pattern(source string, flags int64) *icu.Pattern {
 	p := c.patterns.get(newPatternKey(source, flags), c.left, c.meter)
-	if !c.require(p != nil, Parameter) || !c.requireFor(p.err == nil, Parameter, SubPattern) {
+	if !c.require(p != nil, Parameter) || !c.accepts(p.err) {
 		return nil
 	}
 	return p.Pattern
+}
+
+// accepts fails the operation if err, which concerns a pattern or a replacement, is not nil.
+func (c *textCall) accepts(err error) bool {
+	c.patterns.rejected = cmp.Or(c.patterns.rejected, err)
+	return c.requireFor(err == nil, Parameter, SubPattern)
 }
 
 // stepsLeft returns the number of steps that a search may take.
@@ -149,7 +158,7 @@ func (c *textCall) replacePattern(source, with string, flags int64) string {
 		c.spend(c.args.maxBytes) // the bytes that were produced
 		c.require(false, TooBig)
 	default:
-		c.requireFor(err == nil, Parameter, SubPattern)
+		c.accepts(err)
 	}
 	return result
 }

@@ -63,9 +63,17 @@ func TestPatternInAPathIsChargedOnce(t *testing.T) {
 		f, code := NewFilter(anyElementMatches(pattern))
 		require.Equal(t, OK, code)
 		require.True(t, f.Match(stored, Env{Meter: new(Meter)}), pattern)
-		match, decided := f.Decide(stored, Env{Level13: true})
-		require.False(t, match || decided, pattern)
+		_, err := f.Decide(stored, Env{Level13: true})
+		require.ErrorIs(t, err, errTooMuchWork, pattern)
 	}
+}
+
+func TestRejectedPatternLeavesAFilterUndecided(t *testing.T) {
+	f, _ := NewFilter(anyElementMatches(`[a-z&&[^aeiou]]`))
+	_, err := f.Decide(storedRecord(t, map[string]value{"b": listOf("xyz")}), Env{})
+	require.ErrorContains(t, err, "nested sets")
+	_, err = f.Decide(storedRecord(t, map[string]value{"other": integer(1)}), Env{})
+	require.NoError(t, err, "a missing bin is an ordinary unknown")
 }
 
 func TestCachedPatternCostsTheSame(t *testing.T) {

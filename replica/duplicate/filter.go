@@ -67,7 +67,7 @@ func (s *sending) passes(c *feed.Change) (bool, error) {
 		Key: c.Key, Set: r.Set, Filter: s.filter, NowMS: uint64(s.runner.now().UnixMilli()), Level: s.runner.level.Load(),
 	})
 	if errors.Is(err, row.ErrUndecided) {
-		s.noteUndecided(r.Set, c.Key[key.SlotLen:])
+		s.noteUndecided(r.Set, c.Key[key.SlotLen:], err)
 		return false, nil
 	}
 	return err == nil && out.Code == bins.OK, err
@@ -78,13 +78,13 @@ const loggedUndecided = 100
 
 // noteUndecided counts and logs a record that is skipped because the filter could not be evaluated. Stopping the
 // duplication instead would withhold all later writes.
-func (s *sending) noteUndecided(set, digest []byte) {
+func (s *sending) noteUndecided(set, digest []byte, cause error) {
 	s.mu.Lock()
 	s.status.Undecided++
 	count := s.status.Undecided
 	s.mu.Unlock()
 	if count <= loggedUndecided {
 		record := logrus.Fields{"table": s.Table, "set": string(set), "digest": hex.EncodeToString(digest)}
-		s.runner.log.WithFields(record).WithError(row.ErrUndecided).Warn("duplication skipped a record")
+		s.runner.log.WithFields(record).WithError(cause).Warn("duplication skipped a record")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -108,8 +109,8 @@ type Request struct {
 	Level   int32        // the cluster's release level, which selects the rules
 }
 
-// ErrUndecided reports that a filter has exhausted its budget on a record without reaching a result.
-var ErrUndecided = errors.New("the filter exceeds the limit on work for one record")
+// ErrUndecided is wrapped around the error of bins.Filter.Decide.
+var ErrUndecided = errors.New("failed to evaluate the filter")
 
 // Read answers a request for an existing record; the caller has checked expiry and drops. The
 // results alias the record. A refusal is reported in out.Code. The error is ErrMalformed if the row is
@@ -121,15 +122,16 @@ func Read(rec *kv.Record, q *Request) (out kv.Operated, err error) {
 	}
 	out.Generation, out.Expire = r.Generation, r.Expiry(rec.Expire)
 	env := func() bins.Env { return r.env(q.Key, rec, q.NowMS, q.Level) }
-	match, decided := true, true
+	var undecided error
 	out.Code = r.suits(q.Set, q.UserKey, func() bool {
+		match := true
 		if q.Filter != nil {
-			match, decided = q.Filter.Decide(r.Bins, env())
+			match, undecided = q.Filter.Decide(r.Bins, env())
 		}
 		return match
 	})
-	if !decided && release.OriginalResults.In(q.Level) {
-		return out, ErrUndecided
+	if undecided != nil && release.OriginalResults.In(q.Level) {
+		return out, fmt.Errorf("%w: %w", ErrUndecided, undecided)
 	}
 	if out.Code == bins.OK && len(q.Ops) > 0 {
 		_, results, status := bins.ApplyWithStatus(r.Bins, q.Ops, env())
