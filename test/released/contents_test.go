@@ -110,11 +110,15 @@ func (s *site) binRecords(c *client.Client, table string) (lines []string) {
 	return lines
 }
 
-// byAge returns the digests that the secondary index has for the ages 10 to 19. The Go client has no queries.
-func (s *site) byAge(table string) (digests []string) {
-	ages := []byte{1, 3, 'a', 'g', 'e', bins.ParticleInteger}
-	for _, bound := range []uint64{10, 19} {
-		ages = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(ages, 8), bound)
+// byAge returns the digests that the secondary index has for the ages 10 to 19.
+func (s *site) byAge(table string) []string { return s.byIndex(table, "", "age", 10, 19) }
+
+// byIndex returns the digests of the people in a range of an index, which is given by its name or by its bin. The
+// Go client has no queries.
+func (s *site) byIndex(table, name, bin string, from, to uint64) (digests []string) {
+	bounds := append(append([]byte{1, byte(len(bin))}, bin...), bins.ParticleInteger)
+	for _, bound := range []uint64{from, to} {
+		bounds = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(bounds, 8), bound)
 	}
 	var partitions []byte
 	for p := range uint16(aerospike.Partitions) {
@@ -124,7 +128,10 @@ func (s *site) byAge(table string) (digests []string) {
 	m.AddField(aerospike.FieldNamespace, []byte(table))
 	m.AddField(aerospike.FieldSet, []byte("people"))
 	m.AddField(aerospike.FieldPartitions, partitions)
-	m.AddField(aerospike.FieldIndexRange, ages)
+	m.AddField(aerospike.FieldIndexRange, bounds)
+	if name != "" {
+		m.AddField(aerospike.FieldIndexName, []byte(name))
+	}
 	s.eventually("the index to answer", func() (err error) {
 		digests, err = query(&m)
 		return err

@@ -44,6 +44,7 @@ type expected struct {
 	Archived       string   // a moment after the last write that the archive had reached
 	Token          string   // of the user ada
 	HasLarge       bool     // a record of model bins above 1 MB
+	HasPatterns    bool     // indexes and writes whose patterns follow the rules of different levels
 	HasLazy        bool     // large hashes that rules have changed
 	HasRenewed     bool     // a large hash whose expiry a transaction has extended
 	HasSwap        bool
@@ -103,6 +104,7 @@ func (s *site) writeFixture(ending syscall.Signal) {
 
 	want.Changed = s.writeRound(c, 2)
 	want.HasLarge = s.writeLargeRecord(c)
+	want.HasPatterns = s.writePatterns(c)
 	want.HasLazy = s.writeLargeHashes()
 	want.HasRenewed = want.HasLazy
 	if want.HasLedger {
