@@ -98,7 +98,7 @@ func strict(t *testing.T, snippet string) string {
 
 func TestGoExamplesRun(t *testing.T) {
 	tier.Deep(t)
-	c := cluster.Start(t, cluster.Options{Replicas: 1})
+	c := cluster.Start(t, cluster.Options{Replicas: 3})
 	a := admin.New(cluster.Connect(t, c.Metas()))
 	for table, envs := range map[string]map[string]string{
 		"temp": nil, "users": {"changes.keep": "600"}, "default": {setting.ModelName: "ordered"}, "bank": {setting.ModelName: "bins"},
