@@ -36,15 +36,17 @@ const (
 	rereadEvery = 10 * time.Minute
 	// extraPause is the minimum interval between two extra backups of a plan.
 	extraPause = time.Minute
+	// watchUnused is how long a location is still watched after no plan or table refers to it any more.
+	watchUnused = 7 * 24 * time.Hour
 )
 
 // watchers maps the URL of each backup location to its watcher. Only Run uses it.
 type watchers map[string]*watcher
 
 // watch starts a goroutine for each new backup location. The goroutine keeps the catalog file at that location
-// up to date. It continues after the cluster has stopped using the location, until this server loses leadership,
-// because the file must also record for later restores that backups and archiving have stopped. Failures at an
-// unused location are only logged.
+// up to date. It continues for watchUnused after the cluster has stopped using the location, or until this server
+// loses leadership, because the file must also record for later restores that backups and archiving have stopped.
+// Failures at an unused location are only logged.
 func (k *Scheduler) watch(ctx context.Context, running watchers, inUse *tasks.Set, work *sync.WaitGroup) {
 	defer inUse.Prune()
 	if !k.o.Group.IsLeader() {
@@ -64,6 +66,7 @@ func (k *Scheduler) watch(ctx context.Context, running watchers, inUse *tasks.Se
 		urls[url] = urls[url] || t.Status == catalog.StatusAvailable
 	}
 	delete(urls, "")
+	now := k.o.Now()
 	for url, active := range urls {
 		if running[url] == nil {
 			ctx, cancel := context.WithCancel(ctx)
@@ -71,8 +74,15 @@ func (k *Scheduler) watch(ctx context.Context, running watchers, inUse *tasks.Se
 			running[url] = w
 			work.Go(func() { w.run(ctx) })
 		}
+		running[url].usedAt = now
 		if active {
 			running[url].task.Store(inUse.Task(tasks.BackupLocation, url))
+		}
+	}
+	for url, w := range running {
+		if now.Sub(w.usedAt) > watchUnused {
+			w.cancel()
+			delete(running, url)
 		}
 	}
 }
@@ -99,6 +109,7 @@ type watcher struct {
 
 	cancel context.CancelFunc
 	task   atomic.Pointer[tasks.Task]
+	usedAt time.Time // when a plan or table last referred to the location; only Scheduler.watch uses it
 
 	stored plan.Catalog
 	readAt time.Time      // when stored was read; zero after a failure
