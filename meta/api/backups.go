@@ -226,7 +226,7 @@ func (s *Service) ListBackups(ctx context.Context, url string) (all []plan.Summa
 		all = make([]plan.Summary, len(ids))
 		return all, storeError(store.Each(ctx, manifestsAtOnce, ids, func(i int, id string) error {
 			if m, err := backup.Read(ctx, at, id); err != nil {
-				all[i] = plan.Summary{ID: id, Trouble: err.Error()}
+				all[i] = plan.Summary{ID: id, Trouble: err.Error(), Unread: !backup.IsDamage(err)}
 			} else {
 				all[i] = m.Summarize() //nolint:misspell // the method has this name
 			}
