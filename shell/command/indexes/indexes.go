@@ -13,8 +13,6 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/patience"
 	"github.com/arionkv/arion/internal/plural"
-	"github.com/arionkv/arion/kv/expr"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/tables"
@@ -82,7 +80,7 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	table, x := c.Text(0), admin.Index{Name: c.Text(1), Paths: c.Texts(2), SortKeyPrefix: string(prefix)}
-	parsed, err := setting.ParseRecordIndex(x)
+	_, err = setting.ParseRecordIndex(x)
 	if err != nil {
 		return &cli.UsageError{Text: err.Error(), Try: "usage: " + cli.Usage(c.Verb)}
 	}
@@ -104,10 +102,6 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := c.Brief(ctx, func(ctx context.Context) error { return a.StartIndex(ctx, table, x) }); err != nil {
 			return err
-		}
-		if release.Arrays.In(expr.LevelOf(parsed.Fields.Paths)) {
-			c.Say("note: while this index exists, Go clients and shells of version 0.11.0 cannot list, create or drop the " +
-				"table's indexes")
 		}
 		job := admin.IndexJob(table, x.Name)
 		if c.FlagOn("no_wait") {
