@@ -1,0 +1,204 @@
+package duplicate
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
+	"github.com/arionkv/arion/test/cluster"
+)
+
+func startSites(t *testing.T, w *cluster.World, model string, shards ...int) (sites []*site) {
+	for i, n := range shards {
+		s := startSite(t, w, cluster.Options{Name: fmt.Sprint("site", i)})
+		s.create(table, model, n)
+		sites = append(sites, s)
+	}
+	return sites
+}
+
+func (s *site) duplicateTo(other *site, flags string) {
+	s.run("dup add %s --to %s %s", table, other.MetaList(), flags)
+}
+
+// startAtOldLevel makes new clusters keep the rules of duplicated tables for ever, until upgrade is called.
+func startAtOldLevel(t *testing.T) {
+	version.Level = release.ForgottenRules.Level() - 1
+	t.Cleanup(func() { version.Level = release.Latest })
+}
+
+func (s *site) upgrade() {
+	for _, name := range s.Names() {
+		s.Stop(name)
+	}
+	version.Level = release.Latest
+	for _, name := range s.Names() {
+		s.Restart(name)
+	}
+	s.WaitReady()
+	s.Eventually("the cluster is finalized", func() error {
+		if output, status := s.try("cluster finalize"); status != 0 {
+			return fmt.Errorf("status %d: %s", status, output)
+		}
+		return nil
+	})
+}
+
+func (s *site) awaitOutput(command, want string) {
+	s.t.Helper()
+	s.Eventually(command+" shows "+want, func() error {
+		if output, _ := s.try("%s", command); !strings.Contains(output, want) {
+			time.Sleep(time.Second)
+			return fmt.Errorf("%w: %s", errDifferent, output)
+		}
+		return nil
+	})
+}
+
+// Each wipe arrives as one rule from each sending shard, and a shard has room for 1,000 pending rules.
+func TestStandbyThatIsFullOfWipesRecoversWhenItIsFinalized(t *testing.T) {
+	startAtOldLevel(t)
+	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
+		sites := startSites(t, w, "records", 16, 1)
+		a, b := sites[0], sites[1]
+		a.duplicateTo(b, "")
+		a.put(table, "hour139/old")
+		b.awaitRecords(table, "hour139/old")
+		for i := range 140 { // the full copy alone then has twice as many rules as may be pending
+			require.NoError(t, a.wipe(table, fmt.Sprintf("hour%03d/", i)))
+		}
+		a.put(table, "later")
+		pass(36*time.Hour, sites...)
+		a.awaitOutput("dup ls -o wide", "limit on pending wipes")
+		b.awaitOutput("doctor -o json", "until the upgrade is finalized")
+
+		b.upgrade()
+		b.awaitRecords(table, "later")
+		b.awaitSweeps()
+		pass(day+time.Hour, sites...)
+		b.awaitNoRules()
+	})
+}
+
+func TestRefusalsNameTheLimit(t *testing.T) {
+	startAtOldLevel(t)
+	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
+		sites := startSites(t, w, "records", 1, 1)
+		a, b := sites[0], sites[1]
+		a.duplicateTo(b, "")
+		a.create("sets", "bins", 1)
+		a.run("dup add sets --to %s", b.MetaList())
+		a.putInSet("sets", "kept", 1)
+		b.awaitSets("sets", "kept")
+		for i := range 1000 {
+			require.NoError(t, a.wipe(table, fmt.Sprintf("%04d", i)))
+		}
+		err := a.wipe(table, "one more")
+		require.ErrorIs(t, err, client.ErrBusy)
+		require.ErrorContains(t, err, "limit on pending wipes")
+		require.ErrorContains(t, a.withBins("sets", func(b *client.Bins) (err error) {
+			for i := 0; i <= 4096 && err == nil; i++ {
+				err = b.Truncate(t.Context(), fmt.Sprint(i), time.Time{})
+			}
+			return err
+		}), "limit on pending wipes or truncations")
+
+		a.upgrade()
+		a.awaitSweeps()
+		require.NoError(t, a.wipe(table, "one more"))
+		require.NoError(t, a.truncate("sets", "one more"))
+	})
+}
+
+// A filtered copy deletes nothing that it lacks, so after a long pause only the rule can carry a truncation.
+func TestTruncationOutlastsAPauseOfThreeDays(t *testing.T) {
+	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
+		sites := startSites(t, w, "bins", 1, 2)
+		a, b := sites[0], sites[1]
+		a.duplicateTo(b, "--name eu --xdr_filter "+above(2))
+		for set, n := range map[string]byte{"early": 5, "late": 5, "kept": 5, "withheld": 1} {
+			a.putInSet(table, set, n)
+		}
+		b.awaitSets(table, "early", "kept", "late")
+		a.run("dup pause %s", table)
+		a.awaitOutput("dup ls", "paused")
+		time.Sleep(2 * time.Second) // for the sender to stop
+		require.NoError(t, a.truncate(table, "early"))
+		pass(2*day, sites...)
+		require.NoError(t, a.truncate(table, "late")) // when the shard no longer keeps tombstones
+		a.awaitSweeps()
+		a.run("shard split %s.0", table)
+		a.awaitOutput("shard list "+table, "8000-ffff")
+		pass(day, sites...)
+		b.awaitSets(table, "early", "kept", "late")
+
+		a.run("dup resume %s", table)
+		b.awaitSets(table, "kept")
+		b.awaitSweeps()
+		pass(day+time.Hour, sites...)
+		a.awaitNoRules()
+		b.awaitNoRules()
+	})
+}
+
+func TestWipeReachesThreeClustersAndIsThenForgotten(t *testing.T) {
+	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
+		sites := startSites(t, w, "records", 4, 1, 2)
+		for i, s := range sites {
+			s.duplicateTo(sites[(i+1)%len(sites)], "")
+		}
+		a, b := sites[0], sites[1]
+		c := sites[2]
+		a.put(table, "kept")
+		c.put(table, "wiped/own") // a full copy alone would leave a record that was written here
+		b.awaitRecords(table, "kept", "wiped/own")
+		c.awaitRecords(table, "kept", "wiped/own")
+		b.run("dup pause %s", table)
+		b.awaitOutput("dup ls", "paused")
+		time.Sleep(2 * time.Second) // for the sender to stop
+		before := time.Now()
+		require.NoError(t, a.wipe(table, "wiped/"))
+		b.awaitRecords(table, "kept")
+		b.awaitSweeps()
+
+		pass(23*time.Hour, sites...)
+		b.receiveOldWrite("wiped/late", before)
+		b.awaitRecords(table, "kept")
+
+		pass(2*day, sites...)
+		a.awaitNoRules()
+		require.Positive(t, b.ruleUsage(), "the third cluster has yet to get the wipe")
+		b.run("dup resume %s", table)
+		for _, s := range sites {
+			s.awaitRecords(table, "kept")
+		}
+		for range 2 { // the wipe reaches the first cluster again, as part of a copy
+			for _, s := range sites {
+				s.awaitSweeps()
+			}
+			pass(day+time.Hour, sites...)
+		}
+		for _, s := range sites {
+			s.awaitNoRules()
+			s.awaitRecords(table, "kept")
+		}
+	})
+}
+
+// receiveOldWrite delivers a put from another table to a site that has one shard.
+func (s *site) receiveOldWrite(sortKey string, written time.Time) {
+	put := feed.Change{Kind: feed.Put, Key: key.AppendStored(nil, []byte("h"), []byte(sortKey)), Value: []byte("v")}
+	put.TimeMS = uint64(written.UnixMilli())
+	page := &kv.Duplicate{Table: 9, Slots: key.AllSlots, Page: put.AppendTo(nil, 1)}
+	_, err := s.client.Table(table).Duplicate(s.t.Context(), 0, page.Table, page)
+	require.NoError(s.t, err)
+}
