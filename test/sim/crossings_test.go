@@ -67,6 +67,9 @@ var stateKinds = []stateKind{
 		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, left, kept}},
 	{"load times", []string{"loadsKey"}, (*crossing).plantLoad,
 		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, kept, kept}},
+	// Like a tombstone, it has no effect in a restored table, which no duplication has written to.
+	{"swept rules", []string{"sweptKey"}, (*crossing).plantSweptRule,
+		[]fate{kept, kept, left, left, kept, kept, kept, kept, kept, kept}},
 	{"cached ranges", nil, (*crossing).plantCachedRanges,
 		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, left, kept}},
 	// A position means nothing in another table's feed. In a swap, a group stays with its records.
@@ -88,7 +91,7 @@ var stateKinds = []stateKind{
 		[]fate{kept, kept, kept, left, kept, kept, kept, kept, kept, kept}},
 	{"rules", []string{"usedKey"}, (*crossing).plantRules,
 		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, kept, kept}},
-	{"wipes", []string{"dropsKey", "sweepKey", "sweptKey"}, (*crossing).plantWipe,
+	{"wipes", []string{"dropsKey", "sweepKey"}, (*crossing).plantWipe,
 		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, kept, kept}},
 }
 
