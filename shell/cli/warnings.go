@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/warn"
 )
@@ -62,6 +63,8 @@ func (l *warningLog) list() []warn.Warning {
 // clusterSwitches is a client hook that collects a warning for each switch to another cluster. The client calls it
 // from its own goroutines, so the warnings are printed later, at the end of a command.
 type clusterSwitches struct{ warningLog }
+
+var _ client.ClusterHook = (*clusterSwitches)(nil)
 
 // OnClusterSwitch implements client.ClusterHook.
 func (l *clusterSwitches) OnClusterSwitch(from, to int64) {

@@ -42,6 +42,8 @@ var (
 		"A worker of a consumer group cannot process a change.")
 	GroupState = Define("group-state",
 		"A consumer group is in a state that needs attention.")
+	GroupsTooSmall = Define("groups-too-small",
+		"`node check_stop` found raft groups with too few replicas to survive the stop of any member.")
 	HashExpiryConverted = Define("hash-expiry-converted",
 		"The expiry of a Redis hash became the TTL of each of its records.")
 	HashExpiryLost = Define("hash-expiry-lost",

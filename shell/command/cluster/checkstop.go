@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 func checkStopFlags(f *pflag.FlagSet) {
@@ -70,7 +71,8 @@ func showNeeds(c *cli.Run, subject string, needs []admin.Need) error {
 		summary.Text = "do not stop a listed server: its group would lose its quorum"
 		c.Exit, summary.Code, c.Session.Failed = cli.ExitNotFound, cli.CodeNotMet, true
 	case len(needs) > 0:
-		summary.Text += "; warning: the listed groups have too few replicas to stay available while it is down"
+		summary.Text += "; warning: " + warn.GroupsTooSmall.New(
+			"the listed groups have too few replicas to stay available while it is down").String()
 	}
 	return c.Done(summary)
 }
