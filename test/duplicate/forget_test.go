@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
@@ -64,6 +65,20 @@ func (s *site) awaitOutput(command, want string) {
 	})
 }
 
+// awaitDelivery waits until every shard has sent all that was written before the call.
+func (s *site) awaitDelivery() {
+	s.t.Helper()
+	began := time.Now()
+	s.Eventually("the duplication has caught up", func() error {
+		time.Sleep(time.Second)
+		all, err := admin.New(s.client).Duplications(s.t.Context(), table)
+		if err == nil && (all[0].State != "follows" || all[0].Behind >= time.Since(began)) {
+			return fmt.Errorf("%w: %+v", errDifferent, all[0])
+		}
+		return err
+	})
+}
+
 // Each wipe arrives as one rule from each sending shard, and a shard has room for 1,000 pending rules.
 func TestStandbyThatIsFullOfWipesRecoversWhenItIsFinalized(t *testing.T) {
 	startAtOldLevel(t)
@@ -82,6 +97,7 @@ func TestStandbyThatIsFullOfWipesRecoversWhenItIsFinalized(t *testing.T) {
 		b.awaitOutput("doctor -o json", "until the upgrade is finalized")
 
 		b.upgrade()
+		a.awaitDelivery()
 		b.awaitRecords(table, "later")
 		b.awaitSweeps()
 		pass(day+time.Hour, sites...)
@@ -142,6 +158,7 @@ func TestTruncationOutlastsAPauseOfThreeDays(t *testing.T) {
 		b.awaitSets(table, "early", "kept", "late")
 
 		a.run("dup resume %s", table)
+		a.awaitDelivery()
 		b.awaitSets(table, "kept")
 		b.awaitSweeps()
 		pass(day+time.Hour, sites...)
