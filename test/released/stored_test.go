@@ -124,6 +124,9 @@ func (s *site) checkFixture(want expected) {
 	s.checkClientFiles(c, want)
 	s.checkRestores(c, want)
 	s.checkCacheRestores(want)
+	if want.HasPatterns {
+		s.checkPatterns(c)
+	}
 	if want.HasLazy {
 		s.checkLargeHashes()
 	}
