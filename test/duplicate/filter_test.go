@@ -4,12 +4,15 @@ import (
 	"encoding/base64"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/front/aerospike/ael"
+	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/wire"
 )
@@ -72,4 +75,34 @@ func TestFilter(t *testing.T) {
 	require.Contains(t, out, "has a filter")
 	require.Equal(t, "ok", here.Ask(set+"null"))
 	holds(there, 1, 4, 5, 7, 8)
+}
+
+func TestDoctorReportsRecordsThatAFilterCouldNotDecide(t *testing.T) {
+	t.Parallel()
+	a, b := startModel(t, "bins", 1, 1), startModel(t, "bins", 1, 1)
+	costly, err := ael.Compile(strings.Repeat("$.s.contains(needle: 'y') or ", 10)+"$.s.strlen() == 1", ael.Filter)
+	require.NoError(t, err)
+	a.shell("dup add t --name eu --xdr_filter " + base64.StdEncoding.EncodeToString(costly.Expression) +
+		" --to " + b.MetaList())
+	here, there := a.bins(), b.bins()
+	large, small := client.BinName("s", "large"), client.BinName("s", "small")
+	write := func(name *client.BinRecord, size int) {
+		text := bins.Op{Code: bins.OpWrite, Particle: bins.ParticleString, Name: "s", Value: make([]byte, size)}
+		_, err := here.Operate(t.Context(), name, []bins.Op{text}, client.BinWrite{})
+		require.NoError(t, err)
+	}
+	write(large, 900_000)
+	write(small, 1)
+	cluster.Eventually(t, patience, "the later record, and a warning", func() error {
+		if _, err := there.Get(t.Context(), small.Set, small.Digest); err != nil {
+			return err
+		}
+		out, _ := arion(t, "--meta "+a.MetaList()+" doctor") // a finding may set the exit status
+		if !strings.Contains(out, "a duplication has skipped records") {
+			return fmt.Errorf("%w: %s", errDifferent, out)
+		}
+		return nil
+	})
+	_, err = there.Get(t.Context(), large.Set, large.Digest)
+	require.ErrorIs(t, err, client.ErrNotFound)
 }
