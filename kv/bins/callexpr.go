@@ -55,7 +55,7 @@ func (s *scope) inKeyOrder(o operand) operand {
 
 // normalized is inKeyOrder that also sorts a literal, since clients send an unordered map in any order.
 func (s *scope) normalized(o operand) operand {
-	o.picked = o.picked || o.unsorted
+	o.picked = o.picked || (o.unsorted && !s.env.level13())
 	return s.inKeyOrder(o)
 }
 
@@ -95,7 +95,7 @@ func (c *compiler) template(request []byte) template {
 		// The selection is compiled here only to learn whether it uses metadata, and again for each
 		// evaluation. Its expressions begin at depth 0, so it is the budget that limits how deeply
 		// selections nest.
-		s := scope{left: *c.left, env: Env{Meter: c.meter, Level12: c.level12, Level13: c.level13}}
+		s := scope{left: *c.left, env: Env{Meter: c.meter, Level12: c.level12}}
 		s.env.checksConstants = c.checksConstants
 		x, _ := newSelection(&s, request)
 		*c.left, c.metadata = s.left, c.metadata || x.usesMetadata()

@@ -12,8 +12,7 @@ func compile(b []byte, left *budget) (compiled, bool) {
 func (s *scope) compile(b []byte) (compiled, bool) { return compileIn(b, &s.left, &s.env) }
 
 func compileIn(b []byte, left *budget, env *Env) (compiled, bool) {
-	c := compiler{left: left, meter: env.Meter, level12: env.level12(), level13: env.level13()}
-	c.checksConstants = env.checksConstants
+	c := compiler{left: left, meter: env.Meter, level12: env.level12(), checksConstants: env.checksConstants}
 	e := c.expression(b)
 	return compiled{e, c.variables, len(b), c.metadata, c.mistyped}, !c.bad
 }
@@ -24,7 +23,6 @@ type compiler struct {
 	left      *budget
 	meter     *Meter
 	level12   bool // see Env
-	level13   bool
 	bad       bool
 	depth     int
 	visible   []variable // the innermost last
@@ -90,7 +88,7 @@ func (c *compiler) literal(b []byte) expression {
 		return constant(operand{is: typeNil})
 	}
 	o := unpacked(b).operand()
-	o.unsorted = checked.disorder && !c.level13
+	o.unsorted = checked.disorder
 	if c.checksConstants {
 		c.mistyped = cmp.Or(c.mistyped, checkGeoConstant(o))
 	}

@@ -72,14 +72,16 @@ func init() { // not a literal, since these functions compile their arguments
 		40: firstBit(bits.LeadingZeros64),
 		41: firstBit(func(n uint64) int { return 63 - bits.TrailingZeros64(n) }),
 
-		50: extreme(arithmetic{
+		50: arithmetic{
 			integers: func(a, b int64) int64 { return min(a, b) },
 			floats:   func(a, b float64) float64 { return min(a, b) },
-		}, func(a, b float64) bool { return a < b }),
-		51: extreme(arithmetic{
+			beats:    func(a, b float64) bool { return a < b },
+		}.compile,
+		51: arithmetic{
 			integers: func(a, b int64) int64 { return max(a, b) },
 			floats:   func(a, b float64) float64 { return max(a, b) },
-		}, func(a, b float64) bool { return a > b }),
+			beats:    func(a, b float64) bool { return a > b },
+		}.compile,
 
 		// Record metadata. These opcodes must lie between firstMetadata and lastMetadata.
 		64: digestModulo,

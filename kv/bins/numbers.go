@@ -13,6 +13,8 @@ type arithmetic struct {
 	neutral  int64
 	divides  bool // by an integer, which must not be 0
 	price    int  // see budget
+	// beats is set for min and max. It replaces floats from release.OriginalResults on.
+	beats func(a, b float64) bool
 }
 
 func (f arithmetic) compile(c *compiler, a *arguments) expression {
@@ -27,10 +29,26 @@ func (f arithmetic) compile(c *compiler, a *arguments) expression {
 	if f.opposite && len(es) == 1 {
 		es = []expression{constant(number(is, f.neutral)), es[0]}
 	}
-	if f.divides && len(es) > 2 && !c.level13 { // the divisor is the product of all the other operands
-		es = []expression{es[0], multiplication.fold(is, es[1:])}
+	switch {
+	case f.divides && len(es) > 2: // the divisor is the product of all the other operands
+		return byLevel(f.fold(is, es), f.fold(is, []expression{es[0], multiplication.fold(is, es[1:])}))
+	case f.beats != nil && is != typeInteger:
+		corrected := f
+		corrected.floats = f.better
+		return byLevel(f.fold(is, es), corrected.fold(is, es))
 	}
 	return f.fold(is, es)
+}
+
+// byLevel chooses between two forms of an expression when it is evaluated. The compiler cannot choose, because the
+// filter of a read is compiled without a release level.
+func byLevel(level13, corrected expression) expression {
+	return expression{corrected.is, func(s *scope) operand {
+		if s.env.level13() {
+			return level13.eval(s)
+		}
+		return corrected.eval(s)
+	}}
 }
 
 var multiplication = arithmetic{
@@ -38,21 +56,13 @@ var multiplication = arithmetic{
 	floats:   func(a, b float64) float64 { return a * b },
 }
 
-// extreme compiles min or max. A float replaces the result so far only if beats says so, so a NaN counts only
+// better is min or max for floats. An operand replaces the result so far only if it beats it, so a NaN counts only
 // as the first operand.
-func extreme(f arithmetic, beats func(a, b float64) bool) function {
-	return func(c *compiler, a *arguments) expression {
-		operator := f
-		if !c.level13 {
-			operator.floats = func(best, other float64) float64 {
-				if beats(other, best) {
-					return other
-				}
-				return best
-			}
-		}
-		return operator.compile(c, a)
+func (f arithmetic) better(best, other float64) float64 {
+	if f.beats(other, best) {
+		return other
 	}
+	return best
 }
 
 // fold returns the expression that applies the operator to the operands es.

@@ -106,3 +106,21 @@ func TestCorrectionsOfCollectionsAndExpressions(t *testing.T) {
 		})
 	}
 }
+
+// The filter of a read is compiled without a release level, but must agree with the same filter on a write.
+func TestFilterOfAReadFollowsTheReleaseLevel(t *testing.T) {
+	unsortedMap := value{ParticleMap, []byte("\x82\x02\x14\x01\x0a")}
+	stored := storedRecord(t, map[string]value{"b": integer(1)})
+	for name, trueOnlyIfCorrected := range map[string]any{
+		"several divisors": list(exEq, list(23, 1e300, 1e200, 1e200), 0.0),
+		"NaN in a minimum": list(exEq, list(50, 1.0, math.NaN()), 1.0),
+		"unsorted literal": list(exEq, list(exCall, 2, moduleCDT, list(98, returnValue, 0), unsortedMap), 10),
+	} {
+		t.Run(name, func(t *testing.T) {
+			filter, err := NewClientFilter(pack(trueOnlyIfCorrected))
+			require.NoError(t, err)
+			require.True(t, filter.Match(stored, Env{}))
+			require.False(t, filter.Match(stored, Env{Level13: true}))
+		})
+	}
+}
