@@ -1,6 +1,7 @@
 package bins
 
 import (
+	"math"
 	"slices"
 
 	"github.com/arionkv/arion/kv/release"
@@ -37,7 +38,7 @@ func correctionsAffect(e []byte, depth int) (affected bool) {
 	case code == quote:
 		return isUnsorted(a.any())
 	case code == divide:
-		affected = a.left > 2
+		affected = a.left > 2 && !hasSmallDivisors(a)
 	case code >= firstRelation && code <= lastRelation, code == least, code == greatest:
 		affected = mayBeFloats(a)
 	case code == callCode:
@@ -46,6 +47,20 @@ func correctionsAffect(e []byte, depth int) (affected bool) {
 		affected = correctionsAffectCall(module, request, depth+1)
 	}
 	return affected || correctionsAffectAny(a, depth+1)
+}
+
+// hasSmallDivisors reports whether all operands after the first are positive integer constants whose product does
+// not overflow. Dividing by each in turn then gives the same result as dividing by their product.
+func hasSmallDivisors(a arguments) bool {
+	a.any()
+	for product := int64(1); a.left > 0; {
+		divisor := a.integer()
+		if a.bad || divisor <= 0 || divisor > math.MaxInt64/product {
+			return false
+		}
+		product *= divisor
+	}
+	return true
 }
 
 // isUnsorted reports whether a literal is not in the order in which it would be stored.
