@@ -172,6 +172,8 @@ type op struct {
 	rolledSec uint32
 	// judgedMS is the time by which the write at hand has judged exact expiries, or 0 if it goes by seconds.
 	judgedMS uint64
+	// dropsHeader is the header for the row of the rules, as of their last change; see installDrops.
+	dropsHeader record.Header
 }
 
 // has reports whether the entry is applied with a feature.

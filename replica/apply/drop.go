@@ -84,15 +84,25 @@ func (o *op) keepWipes(next *kv.Drops, fits bool) (*kv.Drops, bool) {
 	return next.KeepingWipes(o.state.Drops, o.state.Deferred.NewestStamped())
 }
 
-// setDrops installs and stores a new set of rules. Pending existence checks are resolved under the
-// old rules first, and the existence cache is invalidated.
+// setDrops installs and stores a new set of rules.
 func (o *op) setDrops(d *kv.Drops) {
+	o.installDrops(d)
+	o.storeDrops()
+}
+
+// installDrops puts a new set of rules into effect. Pending existence checks are resolved under the old rules first,
+// and the existence cache is invalidated. The caller must call storeDrops before its write ends.
+func (o *op) installDrops(d *kv.Drops) {
 	o.settle()
-	o.state.Drops = d
+	o.state.Drops, o.dropsHeader = d, o.header(0)
 	o.facts.forget()
-	if d == nil {
+}
+
+// storeDrops writes the row that holds all rules.
+func (o *op) storeDrops() {
+	if o.state.Drops == nil {
 		o.batch.Delete(dropsKey)
 		return
 	}
-	o.batch.PutHeader(dropsKey, o.header(0), d.AppendTo(nil))
+	o.batch.PutHeader(dropsKey, o.dropsHeader, o.state.Drops.AppendTo(nil))
 }

@@ -90,6 +90,7 @@ func (o *op) duplicate(w *kv.Duplicate, out *kv.Outcome) error {
 			return err
 		}
 	}
+	drops := o.state.Drops
 	err := o.eachThatFits(w, out, func(version uint64, c *feed.Change) error {
 		// A change without an origin was written in the sending table itself. Others were relayed
 		// by it, and keep theirs.
@@ -101,6 +102,9 @@ func (o *op) duplicate(w *kv.Duplicate, out *kv.Outcome) error {
 		}
 		return o.takeOver(c)
 	})
+	if o.state.Drops != drops { // only once, because a full copy can begin with thousands of rules
+		o.storeDrops()
+	}
 	if errors.Is(err, errTooManyRules) {
 		out.Status = kv.Invalid
 		return nil
@@ -299,7 +303,7 @@ func (o *op) takeRule(c *feed.Change, next *kv.Drops, fits bool) error {
 		}
 	}
 	o.counts.Degrade(setcount.Invalid)
-	o.setDrops(next)
+	o.installDrops(next)
 	return nil
 }
 

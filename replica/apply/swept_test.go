@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/engine"
 )
 
 func (r *replica) runLatest(k command.Kind, sec uint32, body []byte) kv.Outcome {
@@ -159,4 +160,24 @@ func TestEntriesOfEarlierLevelsIgnoreSweptRules(t *testing.T) {
 	r.sweepAt(now)
 	r.do(foreignPut("late", stampAt(now-1), 9, 1))
 	r.requireStored("h", "s", "late", 0)
+}
+
+// A full copy begins with all of the sender's rules.
+func TestPageOfRulesStoresThemOnce(t *testing.T) {
+	r, w := newReplica(t), &kv.Duplicate{Table: 8, Slots: key.AllSlots}
+	for i := range 1001 {
+		w.Page = append(w.Page, foreignWipe(fmt.Sprint(i), stampAt(now)).(*kv.Duplicate).Page...)
+	}
+	e, err := command.Decode(entry(command.Header{StampMS: stampAt(now), Level: release.Latest}, w))
+	require.NoError(t, err)
+	var b engine.Batch
+	outcomes, err := r.Apply(r.engine, e, 1, &b, nil)
+	require.NoError(t, err)
+	require.Equal(t, kv.Invalid, outcomes[0].Status, "the last rule does not fit")
+	require.Less(t, b.Size(), 2*len(w.Page))
+
+	require.NoError(t, r.engine.Apply(&b))
+	stored, err := LoadDrops(r.engine)
+	require.NoError(t, err)
+	require.Equal(t, r.State().Drops.Digest(), stored.Digest())
 }
