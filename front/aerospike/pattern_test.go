@@ -195,7 +195,8 @@ func BenchmarkScanWithPattern(b *testing.B) {
 		"suffix": `example\.org$`, "address": `^[a-z0-9._%+-]{1,64}@[a-z0-9.-]{1,255}\.org$`, "class": `[0-9]+@[a-z]+\.org`,
 	} {
 		regexCompare := fmt.Sprintf("\x94\x07\x01\xd9%c%s\x93\x51\x03\xa1s", len(pattern), pattern)
-		for kind, filter := range map[string]string{"text": asText("$.s =~ /" + pattern + "/"), "regex_compare": regexCompare} {
+		text := asText("$.s =~ /" + pattern + "/")
+		for kind, filter := range map[string]string{"text": text, "regex_compare": regexCompare} {
 			body := new(scan("s").with(aerospike.FieldFilter, filter)).Frame()[aerospike.FrameHeaderLen:]
 			b.Run(name+"/"+kind, func(b *testing.B) {
 				began := processorTime(b)

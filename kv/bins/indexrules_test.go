@@ -49,7 +49,8 @@ func TestIndexAdoptsOnlyTheRulesThatAffectIt(t *testing.T) {
 				x.AdoptRules(level)
 				return x
 			}
-			at12, at13, at14 := created(12), created(13), created(14)
+			at12, at13 := created(12), created(13)
+			at14 := created(14)
 			require.EqualValues(t, 0, at12.ReleaseLevel())
 			require.EqualValues(t, 13, at13.ReleaseLevel())
 			require.Equal(t, c.affected, at14.ReleaseLevel() == 14)

@@ -29,7 +29,8 @@ func textExpression(text string) []byte {
 
 func (s *site) createLetterIndex(c *client.Client, name string) {
 	expression := base64.StdEncoding.EncodeToString(textExpression(letterCount))
-	require.Equal(s.t, "ok", s.info(c, "sindex-create:ns=names;set=people;type=numeric;indexname="+name+";exp="+expression))
+	command := "sindex-create:ns=names;set=people;type=numeric;indexname=" + name + ";exp=" + expression
+	require.Equal(s.t, "ok", s.info(c, command))
 }
 
 // putName writes a name, and lets the servers compute its letters.

@@ -54,7 +54,8 @@ func categories(names ...string) (all unicode15.Set) {
 // properties holds the named sets that unicode15.Class lacks. The names of POSIX have the definitions of Unicode
 // Technical Standard 18, as in ICU.
 var properties = sync.OnceValue(func() map[string]unicode15.Set {
-	alphabetic, space, digit := unicode15.Alphabetic(), unicode15.WhiteSpace(), categories("Nd")
+	alphabetic, space := unicode15.Alphabetic(), unicode15.WhiteSpace()
+	digit := categories("Nd")
 	graph := space.Union(categories("Cc", "Cs", "Cn")).Complement()
 	joiners, hexLetters := unicode15.Set{0x200c, 0x200e}, unicode15.Set{'A', 'G', 'a', 'g', 'Ａ', 'Ｇ', 'ａ', 'ｇ'}
 	return map[string]unicode15.Set{

@@ -41,7 +41,8 @@ func run(n int, cmd *exec.Cmd) error {
 	}
 	defer release()
 	cmd.Env = append(os.Environ(), fmt.Sprint("ARION_FIRST_PORT=", first))
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.Stdin = os.Stdin
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 
 	// Keep the ports until an interrupted command has stopped its servers.
 	signals := make(chan os.Signal, 1)
