@@ -90,7 +90,7 @@ func (s *spawned[T]) run(f func(context.Context) (T, error), end func(cause erro
 	var cause error
 	defer func() { end(cause) }()
 	if s.d.chain.foreign {
-		s.task.releaseSlots()
+		s.task.postponeSlot()
 	}
 	if s.task.slot.Load() != nil {
 		defer s.task.releaseSlots()

@@ -32,6 +32,10 @@ func (o *op[T]) begin(ctx context.Context, watch, force bool) {
 	o.task.join(o.c.t.c)
 	o.d.chain.ctx, o.d.chain.hasEffects = ctx, o.c.op.write
 	o.countWrite(1)
+	holdsSlot := !force && o.task.resumeSlot(ctx, o.c.t.c)
+	if holdsSlot {
+		defer o.c.t.c.starting.Release(0)
+	}
 	o.c.begin(ctx, watch, force)
 	o.task.releaseSlots()
 }

@@ -20,6 +20,8 @@ type task struct {
 	parent *task
 	// slot is the limiter in which the function holds a slot, or nil; see admit.
 	slot atomic.Pointer[limit.Limiter]
+	// postponed is the limiter in which the function's first call must take a slot, or nil; see postponeSlot.
+	postponed atomic.Pointer[limit.Limiter]
 }
 
 type taskKey struct{}
@@ -124,7 +126,7 @@ const maxSlotHold = 100 * time.Millisecond
 // The limit on calls in flight does not cover functions that have not made their first call yet, so admit also takes
 // one of a limited number of slots. Without them, a fast caller would accumulate goroutines that time out while
 // waiting. The client's own compound calls hold the slot until their first request. An application's function may wait
-// for anything before its first call, so it holds the slot only until its goroutine runs.
+// for anything before its first call, so it gives the slot back meanwhile; see postponeSlot.
 func (t *task) admit(ctx context.Context, c *Client) {
 	if c.cfg.overload != Block {
 		return
@@ -138,9 +140,31 @@ func (t *task) admit(ctx context.Context, c *Client) {
 	}
 }
 
-// releaseSlots releases the concurrency slots that admit acquired for t and its parent tasks.
+// postponeSlot releases the slot of t until the function makes its first call.
+func (t *task) postponeSlot() {
+	if slot := t.slot.Swap(nil); slot != nil {
+		t.postponed.Store(slot)
+		slot.Release(0)
+	}
+}
+
+// resumeSlot waits for the slot that postponeSlot has released. Any number of functions may reach their first call
+// together, so they wait here, where the call's default timeout has not started yet. If ctx is done, resumeSlot returns
+// and leaves it to the call to report the error.
+func (t *task) resumeSlot(ctx context.Context, c *Client) (held bool) {
+	for ; t != nil; t = t.parent {
+		if t.postponed.CompareAndSwap(c.starting, nil) {
+			return c.starting.Acquire(ctx, 0) == nil
+		}
+	}
+	return false
+}
+
+// releaseSlots releases the concurrency slots that admit acquired for t and its parent tasks, and forgets the
+// postponed ones.
 func (t *task) releaseSlots() {
 	for ; t != nil; t = t.parent {
+		t.postponed.Store(nil)
 		if slot := t.slot.Swap(nil); slot != nil {
 			slot.Release(0)
 		}

@@ -196,6 +196,24 @@ func TestAsyncOnPacesFunctionsWhileCallsWaitForTheLimit(t *testing.T) {
 	}
 }
 
+func TestFirstCallsOfFunctionsThatStartedTogetherDoNotTimeOut(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.Script(fakekv.Match{Table: "temp"}, 0, fakekv.Action{Delay: 200 * time.Millisecond})
+		var all []*number
+		for range 500 { // the calls take 25 seconds in total, far longer than their timeout
+			all = append(all, client.AsyncOn(t.Context(), s.tab.Client(), func(ctx context.Context) (int64, error) {
+				time.Sleep(5 * time.Millisecond)
+				first, err := s.tab.SortKeyCount(ctx, b("h"))
+				if err != nil {
+					return first, err
+				}
+				return s.tab.SortKeyCount(ctx, b("h"))
+			}))
+		}
+		require.NoError(t, errOf(client.GatherValues(all...).Wait(t.Context())))
+	}, client.WithMaxInFlight(8, 1<<20, client.Block))
+}
+
 // The runtime keeps a stopped timer, with all that it refers to, for as long as there are many other timers.
 func TestDrainReportsAFunctionThatHasJustFailed(t *testing.T) {
 	log := new(failureLog)
