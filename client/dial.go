@@ -36,8 +36,8 @@ func (c *Client) dialVerified(ctx context.Context, addr string, mustAnswer bool)
 }
 
 // dialAndVerify connects, and then checks that the server belongs to the client's cluster. A server that accepts
-// connections but does not respond to the check passes, unless mustAnswer is set, the client is pinned, the address may
-// be stale, or ctx has ended.
+// connections but does not respond to the check passes, unless mustAnswer is set, the client is pinned, the name
+// service does not confirm the address, or ctx has ended.
 func (c *Client) dialAndVerify(ctx context.Context, addr string, mustAnswer bool) (net.Conn, mux.Target, error) {
 	nc, target, err := c.pool.Dial(ctx, addr)
 	if err != nil || (c.ClusterID() == 0 && !target.Unconfirmed()) {
@@ -46,8 +46,8 @@ func (c *Client) dialAndVerify(ctx context.Context, addr string, mustAnswer bool
 	check, cancel := c.metaContext(ctx)
 	defer cancel()
 	err = c.pool.Verify(check, target)
-	lenient := !mustAnswer && !c.cfg.pinned && !target.Unconfirmed() && ctx.Err() == nil
-	if err == nil || (lenient && errors.Is(err, mux.ErrNoAnswer)) {
+	lenient := !mustAnswer && !c.cfg.pinned && ctx.Err() == nil && errors.Is(err, mux.ErrNoAnswer)
+	if err == nil || (lenient && target.AwaitConfirmation(check)) {
 		return nc, target, nil
 	}
 	nc.Close()

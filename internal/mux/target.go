@@ -23,6 +23,11 @@ type Target struct {
 // Unconfirmed reports whether the IP address came from the cache, without confirmation by the name service.
 func (t Target) Unconfirmed() bool { return t.choice.Unconfirmed }
 
+// AwaitConfirmation reports whether the IP address is confirmed. If it is not yet, it first waits for a lookup.
+func (t Target) AwaitConfirmation(ctx context.Context) bool {
+	return !t.Unconfirmed() || t.choice.Confirm(ctx)
+}
+
 // IsFallback reports whether the server's host name was dialled in place of its IP address.
 func (t Target) IsFallback() bool { return t.addr != t.node }
 

@@ -1,6 +1,7 @@
 package addresses
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -60,5 +61,21 @@ func TestFallbackToAWrongNameEndsAtTheRightServer(t *testing.T) {
 				require.NoError(t, h.try(t.Context(), h.callNamed(name), own.node.numeric()), "%s of a %s client", name, kind)
 			})
 		}
+	}
+}
+
+func TestLateAnswerConfirmsAServerThatSpeaksOnlyHTTP(t *testing.T) {
+	for _, dns := range dnsModes {
+		scripted(t, plainClient, func(t *testing.T, h *history, own, _ *cluster) {
+			h.locked(func() { own.node.noRPC = true })
+			get := func() error {
+				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+				defer cancel()
+				return h.callNamed("HTTPGet").run(ctx, own.node.name())
+			}
+			require.NoError(t, get())
+			h.locked(func() { h.setDNS(dns) })
+			require.Equal(t, dns.answers, get() == nil, dns.name)
+		})
 	}
 }

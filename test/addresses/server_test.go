@@ -29,6 +29,7 @@ type server struct {
 
 	// The following fields are guarded by world.mu.
 	running bool
+	noRPC   bool // it closes every connection that does not speak HTTP, as a reverse proxy does
 	ip      netip.Addr
 	moved   bool                   // it has had another IP address
 	conns   map[net.Conn]time.Time // when each was opened
@@ -82,8 +83,10 @@ func (s *server) serve(nc net.Conn) {
 			_, _ = nc.Write(success)
 			return
 		}
+		var noRPC bool
+		s.world.locked(func() { noRPC = s.noRPC })
 		request, err := readRequest(in)
-		if err != nil {
+		if err != nil || noRPC {
 			return
 		}
 		h, _, _ := frame.ParseRequest(request)
