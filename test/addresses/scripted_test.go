@@ -79,3 +79,27 @@ func TestLateAnswerConfirmsAServerThatSpeaksOnlyHTTP(t *testing.T) {
 		})
 	}
 }
+
+func TestAddressThatAnotherClusterHasLeftDoesNotCountForIt(t *testing.T) {
+	memnet.Run(t, func(t *testing.T, _ *memnet.Network) {
+		defer time.Sleep(time.Minute) // for the last lookups
+		h := newHistory(plainClient, false, shape{metas: 3}, shape{metas: 3})
+		defer h.open(t)()
+		own, other := h.clusters[0], h.clusters[1]
+		after := func(event func()) {
+			h.locked(event)
+			for range 5 {
+				_ = h.try(t.Context(), h.callNamed("QueryRouting"), "") // fails once all meta servers are down
+				require.NoError(t, h.try(t.Context(), h.callNamed("Set"), ""))
+				time.Sleep(5 * time.Second)
+			}
+			require.Equal(t, own.id, h.rules.clusterID(), strings.Join(h.events, "\n"))
+		}
+		after(func() { h.start(other.metas[0], own.metas[0].ip) })
+		after(func() { h.start(other.metas[0], h.newIP()) })
+		after(func() {
+			h.start(other.metas[1], own.metas[1].ip)
+			h.stop(own.metas[2])
+		})
+	})
+}

@@ -119,6 +119,16 @@ func (m *Metas) Admit(addr string, server *arion.MetasResponse, unconfirmed bool
 	return !foreign
 }
 
+// forgetRivalAt is called when no server responds at addr. If another cluster has responded there earlier, the address
+// no longer counts towards that cluster's majority.
+func (m *Metas) forgetRivalAt(addr string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.cluster != 0 && m.claims[addr].cluster != m.cluster {
+		delete(m.claims, addr)
+	}
+}
+
 // decidesLocked reports whether the client should choose the cluster that the server at addr has just reported.
 func (m *Metas) decidesLocked(addr string, said claim) bool {
 	given := m.addrs[:m.given]

@@ -2,6 +2,7 @@ package route
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -132,10 +133,13 @@ func (m *Metas) ask(ctx context.Context, addrs []string) map[string]*arion.Metas
 	for i, addr := range addrs {
 		calls.Go(func() {
 			c, err := m.pool.Node(addr).WaitConn(ctx)
-			if err != nil {
-				return
+			var reply mux.Reply
+			if err == nil {
+				reply, err = c.Call(ctx, request)
 			}
-			reply, err := c.Call(ctx, request)
+			if err != nil && !errors.Is(err, mux.ErrOtherCluster) {
+				m.forgetRivalAt(addr)
+			}
 			if err != nil || !reply.OK() || wire.Decode(reply.Body, &answers[i]) != nil {
 				answers[i].ClusterID = 0
 				return

@@ -75,15 +75,21 @@ func TestClientStaysIfAMetaServerReturnsDuringTheRound(t *testing.T) {
 	for returns, want := range map[bool]int64{true: 1, false: 2} {
 		synctest.Test(t, func(t *testing.T) {
 			var m *Metas
-			refuse := func(context.Context, string, string) (net.Conn, error) {
+			other := whereabouts(2, []string{"other:1"}, "node:2")
+			dial := func(_ context.Context, _, addr string) (net.Conn, error) {
+				if addr == "given:1" {
+					near, far := net.Pipe()
+					go new(meta).serve(far, always(code.OK, other))
+					return near, nil
+				}
 				if returns { // on another connection
 					m.Admit("discovered:1", whereabouts(1, nil), false)
 				}
 				return nil, syscall.ECONNREFUSED
 			}
-			m = NewMetas(poolWithDialer(t, refuse), []string{"given:1"})
+			m = NewMetas(poolWithDialer(t, dial), []string{"given:1"})
 			m.Resume(1, []string{"discovered:1"})
-			require.False(t, m.Admit("given:1", whereabouts(2, []string{"other:1"}, "node:2"), false))
+			require.False(t, m.Admit("given:1", other, false))
 			m.Learn(t.Context())
 			require.Equal(t, want, m.Cluster())
 		})
