@@ -8,6 +8,8 @@ const (
 	Modest = 16 << 10
 	// sparedFraction of a budget is for peers that have proven themselves.
 	sparedFraction = 4
+	// idleFraction of a budget may be in use on an idle server, for the buffers of its connections.
+	idleFraction = 16
 )
 
 // Budget limits the memory that the peers of a port can make the server hold. It is safe for
@@ -41,10 +43,10 @@ func (b *Budget) Fits(others, n int64, proven bool) bool {
 	return b.allows(others, n, b.used.Load()+n, proven)
 }
 
-// FitsWhenIdle reports whether TryAcquire would succeed if no other connection held anything. If not, a retry is
+// FitsWhenIdle reports whether TryAcquire would succeed if no other request held anything. If not, a retry is
 // pointless.
 func (b *Budget) FitsWhenIdle(others, n int64, proven bool) bool {
-	return b.allows(others, n, others+n, proven)
+	return b.allows(others, n, b.limit/idleFraction+others+n, proven)
 }
 
 func (b *Budget) allows(others, n, used int64, proven bool) bool {

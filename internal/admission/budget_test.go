@@ -40,3 +40,17 @@ func TestLargestMessageThatFits(t *testing.T) {
 		require.True(t, b.TryAcquire(tc.others, tc.largest, tc.proven), "%+v", tc)
 	}
 }
+
+// The request grows in steps that are smaller than what the idle connections hold.
+func TestRequestThatOutgrowsAnIdleServerIsNotWorthARetry(t *testing.T) {
+	const limit, step = 16 << 20, 1 << 10
+	for inUse, worthARetry := range map[int64]bool{0: false, 128 << 10: false, limit / 2: true} {
+		b := NewBudget(limit)
+		b.Add(inUse)
+		var held int64
+		for b.TryAcquire(held, step, true) {
+			held += step
+		}
+		require.Equal(t, worthARetry, b.FitsWhenIdle(held, step, true), "%d bytes in use", inUse)
+	}
+}
