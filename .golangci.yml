@@ -36,8 +36,8 @@ linters:
       disable: [stdmethods]
     misspell:
       locale: UK
-      # The spellings of the command, of the package, and of names such as "Apache License" and Unicode's "Normalization Form".
-      ignore-rules: [finalize, finalized, catalog, catalogs, license, licenses, normalization]
+      # The spellings of the command, of the package, and of names such as NO_COLOR, "Apache License" and Unicode's "Normalization Form".
+      ignore-rules: [finalize, finalized, catalog, catalogs, license, licenses, normalization, color]
     revive:
       rules:
         - {name: exported}

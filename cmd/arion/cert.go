@@ -48,7 +48,7 @@ func newCert() *cobra.Command {
 			"Create or renew a certificate for a user or program; the name root has all permissions", false),
 		&cobra.Command{
 			Use: "show DIR...", Short: "Show the names and expiry dates of certificates", Args: cobra.MinimumNArgs(1),
-			RunE: func(c *cobra.Command, dirs []string) error { return showCerts(c, dirs) },
+			RunE: showCerts,
 		},
 	)
 	return cmd

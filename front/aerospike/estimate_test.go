@@ -34,7 +34,7 @@ func fillOrders(s *server, count int) {
 
 // readCost returns the work that the server has counted for all reads so far.
 func (s *server) readCost() (cost uint64) {
-	s.Host.EachOf(setting.ModelBins, func(_, _ int32, r *host.Replica) { cost += uint64(r.Reads.Cost.Load()) })
+	s.Host.EachOf(setting.ModelBins, func(_, _ int32, r *host.Replica) { cost += r.Reads.Cost.Load() })
 	return cost
 }
 

@@ -87,9 +87,9 @@ func TestServerWithoutReplicasListsEveryNamespaceInItsMap(t *testing.T) {
 	s, c := alone(t)
 	var created atomic.Bool
 	s.catalog.Fetch = func() ([]*route.Description, error) {
-		tables, err := s.Links.Tables()
+		tables, err := s.Tables()
 		if created.Load() {
-			u, _ := s.Links.Tables()
+			u, _ := s.Tables()
 			u[0].ID, u[0].Name = gatetest.Table+1, "u"
 			tables = append(tables, u...)
 		}

@@ -19,7 +19,7 @@ func callExpression(c *compiler, a *arguments) expression {
 	c.mistyped = cmp.Or(c.mistyped, checkOperand(module&^changes, request, on.is))
 	t := c.template(request)
 	return expression{is, func(s *scope) operand {
-		o := s.normalized(on.eval(s))
+		o := s.sortedOperand(on.eval(s))
 		request := t.fill(s)
 		if o.is == typeUnknown || request == nil || !s.left.spend(perElement+len(o.data)+perArgumentByte*len(request)) {
 			return unknown
@@ -53,8 +53,8 @@ func (s *scope) inKeyOrder(o operand) operand {
 	return o
 }
 
-// normalized is inKeyOrder that also sorts a literal, since clients send an unordered map in any order.
-func (s *scope) normalized(o operand) operand {
+// sortedOperand is inKeyOrder that also sorts a literal, since clients send an unordered map in any order.
+func (s *scope) sortedOperand(o operand) operand {
 	o.picked = o.picked || (o.unsorted && !s.env.level13())
 	return s.inKeyOrder(o)
 }

@@ -49,7 +49,7 @@ var particleOf = [endOfTypes]byte{
 type operand struct {
 	is       dataType
 	picked   bool   // it is a map that a call has read, and may be in rank order; see inKeyOrder
-	unsorted bool   // it is a literal with a map whose keys are out of order; see normalized
+	unsorted bool   // it is a literal with a map whose keys are out of order; see sortedOperand
 	number   int64  // of a bool (0 or 1) or integer, or the bits of a float
 	data     []byte // of all others, as in a value
 }

@@ -14,7 +14,7 @@ func relation(holds func(order int) bool) function {
 		x := c.next(a, typeUnknown)
 		y := c.next(a, x.is)
 		return expression{typeBool, func(s *scope) operand {
-			p, q := s.normalized(x.eval(s)), s.normalized(y.eval(s))
+			p, q := s.sortedOperand(x.eval(s)), s.sortedOperand(y.eval(s))
 			if p.is != q.is || p.is == typeUnknown || !s.left.spend(len(p.data)+len(q.data)) {
 				return unknown
 			}

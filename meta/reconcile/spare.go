@@ -37,11 +37,12 @@ func (cluster *clusterState) needs(q *shardView, stopping ...int64) []ops.Need {
 		if r.NodeUp {
 			voter.Node = cluster.state.AddressOf(r.NodeID)
 		}
-		if !q.LeaderUp {
+		switch {
+		case !q.LeaderUp:
 			voter.CaughtUp, voter.Trouble = false, "it has no leader"
-		} else if !r.CaughtUp {
+		case !r.CaughtUp:
 			voter.Trouble = cluster.describe(r)
-		} else if slices.Contains(stopping, r.NodeID) {
+		case slices.Contains(stopping, r.NodeID):
 			voter.CaughtUp, voter.Trouble = false, cluster.state.AddressOf(r.NodeID)+" is about to stop"
 		}
 	}

@@ -75,9 +75,9 @@ func (s State) OldestOutlived(stampMS uint64) (version uint64) {
 }
 
 func (o *op) setSwept(next *kv.SweptRules) {
-	switch {
-	case next == o.state.Swept:
-	case next == nil:
+	switch next {
+	case o.state.Swept:
+	case nil:
 		o.batch.Delete(sweptKey)
 	default:
 		o.batch.PutHeader(sweptKey, o.header(0), next.AppendTo(nil))

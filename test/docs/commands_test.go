@@ -97,7 +97,10 @@ func commands(t *testing.T, p *page) {
 	}
 
 	p.table("Shared flags", "flag", "meaning")
-	longName := func(name string) string { return name[strings.Index(name, "--"):] }
+	longName := func(name string) string {
+		_, long, _ := strings.Cut(name, "--")
+		return long
+	}
 	for _, name := range slices.SortedFunc(maps.Keys(shared), func(a, b string) int {
 		return strings.Compare(longName(a)+" "+a, longName(b)+" "+b)
 	}) {

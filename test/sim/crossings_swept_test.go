@@ -52,7 +52,7 @@ func (x *crossing) countSet(in place, set string) (count int) {
 	if err != nil {
 		return 0
 	}
-	defer b.Close()
+	defer func() { _ = b.Close() }()
 	x.succeeds(b.Scan(x.briefly(), set, 0, func(*client.BinRecord) error {
 		count++
 		return nil

@@ -86,7 +86,7 @@ func (roleTransport) RoundTrip(r *http.Request) (reply *http.Response, err error
 	}
 	retry(r.Context(), func() bool {
 		var content []byte
-		reply, content, err = sendAndRead(r)
+		reply, content, err = sendAndRead(r) //nolint:bodyclose // the body is in memory
 		if err != nil {
 			failed, ok := errors.AsType[*net.OpError](err)
 			return !ok || failed.Op != "dial"
