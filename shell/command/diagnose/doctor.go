@@ -41,8 +41,12 @@ func ShowFindings(c *cli.Run, now *ops.Cluster, findings []ops.Finding) error {
 		columns = append(columns, render.Column{Name: "code"})
 	}
 	c.Open(columns, func(p *render.Printer, row []any) string {
-		return fmt.Sprintf("%s: %s: %s [%s]\n    evidence: %s\n    next:     %s",
-			p.Text(row[0]), p.Text(row[1]), p.Text(row[2]), p.Text(row[5]), p.Text(row[3]), p.Text(row[4]))
+		what := p.Text(row[2])
+		for _, code := range row[5:] {
+			what += " [" + p.Text(code) + "]"
+		}
+		return fmt.Sprintf("%s: %s: %s\n    evidence: %s\n    next:     %s",
+			p.Text(row[0]), p.Text(row[1]), what, p.Text(row[3]), p.Text(row[4]))
 	})
 	for _, f := range findings {
 		counts[f.Severity]++
