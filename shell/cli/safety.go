@@ -229,10 +229,15 @@ func (c *Run) confirm(p Plan, ask func(prompt string) (string, error)) (bool, er
 type Refusal struct {
 	Code, What, Cause, Try string
 	Exit                   int // 0 = ExitRefused
+
+	warningCodes []string
 }
 
 func (e *Refusal) Error() string { return e.What }
 
 func (e *Refusal) failure() render.Failure {
-	return render.Failure{What: e.What, Code: e.Code, Cause: e.Cause, Try: e.Try, Exit: cmp.Or(e.Exit, ExitRefused)}
+	return render.Failure{
+		What: e.What, Code: e.Code, Cause: e.Cause, Try: e.Try, Exit: cmp.Or(e.Exit, ExitRefused),
+		WarningCodes: e.warningCodes,
+	}
 }

@@ -68,5 +68,7 @@ func (c *Run) CheckStrict(pending []warn.Warning) error {
 		What:  c.Verb + ": strict mode stops at " + plural.Count(len(stopping), "warning") + ", so nothing was changed",
 		Cause: cause.String(),
 		Try:   "correct the command, or to run it unchanged, add " + flags + "; --strict=false accepts all warnings",
+
+		warningCodes: codes,
 	}
 }

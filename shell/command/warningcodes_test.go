@@ -25,6 +25,7 @@ func TestAcceptTakesACodeOrTheWordingOfRelease120(t *testing.T) {
 		for _, c := range cases {
 			line := c.line + " --strict --dry-run"
 			require.Contains(t, s.ends(ExitRefused, line), "add --accept "+c.code+";")
+			require.Contains(t, s.ends(ExitRefused, line+" -o json"), `"warning_codes":["`+c.code+`"]`)
 			for _, other := range cases {
 				want := ExitRefused
 				if other == c {

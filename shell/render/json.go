@@ -88,6 +88,9 @@ func (r *jsonResult) failure(buf []byte, f Failure, took time.Duration) error {
 	if f.OtherCluster {
 		buf = appendMember(buf, "other_cluster", true)
 	}
+	if len(f.WarningCodes) > 0 {
+		buf = appendMember(buf, "warning_codes", f.WarningCodes)
+	}
 	buf = appendMember(buf, "exit", f.Exit)
 	return r.end(append(buf, '}'))
 }

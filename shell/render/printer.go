@@ -169,6 +169,8 @@ type Failure struct {
 	Exit  int
 	// OtherCluster is true if a server of another cluster responded, which has the same code as an outage.
 	OtherCluster bool
+	// WarningCodes identifies the warnings at which strict mode has stopped.
+	WarningCodes []string
 }
 
 // Result receives the rows of one command. Exactly one of Done and Fail ends it.
