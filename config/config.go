@@ -38,6 +38,8 @@ type Node struct {
 	Zone    string `mapstructure:"zone"`    // replicas of a shard are spread over zones; empty = a zone of its own
 	Cluster string `mapstructure:"cluster"` // servers refuse to join a cluster of another name
 	Memory  Size   `mapstructure:"memory"`  // budget of the server, divided by DivideMemory; 0 = what LoadFor derives from the machine
+
+	SlowMonitor bool `mapstructure:"slow_monitor"` // Go's monitor thread wakes at most about once a millisecond
 }
 
 // RPC is the port that clients and other servers speak to.
@@ -172,7 +174,7 @@ const (
 // files state each value again with its meaning; a test holds them equal.
 func Default() *Config {
 	return &Config{
-		Node: Node{Dir: "data", Cluster: "arion"},
+		Node: Node{Dir: "data", Cluster: "arion", SlowMonitor: true},
 		RPC: RPC{
 			Listen:           fmt.Sprint("127.0.0.1:", DefaultReplicaPort),
 			MaxConns:         10000,

@@ -40,8 +40,8 @@ func TestRoleSamplesLoad(t *testing.T) {
 	require.Error(t, replica.ValidateMeta())
 }
 
-func TestAtMostFortyEightSettings(t *testing.T) {
-	require.LessOrEqual(t, len(Default().Settings()), 48)
+func TestAtMostFortyNineSettings(t *testing.T) {
+	require.LessOrEqual(t, len(Default().Settings()), 49)
 }
 
 // Each bad file has one mistake, and expect.txt says how it is reported.
@@ -95,7 +95,7 @@ func TestPrecedence(t *testing.T) {
 
 	c, err := Load(file, map[string]any{"node.zone": "flag"})
 	require.NoError(t, err)
-	require.Equal(t, Node{Dir: "file", Name: "env", Zone: "flag", Cluster: "arion"}, c.Node)
+	require.Equal(t, Node{Dir: "file", Name: "env", Zone: "flag", Cluster: "arion", SlowMonitor: true}, c.Node)
 }
 
 func TestEnvironmentAlone(t *testing.T) {

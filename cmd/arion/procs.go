@@ -4,7 +4,10 @@ import (
 	"os"
 	"runtime"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/arionkv/arion/internal/machine"
+	"github.com/arionkv/arion/internal/sysmon"
 )
 
 // A sync of the raft log and a call into RocksDB hold one of Go's processors until the
@@ -26,4 +29,14 @@ func addProcs(throttled bool) {
 	case runtime.GOMAXPROCS(0) > machine.Processors(): // the quota is a parent cgroup's, which Go does not read
 		runtime.GOMAXPROCS(machine.Processors())
 	}
+}
+
+// slowMonitor applies node.slow_monitor. A failure affects only latency.
+func slowMonitor(log *logrus.Logger) {
+	thread, err := sysmon.SlowDown()
+	if err != nil {
+		log.WithError(err).Info("node.slow_monitor has no effect on this system")
+		return
+	}
+	log.WithField("thread", thread).Debug("slowed the monitor thread of the Go runtime")
 }

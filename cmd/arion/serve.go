@@ -175,6 +175,9 @@ func setUpProcess(cfg *config.Config, message string, hasStorage bool) *logrus.L
 		log.Warn(err)
 	}
 	addProcs(machine.Throttled())
+	if cfg.Node.SlowMonitor {
+		slowMonitor(log)
+	}
 	logResources(log, cfg, heap, hasStorage)
 	return log
 }

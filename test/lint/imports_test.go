@@ -167,7 +167,7 @@ var rules = []rule{
 		in: []string{"test/bench"}, except: []string{"test/bench/rig"}, forbids: []string{"os/exec"},
 		instead: "benchmarks start programs through test/bench/rig, which treats Arion and its peers alike",
 	}, {
-		except:  []string{"internal/lua", "replica/engine/rocks"},
+		except:  []string{"internal/lua", "internal/sysmon", "replica/engine/rocks"},
 		forbids: []string{"C"}, tests: true,
 		instead: "cgo lives in replica/engine/rocks and internal/lua; use the replica/engine contract, and engine/mem in tests",
 	}, {
