@@ -27,7 +27,7 @@ type lane struct{ memory, disk *overload.Workers[*Read] }
 
 func newLane(onDisk int) lane {
 	memory := workersPerProc * runtime.GOMAXPROCS(0)
-	return lane{overload.NewWorkers(memory, (*Read).runAt), overload.NewWorkers(max(onDisk, memory), (*Read).runAt)}
+	return lane{overload.NewWorkers(memory, (*Read).runAt), overload.NewWorkers(onDisk, (*Read).runAt)}
 }
 
 // close waits for all queued reads, including those that turn out to need the disk.
