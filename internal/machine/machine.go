@@ -11,9 +11,11 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
-// processors is initialised before main can change GOMAXPROCS. Unless the environment sets GOMAXPROCS, Go
+// parallelism is initialised before main can change GOMAXPROCS. Unless the environment sets GOMAXPROCS, Go
 // derives it from the CPU affinity and the cgroup's CPU quota (v1 or v2).
-var processors = withinQuota(min(runtime.GOMAXPROCS(0), runtime.NumCPU()), os.DirFS("/"), os.Getenv("GOMAXPROCS"))
+var parallelism = withinQuota(runtime.GOMAXPROCS(0), os.DirFS("/"), os.Getenv("GOMAXPROCS"))
+
+var processors = min(parallelism, runtime.NumCPU())
 
 // withinQuota reduces a CPU count to fit the CPU quotas of the process's parent cgroups, such as a systemd
 // slice. The Go runtime ignores those quotas, and reads only the quota of the process's own cgroup. withinQuota
@@ -28,6 +30,9 @@ func withinQuota(count int, root fs.FS, gomaxprocs string) int {
 // Processors returns the number of CPUs that were available to the process at startup. A fractional CPU quota is
 // rounded up. A quota never reduces the result below two.
 func Processors() int { return processors }
+
+// Parallelism is like Processors, but returns GOMAXPROCS from the environment even if the machine has fewer CPUs.
+func Parallelism() int { return parallelism }
 
 // Throttled reports whether the process is limited to less CPU time than the CPUs it can run on could
 // provide. The kernel pauses such a process whenever it exhausts its quota.

@@ -53,6 +53,9 @@ type Receiver interface {
 type Exchange struct {
 	// Probes makes calls try a server even while its circuit breaker is open. Set it before the first call.
 	Probes bool
+	// Lane selects the connection that the next call tries first. Calls with the same Lane share a connection as long
+	// as it has spare capacity.
+	Lane uint64
 
 	pool     *Pool
 	receiver Receiver
@@ -106,8 +109,8 @@ func (e *Exchange) send(addr, name string, class Class, arg frame.Message, timeo
 	if e.Probes {
 		connect = (*mux.Node).ConnOrProbe
 	}
-	for lane := range uint64(lanesPerClass) {
-		conn, err := connect(node, uint64(class)*lanesPerClass+lane)
+	for i := range uint64(lanesPerClass) {
+		conn, err := connect(node, uint64(class)*lanesPerClass+(e.Lane+i)%lanesPerClass)
 		if err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ package peer
 import (
 	"context"
 	"fmt"
+	"hash/maphash"
 	"sync/atomic"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/binproto"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/kvrpc"
+	"github.com/arionkv/arion/internal/machine"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/route"
@@ -21,12 +23,22 @@ import (
 type Peers struct {
 	// MetaTimeout is the timeout for one call to one meta server. It may be changed before the first use.
 	MetaTimeout time.Duration
+	// ReadLanes is the number of connections to each server over which forwarded reads are spread. It may be changed
+	// before the first use.
+	ReadLanes int
 
 	pool      *rpc.Pool
 	call      func(ctx context.Context, addr, name string, arg, result frame.Message) error // pool.Call, except in tests
 	metas     func() []string
 	answering atomic.Int32 // the index of the meta server that answered last
 }
+
+// processorsPerLane determines Peers.ReadLanes. A leader serves the cached gets of one connection on one goroutine,
+// so a large server needs several connections for each peer. However, fewer calls then share a system call, which
+// costs a small server more than it gains.
+const processorsPerLane = 4
+
+func readLanesFor(processors int) int { return max(1, processors/processorsPerLane) }
 
 // New returns Peers that make their calls through pool. metas returns the addresses of the meta servers.
 func New(pool *rpc.Pool, metas func() []string) *Peers {
@@ -35,12 +47,14 @@ func New(pool *rpc.Pool, metas func() []string) *Peers {
 	call := func(ctx context.Context, addr, name string, arg, result frame.Message) error {
 		return pool.CallPartition(ctx, addr, frame.Header{Name: name, Reroutes: true}, arg, result)
 	}
-	return &Peers{MetaTimeout: time.Second, pool: pool, call: call, metas: metas}
+	return &Peers{
+		MetaTimeout: time.Second, ReadLanes: readLanesFor(machine.Parallelism()), pool: pool, call: call, metas: metas,
+	}
 }
 
 // NewLink implements route.Peers.
 func (p *Peers) NewLink(r route.Receiver) route.Link {
-	l := &link{Receiver: r}
+	l := &link{Receiver: r, readLanes: uint64(p.ReadLanes)}
 	l.exchange = p.pool.NewExchange(l)
 	// The router retries a forwarded call that could not be sent. Any other request is sent only once, and only
 	// one server can answer it.
@@ -54,19 +68,27 @@ func (p *Peers) Nearest(leader string, followers []string) string {
 	return p.pool.Nearest(leader, followers)
 }
 
+var laneSeed = maphash.MakeSeed()
+
 type link struct {
 	route.Receiver
-	exchange *rpc.Exchange
-	address  string
-	arg      message
+	exchange  *rpc.Exchange
+	readLanes uint64
+	address   string
+	arg       message
 }
 
 // Send implements route.Link.
 func (l *link) Send(address string, request []byte, timeout time.Duration) {
 	l.address, l.arg.Data = address, request
 	class := rpc.Reads
-	if r, ok := l.Receiver.(route.CallReceiver); ok && r.Writes() {
+	l.exchange.Lane = 0
+	switch call, isCall := l.Receiver.(route.CallReceiver); {
+	case isCall && call.Writes():
 		class = rpc.Writes
+	case isCall && l.readLanes > 1:
+		// The reads of one client connection stay together, so that its pipeline reaches the leader in order.
+		l.exchange.Lane = maphash.String(laneSeed, call.Client()) % l.readLanes
 	}
 	l.exchange.Start(address, frame.RPCArionForward, class, &l.arg, timeout)
 }

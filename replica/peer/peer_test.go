@@ -23,7 +23,8 @@ func (question) Abandon() bool                 { return false }
 
 type forwardedRead struct{ question }
 
-func (forwardedRead) Writes() bool { return false }
+func (forwardedRead) Writes() bool   { return false }
+func (forwardedRead) Client() string { return "" }
 
 func TestOnlyQuestionsTryAServerWhoseBreakerIsOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -47,4 +48,10 @@ func TestOnlyQuestionsTryAServerWhoseBreakerIsOpen(t *testing.T) {
 		require.Zero(t, dialsFor(forwardedRead{results}))
 		require.Zero(t, time.Since(began), "a dead server delays nobody")
 	})
+}
+
+func TestOnlyLargeServersSpreadTheirReads(t *testing.T) {
+	for processors, want := range map[int]int{1: 1, 2: 1, 7: 1, 8: 2, 32: 8} {
+		require.Equal(t, want, readLanesFor(processors), "%d processors", processors)
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/arionkv/arion/kv/key"
@@ -56,7 +57,7 @@ const (
 	// directoryRest extends the directory's cache time to this multiple of the time that its rebuild took. This
 	// limits the CPU spent on rebuilds in a large cluster.
 	directoryRest = 10
-	// maxDirectoryLife is the maximum time for which the directory is cached. It is well below the duration of
+	// maxDirectoryLife is the maximum time until the directory is rebuilt. It is well below the duration of
 	// an election.
 	maxDirectoryLife = 250 * time.Millisecond
 )
@@ -68,27 +69,50 @@ type directory struct {
 	cluster Cluster
 	local   func(func(table, shard int32, r *host.Replica))
 
-	mu      sync.Mutex
-	expires time.Time
-	shards  map[int32][]Shard // by table
+	current    atomic.Pointer[listing]
+	rebuilding sync.Mutex
 }
 
-// of returns the shards of a table, first rebuilding the cache for all tables if it has expired. A
-// rebuild allocates new slices, so results stay valid after the lock is released.
+// A listing is an immutable state of the directory.
+type listing struct {
+	shards map[int32][]Shard // by table
+	// A rebuild starts at refresh. Until expires, callers use this listing instead of waiting for the next one.
+	refresh, expires time.Time
+}
+
+// of returns the shards of a table. It takes no lock and does not wait, unless the directory has expired, which
+// happens only after a pause in the calls.
 func (d *directory) of(table int32) []Shard {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if now := time.Now(); now.After(d.expires) {
-		d.shards = map[int32][]Shard{}
-		for id, g := range d.groups() {
-			d.shards[id.table] = append(d.shards[id.table], d.describe(g))
-		}
-		for _, shards := range d.shards {
-			slices.SortFunc(shards, func(a, b Shard) int { return cmp.Compare(a.Slots.From, b.Slots.From) })
-		}
-		d.expires = now.Add(max(directoryLife, min(directoryRest*time.Since(now), maxDirectoryLife)))
+	l, now := d.current.Load(), time.Now()
+	switch {
+	case l == nil || now.After(l.expires):
+		d.rebuilding.Lock()
+		l = d.rebuildAndUnlock(l)
+	case now.After(l.refresh) && d.rebuilding.TryLock():
+		go d.rebuildAndUnlock(l)
 	}
-	return d.shards[table]
+	return l.shards[table]
+}
+
+// rebuildAndUnlock replaces the listing old, unless another caller has done so, and returns the current listing.
+func (d *directory) rebuildAndUnlock(old *listing) *listing {
+	defer d.rebuilding.Unlock()
+	if l := d.current.Load(); l != old {
+		return l
+	}
+	began := time.Now()
+	l := &listing{shards: map[int32][]Shard{}}
+	for id, g := range d.groups() {
+		l.shards[id.table] = append(l.shards[id.table], d.describe(g))
+	}
+	for _, shards := range l.shards {
+		slices.SortFunc(shards, func(a, b Shard) int { return cmp.Compare(a.Slots.From, b.Slots.From) })
+	}
+	took := time.Since(began)
+	l.refresh = began.Add(max(directoryLife, min(directoryRest*took, maxDirectoryLife)))
+	l.expires = l.refresh.Add(directoryLife + 2*took)
+	d.current.Store(l)
+	return l
 }
 
 type shardID struct{ table, shard int32 }

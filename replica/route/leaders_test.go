@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -68,4 +70,34 @@ func TestNodesAgreeOnTheNumbersOfCopies(t *testing.T) {
 			require.Equal(t, want[i], h.seenBy(r.Node).ShardAt(0, 0).Copy, "leader %d, node %d", leader, r.Node)
 		}
 	}
+}
+
+// slowGossip makes every rebuild of the directory wait for a value.
+type slowGossip struct {
+	heard
+	reports chan Report
+}
+
+func (g *slowGossip) EachReport(f func(Report)) { f(<-g.reports) }
+
+func TestCallsDoNotWaitWhileAUsableDirectoryIsRebuilt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		gossip := &slowGossip{reports: make(chan Report, 1)}
+		rt := gossip.seenBy(99)
+		rt.directory.cluster = gossip
+		gossip.reports <- says(1, 1, 1)
+		require.Equal(t, "10", rt.ShardAt(0, 0).Leader)
+
+		time.Sleep(directoryLife + time.Millisecond)
+		for range 3 {
+			require.Equal(t, "10", rt.ShardAt(0, 0).Leader, "the rebuild is blocked")
+		}
+		gossip.reports <- says(2, 2, 2)
+		synctest.Wait()
+		require.Equal(t, "20", rt.ShardAt(0, 0).Leader)
+
+		time.Sleep(time.Minute)
+		gossip.reports <- says(3, 3, 3)
+		require.Equal(t, "30", rt.ShardAt(0, 0).Leader, "an expired directory is not used")
+	})
 }

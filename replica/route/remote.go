@@ -42,6 +42,8 @@ type CallReceiver interface {
 	Receiver
 	// Writes reports whether the current request is a write.
 	Writes() bool
+	// Client returns the address of the client connection on which the current request arrived.
+	Client() string
 }
 
 // forward sends the call to the leader of its shard. The leader's address comes from gossip or, failing that,
@@ -94,6 +96,9 @@ func (r *receiver) Receive(reply []byte, err error) {
 
 // Writes implements CallReceiver.
 func (r *receiver) Writes() bool { return r.Op.Write() }
+
+// Client implements CallReceiver.
+func (r *receiver) Client() string { return r.Peer }
 
 // Abandon implements Receiver. It keeps waiting for a leader that is merely slow, because a resent request
 // would only queue up behind the original.
