@@ -1,6 +1,7 @@
 package main
 
 import (
+	"github.com/arionkv/arion/test/bench/compare"
 	"github.com/arionkv/arion/test/bench/disk"
 	"github.com/arionkv/arion/test/bench/kvrocks"
 	"github.com/arionkv/arion/test/bench/records"
@@ -12,6 +13,7 @@ func init() {
 	benchmarks = append(benchmarks,
 		benchmark{"mixes", records.Mixes, "mixed and steady loads, against Kvrocks and PostgreSQL"},
 		benchmark{"builds", records.Builds, "those loads on several builds of Arion, with a control"},
+		benchmark{"ceilings", compare.Ceilings, "the estimated rate of one server on many processors"},
 		benchmark{"ranges", records.Ranges, "gets, ranges, counts, scans and writes, against Kvrocks and PostgreSQL"},
 		benchmark{"queries", records.Queries, "filters, updates of fields and indexes, against PostgreSQL's jsonb"},
 		benchmark{"aerospike", records.Aerospike, "gets, puts, paged scans and Lua functions through Aerospike's protocol"},

@@ -10,12 +10,14 @@ import (
 	"github.com/arionkv/arion/test/bench/rig"
 )
 
-// Shards measures puts on three replicas of tables with more and more shards. Each caller has its own client.
+// Shards measures puts on three replicas of tables with more and more shards. Each caller has its own client,
+// except in the last load. With that many puts in flight, log entries are large on any number of shards.
 func Shards(l *rig.Lab) func(context.Context) error {
 	c := newContest(l, 3, "3").withSize().withFormer()
 	var shards, clients []int
 	rig.List(l, &shards, "shards", "1 8 64", "shards of each table", number)
 	rig.List(l, &clients, "clients", "64 1", "clients of each load", number)
+	inFlight := l.Int("in-flight", 2000, "puts in flight in a further load, on a single client")
 	return func(ctx context.Context) error {
 		var tables []rig.Table
 		for _, n := range shards {
@@ -35,6 +37,7 @@ func Shards(l *rig.Lab) func(context.Context) error {
 		for _, n := range clients {
 			rows = append(rows, row{fmt.Sprintf("set, %d clients", n), c.load("set", n, n), all})
 		}
+		rows = append(rows, row{fmt.Sprintf("set, %d in flight", *inFlight), c.load("set", 1, *inFlight), all})
 		return cmp.Or(c.play(ctx, rows...), c.finish(ctx))
 	}
 }
