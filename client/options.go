@@ -138,6 +138,8 @@ func WithRetry(p RetryPolicy) Option {
 
 // WithConnectionsPerServer sets the number of connections to each server. The
 // default, 1, is the fastest on most machines: more callers share a system call.
+// However, one connection uses at most one core of the server, so a client that
+// makes several hundred thousand calls per second to one server needs more.
 func WithConnectionsPerServer(n int) Option { return func(c *config) { c.connections = n } }
 
 // WithMaxInFlight bounds the calls that wait for an answer and the bytes of

@@ -169,7 +169,7 @@ var rules = []rule{
 	}, {
 		except:  []string{"internal/lua", "internal/sysmon", "replica/engine/rocks"},
 		forbids: []string{"C"}, tests: true,
-		instead: "cgo lives in replica/engine/rocks and internal/lua; use the replica/engine contract, and engine/mem in tests",
+		instead: "cgo is confined to three packages; use the replica/engine contract, and engine/mem in tests",
 	}, {
 		in: []string{"cmd/arion/replica"}, forbids: []string{"meta", "client", "console", "shell", "replica/engine/rocks"},
 		instead: "the replica server gets its engine and its console through Deps, and reaches meta servers by RPC",
