@@ -10,16 +10,21 @@ SHELL        = $(if $(TIMER),$(TIMER) target=$@,/bin/bash)
 export PATH := $(CURDIR)/.build/go/bin:$(PATH):/usr/local/go/bin:$(CURDIR)/.build/servers/bin
 # Where the set-up links a library that this system calls by another name.
 export LIBRARY_PATH := $(CURDIR)/.build/lib$(if $(LIBRARY_PATH),:$(LIBRARY_PATH))
+# With CDPATH, cd prints the directory, which would end up in the output of the scripts.
+unexport CDPATH
 # Only a debugger reads DWARF, which takes a tenth of a build; stack traces and profiles do without. DEBUG=1 keeps it.
 NO_DWARF := -gcflags=all=-dwarf=false
 # Go refuses to build in a checkout that another user owns, unless it leaves the commit to STAMP.
 NO_VCS := -buildvcs=false
-GIVEN_GOFLAGS := $(filter-out $(NO_DWARF) $(NO_VCS),$(or $(GOFLAGS),$(shell go env GOFLAGS 2>/dev/null)))
+# Go rejects -mod=mod in a workspace.
+GIVEN_GOFLAGS := $(filter-out $(NO_DWARF) $(NO_VCS) -mod=mod,$(or $(GOFLAGS),$(shell go env GOFLAGS 2>/dev/null)))
 # Compilers that run at once. Go's own default ignores the available memory.
 BUILD_JOBS := $(if $(filter -p=%,$(GIVEN_GOFLAGS)),,-p=$(shell scripts/jobs.sh))
 export GOFLAGS := $(strip $(GIVEN_GOFLAGS) $(BUILD_JOBS) $(NO_VCS) $(if $(DEBUG),,$(NO_DWARF)))
 # Compilers and linters spend less on garbage collection when their heaps may grow further.
 lint purego test-other-go cross released: export GOGC ?= 300
+# Without cgo, the program would have no servers.
+run test: export CGO_ENABLED := 1
 # Tells the program its commit, also where Go is set not to.
 STAMP = -ldflags "$(if $(DEBUG),,-w) $$(scripts/link-flags.sh) -X github.com/arionkv/arion/internal/version.linked=$$(scripts/commit.sh)"
 

@@ -11,6 +11,8 @@ set -euo pipefail
 job_mb=1024 reserved_mb=512
 root=${SYSTEM_ROOT:-}
 
+# nproc obeys the settings of OpenMP, which only the tests intend.
+[[ -n $root ]] || unset OMP_NUM_THREADS OMP_THREAD_LIMIT
 processors=$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN 2>/dev/null || echo 1)
 memory_mb=
 

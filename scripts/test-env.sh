@@ -12,6 +12,8 @@ for variable in $(compgen -e); do
     NO_COLOR | COLUMNS | LINES | EDITOR | VISUAL | PAGER | TMUX | LANG | LANGUAGE | LC_*) unset "$variable" ;;
     # These change how the helper programs run.
     BASH_ENV | CDPATH | GIT_DIR | GIT_INDEX_FILE | GIT_WORK_TREE | PYTEST_* | PYTHONWARNINGS) unset "$variable" ;;
+    # These change which packages Go finds, and what nproc prints.
+    GOWORK | OMP_NUM_THREADS | OMP_THREAD_LIMIT) unset "$variable" ;;
   esac
 done
 unset variable
@@ -33,6 +35,7 @@ ulimit -Sn "$(ulimit -Hn)" 2>/dev/null || true # fails if the hard limit is "unl
 PATH=$PATH:/usr/sbin:/sbin
 
 # Go derives the number of parallel tests in a package from GOMAXPROCS, and each test may start a cluster.
+[[ ${GOMAXPROCS:-} =~ ^[1-9][0-9]*$ ]] || unset GOMAXPROCS # Go ignores such a value too
 jobs=$(scripts/jobs.sh)
 ((jobs > 1)) || jobs=2
 if ((jobs < ${GOMAXPROCS:-$(nproc)})); then export GOMAXPROCS=$jobs; fi

@@ -156,7 +156,10 @@ func TestEnvironmentOfTheTestsIsKnown(t *testing.T) {
 	cmd := exec.Command("bash", "-ec", "source scripts/test-env.sh; env")
 	cmd.Dir = t.TempDir()
 	require.NoError(t, os.CopyFS(filepath.Join(cmd.Dir, "scripts"), os.DirFS("../../scripts")))
-	removed := []string{"ARION_CERT=/c", "ARION_META=db:1", "AWS_PROFILE=p", "NO_COLOR=1", "LC_ALL=xx_XX.UTF-8"}
+	removed := []string{
+		"ARION_CERT=/c", "ARION_META=db:1", "AWS_PROFILE=p", "NO_COLOR=1", "LC_ALL=xx_XX.UTF-8",
+		"GOWORK=off", "GOMAXPROCS=auto", "OMP_NUM_THREADS=1",
+	}
 	kept := []string{"ARION_SEED=7", "GOFLAGS=-p=1"}
 	cmd.Env = slices.Concat(removed, kept, []string{"TZ=Asia/Kathmandu", "PATH=" + os.Getenv("PATH")})
 	out, err := cmd.Output()
