@@ -5,7 +5,16 @@
 #   unprivileged.sh COMMAND [ARGUMENT]...
 set -euo pipefail
 
-export TZ=Pacific/Chatham NO_COLOR=1 TMPDIR=/dev/shm
+export TZ=Pacific/Chatham NO_COLOR=1
+
+# Use a private tmpfs if possible, because a container's /dev/shm is small, and forbids running programs.
+mount=(unshare --mount sh -ec 'mount -t tmpfs tmpfs /dev/shm; exec "$@"' sh)
+"${mount[@]}" true 2>/dev/null || mount=()
+if ((${#mount[@]} == 0)) && grep -q ' /dev/shm .*noexec' /proc/self/mounts; then
+  echo 'note: /dev/shm forbids running programs, so the tests use the usual temporary directory' >&2
+else
+  export TMPDIR=/dev/shm
+fi
 ((EUID == 0)) || exec "$@"
 
 # In a user namespace, root's files belong to the ordinary user, so that Go's caches are shared.
@@ -14,8 +23,4 @@ if ! "${as_user[@]}" true 2>/dev/null; then
   echo 'note: user namespaces are not allowed here, so the tests run as root without capabilities' >&2
   as_user=(setpriv --bounding-set=-all --inh-caps=-all)
 fi
-
-# Use a private tmpfs if possible, because a container's /dev/shm is small, and forbids running programs.
-mount=(unshare --mount sh -ec 'mount -t tmpfs tmpfs "$TMPDIR"; exec "$@"' sh)
-"${mount[@]}" true 2>/dev/null || mount=()
 exec "${mount[@]}" "${as_user[@]}" "$@"
