@@ -1,4 +1,4 @@
-# What .ci/run does, in parallel jobs. All tests run with both compilers, which covers make test-other-go.
+# The checks of .ci/run in parallel jobs, but all as root. Both compilers run every test, which covers make test-other-go.
 name: CI
 
 on:
