@@ -27,7 +27,7 @@ const notInterrupted = `Aggregate All BatchGet Bins Changes ChangesClock Count D
 	Find FindAll Get GetRecord GetSortKeys GetWith Groups HTTPGet Identify IndexProgress Info Last Leader MetaServers
 	MultiGet MultiGetRange Nearest Next NextPage NextPageOf Now Owner PartitionScanner Partitions Ping Query QueryAll
 	QueryCount QueryRouting Rows Scan ScanPartitions ScanPlaced Sessions SortKeyCount TTL TransactionOutcome
-	ParallelScan UnorderedScanners VerifyIndex Wait ` +
+	ParallelScan ParallelScanPrefix UnorderedScanners VerifyIndex Wait ` +
 	// These store nothing without a commit.
 	`BinTxn.Operate BinTxn.Abort typed.Tx.Update typed.Unique.Claim typed.Unique.Release ` +
 	// These carry the calls of package admin and of the servers, or run a handler until they are ended.
@@ -98,6 +98,7 @@ func clientWrites() (all []clientWrite) {
 	add("typed.Table.Set", "h", "doc1", tallied{7})
 	add("typed.Table.SetTTL", "h", "doc1", tallied{7}, time.Hour)
 	add("typed.Table.Del", "h", "doc1")
+	add("typed.Table.Incr", "h", "count", int64(1))
 	add("typed.Table.Update", "h", "doc1", func(old tallied, _ bool) (tallied, error) { return tallied{old.N + 1}, nil })
 	add("typed.Table.UpdateFields", "h", "doc1", raise)
 	add("typed.Table.DeleteWhere", typed.Query{HashKey: new("h"), Where: "n >= 0"}, oneByOne)
