@@ -34,7 +34,7 @@ from .errors import (
     WrongType,
 )
 
-__version__ = "1.2.0"
+__version__ = "1.3.0"
 
 __all__ = [
     "ALL_DECIMAL_JSON",
