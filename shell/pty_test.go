@@ -366,3 +366,18 @@ func TestStalePrompt(t *testing.T) {
 	x.types(ctrlU + "exit\r")
 	x.ends(0)
 }
+
+func TestEventsAreShownInTheLocalTimeZone(t *testing.T) {
+	cluster := fakekv.Start(t, fakekv.Options{})
+	cluster.CreateTable("temp", 8)
+	newWorld(cluster)
+	for zone, want := range map[string]string{
+		"UTC":                 "2026-12-17T09:33:20Z",
+		"Asia/Kathmandu":      "2026-12-17T15:18:20+05:45",
+		"America/Los_Angeles": "2026-12-17T01:33:20-08:00",
+	} {
+		x := openTerminal(t, cluster, "TZ="+zone, "NO_COLOR=1")
+		x.types("cluster events -n 1\r")
+		x.waits(fmt.Sprintf("%-*s  level", len(want), "time"), want+"  info")
+	}
+}
