@@ -61,6 +61,7 @@ LINUX_GOALS := $(filter check lint test% chaos% release package wheel,$(MAKECMDG
 setup: ## install the missing prerequisites of the build
 	@$(if $(LINUX_GOALS),scripts/require-linux.sh 'make $(LINUX_GOALS)')
 	@scripts/preflight.sh $(if $(filter test%,$(MAKECMDGOALS)),test)
+	@scripts/check-location.sh
 	@scripts/bootstrap.sh $(if $(filter test test-all,$(MAKECMDGOALS)),--later $(TEST_PACKAGES))
 
 .PHONY: build

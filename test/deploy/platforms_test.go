@@ -31,7 +31,7 @@ func runOn(t *testing.T, programs map[string]string, line string) (string, error
 			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script), 0o700))
 		}
 	}
-	for _, name := range []string{"bash", "cat", "dirname", "env", "grep", "make", "sed", "sort", "tee", "tr"} {
+	for name := range strings.FieldsSeq("bash cat cp dirname env grep make mkdir rm sed sort tee tr") {
 		path, err := exec.LookPath(name)
 		require.NoError(t, err)
 		require.NoError(t, os.Symlink(path, filepath.Join(dir, name)))
@@ -126,18 +126,34 @@ func TestMissingRootIsReportedBeforeTheBuild(t *testing.T) {
 
 func TestUnusablePathIsReportedBeforeTheBuild(t *testing.T) {
 	tier.NeverRace(t, "drives other processes")
-	cp, err := exec.LookPath("cp")
-	require.NoError(t, err)
 	for name, usable := range map[string]bool{
 		"arion (1)": false, "Ada's": false, "a&b": false, "my code": true, "José_1.3-rc+2": true,
 	} {
 		dir := filepath.Join(t.TempDir(), name)
 		require.NoError(t, os.Mkdir(dir, 0o700))
-		said, err := runOn(t, nil, fmt.Sprintf("%s -r Makefile scripts %[2]q && make -C %[2]q build", cp, dir))
+		said, err := runOn(t, nil, fmt.Sprintf("cp -r Makefile scripts %q && make -C %[1]q build", dir))
 		require.Equal(t, usable, err == nil, said)
 		require.Equal(t, usable, strings.Contains(said, "BUILT"), said)
 		require.Equal(t, !usable, strings.Contains(said, "Rename or move the directory"), said)
 	}
+}
+
+func TestToolsAreRemovedFromAMovedCheckout(t *testing.T) {
+	tier.NeverRace(t, "drives other processes")
+	dir := t.TempDir()
+	said, err := runOn(t, nil, fmt.Sprintf(`set -e
+		cp -r Makefile scripts %q && cd %[1]q && mkdir old && cp -r Makefile scripts old
+		make -C old build
+		mkdir old/.build/{servers,tools,lua}
+		cp -r old new
+		make -C old build
+		make -C new build`, dir))
+	require.NoError(t, err, said)
+	for _, name := range []string{"servers", "tools"} {
+		require.DirExists(t, filepath.Join(dir, "old/.build", name))
+		require.NoDirExists(t, filepath.Join(dir, "new/.build", name))
+	}
+	require.DirExists(t, filepath.Join(dir, "new/.build/lua"))
 }
 
 func TestLowLimitOnOpenFilesStopsOnlyTheTests(t *testing.T) {
