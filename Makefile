@@ -165,6 +165,7 @@ test-deep: setup-test ## run the linters, the second compiler, the race detector
 .PHONY: test-other-go
 test-other-go: setup ## build with the other tested Go version, and check the frozen results and the replay corpus
 	scripts/with-go.sh other go build -trimpath ./cmd/...
+	scripts/with-go.sh other go build -n -tags static ./cmd/arion 2>&1 | { ! grep 'invalid flag'; }
 	scripts/with-go.sh other go test -trimpath -vet=off $(INVARIANTS) ./auth/acl ./internal/sysmon ./kv/bins ./kv/expr ./kv/setting ./kv/unicode15/... ./meta/catalog
 	scripts/with-go.sh other go test -trimpath -vet=off $(INVARIANTS) -run '^TestCorpusReplays$$' ./replica/apply
 

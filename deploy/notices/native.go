@@ -100,7 +100,6 @@ func otherComponents(packages []goPackage, from origin) ([]component, error) {
 func checkLinked(flags []string) error {
 	for _, flag := range flags {
 		name, isLibrary := strings.CutPrefix(flag, "-l")
-		name = strings.TrimSuffix(strings.TrimPrefix(name, ":lib"), ".a")
 		known := slices.ContainsFunc(libraries, func(l library) bool { return l.name == name })
 		if isLibrary && !known && !slices.Contains(describedElsewhere, name) {
 			return fmt.Errorf("unknown licence: add the library linked by %s to deploy/notices/native.go", flag)

@@ -85,7 +85,7 @@ func TestUnknownLicenceFails(t *testing.T) {
 			require.ErrorContains(t, err, tc.want)
 		})
 	}
-	require.ErrorContains(t, checkLinked([]string{"-l:libz.a", "-l:liburing.a"}), "liburing")
+	require.ErrorContains(t, checkLinked([]string{"-Wl,-Bstatic", "-lz", "-luring"}), "-luring")
 	require.ErrorContains(t, checkLinked([]string{"-lm", "-lssl"}), "-lssl")
 }
 

@@ -22,7 +22,7 @@ package lua
 // #cgo CFLAGS: -I/usr/include/lua5.4 -O2 -Wall
 // #cgo linux LDFLAGS: -L${SRCDIR}/../../.build/lua
 // #cgo !static LDFLAGS: -llua5.4 -lm
-// #cgo static LDFLAGS: -l:liblua5.4.a -lm
+// #cgo static LDFLAGS: -Wl,--push-state -Wl,-Bstatic -llua5.4 -Wl,--pop-state -lm
 // #cgo darwin,arm64 CFLAGS: -I/opt/homebrew/opt/lua@5.4/include/lua5.4 -I/opt/homebrew/opt/lua@5.4/include/lua
 // #cgo darwin,arm64 LDFLAGS: -L/opt/homebrew/opt/lua@5.4/lib
 // #cgo darwin,amd64 CFLAGS: -I/usr/local/opt/lua@5.4/include/lua5.4 -I/usr/local/opt/lua@5.4/include/lua

@@ -6,7 +6,7 @@ package native
 // only libc and libm. This requires an ELF linker. readwatch.cc explains the two wrapped functions.
 
 // #cgo CPPFLAGS: -DARION_STATIC
-// #cgo LDFLAGS: -l:librocksdb.a -l:libsnappy.a -l:liblz4.a -l:libzstd.a -l:libbz2.a -l:libz.a
+// #cgo LDFLAGS: -Wl,--push-state -Wl,-Bstatic -lrocksdb -lsnappy -llz4 -lzstd -lbz2 -lz -Wl,--pop-state
 // #cgo LDFLAGS: -Wl,--wrap=_ZN7rocksdb12BlockFetcher17ReadBlockContentsEv
 // #cgo LDFLAGS: -Wl,--wrap=_ZN7rocksdb24NewErrorInternalIteratorINS_5SliceEEEPNS_20InternalIteratorBaseIT_EERKNS_6StatusEPNS_5ArenaE
 // #cgo LDFLAGS: -static-libstdc++ -static-libgcc -lm -ldl -lpthread
