@@ -81,7 +81,8 @@ func (t Trust) Pool() *rpc.Pool {
 	return rpc.NewPool(rpc.PoolOptions{TLS: t.Dialer(), Dial: t.env.DialPeer})
 }
 
-// PoolWithin is Pool for calls that must reach no server of another cluster; see rpc.PoolOptions.Cluster.
-func (t Trust) PoolWithin(cluster func() int64) *rpc.Pool {
-	return rpc.NewPool(rpc.PoolOptions{TLS: t.Dialer(), Dial: t.env.DialPeer, Cluster: cluster})
+// PoolWithin is Pool for calls that must reach no server of another cluster; see rpc.PoolOptions.Cluster and
+// RequireID.
+func (t Trust) PoolWithin(cluster func() int64, requireID bool) *rpc.Pool {
+	return rpc.NewPool(rpc.PoolOptions{TLS: t.Dialer(), Dial: t.env.DialPeer, Cluster: cluster, RequireID: requireID})
 }

@@ -64,6 +64,9 @@ type PoolOptions struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Cluster, if set, returns the id of this server's cluster, or 0. Servers of other clusters count as unreachable.
 	Cluster func() int64
+	// RequireID also makes servers that report no cluster id count as unreachable. A replica server reports none until
+	// it gets its first replica, which may be one of another cluster.
+	RequireID bool
 }
 
 // Pool calls other servers over multiplexed connections; Call uses one per address. Safe for
@@ -95,7 +98,7 @@ func NewPool(o PoolOptions) *Pool {
 
 func (p *Pool) admit(_ string, server *arion.MetasResponse, _ bool) bool {
 	own := p.opts.Cluster()
-	return own == 0 || server.ClusterID == 0 || server.ClusterID == own
+	return own == 0 || server.ClusterID == own || (server.ClusterID == 0 && !p.opts.RequireID)
 }
 
 func (p *Pool) connected(addr string, _ time.Duration, err error) {

@@ -170,6 +170,7 @@ type Host struct {
 	demanded []int32 // tables that clients ask for, sorted
 	tables   map[int32]*table.Table
 	obeyed   arion.CatalogPosition // newest that is on the disk
+	joined   int64                 // cluster id in the latest accepted sync response
 	version  int64                 // of the desired state applied in this life
 	synced   bool                  // a meta leader has answered in this life
 	refused  string                // why the last one was not obeyed, or did not want to be; "" = it was
@@ -522,7 +523,7 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 	if resp.Version != h.version {
 		h.Poke() // whoever made the change waits to hear that it is known here
 	}
-	h.version = resp.Version
+	h.version, h.joined = resp.Version, resp.Position.ClusterID
 	h.level.finalizedMS.Store(resp.GetFinalizedMs())
 	h.level.set(resp.ReleaseLevel)
 	h.acceptRules(resp.Rules)

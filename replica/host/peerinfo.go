@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -73,6 +74,14 @@ func (h *Host) Invited(clusterID int64, metas []string) {
 	if ours && h.link.unansweredFor() > invitationDelay {
 		h.link.metas.Hint(metas)
 	}
+}
+
+// ClusterID returns the id of this node's cluster, or 0 if it is unknown. Unlike Whereabouts, it also covers a node
+// that has never held a replica, and so has stored no id.
+func (h *Host) ClusterID() int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return cmp.Or(h.obeyed.ClusterID, h.joined)
 }
 
 // Whereabouts returns the addresses of the meta servers, and the current names of the tables with the given IDs.

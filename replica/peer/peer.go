@@ -27,8 +27,9 @@ type Peers struct {
 	// before the first use.
 	ReadLanes int
 
-	pool      *rpc.Pool
-	call      func(ctx context.Context, addr, name string, arg, result frame.Message) error // pool.Call, except in tests
+	forwards  *rpc.Pool
+	questions *rpc.Pool
+	call      func(ctx context.Context, addr, name string, arg, result frame.Message) error // replaced in tests
 	metas     func() []string
 	answering atomic.Int32 // the index of the meta server that answered last
 }
@@ -41,31 +42,40 @@ const processorsPerLane = 4
 func readLanesFor(processors int) int { return max(1, processors/processorsPerLane) }
 
 // New returns Peers that make their calls through pool. metas returns the addresses of the meta servers.
-func New(pool *rpc.Pool, metas func() []string) *Peers {
+func New(pool *rpc.Pool, metas func() []string) *Peers { return NewWithPools(pool, pool, metas) }
+
+// NewWithPools is like New, but has one pool for forwarded reads and writes, which go only to servers with replicas,
+// and another for questions, which may go to any server.
+func NewWithPools(forwards, questions *rpc.Pool, metas func() []string) *Peers {
 	// Without Reroutes, the meta servers would respond as they do to Pegasus tools, and list a table that was
 	// swapped or had its partitions doubled under its latest ID.
 	call := func(ctx context.Context, addr, name string, arg, result frame.Message) error {
-		return pool.CallPartition(ctx, addr, frame.Header{Name: name, Reroutes: true}, arg, result)
+		return questions.CallPartition(ctx, addr, frame.Header{Name: name, Reroutes: true}, arg, result)
 	}
 	return &Peers{
-		MetaTimeout: time.Second, ReadLanes: readLanesFor(machine.Parallelism()), pool: pool, call: call, metas: metas,
+		MetaTimeout: time.Second, ReadLanes: readLanesFor(machine.Parallelism()),
+		forwards: forwards, questions: questions, call: call, metas: metas,
 	}
 }
 
 // NewLink implements route.Peers.
 func (p *Peers) NewLink(r route.Receiver) route.Link {
 	l := &link{Receiver: r, readLanes: uint64(p.ReadLanes)}
-	l.exchange = p.pool.NewExchange(l)
 	// The router retries a forwarded call that could not be sent. Any other request is sent only once, and only
 	// one server can answer it.
 	_, isCall := r.(route.CallReceiver)
+	pool := p.questions
+	if isCall {
+		pool = p.forwards
+	}
+	l.exchange = pool.NewExchange(l)
 	l.exchange.Probes = !isCall
 	return l
 }
 
 // Nearest implements route.Distances.
 func (p *Peers) Nearest(leader string, followers []string) string {
-	return p.pool.Nearest(leader, followers)
+	return p.forwards.Nearest(leader, followers)
 }
 
 var laneSeed = maphash.MakeSeed()

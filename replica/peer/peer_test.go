@@ -55,3 +55,23 @@ func TestOnlyLargeServersSpreadTheirReads(t *testing.T) {
 		require.Equal(t, want, readLanesFor(processors), "%d processors", processors)
 	}
 }
+
+func TestQuestionsAndForwardedCallsUseTheirOwnPools(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dialled := make(chan string, 8)
+		poolFor := func(name string) *rpc.Pool {
+			p := rpc.NewPool(rpc.PoolOptions{Dial: func(context.Context, string, string) (net.Conn, error) {
+				dialled <- name
+				return nil, syscall.ECONNREFUSED
+			}})
+			t.Cleanup(p.Close)
+			return p
+		}
+		peers, results := NewWithPools(poolFor("forwards"), poolFor("questions"), nil), make(question, 1)
+		for name, r := range map[string]route.Receiver{"forwards": forwardedRead{results}, "questions": results} {
+			peers.NewLink(r).Send("peer:1", nil, time.Second)
+			require.ErrorIs(t, <-results, kv.ErrNotLeader)
+			require.Equal(t, name, <-dialled)
+		}
+	})
+}

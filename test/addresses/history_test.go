@@ -265,7 +265,7 @@ func (h *history) open(t *testing.T) (closeClient func()) {
 		return names.Dial(ctx, network, addr, 0)
 	}
 	if h.kind == forwarding {
-		pool := rpc.NewPool(rpc.PoolOptions{Dial: dial, Cluster: func() int64 { return 1 }})
+		pool := rpc.NewPool(rpc.PoolOptions{Dial: dial, Cluster: func() int64 { return 1 }, RequireID: true})
 		h.calls = []call{{"NodeCall", func(ctx context.Context, addr string) error {
 			return pool.Call(ctx, addr, frame.RPCPut, &base.Blob{}, rrdb.NewUpdateResponse())
 		}}}

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/test/memnet"
 )
 
@@ -102,4 +103,31 @@ func TestAddressThatAnotherClusterHasLeftDoesNotCountForIt(t *testing.T) {
 			h.stop(own.metas[2])
 		})
 	})
+}
+
+func TestForwardingAvoidsAServerWithoutAClusterID(t *testing.T) {
+	for _, dns := range dnsModes {
+		scripted(t, forwarding, func(t *testing.T, h *history, own, other *cluster) {
+			forwardAfter := func(change func()) error {
+				h.locked(change)
+				time.Sleep(time.Minute)
+				return h.try(t.Context(), h.callNamed("NodeCall"), own.node.name())
+			}
+			require.NoError(t, forwardAfter(func() {}))
+			err := forwardAfter(func() {
+				h.setDNS(dns)
+				other.node.noID = true
+				h.start(other.node, own.node.ip)
+				h.point(own.node.host, own.node.ip)
+			})
+			require.ErrorIs(t, err, rpc.ErrUnreachable, dns.name)
+
+			err = forwardAfter(func() {
+				own.node.noID = true
+				h.start(own.node, own.node.ip)
+			})
+			require.ErrorIs(t, err, rpc.ErrUnreachable, dns.name)
+			require.NoError(t, forwardAfter(func() { own.node.noID = false }), dns.name)
+		})
+	}
 }

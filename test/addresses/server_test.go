@@ -30,6 +30,7 @@ type server struct {
 	// The following fields are guarded by world.mu.
 	running bool
 	noRPC   bool // it closes every connection that does not speak HTTP, as a reverse proxy does
+	noID    bool // it reports no cluster id, as it does before it gets its first replica
 	ip      netip.Addr
 	moved   bool                   // it has had another IP address
 	conns   map[net.Conn]time.Time // when each was opened
@@ -118,6 +119,8 @@ func readRequest(in *bufio.Reader) ([]byte, error) {
 func (s *server) answer(rpc string) frame.Message {
 	c := s.cluster
 	switch {
+	case rpc == frame.RPCArionMetas && s.noID:
+		return &arion.MetasResponse{Err: base.ErrorCodeOf(code.OK)}
 	case rpc == frame.RPCArionMetas:
 		identity := &arion.MetasResponse{Err: base.ErrorCodeOf(code.OK), ClusterID: c.id}
 		identity.Servers = []string{c.node.advertised()}

@@ -73,34 +73,35 @@ type Deps struct {
 
 // Server is a running replica server.
 type Server struct {
-	node     *node.Node
-	cfg      *config.Config
-	log      *logrus.Entry
-	stores   store.Options
-	clock    *clock.Clock
-	listener net.Listener
-	raft     *raft.Host
-	gossip   *gossip.Gossip
-	pool     *rpc.Pool
-	prober   *probe.Prober
-	forwards *rpc.Pool   // connections for forwarding requests to other servers
-	metas    *peer.Peers // relays Aerospike clients' changes to the meta servers
-	host     *host.Host
-	saver    *saver.Saver
-	throttle *throttle.Registry
-	console  *console.Console
-	history  *history.Recorder
-	gate     *gate.Gate
-	router   *route.Router
-	local    *inventory.Inventory
-	records  *pegasus.Records
-	ordered  *oxia.Server
-	linger   bool            // see Deps.Linger
-	tracer   *tracing.Tracer // nil if tracing is off
-	rpc      *listen.Server
-	served   chan error
-	self     int64      // this node's id
-	editing  wait.Mutex // serialises editSetting
+	node      *node.Node
+	cfg       *config.Config
+	log       *logrus.Entry
+	stores    store.Options
+	clock     *clock.Clock
+	listener  net.Listener
+	raft      *raft.Host
+	gossip    *gossip.Gossip
+	pool      *rpc.Pool
+	prober    *probe.Prober
+	forwards  *rpc.Pool   // connections for forwarding requests to other servers
+	questions *rpc.Pool   // connections for route.Router.Ask and table lookups
+	metas     *peer.Peers // relays Aerospike clients' changes to the meta servers
+	host      *host.Host
+	saver     *saver.Saver
+	throttle  *throttle.Registry
+	console   *console.Console
+	history   *history.Recorder
+	gate      *gate.Gate
+	router    *route.Router
+	local     *inventory.Inventory
+	records   *pegasus.Records
+	ordered   *oxia.Server
+	linger    bool            // see Deps.Linger
+	tracer    *tracing.Tracer // nil if tracing is off
+	rpc       *listen.Server
+	served    chan error
+	self      int64      // this node's id
+	editing   wait.Mutex // serialises editSetting
 	// addresses maps the id of every replica server to its address, as reported by the meta servers.
 	addresses atomic.Pointer[map[int64]string]
 
@@ -246,16 +247,17 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	commands := s.node.Commands("replica")
 	s.console.Register(commands)
 	s.node.OpenGuard(s.host.Rules)
-	cluster := func() int64 { return s.host.Whereabouts(nil).ClusterID }
 	// a separate pool, because many forwarded requests may be waiting for a leader
-	s.forwards = s.node.Trust.PoolWithin(cluster)
+	s.forwards = s.node.Trust.PoolWithin(s.host.ClusterID, true)
+	// questions also go to servers that have never held a replica, and so report no cluster id
+	s.questions = s.node.Trust.PoolWithin(s.host.ClusterID, false)
 	s.gate = gate.New(gate.Options{
 		Host: s.host, Tracer: s.tracer, Guard: s.node.Guard,
 		Log: deps.Log.WithField("component", "gate"), Registerer: deps.Registry,
 	})
 	s.router = route.New(route.Options{
 		Gate: s.gate, Host: s.host, Node: s.self, Address: endpoint.RPCAddress, Cluster: gossipView{s},
-		Peers: peer.New(s.forwards, s.host.Metas), Registerer: deps.Registry,
+		Peers: peer.NewWithPools(s.forwards, s.questions, s.host.Metas), Registerer: deps.Registry,
 	})
 	s.local = inventory.New(s.host, deps.Registry)
 	duplicates := inbound.New(s.gate, s.host)
@@ -374,7 +376,7 @@ func (s *Server) close(ctx context.Context) error {
 	if s.prober != nil {
 		s.prober.Close()
 	}
-	for _, p := range []*rpc.Pool{s.forwards, s.pool} {
+	for _, p := range []*rpc.Pool{s.forwards, s.questions, s.pool} {
 		if p != nil {
 			p.Close()
 		}
