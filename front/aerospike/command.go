@@ -384,6 +384,7 @@ func (c *command) Found(s kv.Status, r *kv.Record, now uint32) {
 		Level: c.session.front.level(),
 	})
 	switch {
+	case errors.Is(err, row.ErrOpUndecided): // out.Code reports it
 	case errors.Is(err, row.ErrUndecided) && c.copyTo != nil: // a function call, which follows the rule for writes
 	case errors.Is(err, row.ErrUndecided):
 		c.refuse(c.fail(c.session.front.undecided(c.request.Fields.Get(aerospike.FieldNamespace), c.set, c.digest, err)))

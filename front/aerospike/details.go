@@ -25,8 +25,8 @@ func invalidExpression(err error) aerospike.Details {
 	return aerospike.Details{Message: err.Error(), InExpression: true}
 }
 
-// undecided returns the failure of a read whose filter could not be evaluated for a record. It also logs the
-// record, since most clients do not ask for error details.
+// undecided returns the failure of a read whose filter or operation could not be evaluated for a record. It also logs
+// the record, since most clients do not ask for error details.
 func (f *Front) undecided(namespace, set, digest []byte, cause error) (uint8, aerospike.Details) {
 	err := fmt.Errorf("namespace %s, set %q, digest %x: %w", namespace, set, digest, cause)
 	const what = "refused a read"

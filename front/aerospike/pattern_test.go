@@ -25,6 +25,9 @@ func (m request) withString(text string) request {
 // costly exhausts its budget on a string of 900 KB, and is true for the string "x".
 var costly = strings.Repeat("$.s.contains(needle: 'y') or ", 10) + "$.s == 'x'"
 
+// costlyNumber is the bin n of a record that matches costly.
+var costlyNumber = "when(" + costly + " => $.n, default => -1)"
+
 // withLargeRecord stores the records 0 and 2, which match costly, and the record 1, for which it is undecided.
 func withLargeRecord(t *testing.T, level int32) (*server, *client) {
 	s := serve(t, gatetest.Options{ReleaseLevel: level})
@@ -60,6 +63,25 @@ func TestReadWithUndecidedFilterFailsAndNamesTheRecord(t *testing.T) {
 	require.ElementsMatch(t, []int{0, 2}, c.numbers(scan("s").matching("$.n != 1 or $.absent == 1")), "merely unknown")
 }
 
+func TestScanFailsIfAnOperationExceedsTheLimitOnWork(t *testing.T) {
+	t.Parallel()
+	s, c := withLargeRecord(t, release.Latest)
+	require.Equal(t, "ok", c.ask("sindex-create:namespace=t;set=s;indexname=n;bin=n;type=numeric"))
+	s.awaitIndexes()
+	for _, m := range []request{scan("s"), scan("s").with(aerospike.FieldIndexRange, rangeOfN(0, 2))} {
+		m = m.computing(bins.OpExpRead, costlyNumber)
+		m.RaiseDetailLevel(aerospike.DetailTrace)
+		answer := c.call(m)
+		require.Equal(t, aerospike.Parameter, answer.Result)
+		details := string(answer.Fields.Get(aerospike.FieldErrorDetails))
+		require.Contains(t, details, fmt.Sprintf(`set "s", digest %x`, digestOf("s", 1)))
+	}
+	c.expect(bins.NotApplicable, about("s", 1).flags(aerospike.Info1Read, 0, 0, 0).computing(bins.OpExpRead, costlyNumber))
+	others := scan("s").matching("$.n != 1")
+	require.ElementsMatch(t, []int{0, 2}, c.numbers(others.computing(bins.OpExpRead, costlyNumber)))
+	require.ElementsMatch(t, []int{2, 1}, c.numbers(scan("s").computing(bins.OpExpRead, "2 / $.n")), "merely unknown")
+}
+
 func TestWritesAndJobsSkipARecordWithUndecidedFilter(t *testing.T) {
 	t.Parallel()
 	s, c := withLargeRecord(t, release.Latest)
@@ -76,6 +98,7 @@ func TestLevel13KeepsItsFilters(t *testing.T) {
 	_, c := withLargeRecord(t, release.Aerospike82.Level())
 	c.expect(row.FilteredOut, get("s", 1).matching(costly))
 	require.ElementsMatch(t, []int{0, 2}, c.numbers(scan("s").matching(costly)))
+	require.ElementsMatch(t, []int{0, 2}, c.numbers(scan("s").computing(bins.OpExpRead, costlyNumber)))
 	c.expect(row.FilteredOut, get("s", 0).matching(`$.s =~ /^[a-z&&[^aeiou]]+$/`))
 	c.expect(aerospike.Parameter, get("s", 0).matching(`$.s =~ /\h/`))
 }

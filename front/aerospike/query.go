@@ -355,7 +355,7 @@ func (q *query) maxRows() int {
 // wants tests the set and the filter. It advances q.last even for rejected records, so that a
 // page without matches still makes progress. It leaves q.row and q.results for AppendRecord, which
 // must be called before the next record is examined. An undecodable record fails the query, and so does an
-// undecided filter, except in a job.
+// undecided filter or operation, except in a job.
 func (q *query) wants(stored []byte, rec *kv.Record) bool {
 	if q.code != aerospike.OK {
 		return false
@@ -377,7 +377,8 @@ func (q *query) wants(stored []byte, rec *kv.Record) bool {
 		Level: q.session.front.level(),
 	})
 	q.results = out.Results
-	if errors.Is(err, row.ErrUndecided) && !q.session.ofJob {
+	undecided := errors.Is(err, row.ErrUndecided) || errors.Is(err, row.ErrOpUndecided)
+	if undecided && !q.session.ofJob {
 		q.code = q.session.fail(q.session.front.undecided(q.namespace, q.row.Set, stored[key.SlotLen:], err))
 	}
 	if err == nil && out.Code == bins.OK && (len(q.ops) == 0 || len(out.Results) > 0) {

@@ -125,7 +125,22 @@ func Apply(stored []byte, ops []Op, env Env) (next []byte, results []Result, cod
 // ApplyWithStatus is Apply, and also returns the subcode of a failure.
 func ApplyWithStatus(stored []byte, ops []Op, env Env) (next []byte, results []Result, status Status) {
 	r := run{scope: scope{env: env, left: maxWork}}
-	defer env.Meter.addSpent(&r.left)
+	return r.apply(stored, ops)
+}
+
+// Read is ApplyWithStatus for operations that only read. Like Filter.Decide, it also returns an error if the cause of
+// a failure may lie in the operations rather than the record.
+func Read(stored []byte, ops []Op, env Env) (results []Result, status Status, err error) {
+	r := run{scope: scope{env: env, left: maxWork}}
+	_, results, status = r.apply(stored, ops)
+	if status.Code != OK {
+		err = r.undecided()
+	}
+	return results, status, err
+}
+
+func (r *run) apply(stored []byte, ops []Op) (next []byte, results []Result, status Status) {
+	defer r.env.Meter.addSpent(&r.left)
 	if !r.rec.decode(stored) {
 		return nil, nil, Status{Code: ServerError}
 	}

@@ -42,15 +42,21 @@ func (f *Filter) Decide(stored []byte, env Env) (match bool, err error) {
 		return false, nil
 	}
 	o := f.when.run(&s)
-	switch {
-	case o.is == typeBool:
+	if o.is == typeBool {
 		return o.isTrue(), nil
-	case s.left.exhausted():
-		return false, errTooMuchWork
-	case s.patterns.rejected != nil:
-		return false, fmt.Errorf("invalid regular expression: %w", s.patterns.rejected)
 	}
-	return false, nil
+	return false, s.undecided()
+}
+
+// undecided returns an error if the evaluation has exhausted its budget or rejected a pattern.
+func (s *scope) undecided() error {
+	switch {
+	case s.left.exhausted():
+		return errTooMuchWork
+	case s.patterns.rejected != nil:
+		return fmt.Errorf("invalid regular expression: %w", s.patterns.rejected)
+	}
+	return nil
 }
 
 // Flags of an expression that is run as an operation, besides writeCreateOnly and writeUpdateOnly.

@@ -112,9 +112,13 @@ type Request struct {
 // ErrUndecided is wrapped around the error of bins.Filter.Decide.
 var ErrUndecided = errors.New("failed to evaluate the filter")
 
+// ErrOpUndecided is wrapped around the error of bins.Read.
+var ErrOpUndecided = errors.New("failed to evaluate an operation")
+
 // Read answers a request for an existing record; the caller has checked expiry and drops. The
 // results alias the record. A refusal is reported in out.Code. The error is ErrMalformed if the row is
-// damaged. From release.OriginalResults on it may also be ErrUndecided, in which case out.Code is FilteredOut.
+// damaged. From release.OriginalResults on it may also be ErrUndecided, in which case out.Code is FilteredOut,
+// or ErrOpUndecided, in which case out.Code is that of the operation.
 func Read(rec *kv.Record, q *Request) (out kv.Operated, err error) {
 	r, err := Decode(rec.Value)
 	if err != nil {
@@ -134,9 +138,12 @@ func Read(rec *kv.Record, q *Request) (out kv.Operated, err error) {
 		return out, fmt.Errorf("%w: %w", ErrUndecided, undecided)
 	}
 	if out.Code == bins.OK && len(q.Ops) > 0 {
-		_, results, status := bins.ApplyWithStatus(r.Bins, q.Ops, env())
-		out.Results = results
+		var status bins.Status
+		out.Results, status, undecided = bins.Read(r.Bins, q.Ops, env())
 		out.Code, out.Subcode = status.Code, status.Subcode
+		if undecided != nil && release.OriginalResults.In(q.Level) {
+			return out, fmt.Errorf("%w: %w", ErrOpUndecided, undecided)
+		}
 	}
 	return out, nil
 }
