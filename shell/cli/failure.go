@@ -363,6 +363,9 @@ func other(err error, verb string) render.Failure {
 			"servers", "add --cert ca.crt, or set ARION_CERT"
 	case errors.As(err, new(tls.RecordHeaderError)), errors.As(err, new(x509.UnknownAuthorityError)):
 		f.Code, f.Try = "UNREACHABLE", "check --cert and ARION_CERT: they must belong to the cluster at --meta"
+	case strings.Contains(f.Cause, "tls: unknown certificate authority"): // package tls exports no type for its alerts
+		f.Code, f.Try = "UNREACHABLE", "the server does not trust the CA of your certificate: check --cert and "+
+			"ARION_CERT; if the CA was replaced, create a new certificate with arion cert client"
 	case errors.Is(err, client.ErrOtherCluster):
 		f.Code, f.Exit = "UNREACHABLE", ExitUnreachable
 		f.Try = "check --meta before you retry; after replacing a pinned cluster, change --cluster-id or the " +
@@ -471,6 +474,8 @@ func failureOfServer(e *admin.Refusal, verb string) render.Failure {
 		f.Try = "repeat the command in a moment; cluster metas shows which meta server leads"
 	case errors.Is(e, admin.ErrBusy):
 		f.Try = cmp.Or(f.Try, "repeat the command when the current operation has finished")
+	case verb == "node forget" && strings.Contains(e.Text, "holds a replica"):
+		f.Try = "node drain <node> --wait moves its replicas to other nodes; then repeat the command"
 	}
 	if verb != "remote_command" {
 		f.Cause = InShell.Replace(f.Cause)

@@ -75,3 +75,22 @@ func TestStorageErrorPointsToDoctor(t *testing.T) {
 	require.Contains(t, f.Try, "doctor")
 	require.Equal(t, ExitFailed, f.Exit)
 }
+
+func TestRejectedCertificateIsNotTakenForADeadServer(t *testing.T) {
+	for cause, advice := range map[string]string{
+		"remote error: tls: unknown certificate authority": "arion cert client",
+		"connection refused": "is a meta server running",
+	} {
+		f := failureOf(fmt.Errorf("%w: %s", client.ErrUnavailable, cause), "whoami")
+		require.Contains(t, f.Try, advice)
+		require.Equal(t, "UNREACHABLE", f.Code)
+		require.Equal(t, ExitUnreachable, f.Exit)
+	}
+}
+
+func TestForgettingANodeWithReplicasSuggestsADrain(t *testing.T) {
+	for text, drain := range map[string]bool{"node 2 holds a replica of 1.0": true, "db1:34801 is alive": false} {
+		f := failureOf(&admin.Refusal{Text: text, Code: fault.WrongState}, "node forget")
+		require.Equal(t, drain, strings.Contains(f.Try, "node drain"), text)
+	}
+}
