@@ -5,6 +5,8 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strings"
+	"unicode"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/durable"
@@ -97,12 +99,20 @@ func (e *Partial) advise(f render.Failure) render.Failure {
 	}
 	f.Cause = note
 	if e.Path != "" && worthResuming(f.Exit) {
-		f.Try = "repeat the command with --resume " + e.Path
+		f.Try = "repeat the command with --resume " + pathAsWord(e.Path)
 	}
 	if f.Exit == ExitUsage && e.Records > 0 { // ExitUsage would imply that nothing was sent
 		f.Exit = ExitFailed
 	}
 	return f
+}
+
+// pathAsWord quotes a path that contains spaces, as the temporary directory of many users does.
+func pathAsWord(path string) string {
+	if strings.ContainsFunc(path, unicode.IsSpace) {
+		return Quoted(path)
+	}
+	return path
 }
 
 // worthResuming reports whether to suggest resuming after a failure with the given exit status. For a missing
