@@ -11,9 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// example returns the first code block of the manual's page on containers that contains a text.
+// example returns the first code block of the manual's pages on containers that contains a text.
 func example(t *testing.T, containing string) string {
-	for _, block := range codeBlock.FindAllStringSubmatch(read(t, checkout+"docs/start/container.md"), -1) {
+	pages := read(t, checkout+"docs/start/container.md") + read(t, checkout+"docs/history/volumes-of-1.0.0.md")
+	for _, block := range codeBlock.FindAllStringSubmatch(pages, -1) {
 		if strings.Contains(block[2], containing) {
 			return block[2]
 		}
