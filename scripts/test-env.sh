@@ -9,14 +9,15 @@ for variable in $(compgen -e); do
     # These would change the settings and the credentials of the programs under test, or direct them to real services.
     ARION_* | AWS_* | KRB5* | KUBERNETES_* | OTEL_* | NOTIFY_SOCKET | REDISCLI_*) unset "$variable" ;;
     # These change what programs print, and how they read a terminal.
-    NO_COLOR | COLUMNS | LINES | EDITOR | VISUAL | PAGER | TMUX | LANG | LANGUAGE | LC_*) unset "$variable" ;;
+    *_COLOR | CLICOLOR* | COLUMNS | LINES | EDITOR | VISUAL | PAGER | TMUX | LANG | LANGUAGE | LC_*) unset "$variable" ;;
+    # Python may need these to find its libraries.
+    PYTHONHOME | PYTHONPATH | PYTHONUSERBASE) ;;
     # These change how the helper programs run.
-    BASH_ENV | CDPATH | GIT_DIR | GIT_INDEX_FILE | GIT_WORK_TREE | PYTEST_* | PYTHONWARNINGS) unset "$variable" ;;
+    BASH_ENV | CDPATH | GIT_DIR | GIT_INDEX_FILE | GIT_WORK_TREE | PYTEST_* | PYTHON*) unset "$variable" ;;
     # These change which packages Go finds, and what nproc prints.
     GOWORK | OMP_NUM_THREADS | OMP_THREAD_LIMIT) unset "$variable" ;;
   esac
 done
-unset variable
 
 export TZ=UTC LANG=C.UTF-8
 export PIP_REQUIRE_VIRTUALENV=0 PIP_USER=0
@@ -24,8 +25,18 @@ export PIP_REQUIRE_VIRTUALENV=0 PIP_USER=0
 export ARION_PROFILES=$PWD/.build/test/profiles.json
 rm -f "$ARION_PROFILES"
 
-# All tests and servers are local. Go never uses a proxy for loopback addresses, but curl and Python do.
-export no_proxy=${no_proxy:+$no_proxy,}localhost,127.0.0.1,::1
+# The tests put temporary paths into command lines without quotes, and into socket addresses, which hold 107 bytes.
+for variable in TMPDIR GOTMPDIR; do
+  if [[ -n ${!variable:-} && ! (-d ${!variable} && ${!variable} =~ ^/[A-Za-z0-9_./-]{0,23}$) ]]; then
+    echo "note: the tests ignore $variable, because they need an existing directory with a short and plain path" >&2
+    unset "$variable"
+  fi
+done
+unset variable
+
+# All tests and servers are local. Go never uses a proxy for loopback addresses, but curl and Python do. The last range
+# is that of the tests' network namespaces.
+export no_proxy=${no_proxy:+$no_proxy,}localhost,127.0.0.1,::1,10.213.0.0/16
 export NO_PROXY=${NO_PROXY:+$NO_PROXY,}$no_proxy
 
 umask 022

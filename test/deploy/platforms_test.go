@@ -174,9 +174,10 @@ func TestEnvironmentOfTheTestsIsKnown(t *testing.T) {
 	require.NoError(t, os.CopyFS(filepath.Join(cmd.Dir, "scripts"), os.DirFS("../../scripts")))
 	removed := []string{
 		"ARION_CERT=/c", "ARION_META=db:1", "AWS_PROFILE=p", "NO_COLOR=1", "LC_ALL=xx_XX.UTF-8",
-		"GOWORK=off", "GOMAXPROCS=auto", "OMP_NUM_THREADS=1",
+		"GOWORK=off", "GOMAXPROCS=auto", "OMP_NUM_THREADS=1", "FORCE_COLOR=1", "PYTHONSAFEPATH=1",
+		"TMPDIR=" + cmd.Dir, // too long
 	}
-	kept := []string{"ARION_SEED=7", "GOFLAGS=-p=1"}
+	kept := []string{"ARION_SEED=7", "GOFLAGS=-p=1", "GOTMPDIR=/tmp", "PYTHONPATH=/p"}
 	cmd.Env = slices.Concat(removed, kept, []string{"TZ=Asia/Kathmandu", "PATH=" + os.Getenv("PATH")})
 	out, err := cmd.Output()
 	require.NoError(t, err)
