@@ -34,9 +34,9 @@ INVARIANTS = -ldflags "$$("$(CURDIR)/scripts/link-flags.sh" --test)"
 TEST_TIMEOUT ?= 25m
 # Packages tested at once. Tests of clusters wait half of their time, so one per processor leaves
 # the machine idle; many more starve their elections.
-TEST_JOBS    ?= $(shell scripts/jobs.sh 2)
+TEST_JOBS    ?= $(shell scripts/jobs.sh 4)
 # Under the race detector, or beside a browser, more than one package per processor can delay a request by seconds.
-RACE_JOBS    ?= $(shell echo $$(($(TEST_JOBS) > 2 ? $(TEST_JOBS) - 2 : 1)))
+RACE_JOBS    ?= $(shell echo $$(($(TEST_JOBS) > 4 ? $(TEST_JOBS) - 4 : 1)))
 FUZZ_TIME    ?= 20s
 # Where `make run` keeps its data, and its first port; empty = 34601, or that of the data.
 DIR  ?= data/onebox

@@ -25,9 +25,7 @@ uninstrumented=(-gcflags=golang.org/x/crypto/argon2=-race=false -gcflags=golang.
 
 # A larger heap reduces the time that tests spend on garbage collection.
 export GOGC=${GOGC:-300}
-# The compiler and linker run for only seconds, so disable their garbage collection below a memory limit.
-# This does not affect their output.
-tools='-toolexec=env GOGC=off GOMEMLIMIT=1GiB'
+tools="-toolexec='$PWD/scripts/test-tool.sh'"
 
 # Go's test cache is keyed on PATH for tests that look up a program. Remove duplicate and missing
 # directories, so that PATH is the same however make was invoked.
