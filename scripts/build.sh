@@ -9,7 +9,7 @@ export GOGC=${GOGC:-400}
 
 total=$(go list -trimpath -buildvcs=false -deps -f '{{if .Stale}}{{.ImportPath}}{{end}}' ./cmd/arion | wc -l)
 echo "Building bin/arion; packages to compile: $((total))."
-((total < 100)) || echo "A first build takes about six minutes on two processors, including the engine's C++. Later builds reuse it."
+((total < 100)) || echo "A first build takes two to six minutes on two processors, including the engine's C++. Later builds reuse it."
 log=$(mktemp)
 while sleep 10 &>/dev/null; do echo "  $SECONDS s: [$(grep -c . "$log")/$((total))] $(tail -1 "$log")"; done &
 disown # otherwise bash 3.2 prints a message when the job is killed
