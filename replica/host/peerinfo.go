@@ -145,7 +145,8 @@ func (h *Host) hear(r *arion.MetasResponse) {
 		if t == nil || t.Number != n.Number || n.Version <= max(t.Version, h.link.hearsay.named[t.ID]) {
 			continue
 		}
-		if h.link.hearsay.named[t.ID] = n.Version; t.HasNaming(n) {
+		h.link.hearsay.named[t.ID] = n.Version
+		if t.HasNaming(n) {
 			continue
 		}
 		h.log.WithField("table", t.Name).WithField("name", n.Name).WithField("dropped", n.Dropped).
