@@ -64,8 +64,8 @@ type PoolOptions struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Cluster, if set, returns the id of this server's cluster, or 0. Servers of other clusters count as unreachable.
 	Cluster func() int64
-	// RequireID also makes servers that report no cluster id count as unreachable. A replica server reports none until
-	// it gets its first replica, which may be one of another cluster.
+	// RequireID also makes a server count as unreachable if its cluster id or this server's is unknown. A replica server
+	// reports none until it gets its first replica, which may be one of another cluster.
 	RequireID bool
 }
 
@@ -98,7 +98,10 @@ func NewPool(o PoolOptions) *Pool {
 
 func (p *Pool) admit(_ string, server *arion.MetasResponse, _ bool) bool {
 	own := p.opts.Cluster()
-	return own == 0 || server.ClusterID == own || (server.ClusterID == 0 && !p.opts.RequireID)
+	if own == 0 || server.ClusterID == 0 {
+		return !p.opts.RequireID
+	}
+	return server.ClusterID == own
 }
 
 func (p *Pool) connected(addr string, _ time.Duration, err error) {
