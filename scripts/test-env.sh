@@ -28,7 +28,7 @@ rm -f "$ARION_PROFILES"
 # The tests put temporary paths into command lines without quotes, and into socket addresses, which hold 107 bytes.
 for variable in TMPDIR GOTMPDIR; do
   if [[ -n ${!variable:-} && ! (-d ${!variable} && ${!variable} =~ ^/[A-Za-z0-9_./-]{0,23}$) ]]; then
-    echo "note: the tests ignore $variable, because they need an existing directory with a short and plain path" >&2
+    echo "note: the tests ignore $variable, because they need an existing directory with a plain path of at most 24 characters, such as /var/tmp" >&2
     unset "$variable"
   fi
 done
