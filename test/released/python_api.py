@@ -29,7 +29,7 @@ def members(name: str, owner: object, package: str) -> Iterator[str]:
         if inspect.isclass(member):
             yield f"{name}.{member_name}"
             yield from members(f"{name}.{member_name}", member, package)
-        elif inspect.isroutine(member):
+        elif inspect.isroutine(member) and callable(member):  # a cached property counts as a routine
             yield from parameters(f"{name}.{member_name}", member)
 
 
