@@ -99,9 +99,19 @@ func (n *Networked) KeepLogs() { keepLogs(n.t, n.dir) }
 // CanCut reports whether servers can be cut off from each other.
 func (n *Networked) CanCut() bool { return n.bridge != "" }
 
+// canEnterNamespaces tries to create and enter a network namespace with the given name. In a chroot or a container, root
+// may be unable to do that even though it can create a bridge.
+func canEnterNamespaces(name string) bool {
+	if ip("netns", "add", name) != nil {
+		return false
+	}
+	entered := ip("-n", name, "link", "set", "lo", "up") == nil
+	return ip("netns", "delete", name) == nil && entered
+}
+
 func (n *Networked) makeBridge() bool {
 	bridge := fmt.Sprintf("arbr%d", os.Getpid()%100000)
-	if os.Geteuid() != 0 || ip("link", "add", bridge, "type", "bridge") != nil {
+	if os.Geteuid() != 0 || !canEnterNamespaces(bridge) || ip("link", "add", bridge, "type", "bridge") != nil {
 		return false
 	}
 	n.bridge = bridge
