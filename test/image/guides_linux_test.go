@@ -94,10 +94,21 @@ func runGuides(t *testing.T, host string, guides []guide) {
 	}
 }
 
+// networkChanged finds ERR_NETWORK_CHANGED in Chromium's network log. Chromium aborts its requests with that error when
+// the machine gains an address, as it does shortly after a container has started.
+var networkChanged = regexp.MustCompile(`"net_error":-21\b`)
+
 // requireConsoleShowsRecords looks for the record of the Go guide. Chromium runs as root only without its sandbox.
 func requireConsoleShowsRecords(t *testing.T, host string) {
-	page := run(t, "chromium", "--headless", "--no-sandbox", "--disable-gpu", "--no-first-run",
-		"--disable-background-networking", "--disable-component-update", "--user-data-dir="+t.TempDir(),
-		"--virtual-time-budget=3000", "--dump-dom", "http://"+host+":34601/console/#/data/temp")
-	require.Contains(t, page, "user-1")
+	for {
+		dir := t.TempDir()
+		page := run(t, "chromium", "--headless", "--no-sandbox", "--disable-gpu", "--no-first-run",
+			"--disable-background-networking", "--disable-component-update", "--user-data-dir="+dir,
+			"--log-net-log="+dir+"/net.json", "--virtual-time-budget=3000", "--dump-dom", "http://"+host+":34601/console/#/data/temp")
+		if !networkChanged.MatchString(read(t, dir+"/net.json")) {
+			require.Contains(t, page, "user-1")
+			return
+		}
+		t.Log("loading the page again after ERR_NETWORK_CHANGED")
+	}
 }
