@@ -95,7 +95,8 @@ metadata: {name: local, annotations: {storageclass.kubernetes.io/is-default-clas
 provisioner: kubernetes.io/no-provisioner
 volumeBindingMode: WaitForFirstConsumer
 END
-for number in {1..24}; do
+# Nothing recycles these volumes, so every claim of every test needs its own.
+for number in {1..64}; do
   install -d -m 700 "$state/volumes/$number/lost+found"
   cat <<END
 ---
