@@ -136,7 +136,9 @@ func TestFullDiskHeals(t *testing.T) {
 
 	// RocksDB resumes only with room for a full memtable and more.
 	resizeDisk(t, dir, "300m")
-	require.Eventually(t, func() bool { return s.Apply(numbered(1)) == nil }, 60*time.Second, 100*time.Millisecond)
+	// A shard repeats its flush until there is space, which must not keep RocksDB from resuming.
+	require.Eventually(t, func() bool { return s.Flush() == nil }, 60*time.Second, 100*time.Millisecond)
+	require.NoError(t, s.Apply(numbered(1)))
 	require.NoError(t, s.Flush())
 	require.NoError(t, s.Stats().BackgroundError)
 

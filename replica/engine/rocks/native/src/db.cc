@@ -109,7 +109,15 @@ static Status AwaitFlushes(arion_db* d) {
   return Status::OK();
 }
 
+// Returns the error of a database that is waiting for disk space. Such a database must get no flush requests. RocksDB
+// drops each of them and then keeps its flush thread busy for a second, and it resumes only while that thread is idle.
+static Status AwaitedSpace(arion_db* d) {
+  const Status s = d->errors->Get();
+  return s.IsNoSpace() ? s : Status::OK();
+}
+
 arion_result arion_flush(arion_db* d, int wait) {
+  if (const Status s = AwaitedSpace(d); !s.ok()) return Result(s);
   rocksdb::FlushOptions o;
   o.wait = wait != 0;
   // Without this, a flush first waits for compaction to catch up, which would block raft's Sync.
@@ -154,6 +162,7 @@ void arion_flag_free(arion_flag* f) { delete f; }
 
 arion_result arion_compact(arion_db* d, const char* from, size_t from_len, const char* to, size_t to_len,
                            int bottom, arion_flag* cancel) {
+  if (const Status s = AwaitedSpace(d); !s.ok()) return Result(s);  // CompactRange begins with a flush
   using Bottom = rocksdb::BottommostLevelCompaction;
   rocksdb::CompactRangeOptions o;
   o.exclusive_manual_compaction = false;
