@@ -99,8 +99,8 @@ func (n *Networked) KeepLogs() { keepLogs(n.t, n.dir) }
 // CanCut reports whether servers can be cut off from each other.
 func (n *Networked) CanCut() bool { return n.bridge != "" }
 
-// canEnterNamespaces tries to create and enter a network namespace with the given name. In a chroot or a container, root
-// may be unable to do that even though it can create a bridge.
+// canEnterNamespaces tries to create and enter a network namespace with the given name. In a chroot or a container,
+// root may be unable to do that even though it can create a bridge.
 func canEnterNamespaces(name string) bool {
 	if ip("netns", "add", name) != nil {
 		return false

@@ -104,7 +104,8 @@ func requireConsoleShowsRecords(t *testing.T, host string) {
 		dir := t.TempDir()
 		page := run(t, "chromium", "--headless", "--no-sandbox", "--disable-gpu", "--no-first-run",
 			"--disable-background-networking", "--disable-component-update", "--user-data-dir="+dir,
-			"--log-net-log="+dir+"/net.json", "--virtual-time-budget=3000", "--dump-dom", "http://"+host+":34601/console/#/data/temp")
+			"--log-net-log="+dir+"/net.json", "--virtual-time-budget=3000", "--dump-dom",
+			"http://"+host+":34601/console/#/data/temp")
 		if !networkChanged.MatchString(read(t, dir+"/net.json")) {
 			require.Contains(t, page, "user-1")
 			return
