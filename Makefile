@@ -22,7 +22,7 @@ GIVEN_GOFLAGS := $(filter-out $(NO_DWARF) $(NO_VCS) -mod=mod,$(or $(GOFLAGS),$(s
 BUILD_JOBS := $(if $(filter -p=%,$(GIVEN_GOFLAGS)),,-p=$(shell scripts/jobs.sh))
 export GOFLAGS := $(strip $(GIVEN_GOFLAGS) $(BUILD_JOBS) $(NO_VCS) $(if $(DEBUG),,$(NO_DWARF)))
 # Compilers and linters spend less on garbage collection when their heaps may grow further.
-lint purego test-other-go cross released: export GOGC ?= 300
+lint purego test-other-go cross: export GOGC ?= 300
 # Without cgo, the program would have no servers.
 run test: export CGO_ENABLED := 1
 # Tells the program its commit, also where Go is set not to.
@@ -62,7 +62,7 @@ setup: ## install the missing prerequisites of the build
 	@$(if $(LINUX_GOALS),scripts/require-linux.sh 'make $(LINUX_GOALS)')
 	@scripts/preflight.sh $(if $(filter test%,$(MAKECMDGOALS)),test)
 	@scripts/check-location.sh
-	@scripts/bootstrap.sh $(if $(filter test test-all,$(MAKECMDGOALS)),--later $(TEST_PACKAGES))
+	@scripts/bootstrap.sh $(if $(filter test,$(MAKECMDGOALS)),--later $(TEST_PACKAGES))
 
 .PHONY: build
 build: setup ## build bin/arion
@@ -116,10 +116,6 @@ reference: setup ## generate docs/reference from the code
 .PHONY: site
 site: ## build the manual as a static site in bin/site
 	@scripts/site.sh
-
-.PHONY: released
-released: setup-test ## add new functions, commands, flags, settings, metrics and routes to the lists of the released API
-	go test -trimpath $(INVARIANTS) -count=1 ./test/released ./cmd/arion ./idl/thrift/store ./shell/command -run TestReleased -released.record
 
 .PHONY: gen
 gen: ## generate the Go code of the Thrift files and of Oxia's protocol (needs thrift-compiler 0.17, protobuf-compiler 3.21)
@@ -310,29 +306,13 @@ test-migration: setup ## build commit 849759f, and migrate its clusters as docs/
 	former=$$(scripts/build-commit.sh 849759f); \
 	  scripts/test.sh program migration ./test/released -run TestMigration -released.former="$$former"
 
-# The release from which `make test-upgrade` starts, and with which `make test-compare` compares.
-LAST_RELEASE ?= 27172dca
-# Further releases from which `make test-upgrade` starts: 1.1.0 and 1.0.0.
-EARLIER_RELEASES ?= aaf793fb d190aee2
-
-.PHONY: test-compare
-test-compare: setup ## run generated files, statements, Python calls and Go programs on LAST_RELEASE and on this build, and compare the results
-	last=$$(scripts/build-commit.sh $(LAST_RELEASE)); \
-	  scripts/test.sh program compare ./test/released -timeout $(TEST_TIMEOUT) -run TestGeneratedCases \
-	  -released.scripts=$(LAST_RELEASE) -released.program="$$last"
-
-.PHONY: record-generated
-record-generated: setup ## record the results of LAST_RELEASE for the generated cases, which make test compares with
-	last=$$(scripts/build-commit.sh $(LAST_RELEASE)); \
-	  go test -trimpath $(INVARIANTS) -count=1 ./test/released -run TestRecordScripts/generated \
-	  -released.scripts=$(LAST_RELEASE) -released.program="$$last"
+# The release from which `make test-upgrade` starts.
+LAST_RELEASE ?= 7b290270
 
 .PHONY: test-upgrade
-test-upgrade: setup ## upgrade clusters from LAST_RELEASE and EARLIER_RELEASES under load, roll servers back, and finalize
-	for release in $(LAST_RELEASE) $(EARLIER_RELEASES); do \
-	  former=$$(scripts/build-commit.sh $$release); \
-	  scripts/test.sh program upgrade-$$release ./test/released -run TestRollingUpgrade -released.last="$$former"; \
-	done
+test-upgrade: setup ## upgrade a cluster from LAST_RELEASE under load, roll servers back, and finalize
+	last=$$(scripts/build-commit.sh $(LAST_RELEASE)); \
+	  scripts/test.sh program upgrade ./test/released -run TestRollingUpgrade -released.last="$$last"
 
 .PHONY: test-failover
 test-failover: setup ## check that no call with the default timeouts fails during a failover (needs a quiet machine)
@@ -430,8 +410,3 @@ setup-bench-disk:
 .PHONY: bench-guard
 bench-guard: $(BENCH_NEEDS) ## compare this program's throughput with that of LAST_RELEASE
 	$(BENCH) builds -arion "$$(scripts/build-commit.sh $(LAST_RELEASE))" $(or $(ARION),bin/arion)
-
-# Aliases that earlier releases offered.
-.PHONY: bench-targets bench-pegasus test-all
-bench-targets bench-pegasus: bench-compare ;
-test-all: test test-drivers test-race

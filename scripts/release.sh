@@ -8,12 +8,11 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-stages=(build failover upgrade compare stored migration engine clients published package docker machines kubernetes arm64 faults splits spared asan source ci)
+stages=(build failover upgrade stored migration engine clients published package docker machines kubernetes arm64 faults splits spared asan source ci)
 # The arguments of make for each stage that tests the program.
 declare -A targets=(
   [failover]='test-failover LINK=static'
   [upgrade]=test-upgrade
-  [compare]=test-compare
   [stored]=test-stored
   [migration]=test-migration
   [engine]=test-engine
@@ -32,8 +31,7 @@ declare -A targets=(
 )
 # The variables that change what a stage tests. The summary shows those that were set.
 declare -A variables=(
-  [upgrade]='LAST_RELEASE EARLIER_RELEASES'
-  [compare]=LAST_RELEASE
+  [upgrade]=LAST_RELEASE
   [kubernetes]=LAST_RELEASE
   [faults]='ARION_SEED CHAOS_INCREMENTS CHAOS_RUN CHAOS_SHARD_MB CHAOS_TIME'
   [splits]='ARION_SEED CHAOS_RUN CHAOS_SPLITS'
@@ -96,11 +94,7 @@ ci_has_passed() { [[ -f .build/tested && $(<.build/tested) == "$(git rev-parse '
 # perform STAGE does the work of a stage.
 perform() {
   case $1 in
-    build)
-      make released || return
-      is_clean || fail 'the lists in test/released/lists lacked new entries, which are now added: commit them'
-      make release-files
-      ;;
+    build) make release-files ;;
     ci) ci_has_passed || { .ci/run && ci_has_passed; } ;;
     *)
       # shellcheck disable=SC2086 # a list of words

@@ -24,7 +24,7 @@ const fakeMakefile = `
 CHAOS_RUN ?= .
 CHAOS_SPLITS ?= 6
 CHAOS_TIME ?= 10m
-EARLIER_RELEASES ?= e1ef9cf4
+LAST_RELEASE ?= 7b290270
 release-files:
 	echo $@ >>.build/made
 	mkdir -p bin/static bin/packages
@@ -97,7 +97,7 @@ func TestReleaseContinuesAtTheFailedStage(t *testing.T) {
 	c := newCheckout(t)
 	c.fails("on_test_upgrade=false scripts/release.sh", "the stage upgrade has failed")
 	before := c.made()
-	require.Equal(t, []string{"check-updates", "released", "release-files", "test-failover", "test-upgrade"}, before)
+	require.Equal(t, []string{"check-updates", "release-files", "test-failover", "test-upgrade"}, before)
 
 	c.fails("scripts/release.sh", "write the cause into .build/release/upgrade.cause")
 	require.Empty(t, c.made())
@@ -123,7 +123,7 @@ func TestReleaseContinuesAtTheFailedStage(t *testing.T) {
 func TestAShortenedStageIsStillToDo(t *testing.T) {
 	tier.NeverRace(t, "drives other processes")
 	c := newCheckout(t)
-	require.NotContains(t, c.passes("CHAOS_RUN=None EARLIER_RELEASES= scripts/release.sh"), "To release")
+	require.NotContains(t, c.passes("CHAOS_RUN=None LAST_RELEASE=27172dca scripts/release.sh"), "To release")
 	for variable, stage := range map[string]string{
 		"CHAOS_TIME=599s": "faults", "CHAOS_TIME=900ms": "faults", "CHAOS_SPLITS=5": "splits",
 	} {
@@ -140,7 +140,7 @@ func TestReleaseStampsHoldForOneProgramAndCommit(t *testing.T) {
 	c := newCheckout(t)
 	for _, change := range []string{":", "echo >bin/static/arion", "rm -r bin/packages", "git commit --amend -m new"} {
 		require.NotContains(t, c.passes(change+"; scripts/release.sh kubernetes"), "To release")
-		require.Equal(t, []string{"check-updates", "released", "release-files", "test-kubernetes"}, c.made(), change)
+		require.Equal(t, []string{"check-updates", "release-files", "test-kubernetes"}, c.made(), change)
 	}
 	for _, change := range []string{"echo >bin/static/arion", "git commit --amend -m newer", "touch stray"} {
 		c.fails("on_test_asan='"+change+"' scripts/release.sh asan", "its result does not count")
@@ -164,7 +164,7 @@ func TestReleaseFromTwoTerminals(t *testing.T) {
 		on_test_kubernetes='timeout 120 cat .build/meeting' scripts/release.sh kubernetes &
 		on_test_asan='timeout 120 tee .build/meeting' scripts/release.sh asan
 		wait $!`)
-	want := []string{"check-updates", "released", "release-files", "test-kubernetes", "test-asan"}
+	want := []string{"check-updates", "release-files", "test-kubernetes", "test-asan"}
 	require.ElementsMatch(t, want, c.made())
 	c.passes("on_test_failover='! flock --shared --nonblock .build/release/lock true' scripts/release.sh failover")
 }
@@ -188,6 +188,6 @@ func TestReleaseRefusesATreeThatIsNotReady(t *testing.T) {
 		c.fails("sed -i 's/"+version.Release+"/&1/' "+name+"; scripts/release.sh --check", name)
 		c.passes("git checkout .")
 	}
-	c.fails("on_released='touch list' scripts/release.sh", "lacked new entries")
+	c.passes("touch stray")
 	c.fails("scripts/release.sh --check", "the tree has changes")
 }

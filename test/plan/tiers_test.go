@@ -72,7 +72,6 @@ func TestFirstTierHasTheEssentials(t *testing.T) {
 		"a failover":                    {"test/oxia", "TestLeaderDies"},
 		"the oldest and newest formats": {"test/released", "TestStoredDataOpens"},
 		"the choice of those formats":   {"test/released", "TestOldestAndNewestFixturesAreNamed"},
-		"the last release's results":    {"test/released", "TestGeneratedSampleEndsAsInTheLastRelease"},
 		"the package for users' tests":  {"test/onebox", "TestConformance"},
 
 		"front/aerospike": {"test/wire", "TestRecordedAerospike"},

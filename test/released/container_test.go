@@ -27,8 +27,8 @@ func TestVolumeWithLargeTableIDsMoves(t *testing.T) {
 	inOwnNetwork(t, func() {
 		s := newSite(t, t.TempDir(), cluster.Binary(t))
 		s.env = []string{"ARION_PROFILES=" + s.path("profiles.json"), launch.SmallDisk}
-		output(t, "tar", "-xzf", containerFixture, "--no-same-owner", "-C", s.dir)
-		page := readFile(t, filepath.Join(Root(t), "docs/history/volumes-of-1.0.0.md"))
+		unpack(t, containerFixture, s.dir)
+		page := readFile(t, filepath.Join(checkout, "docs/history/volumes-of-1.0.0.md"))
 		steps := regexp.MustCompile(`arion shell --yes -e '(.*)'`).FindAllStringSubmatch(page, -1)
 		require.Len(t, steps, 3)
 

@@ -128,7 +128,7 @@ func (s *site) fingerprint(dir string) map[string]string {
 
 // documentedSteps returns the arguments of the page's commands that copy.
 func documentedSteps(t *testing.T, source, target string) (steps [][]string) {
-	page := readFile(t, Root(t), "docs/history/retired-builds.md")
+	page := readFile(t, checkout, "docs/history/retired-builds.md")
 	page = strings.NewReplacer("$OLD", source, "$NEW", target).Replace(page)
 	for _, line := range regexp.MustCompile(`(?m)^ +arion (.*copy_cluster.*)`).FindAllStringSubmatch(page, -1) {
 		steps = append(steps, strings.Fields(line[1]))

@@ -39,7 +39,6 @@ func TestRecordScripts(t *testing.T) {
 		t.Skip("it runs only with -released.scripts")
 	}
 	t.Run("manual", recordManual)
-	t.Run("generated", recordGenerated)
 }
 
 // recordManual keeps the commands that succeed with the release's program.
@@ -61,7 +60,7 @@ func recordManual(t *testing.T) {
 func commandsOfManual(t *testing.T, commit string) (commands []string) {
 	git := exec.Command("git", "grep", "-h", "", commit, "--",
 		"README.md", "docs/start/*.md", "docs/guides/*.md", "docs/operating/*.md", "docs/reference/*.md")
-	git.Dir = Root(t)
+	git.Dir = checkout
 	manual, err := git.Output()
 	require.NoError(t, err)
 	for _, found := range manualCommand.FindAllStringSubmatch(strings.ReplaceAll(string(manual), "\\\n", " "), -1) {

@@ -90,7 +90,7 @@ func unpackFixture(t *testing.T, archive string) (s *site, want expected) {
 			written.Format(time.DateTime), fixturesExpire.Format(time.DateOnly), now.Format(time.DateTime))
 	}
 	s = newSite(t, t.TempDir(), cluster.Binary(t))
-	output(t, "tar", "-xzf", archive, "--no-same-owner", "-C", s.dir)
+	unpack(t, archive, s.dir)
 	require.NoError(t, json.Unmarshal([]byte(readFile(t, s.path("expected.json"))), &want))
 	return s, want
 }
@@ -276,7 +276,7 @@ func (s *site) checkSecured(token string, users []string) {
 // startServers starts the directories of the onebox as separate servers.
 func (s *site) startServers(flags ...string) (stop func()) {
 	script := func(args ...string) {
-		cmd := exec.Command(filepath.Join(Root(s.t), "scripts/cluster.sh"), append(args, "--dir", s.path("onebox"))...)
+		cmd := exec.Command(filepath.Join(checkout, "scripts/cluster.sh"), append(args, "--dir", s.path("onebox"))...)
 		cmd.Dir, cmd.Env = s.dir, append(slices.Concat(os.Environ(), s.env), "ARION="+s.program)
 		out, err := cmd.CombinedOutput()
 		require.NoError(s.t, err, "%s", out)
