@@ -52,7 +52,7 @@ func (c *Run) takesFilterAsWritten() (bool, error) {
 // doubt is a likely mistake in a filter.
 type doubt struct {
 	cause warn.Warning
-	fix   warn.Wording
+	fix   string
 	stops bool // serious enough to block an update or delete
 }
 
@@ -108,7 +108,7 @@ func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string)
 		if d.stops {
 			return &Refusal{
 				Code: "NOT_CONFIRMED", What: c.Verb + ": the filter seems to have a mistake, so nothing was changed",
-				Cause: d.cause.Text, Try: d.fix.Text + ", or add --as_written if the filter is right",
+				Cause: d.cause.Text, Try: d.fix + ", or add --as_written if the filter is right",
 			}
 		}
 	}
@@ -215,10 +215,10 @@ func (f *filterCheck) negatedFields(ctx context.Context, updated []string) {
 		}
 		d := doubt{
 			cause: warn.MissingField.With(term.Path),
-			fix:   warn.Plain("check its spelling and case"),
+			fix:   "check its spelling and case",
 		}
 		if meant, evident := likelyIntendedField(term.Path, f.c.Session.Table, known); meant != "" {
-			d.fix = warn.Plain("write " + meant)
+			d.fix = "write " + meant
 			deletes := len(updated) == 0
 			d.stops = !sets(updated, term.Path) && (evident || (deletes && f.suitsOperands(ctx, meant, term)))
 		}
@@ -238,7 +238,7 @@ func (f *filterCheck) missingDollars(ctx context.Context, terms []expr.Term) {
 			column := recordColumns[at]
 			f.note(doubt{
 				cause: warn.MissingDollar.With(term.Path),
-				fix:   warn.Plainf("write $%s for the record's %s", column, strings.ReplaceAll(column, "_", " ")),
+				fix:   fmt.Sprintf("write $%s for the record's %s", column, strings.ReplaceAll(column, "_", " ")),
 			})
 		}
 	}
@@ -254,7 +254,7 @@ func (f *filterCheck) qualifiedTargets(ctx context.Context, updated []string) {
 			continue
 		}
 		if len(f.search(ctx, "exists($value."+field+")", 1)) > 0 {
-			f.note(doubt{cause: warn.QualifiedField.With(path), fix: warn.Plain("write " + field + " without the table")})
+			f.note(doubt{cause: warn.QualifiedField.With(path), fix: "write " + field + " without the table"})
 		}
 	}
 }

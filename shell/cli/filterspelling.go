@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -78,7 +79,7 @@ func (f *filterCheck) controlEscapes(quoted string) {
 		if quoted[0] == '\'' && strings.ContainsAny(found[1:], "bfnrt") {
 			f.note(doubt{
 				cause: warn.ControlEscape.With(found),
-				fix:   warn.Plainf(`write \%s for a backslash and a letter, or use double quotes for that character`, found),
+				fix:   fmt.Sprintf(`write \%s for a backslash and a letter, or use double quotes for that character`, found),
 			})
 		}
 	}
@@ -89,7 +90,7 @@ func (f *filterCheck) keptVariables(quoted string) {
 		if _, defined := f.c.Session.Variables[found[1]]; defined {
 			f.note(doubt{
 				cause: warn.UnexpandedVariable.With(found[0]),
-				fix:   warn.Plainf(`write ? with --arg=%s for its value, or \x24{%s} for these characters`, found[0], found[1]),
+				fix:   fmt.Sprintf(`write ? with --arg=%s for its value, or \x24{%s} for these characters`, found[0], found[1]),
 			})
 		}
 	}
@@ -117,10 +118,10 @@ func (f *filterCheck) fieldsAsTexts(ctx context.Context) {
 			}
 			d := doubt{
 				cause: warn.FieldAsString.With(operand),
-				fix:   warn.QuoteAssignedString.With(),
+				fix:   "put a string in single quotes; an update cannot copy a field",
 			}
 			if e.isFilter {
-				d.fix = warn.QuoteComparedString.With(operand)
+				d.fix = fmt.Sprintf("write $value[%s] for the field, or put a string in single quotes", operand)
 			}
 			if isUsual && f.mayAssignWord(ctx, path, field) {
 				d.cause = warn.StringLikeField.New(d.cause.Text)
@@ -149,7 +150,7 @@ func (f *filterCheck) nullComparisons(ctx context.Context) {
 		if len(page.Records) > 0 || (page.Cursor != "" && !required) {
 			f.note(doubt{
 				cause: warn.NullComparison.With(path),
-				fix:   warn.UseIsNotNull.With(path),
+				fix:   fmt.Sprintf("write %s is not null to exclude them", path),
 			})
 		}
 	}
@@ -182,7 +183,7 @@ func (f *filterCheck) misspeltFields(ctx context.Context, paths []string) {
 		}
 		f.note(doubt{
 			cause: warn.MisspeltField.With(written, meant),
-			fix:   warn.Plain("write " + meant + ", since names must match exactly"),
+			fix:   "write " + meant + ", since names must match exactly",
 		})
 	}
 }

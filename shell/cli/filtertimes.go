@@ -113,7 +113,7 @@ func (f *filterCheck) timelessBounds(ctx context.Context) {
 				f.query.Where, testOf(term.Path, bound, term.Negated), term.Path, stored[0][:len("2031-")])
 			f.note(doubt{
 				cause: warn.NotATime.With(bound.Text, stored[0]),
-				fix:   warn.UseStoredFormat.With(),
+				fix:   "write it in the same format",
 				stops: len(f.search(ctx, selectsTime, 1)) > 0,
 			})
 		}
@@ -155,13 +155,13 @@ func (f *filterCheck) checkTime(ctx context.Context, term expr.Term, written exp
 	}
 	d := doubt{
 		cause: warn.TimeFormat.With(written.Text, stored.Format(stored.layout)),
-		fix:   warn.UseStoredFormat.With(),
+		fix:   "write it in the same format",
 	}
 	// a wrong equality test can only match too few records
 	mayStop := f.changes && (written.Operator != "=" || term.Negated)
 	switch {
 	case ok:
-		d.fix = warn.Plain("write " + testOf(term.Path, right, term.Negated))
+		d.fix = "write " + testOf(term.Path, right, term.Negated)
 		d.stops = mayStop && f.selectsWrongly(ctx, term, written, right)
 	// not an ISO date, so it sorts at an arbitrary position among the stored times
 	case !isoDate.MatchString(written.Text):

@@ -39,10 +39,10 @@ func (f *filterCheck) negatedTypes(ctx context.Context, updated []string) {
 		}
 		d := doubt{
 			cause: warn.TypeMismatch.With(wanted, term.Path),
-			fix:   warn.Plain("check the type of the value"),
+			fix:   "check the type of the value",
 		}
 		if fix := fixOfType(term, operand, stored); fix != "" {
-			d.fix = warn.Plain(fix)
+			d.fix = fix
 			mayConvert := sets(updated, term.Path)
 			mayTestType := operand == 0.0 // for example, not (age >= 0) is a way to find non-numbers
 			d.stops = !mayConvert && !mayTestType

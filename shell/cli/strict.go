@@ -42,33 +42,35 @@ func (c *Run) IsStrict() bool {
 	return on
 }
 
-// CheckStrict returns a Refusal if the command runs in strict mode and has a warning that no --accept flag
-// matches. It checks the warnings that have already been printed, and the unprinted warnings passed as the
-// argument. If it returns nil, the caller must still print the unprinted warnings.
+// CheckStrict returns a Refusal if the command has a warning that refuses it, or that stops it in strict mode, and
+// no --accept flag names that warning's code. It checks the warnings that have already been printed, and the unprinted
+// warnings passed as the argument. If it returns nil, the caller must still print the unprinted warnings.
 func (c *Run) CheckStrict(pending []warn.Warning) error {
-	if !c.IsStrict() {
-		return nil
-	}
-	accepted := c.FlagList("accept")
+	strict, accepted := c.IsStrict(), c.FlagList("accept")
 	if slices.ContainsFunc(accepted, func(text string) bool { return strings.TrimSpace(text) == "" }) {
-		return Usagef("--accept is empty, and would accept every warning; give it the code of a warning")
+		return Usagef("--accept is empty; give it the code of a warning")
 	}
 	stopping := slices.DeleteFunc(slices.Concat(c.warned.list(), pending), func(w warn.Warning) bool {
-		return !w.Stops() || slices.ContainsFunc(accepted, w.AcceptedBy)
+		stops := w.Refuses() || (strict && w.Stops())
+		return !stops || slices.Contains(accepted, w.Code)
 	})
 	if len(stopping) == 0 {
 		return nil
 	}
-	cause := stopping[0]
+	cause := stopping[max(0, slices.IndexFunc(stopping, warn.Warning.Refuses))]
 	c.PrintWarnings(slices.DeleteFunc(slices.Clone(pending), func(w warn.Warning) bool { return w == cause })...)
 	codes := slices.Compact(slices.Sorted(slices.Values(warn.CodesOf(stopping))))
-	flags := "--accept " + strings.Join(codes, " --accept ")
-	return &Refusal{
+	refusal := &Refusal{
 		Code:  "NOT_CONFIRMED",
-		What:  c.Verb + ": strict mode stops at " + plural.Count(len(stopping), "warning") + ", so nothing was changed",
+		What:  c.Verb + ": refused, so nothing was changed",
 		Cause: cause.String(),
-		Try:   "correct the command, or to run it unchanged, add " + flags + "; --strict=false accepts all warnings",
+		Try:   "correct the command, or to run it unchanged, add --accept " + strings.Join(codes, " --accept "),
 
 		warningCodes: codes,
 	}
+	if !cause.Refuses() {
+		refusal.What = c.Verb + ": strict mode stops at " + plural.Count(len(stopping), "warning") + ", so nothing was changed"
+		refusal.Try += "; --strict=false accepts all warnings"
+	}
+	return refusal
 }

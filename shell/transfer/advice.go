@@ -197,7 +197,7 @@ func (a *advice) keepCodes() {
 }
 
 // wording formats the advice as the last part of a warning.
-func (a *advice) wording() warn.Wording {
+func (a *advice) wording() string {
 	var flags, effects []string
 	for i, text := range a.nulls {
 		flag := "--also_null "
@@ -212,10 +212,10 @@ func (a *advice) wording() warn.Wording {
 		flags = append(flags, "--types auto")
 	}
 	flags, effects = append(flags, a.flags...), append(effects, a.effects...)
-	w := warn.Plainf("add %s to store %s", strings.Join(flags, " "), strings.Join(effects, ", and "))
+	w := fmt.Sprintf("add %s to store %s", strings.Join(flags, " "), strings.Join(effects, ", and "))
 	for _, text := range a.nulls {
 		if names := a.survey.columnsWithValue(text); len(names) > 0 {
-			w.Text += fmt.Sprintf("; caution: that also erases %q in %.200s, where it may be a real value",
+			w += fmt.Sprintf("; caution: that also erases %q in %.200s, where it may be a real value",
 				text, strings.Join(names, ", "))
 		}
 	}
@@ -236,7 +236,8 @@ func (a *advice) warning(c *surveyedColumn, problem *warn.Message) warn.Warning 
 	case converts && len(a.columns) == 1:
 		return problem.With(c.name, example).WithAdvice(a.wording())
 	case !converts && c.codes.found() && slices.ContainsFunc(c.conversions, makesNumbers) && a.survey.canName(c):
-		return problem.With(c.name, example).WithAdvice(warn.KeepCodes.With(typesFlag(typeItem(c.name, typeText))))
+		return problem.With(c.name, example).WithAdvice("it seems to contain codes, which " +
+			typesFlag(typeItem(c.name, typeText)) + " keeps; if they are amounts, use the type number")
 	case !converts && c.obstacle != "" && c.obstacle != example:
 		example += ", and " + c.obstacle
 	}

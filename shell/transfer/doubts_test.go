@@ -31,7 +31,7 @@ func TestStrayQuotes(t *testing.T) {
 }
 
 func TestPathsThatNoExportHasWritten(t *testing.T) {
-	const kept = "stored as it stands"
+	const kept = "stored literally"
 	ordered := Options{Model: setting.ModelOrdered}
 	runFileCases(t, []fileCase{
 		{"ordered", "key,value\n" + `a,C:\temp\x86`, ordered, `a/=C:\temp\x86`, kept},

@@ -279,13 +279,13 @@ func (m *mapper) checkUnused(r *row, known string) error {
 	return nil
 }
 
-func (m *mapper) adviceOn(column string) warn.Wording {
+func (m *mapper) adviceOn(column string) string {
 	switch {
 	case m.Model == setting.ModelOrdered:
 	case column == "ttl" || column == "ttl_seconds":
-		return warn.Plain("--ttl_column makes it the time to live, and --expires_column the expiry time")
+		return "--ttl_column makes it the time to live, and --expires_column the expiry time"
 	case slices.Contains([]string{"expires", "expiry", "expires_at", "expire", "expiration"}, column):
-		return warn.Plain("--expires_column makes it the expiry time")
+		return "--expires_column makes it the expiry time"
 	}
-	return warn.IgnoreColumn.With()
+	return "--ignore_columns omits it without this warning"
 }

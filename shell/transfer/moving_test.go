@@ -119,7 +119,7 @@ func TestTextOfMySQL(t *testing.T) {
 	r, err := NewReader(MySQL, strings.NewReader("id\tv\n1\tNULL\n"), byID)
 	require.NoError(t, err)
 	_, warnings := outcomeOf(r)
-	require.Contains(t, warnings, "--null NULL leaves it out")
+	require.Contains(t, warnings, "--null NULL omits it")
 }
 
 func TestCompactTimeIsNoUnixTime(t *testing.T) {
@@ -193,7 +193,7 @@ func TestNullsAndEmptyCells(t *testing.T) {
 		{"the only value", file, with(value, nulls), "2/=", "line 2: skipped, because all its values are NULL or empty"},
 		{"a row of nothing", "id,a,b\n1,,\n2,,7\n", with(byID, skip), "2/b=7", "line 2: skipped"},
 		{"a word", "id,a,b\n1,NULL,\"NULL\"\n", with(byID, func(o *Options) { o.Null = new("NULL") }), "1/b=NULL", ""},
-		{"is pointed out", "id,a\n1,NULL\n", byID, "1/a=NULL", "--null NULL leaves it out"},
+		{"is pointed out", "id,a\n1,NULL\n", byID, "1/a=NULL", "--null NULL omits it"},
 		{"no expiry", "id,a,e\n1,x,\\N\n", with(byID, func(o *Options) { o.Null, o.ExpiresColumn = new(`\N`), "e" }), "1/a=x", ""},
 	})
 }
@@ -232,14 +232,14 @@ func TestExportsOfDynamoDB(t *testing.T) {
 		{"bytes", item(`"b":{"B":"AP8="}`), byID, "k/b=\x00\xff", ""},
 		{"bins", item(`"n":{"N":"3"},"b":{"B":"AP8="}`), Options{Model: setting.ModelBins, HashKey: "id"}, `/"k"={"b":{"b64":"AP8="},"n":3}`, ""},
 		{"keys and TTL", item(`"sk":{"B":"AQ=="},"v":{"S":"x"},"ttl":{"N":"2056701600"}`), Options{HashKey: "id", SortKey: "sk", Value: "v", ExpiresColumn: "ttl"}, "k/\x01=x expires", ""},
-		{"an unused TTL", item(`"ttl":{"N":"2056701600"}`), byID, "k/ttl=2056701600", "if it is the TTL attribute, give it to --expires_column"},
+		{"an unused TTL", item(`"ttl":{"N":"2056701600"}`), byID, "k/ttl=2056701600", "if it is the TTL attribute, pass it to --expires_column"},
 		{"a number sorts as text", item(`"sk":{"N":"9"},"v":{"S":"x"}`), Options{HashKey: "id", SortKey: "sk", Value: "v"}, "k/9=x", "sorts 10 before 9"},
 		{"a key called item", `{"Item":{"item":{"S":"k"},"v":{"N":"1"}}}`, Options{HashKey: "item", Spread: true}, "k/v=1", ""},
 		{"the items of a scan", `[{"id":{"N":"1"},"v":{"S":"x"}}]`, byID, "1/v=x", ""},
 		{"a bad attribute", item(`"v":{"S":"x"}`) + item(`"v":{"N":"abc"}`) + item(`"v":{"M":{"a":1}}`), byID,
 			`k/v=x | line 2: v: "abc" is not a number | line 3: v: ` + errNoAttribute.Error(), ""},
 		{"an incremental export", `{"Metadata":{},"Keys":{"id":{"S":"a"}},"NewImage":{"id":{"S":"a"},"v":{"N":"1"}}}` + "\n" + `{"Metadata":{},"Keys":{"id":{"S":"b"}}}`, byID,
-			`a/v=1 | line 2: the item {"id":{"S":"b"}} was deleted, and import deletes nothing; delete it yourself`, "removes no attribute"},
+			`a/v=1 | line 2: the item {"id":{"S":"b"}} was deleted, and import deletes nothing; delete it yourself`, "does not remove deleted attributes"},
 		{"the wrong key", item(`"v":{"S":"x"}`), bySKU, `line 1: it has no sku; its fields are "id", "v"…`, "no row has"},
 		{"other JSON stays", `{"id":1,"Item":{"a":{"S":"x"}},"size":{"S":"small"}}`, byID, `1/Item={"a":{"S":"x"}} | 1/size={"S":"small"}`, ""},
 		{"a path keeps the wrappers", item(`"v":{"N":"1"}`), Options{HashKey: "Item.id.S", Value: "Item.v"}, `k/={"N":"1"}`, `"Item" is not imported`},
@@ -278,7 +278,7 @@ func TestRDBFiles(t *testing.T) {
 	)
 	runFileCases(t, []fileCase{
 		{"strings and hashes", start + text + in2039 + hash + end, Options{}, "s/=x | h/a=1 expires | h/b=2 expires", ""},
-		{"another type", start + list + text + end, Options{}, `line 1: the key "l": it has the type list, and Arion has only strings and hashes | s/=x`, `left 1 key of other types: list: 1 ("l")`},
+		{"another type", start + list + text + end, Options{}, `line 1: the key "l": it has the type list, and Arion has only strings and hashes | s/=x`, `skipped 1 key of other types: list: 1 ("l")`},
 		{"another database", start + text + database1 + end, Options{}, `s/=x | line 2: the key "t": it and all other keys of database 1 are left…`, `database 1: 2 ("t", "u")`},
 		{"a chosen database", start + text + database1 + end, Options{Database: new(1)}, "t/=y | u/=z", "database 0: 1"},
 		{"an empty field", start + "\x04\x01h\x03\x01a\x011\x00\x012\x01b\x013" + text + end, Options{}, `line 1: the key "h": ` + errEmptyField.Error() + " | s/=x", ""},

@@ -122,7 +122,7 @@ func TestDoubtfulDelimiters(t *testing.T) {
 func TestHeaderFlagKeepsTheFirstLine(t *testing.T) {
 	const file = "name\nDoe, J.\nRoe, R.\n"
 	runFileCases(t, []fileCase{
-		{"is advised", file, Options{KeyPrefix: "p", Document: true}, "p-000000001/=…", "--header takes the first line"},
+		{"is advised", file, Options{KeyPrefix: "p", Document: true}, "p-000000001/=…", "--header uses the first line"},
 		{"works", file, Options{KeyPrefix: "p", Document: true, Header: true},
 			`p-000000001/={"name":"Doe, J."} | p-000000002/={"name":"Roe, R."}`, ""},
 	})
@@ -158,6 +158,6 @@ func TestDoubtfulHeaderGetsAWarning(t *testing.T) {
 		{"years", "land,2019,2020\nx,1,2\n", generated, "p-…", ""},
 		{"months", "year,1,2\n2019,5,6\n", generated, "p-…", ""},
 		{"confirmed", "5,1\n5,4\n", with(generated, func(o *Options) { o.Header = true }), "p-…", ""},
-		{"a preamble of texts", "Shop,York\nid,colour\nab,red\n", generated, "p-…", "give --hash_key_column id"},
+		{"a preamble of texts", "Shop,York\nid,colour\nab,red\n", generated, "p-…", "add --hash_key_column id"},
 	})
 }

@@ -27,7 +27,7 @@ type oxiaSource struct {
 	assignment *wire.NamespaceShardsAssignment
 	onFollow   func(ctx context.Context)       // runs before changes are sent
 	onCall     func(ctx context.Context) error // runs before each call, which fails with its error
-	index      map[string][]string             // primary keys by secondary key, of the index "i"
+	index      map[string][]string             // primary keys by secondary key, of the pandas index "i"
 
 	positions atomic.Int64 // how often it will still tell its position
 

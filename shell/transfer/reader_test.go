@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/shell/warn/warntest"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // outcome lists the records, rejects and final error of a file, and then its warnings.
@@ -44,7 +44,7 @@ func outcomeOf(r Reader) (records, warnings string) {
 			all[len(all)-1] += " expires"
 		}
 	}
-	return strings.Join(all, " | "), strings.Join(warntest.Former(r.Warnings()), " | ")
+	return strings.Join(all, " | "), strings.Join(warn.Texts(r.Warnings()), " | ")
 }
 
 // A fileCase's want may end in … for any rest. An empty warning requires that there is none.
@@ -74,7 +74,7 @@ func TestNothingIsDroppedOrReinterpretedInSilence(t *testing.T) {
 	runFileCases(t, []fileCase{
 		{"expires is data once columns are named", "sku,expires,ttl_seconds\nmilk,2020-01-01,5\n", bySKU, "milk/expires=2020-01-01 | milk/ttl_seconds=5", ""},
 		{"and is reported if unused", "sku,v,expires\nmilk,1,2020-01-01\n", Options{HashKey: "sku", Value: "v"}, "milk/=1", `"expires" is not imported; --expires_column`},
-		{"unless a flag names it", "sku,v,best\nmilk,1,2020-01-01\n", Options{HashKey: "sku", Spread: true, ExpiresColumn: "best"}, "milk/v=1 expires", "taken as UTC"},
+		{"unless a flag names it", "sku,v,best\nmilk,1,2020-01-01\n", Options{HashKey: "sku", Spread: true, ExpiresColumn: "best"}, "milk/v=1 expires", "treated as UTC"},
 		{"a TTL for rows without one", "sku,v,t\na,1,\nb,2,never\n", Options{HashKey: "sku", Spread: true, TTLColumn: "t", TTL: time.Hour}, "a/v=1 expires | b/v=2", ""},
 		{"spellings of the standard names", "HashKey, Sort Key,VALUE\na,b,c\n", Options{}, "a/b=c", ""},
 		{"a column ttl", "hash_key,value,ttl\na,b,9\n", Options{}, "a/=b", `"ttl" is not imported; --ttl_column`},
@@ -91,9 +91,9 @@ func TestNothingIsDroppedOrReinterpretedInSilence(t *testing.T) {
 		{"a name of two lines", "sku,\"a\nb\"\nk,1\n", bySKU, "k/a\nb=1", ""},
 		{"joined files", "sku,a\nk,1\nsku,a\nl,2\n", bySKU, "k/a=1 | l/a=2", "line 3: skipped, because it repeats the header"},
 		{"a row of totals", "sku,a\nk,1\nTOTAL,1\n", bySKU, "k/a=1 | TOTAL/a=1", "line 3: the row looks like a total"},
-		{"padded cells", "sku , a\nk   , \"1 \"\n", bySKU, "k/a=1 ", "spaces there are not stored"},
+		{"padded cells", "sku , a\nk   , \"1 \"\n", bySKU, "k/a=1 ", "these spaces are not stored"},
 		{"padding that is meant", "sku, a\nk, 1\n", Options{HashKey: "sku", Spread: true, Delimiter: ','}, "k/a= 1", ""},
-		{"blanks in cells", "sku,a\nk , 1\n", bySKU, "k /a= 1", "a key begins or ends with a blank"},
+		{"blanks in cells", "sku,a\nk , 1\n", bySKU, "k /a= 1", "a key begins or ends with whitespace"},
 		{"two delimiters fit", "sku,a;sku\n1,2;3\n", bySKU,
 			"refused: line 1: both ',' and ';' could separate the columns; choose one with --delimiter…", ""},
 		{"an unusual delimiter", "sku:a\nk:1\n", bySKU, `refused: there is no column "sku" among "sku:a"; --hash_key_column selects the column, --delimiter…`, ""},
@@ -109,7 +109,7 @@ func TestNothingIsDroppedOrReinterpretedInSilence(t *testing.T) {
 
 func TestBackslashesOfExportsAndOfPeople(t *testing.T) {
 	const short, full = "hash_key,sort_key,value\n", "hash_key,sort_key,value,expires\n"
-	const kept, decoded = "stored as it stands", "was decoded; --no_escapes"
+	const kept, decoded = "stored literally", "was decoded; --no_escapes"
 	runFileCases(t, []fileCase{
 		{"a later cell gives it away", full + `a,s,one\two,` + "\n" + `b,s,D:\Users,` + "\n", Options{}, `a/s=one\two | b/s=D:\Users`, kept},
 		{"a path", short + `a,s,D:\temp\new`, Options{}, `a/s=D:\temp\new`, kept},
@@ -130,7 +130,7 @@ func TestDocuments(t *testing.T) {
 		{"whole", "{\n \"sku\": \"k\",\n \"a\": [1, 2]\n}", Options{HashKey: "sku", Document: true}, `k/={"sku":"k","a":[1,2]}`, ""},
 		{"whole, from CSV", "sku,a\nk,1\"\n", Options{HashKey: "sku", Document: true}, `k/={"sku":"k","a":"1\""}`, ""},
 		{"an unused field", `{"sku":"k","v":1,"w":2}`, Options{HashKey: "sku", Value: "v"}, "k/=1", `"w" is not imported`},
-		{"a misspelt expiry", `{"sku":"k","v":1}`, Options{HashKey: "sku", Spread: true, TTLColumn: "tll"}, "k/v=1", `no row has the column "tll" of --ttl_column`},
+		{"a misspelt expiry", `{"sku":"k","v":1}`, Options{HashKey: "sku", Spread: true, TTLColumn: "tll"}, "k/v=1", `no row has the column "tll" that --ttl_column names`},
 		{"an empty key", `{"sku":"","v":1}`, bySKU, "line 1: it has no hash key", ""},
 		{"a cut line costs itself", "{\"sku\":\"k\",\"v\":[\n{\"sku\":\"l\",\"v\":\"x\n{\"sku\":\"m\",\"v\":3}", bySKU,
 			"line 1: the object is not closed | line 2: a string is not closed at the end of its line | m/v=3", ""},

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/shell/warn/warntest"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 func TestHeaderWithoutACellForRowNames(t *testing.T) {
@@ -25,7 +25,7 @@ func TestHeaderWithoutACellForRowNames(t *testing.T) {
 		{"another key", file, Options{HashKey: "kg", Value: "legs"}, "6/=4 | 2/=2", "row names"},
 		{"the advice", bare, advised, spread, ""},
 		{"the advice with spaces", strings.ReplaceAll(file, ",", " "), advised, spread, ""},
-		{"a last delimiter", "a\tb\n1\t2\t\n3\t4\t\n", generated, `p-000000001/={"a":"1","b":"2"}…`, "they are empty"},
+		{"a last delimiter", "a\tb\n1\t2\t\n3\t4\t\n", generated, `p-000000001/={"a":"1","b":"2"}…`, "the extra cells are empty"},
 	})
 }
 
@@ -39,8 +39,8 @@ func TestDoubtfulShortHeaderIsNotMoved(t *testing.T) {
 		require.NoError(t, err, file)
 		_, err = r.Next()
 		require.ErrorContains(t, err, "it has 3 cells, the header has 2", file)
-		const warning = "the rows have one cell more than the header; " +
-			"--header --column_names a,b,c names all columns in their order"
-		require.Equal(t, []string{warning}, warntest.Former(r.Warnings()), file)
+		const warning = "the rows have one more cell than the header; " +
+			"--header --column_names a,b,c names all columns in order"
+		require.Equal(t, []string{warning}, warn.Texts(r.Warnings()), file)
 	}
 }

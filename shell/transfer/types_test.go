@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/shell/warn/warntest"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 func TestGivenTypes(t *testing.T) {
@@ -94,7 +94,7 @@ func TestAdviceThatCouldMislead(t *testing.T) {
 	} {
 		survey := &TypeSurvey{}
 		outcome(strings.NewReader("v\n"+cells), Options{KeyPrefix: "p", Document: true, Survey: survey})
-		require.Regexp(t, want, strings.Join(warntest.Former(survey.Warnings()), "\n"))
+		require.Regexp(t, want, strings.Join(warn.Texts(survey.Warnings()), "\n"))
 	}
 }
 

@@ -364,9 +364,9 @@ func (s *TypeSurvey) Hint() (hint []warn.Warning) {
 			return []warn.Warning{warn.NumbersAsText.With(c.name)}
 		case hint != nil || c.firstText == "":
 		case c.json && c.hasQuotedNumbers():
-			hint = []warn.Warning{s.warning(c, warn.QuotedNumbers).WithAdvice(warn.KeepText.With())}
+			hint = []warn.Warning{s.warning(c, warn.QuotedNumbers).WithAdvice("--types text suppresses this warning")}
 		case !c.json && 2*c.counts[typeNumber] > c.cells:
-			hint = []warn.Warning{s.warning(c, warn.SomeNumbersAsText).WithAdvice(warn.KeepText.With())}
+			hint = []warn.Warning{s.warning(c, warn.SomeNumbersAsText).WithAdvice("--types text suppresses this warning")}
 		}
 	}
 	return hint

@@ -8,8 +8,6 @@ var (
 		"A backup contains all its tables, but reports a problem.")
 	ClusterSwitched = Define("cluster-switched",
 		"The shell switched to another cluster, which now responds at the same addresses.")
-	CopyFinished = Define("copy-finished",
-		"The cursor file belongs to a finished copy, so nothing was read.")
 	CredentialsRemain = Define("credentials-remain",
 		"A dropped user's certificate or Kerberos principal remains valid.")
 	DefaultTTLApplies = Define("default-ttl-applies",
@@ -18,24 +16,12 @@ var (
 		"`asc` or `desc` in the definition of an index is treated as a field name.")
 	DuplicationsAffected = Define("duplications-affected",
 		"Renaming or dropping a table affects its duplications.")
-	EmptyFile = Define("empty-file",
-		"The imported files contain no records.")
-	EphemeralSkipped = Define("ephemeral-skipped",
-		"Ephemeral records are not exported.")
-	EscapesWritten = Define("escapes-written",
-		"An export wrote escapes that only `import` decodes.")
 	ExpiryOptionAsValue = Define("expiry-option-as-value",
 		"`set KEY VALUE EX 60` stores the word `EX`, because `set` takes two keys.")
-	ExpiryTooLate = Define("expiry-too-late",
-		"An expiry time after the year 2152 is shortened or dropped.")
-	ExportIncomplete = Define("export-incomplete",
-		"An export stopped early, and left the target file unchanged.")
 	FieldWithoutValues = Define("field-without-values",
 		"No record has a value in a requested field.")
 	FlagIgnored = Define("flag-ignored",
 		"A flag has no effect on this command.")
-	FormulaExported = Define("formula-exported",
-		"A spreadsheet may run an exported cell as a formula.")
 	GroupExists = Define("group-exists",
 		"The consumer group already exists, and keeps its position.")
 	GroupFailure = Define("group-failure",
@@ -44,32 +30,16 @@ var (
 		"A consumer group is in a state that needs attention.")
 	GroupsTooSmall = Define("groups-too-small",
 		"`node check_stop` found raft groups with too few replicas to survive the stop of any member.")
-	HashExpiryConverted = Define("hash-expiry-converted",
-		"The expiry of a Redis hash became the TTL of each of its records.")
-	HashExpiryLost = Define("hash-expiry-lost",
-		"A table was swapped during a copy, and may lack the expiries of some hashes.")
 	IndexExcludesMatches = Define("index-excludes-matches",
 		"The chosen index cannot contain a record that matches the filter.")
 	IndexNeedsSpace = Define("index-needs-space",
 		"An index build is waiting for disk space.")
 	IndexProgressUnknown = Define("index-progress-unknown",
 		"A shard did not report the progress of an index build.")
-	JSONLinesWritten = Define("json-lines-written",
-		"An export wrote JSON Lines, although the file's extension suggests another format.")
-	KeysNotCopied = Define("keys-not-copied",
-		"The source has keys that were not copied.")
-	KeysRejected = Define("keys-rejected",
-		"The table rejected keys of a copy.")
 	NameAsSetting = Define("name-as-setting",
 		"An argument is treated as the name of a setting, but may be a mistake.")
 	NewUser = Define("new-user",
 		"The command creates a user, whose name may be misspelt.")
-	NonstandardTimes = Define("nonstandard-times",
-		"Imported times are not in the format that clients write.")
-	NothingCompared = Define("nothing-compared",
-		"A comparison found no keys in the source.")
-	OldRejectsRemain = Define("old-rejects-remain",
-		"The rejects file of an earlier import could not be renamed.")
 	OtherCluster = Define("other-cluster",
 		"A server belongs to another cluster.")
 	PagerFailed = Define("pager-failed",
@@ -88,20 +58,12 @@ var (
 		"Renaming, dropping or recalling a table affects its Redis database.")
 	RightsOmitted = Define("rights-omitted",
 		"A grant with `--part` omits the rights that apply only to whole tables.")
-	RowRejected = Define("row-rejected",
-		"An import rejected a row. In strict mode, `rejected-rows` stops the import first.")
 	ScriptEncoding = Define("script-encoding",
 		"A script is not UTF-8, and is read as Windows-1252.")
 	StringLikeField = Define("string-like-field",
 		"An update such as `set channel = \"email\"` assigns a string that is also the name of a field.")
-	SurplusKeys = Define("surplus-keys",
-		"The table had keys that are not in the source.")
 	TableNamedTable = Define("table-named-table",
 		"`create table` without a name creates a table named \"table\".")
-	TargetNotEmpty = Define("target-not-empty",
-		"The target of a copy already has records.")
-	TTLLikeDate = Define("ttl-like-date",
-		"A TTL looks like a date or a Unix time.")
 	UnfilteredElements = Define("unfiltered-elements",
 		"An aggregate includes array elements that do not match the filter.")
 	UnknownTable = Define("unknown-table",

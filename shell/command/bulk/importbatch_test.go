@@ -10,7 +10,6 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/shell/transfer"
 	"github.com/arionkv/arion/shell/warn"
-	"github.com/arionkv/arion/shell/warn/warntest"
 )
 
 func TestWarningOfRepeatsNamesTheFirstKey(t *testing.T) {
@@ -29,6 +28,6 @@ func TestWarningOfRepeatsNamesTheFirstKey(t *testing.T) {
 		c.see(r, strings.Clone, 6)
 		want = "line 5: an earlier record also has " + want + ", and is replaced; "
 		require.Equal(t, []string{want + "this affects at least 2 records in total"}, warn.Texts(c.warnings()))
-		require.Equal(t, []string{want + "in all, that happened to at least 2 records"}, warntest.Former(c.warnings()))
+		require.Equal(t, []string{want + "this affects at least 2 records in total"}, warn.Texts(c.warnings()))
 	}
 }

@@ -16,14 +16,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/shell/transfer"
-	"github.com/arionkv/arion/shell/warn/warntest"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 func warningsOf(t *testing.T, file []byte, ignored ...string) string {
 	r, err := transfer.NewReader("", bytes.NewReader(file), transfer.Options{Ignore: ignored})
 	require.NoError(t, err)
 	defer r.(io.Closer).Close()
-	return strings.Join(warntest.Former(r.Warnings()), " | ")
+	return strings.Join(warn.Texts(r.Warnings()), " | ")
 }
 
 func TestRangeIndexOfPandasIsAColumn(t *testing.T) {
@@ -36,7 +36,7 @@ func TestRangeIndexOfPandasIsAColumn(t *testing.T) {
 	}
 	require.Equal(t, []string{`{"n":"a","id":101}`, `{"n":"b","id":102}`}, read(file(`"id"`, 101, 103, 1), documents))
 	require.Equal(t, []string{`{"n":"a","id":9}`, `{"n":"b","id":4}`}, read(file(`"id"`, 9, 0, -5), documents))
-	require.Contains(t, warningsOf(t, file(`"id"`, 1, 9, 1)), `the index "id" of pandas describes other rows`)
+	require.Contains(t, warningsOf(t, file(`"id"`, 1, 9, 1)), `the pandas index "id" does not match the file's rows`)
 	require.Contains(t, warningsOf(t, file("null", 5, 7, 1)), "has no name")
 	require.Empty(t, warningsOf(t, file("null", 0, 2, 1)))
 }
@@ -46,7 +46,7 @@ func TestGeometriesAreNamed(t *testing.T) {
 		G []byte `parquet:"g"`
 	}
 	file := write(t, []row{{[]byte{1}}}, parquetgo.KeyValueMetadata("geo", `{"columns":{"g":{"encoding":"WKB"}}}`))
-	require.Contains(t, warningsOf(t, file), `the column "g" has a type that is not understood (GEOMETRY)`)
+	require.Contains(t, warningsOf(t, file), `the column "g" has an unsupported type (GEOMETRY)`)
 }
 
 func TestPeriods(t *testing.T) {
@@ -70,14 +70,14 @@ func TestUnknownTypesAreNamed(t *testing.T) {
 	rows := []row{{732, 5}}
 	file := write(t, rows, parquetgo.KeyValueMetadata(arrowSchemaKey, extensionSchema))
 	require.Equal(t, []string{`{"id":"2031-01","n":5}`}, read(file, documents))
-	require.Contains(t, warningsOf(t, file), `the column "n" has a type that is not understood (shop.money)`)
+	require.Contains(t, warningsOf(t, file), `the column "n" has an unsupported type (shop.money)`)
 	require.Empty(t, warningsOf(t, file, "n"))
 
 	file = write(t, rows, parquetgo.KeyValueMetadata(sparkSchemaKey, `{"fields":[{"name":"id","type":{}},{"name":"n","type":"interval day"}]}`))
 	require.Contains(t, warningsOf(t, file), "(interval day)")
 
 	file = write(t, []any{}, parquetgo.NewSchema("r", parquetgo.Group{"outer": parquetgo.Group{"inner": parquetgo.BSON()}}))
-	require.Contains(t, warningsOf(t, file), `"outer" has a type that is not understood (BSON)`)
+	require.Contains(t, warningsOf(t, file), `"outer" has an unsupported type (BSON)`)
 
 	// A file without rows, whose column of bytes has the logical type 60.
 	file = withFooter("\x15\x02\x19\x2c" + "\x48\x01r\x15\x02\x00" + "\x15\x0c\x25\x00\x18\x01a\x6c\x0c\x78\x00\x00\x00" + "\x16\x00\x19\x0c\x00")
@@ -139,7 +139,7 @@ func warningsAfter(t *testing.T, file []byte, o transfer.Options) string {
 		_, err = r.Next()
 	}
 	require.ErrorIs(t, err, io.EOF)
-	warnings := strings.Join(warntest.Former(r.Warnings()), " | ")
+	warnings := strings.Join(warn.Texts(r.Warnings()), " | ")
 	require.NoError(t, r.(io.Closer).Close())
 	return warnings
 }
@@ -202,7 +202,7 @@ func TestWideIntegersAreReported(t *testing.T) {
 		List [][16]byte `parquet:"l,list"`
 	}
 	file := write(t, []row{{}}, parquetgo.KeyValueMetadata(arrowSchemaKey, wideSchema))
-	require.Equal(t, 3, strings.Count(warningsOf(t, file), "not understood (an integer of 128 bits)"))
+	require.Equal(t, 3, strings.Count(warningsOf(t, file), "(an integer of 128 bits)"))
 	require.Empty(t, warningsOf(t, write(t, []row{{}})))
 }
 

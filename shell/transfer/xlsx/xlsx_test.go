@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/shell/transfer"
-	"github.com/arionkv/arion/shell/warn/warntest"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 func init() { transfer.Register(transfer.Libraries{Workbook: Open}) }
@@ -100,7 +100,7 @@ func read(t testing.TB, file []byte, sheet string) (values, warnings string) {
 			all = append(all, err.Error())
 		}
 	}
-	return strings.Join(all, " | "), strings.Join(warntest.Former(r.Warnings()), " | ")
+	return strings.Join(all, " | "), strings.Join(warn.Texts(r.Warnings()), " | ")
 }
 
 func TestCellsLoseNothing(t *testing.T) {
