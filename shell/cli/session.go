@@ -83,7 +83,6 @@ type Session struct {
 	scope    *scope // nil between commands
 	last     lastCall
 	trace    trace
-	switches clusterSwitches
 	names    names
 	models   map[string]knownModel // by table
 	rest     *rest                 // the unshown part of the last long result
@@ -268,7 +267,7 @@ func (s *Session) Open(ctx context.Context, metas []string, proof Proof) (*clien
 // CommandOptions returns the options for a client that runs commands.
 func (s *Session) CommandOptions(proof Proof) []client.Option {
 	limit := 2 * s.Timeout // the command's own timeout should expire first
-	return append(s.options(proof), client.WithHooks(&s.last, &s.trace, &s.switches),
+	return append(s.options(proof), client.WithHooks(&s.last, &s.trace),
 		client.WithTimeouts(client.Timeouts{Read: limit, Write: limit, Scan: limit, Meta: limit}))
 }
 

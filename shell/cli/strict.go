@@ -10,14 +10,31 @@ import (
 	"github.com/arionkv/arion/shell/warn"
 )
 
-// Warnings normally do not stop a command, because correct commands can get warnings too. In a script,
-// however, nobody sees them. In strict mode, a verb therefore collects its warnings before its first write,
-// and continues only if all of them are accepted with --accept.
+// A verb collects its refusals and warnings before its first write. A refusal stops the command in every mode, and a
+// warning stops it only in strict mode. --accept overrides both.
 
 // StrictFlags adds the flags of a verb that calls Run.CheckStrict.
 func StrictFlags(f *pflag.FlagSet) {
 	f.Bool("strict", false, "change nothing if there is a warning; default: ARION_STRICT, or the profile")
-	f.StringArray("accept", nil, "with --strict: continue despite the warnings with this code; repeatable")
+	acceptFlag(f)
+}
+
+func acceptFlag(f *pflag.FlagSet) {
+	f.StringArray("accept", nil, "continue despite the refusal or warning with this code; repeatable")
+}
+
+// checkAccept validates the values of --accept. An unknown code is not an error, because a later release may no longer
+// need a code that a script accepts.
+func (c *Run) checkAccept() error {
+	for _, name := range c.FlagList("accept") {
+		if strings.TrimSpace(name) == "" {
+			return Usagef("--accept is empty; give it the code of a refusal or warning")
+		}
+		if !warn.IsCode(name) {
+			c.Note("--accept " + Quoted(name) + " accepts nothing, because there is no such code")
+		}
+	}
+	return nil
 }
 
 // Strictness reports whether the session is in strict mode, in which a warning stops a command. A command's own
@@ -34,7 +51,6 @@ func (s *Session) Strictness() (on bool, origin string) {
 
 // IsStrict reports whether this command runs in strict mode, in which a warning stops it.
 func (c *Run) IsStrict() bool {
-	c.FlagList("accept") // mark --accept as used, because a script may run both with and without strict mode
 	if c.Flags.Changed("strict") {
 		return c.FlagOn("strict")
 	}
@@ -42,16 +58,16 @@ func (c *Run) IsStrict() bool {
 	return on
 }
 
-// CheckStrict returns a Refusal if the command has a warning that refuses it, or that stops it in strict mode, and
-// no --accept flag names that warning's code. It checks the warnings that have already been printed, and the unprinted
-// warnings passed as the argument. If it returns nil, the caller must still print the unprinted warnings.
+// Accepts reports whether --accept names the code.
+func (c *Run) Accepts(code warn.Code) bool { return slices.Contains(c.FlagList("accept"), code.Name) }
+
+// CheckStrict returns a Refusal if the command has a refusal or, in strict mode, a warning whose code is not named by
+// --accept. It checks the warnings that have already been printed, and the unprinted ones passed as the argument. If it
+// returns nil, the caller must still print the unprinted warnings.
 func (c *Run) CheckStrict(pending []warn.Warning) error {
 	strict, accepted := c.IsStrict(), c.FlagList("accept")
-	if slices.ContainsFunc(accepted, func(text string) bool { return strings.TrimSpace(text) == "" }) {
-		return Usagef("--accept is empty; give it the code of a warning")
-	}
 	stopping := slices.DeleteFunc(slices.Concat(c.warned.list(), pending), func(w warn.Warning) bool {
-		stops := w.Refuses() || (strict && w.Stops())
+		stops := w.Refuses() || strict
 		return !stops || slices.Contains(accepted, w.Code)
 	})
 	if len(stopping) == 0 {
@@ -59,8 +75,18 @@ func (c *Run) CheckStrict(pending []warn.Warning) error {
 	}
 	cause := stopping[max(0, slices.IndexFunc(stopping, warn.Warning.Refuses))]
 	c.PrintWarnings(slices.DeleteFunc(slices.Clone(pending), func(w warn.Warning) bool { return w == cause })...)
+	refusal := c.refusal(cause, stopping)
+	if !cause.Refuses() {
+		refusal.What = c.Verb + ": strict mode stops at " + plural.Count(len(stopping), "warning") + ", so nothing was changed"
+		refusal.Try += "; --strict=false accepts all warnings"
+	}
+	return refusal
+}
+
+// refusal returns the error for a command that the given warnings have stopped. It shows the text of cause.
+func (c *Run) refusal(cause warn.Warning, stopping []warn.Warning) *Refusal {
 	codes := slices.Compact(slices.Sorted(slices.Values(warn.CodesOf(stopping))))
-	refusal := &Refusal{
+	return &Refusal{
 		Code:  "NOT_CONFIRMED",
 		What:  c.Verb + ": refused, so nothing was changed",
 		Cause: cause.String(),
@@ -68,9 +94,4 @@ func (c *Run) CheckStrict(pending []warn.Warning) error {
 
 		warningCodes: codes,
 	}
-	if !cause.Refuses() {
-		refusal.What = c.Verb + ": strict mode stops at " + plural.Count(len(stopping), "warning") + ", so nothing was changed"
-		refusal.Try += "; --strict=false accepts all warnings"
-	}
-	return refusal
 }

@@ -32,11 +32,10 @@ func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 	// apply even after a parse error, so that the error is printed in the requested format
 	restore, err := i.override(flags)
 	defer restore()
-	defer func() { i.Session.PrintWarnings(i.Session.switches.take()...) }()
 	c := &Run{Invocation: i, Args: flags.Args(), Flags: flags, Deletes: v.Deletes}
 	// Reject an empty --resume, which usually comes from an unset variable. It would start from scratch,
 	// without the filters of the first run.
-	if err = cmp.Or(misuse, err, c.RefuseEmpty("resume"), c.refuseViewFlags(v)); err == nil {
+	if err = cmp.Or(misuse, err, c.RefuseEmpty("resume"), c.refuseViewFlags(v), c.checkAccept()); err == nil {
 		c.PrintWarnings(warnings...)
 		c.warnOfExpiryOption()
 		err = c.checkAmbiguity(v)

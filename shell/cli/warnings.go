@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/warn"
 )
@@ -42,6 +41,16 @@ func (s *Session) PrintWarnings(warnings ...warn.Warning) {
 	}
 }
 
+// Note writes a harmless remark to standard error. A note has no code, and never stops a command.
+func (c *Run) Note(text string) {
+	line := []byte("note: " + render.SafeText(text))
+	if c.Session.Printer.Format == render.JSONL {
+		line, _ = json.Marshal(map[string]string{"note": text}) // cannot fail
+		line = render.AppendSafeJSON(nil, line)
+	}
+	_, _ = fmt.Fprintf(c.Session.Printer.Err, "%s\n", line)
+}
+
 // warningLog records warnings. It is safe for concurrent use.
 type warningLog struct {
 	mu       sync.Mutex
@@ -58,30 +67,4 @@ func (l *warningLog) list() []warn.Warning {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.warnings)
-}
-
-// clusterSwitches is a client hook that collects a warning for each switch to another cluster. The client calls it
-// from its own goroutines, so the warnings are printed later, at the end of a command.
-type clusterSwitches struct{ warningLog }
-
-var _ client.ClusterHook = (*clusterSwitches)(nil)
-
-// OnClusterSwitch implements client.ClusterHook.
-func (l *clusterSwitches) OnClusterSwitch(from, to int64) {
-	w := warn.ClusterSwitched.Newf("switched from cluster %d to cluster %d, which now responds at the same addresses; "+
-		"--cluster-id prevents this", from, to)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !slices.Contains(l.warnings, w) { // this bounds the list if the client alternates between clusters
-		l.warnings = append(l.warnings, w)
-	}
-}
-
-// take returns the collected warnings, and forgets them.
-func (l *clusterSwitches) take() []warn.Warning {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	warnings := l.warnings
-	l.warnings = nil
-	return warnings
 }

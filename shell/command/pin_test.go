@@ -1,7 +1,6 @@
 package command
 
 import (
-	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -53,24 +52,6 @@ func TestPinAppliesToACopyToTheSessionsOwnAddresses(t *testing.T) {
 		s.ok("set k2 s v")
 		require.Contains(t, s.ends(ExitUnreachable, "copy_data -a other -c "+second.Metas()[0]), "pinned to 111")
 		require.Equal(t, 1, second.Len("other"))
-	})
-}
-
-func TestSwitchToAnotherClusterIsReportedAndDoesNotStopAStrictScript(t *testing.T) {
-	simulate(t, func(t *testing.T, s *testShell) {
-		var id atomic.Int64
-		id.Store(111)
-		answer := func(*fakekv.Node, []byte) frame.Message {
-			return &arion.MetasResponse{ClusterID: id.Load(), Metas: s.kv.Metas(), Servers: []string{node0, node1, node2}}
-		}
-		s.kv.Script(fakekv.Match{RPC: frame.RPCArionMetas}, 0, fakekv.Action{Answer: answer})
-		require.NotContains(t, s.ok(`set k s {"n":1}`), "warning")
-
-		id.Store(222)
-		s.kv.Meta(0).DropConnections()
-		out := s.ok("update other --set 'n = 2' --where 'n = 1' --strict")
-		require.Contains(t, out, "warning: switched from cluster 111 to cluster 222")
-		require.NotContains(t, s.ok("table list"), "warning")
 	})
 }
 

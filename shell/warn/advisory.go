@@ -1,13 +1,11 @@
 package warn
 
-// Codes of the warnings that never stop a command.
+// Codes of the shell's warnings.
 var (
 	AllTables = Define("all-tables",
 		"A grant or revocation applies to all tables, despite `--table`.")
 	BackupFlawed = Define("backup-flawed",
 		"A backup contains all its tables, but reports a problem.")
-	ClusterSwitched = Define("cluster-switched",
-		"The shell switched to another cluster, which now responds at the same addresses.")
 	CredentialsRemain = Define("credentials-remain",
 		"A dropped user's certificate or Kerberos principal remains valid.")
 	DefaultTTLApplies = Define("default-ttl-applies",

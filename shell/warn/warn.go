@@ -20,9 +20,6 @@ func (w Warning) IsZero() bool { return w == Warning{} }
 // String returns the text followed by the code, as it is printed.
 func (w Warning) String() string { return w.Text + " [" + w.Code + "]" }
 
-// Stops reports whether w stops a command in strict mode, unless it is accepted.
-func (w Warning) Stops() bool { return codes[w.Code].Stops }
-
 // Refuses reports whether w stops a command in every mode, unless it is accepted.
 func (w Warning) Refuses() bool { return codes[w.Code].Refuses }
 
@@ -79,8 +76,8 @@ func IsCode(name string) bool {
 	return exists
 }
 
-// Define declares the code of a warning. It must be called in the declaration of a package-level variable. It panics
-// if the name is already in use.
+// Define declares the code of a warning, which stops a command only in strict mode. It must be called in the
+// declaration of a package-level variable. It panics if the name is already in use.
 func Define(name, description string) Code { return define(Code{Name: name, Description: description}) }
 
 // DefineRefusal is like Define, for input that is ambiguous or mistaken. The command stops before its first write,
