@@ -124,7 +124,7 @@ func (f *filterCheck) fieldsAsTexts(ctx context.Context) {
 				d.fix = fmt.Sprintf("write $value[%s] for the field, or put a string in single quotes", operand)
 			}
 			if isUsual && f.mayAssignWord(ctx, path, field) {
-				d.cause = warn.StringLikeField.New(d.cause.Text)
+				return
 			}
 			f.note(d)
 		})

@@ -77,7 +77,8 @@ func (c *Run) CheckStrict(pending []warn.Warning) error {
 	c.PrintWarnings(slices.DeleteFunc(slices.Clone(pending), func(w warn.Warning) bool { return w == cause })...)
 	refusal := c.refusal(cause, stopping)
 	if !cause.Refuses() {
-		refusal.What = c.Verb + ": strict mode stops at " + plural.Count(len(stopping), "warning") + ", so nothing was changed"
+		count := plural.Count(len(stopping), "warning")
+		refusal.What = c.Verb + ": strict mode stops at " + count + ", so nothing was changed"
 		refusal.Try += "; --strict=false accepts all warnings"
 	}
 	return refusal

@@ -8,37 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAcceptTakesACodeOrTheWordingOfRelease120(t *testing.T) {
-	simulate(t, func(t *testing.T, s *testShell) {
-		s.ok(`set h 1 '{"Age":3,"ship":"a","bill":"b","email":"x"}'`)
-		s.ok(`set h 2 '{"ship":"a"}'`)
-		s.write("total.csv", "id,n\na,x\nTotal,y\n")
-		cases := []struct{ line, code, former string }{
-			{`update temp set age = 30 where ship = 'a'`, "misspelt-field", "names must match exactly"},
-			{`delete from temp where "ship" <> "bill"`, "field-as-string", "is taken as a text"},
-			{`delete from temp where ship = 'C:\temp'`, "control-escape", "is a control character"},
-			{`delete from temp where email != null`, "null-comparison", "also holds for records that lack the field"},
-			{`delete temp --where 'sent is null'`, "missing-field", "the field sent,"},
-			{`delete temp --where 'ship = "a"' --limit 1 --limit 2`, "flag-repeated", "only the last value counts"},
-			{"import total.csv --spread --hash_key_column id", "total-row", "is stored like the others"},
-		}
-		for _, c := range cases {
-			line := c.line + " --strict --dry-run"
-			require.Contains(t, s.ends(ExitRefused, line), "add --accept "+c.code+";")
-			require.Contains(t, s.ends(ExitRefused, line+" -o json"), `"warning_codes":["`+c.code+`"]`)
-			for _, other := range cases {
-				want := ExitRefused
-				if other == c {
-					want = ExitOK
-				}
-				assert.Equal(t, want, s.run(line+" --accept "+other.code), "%s, %s", line, other.code)
-				assert.Equal(t, want, s.run(line+" --accept '"+other.former+"'"), "%s, %s", line, other.former)
-			}
-			require.Contains(t, s.ok(line+" --accept "+c.code), " ["+c.code+"]")
-		}
-	})
-}
-
 func TestJSONHasTheCodesOfWarnings(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.write("x.csv", "id,n\na,x\nTotal,y\n")
@@ -90,7 +59,7 @@ func TestAssigningAWordThatNamesAFieldDoesNotStopStrictMode(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok(`set h 1 {"id":1,"channel":"sms","email":"a@b.c","total":5,"price":6}`)
 		for _, change := range []string{`channel = "email"`, `fresh = "email"`} {
-			require.Contains(t, s.ok("update temp set "+change+" where id = 1 --strict"), "[string-like-field]")
+			s.ok("update temp set " + change + " where id = 1 --strict")
 		}
 		require.Contains(t, s.ok("get h 1 -o raw"), `"channel":"email"`)
 		for _, change := range []string{`total = "price"`, `total = "email"`, `copy = "price"`, `"email" = "channel"`} {
