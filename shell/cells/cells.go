@@ -1,0 +1,69 @@
+// Package cells converts keys and values to the cells of an exported table, and back.
+//
+// A cell contains its text unchanged, so that any program can read it. There are two exceptions. Bytes that the file
+// cannot hold as text are written in base64, and the row's last cell lists their columns. In CSV, text that a
+// spreadsheet would run as a formula gets an apostrophe.
+package cells
+
+import (
+	"bytes"
+	"encoding/base64"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+// Base64Column is the name of the column that lists the cells of its row that are in base64. It also identifies a file
+// as an export: unlike metadata, a column survives when another program edits the file. If a field has this name, the
+// column's name gets leading underscores.
+const Base64Column = "base64_columns"
+
+// RecordColumns and OrderedColumns are the columns that precede Base64Column in an export of whole records.
+var (
+	RecordColumns  = []string{"hash_key", "sort_key", "value", "expires"}
+	OrderedColumns = []string{"key", "value", "indexes", "partition_key", "partitions"}
+)
+
+// IsBase64Column reports whether import would take a column with this name for Base64Column.
+func IsBase64Column(name string) bool { return strings.TrimLeft(name, "_") == Base64Column }
+
+// HasEscapes reports whether import decodes backslash escapes in a CSV file with this header, because exports had
+// escapes before they had Base64Column.
+func HasEscapes(header []string) bool {
+	return slices.Equal(header, RecordColumns) || slices.Equal(header, OrderedColumns)
+}
+
+// IsText reports whether b is valid UTF-8 without ASCII control characters other than tabs and line breaks.
+func IsText(b []byte) bool {
+	isControl := func(r rune) bool { return r < ' ' && r != '\t' && r != '\n' && r != '\r' }
+	return utf8.Valid(b) && !bytes.ContainsFunc(b, isControl)
+}
+
+// Base64List builds the Base64Column cell of one row.
+type Base64List []string
+
+// Encode returns b in base64, and adds its column to the list.
+func (l *Base64List) Encode(column string, b []byte) string {
+	if quoted := strconv.Quote(column); column == "" || strings.ContainsAny(quoted, ` \`) {
+		column = quoted
+	}
+	*l = append(*l, column)
+	return base64.StdEncoding.EncodeToString(b)
+}
+
+// String returns the text of the cell.
+func (l Base64List) String() string { return strings.Join(l, " ") }
+
+// splitList returns the column names in a Base64Column cell.
+func splitList(list string) (names []string) {
+	for list != "" {
+		name, rest, _ := strings.Cut(list, " ")
+		if quoted, err := strconv.QuotedPrefix(list); err == nil && list[0] == '"' {
+			name, _ = strconv.Unquote(quoted) // QuotedPrefix has checked it
+			rest = strings.TrimPrefix(list[len(quoted):], " ")
+		}
+		names, list = append(names, name), rest
+	}
+	return names
+}

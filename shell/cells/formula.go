@@ -1,0 +1,63 @@
+package cells
+
+import (
+	"regexp"
+	"strings"
+)
+
+// formulaSigns are the characters that start a formula in a spreadsheet. East Asian versions also accept the
+// full-width forms.
+const formulaSigns = "=+-@＝＋－＠"
+
+// separators end a cell for a spreadsheet that splits rows at semicolons, as it does in many locales. Such a
+// spreadsheet ignores the quotes of a file with commas, so text after a separator can become a cell of its own.
+const separators = ";\r\n"
+
+// padding matches what a spreadsheet may skip at the start of a cell.
+const padding = `[\s\pZ\p{Cf}"]*`
+
+var (
+	leadingFormula = regexp.MustCompile(`^` + padding + `[=+\-@＝＋－＠](?s:.)`)
+	signedNumber   = regexp.MustCompile(`^\s*[+-][\d.,]*\d\.?([eE][+-]?\d+)?%?\s*$`)
+	// innerFormula is narrower than leadingFormula, so that lists and mentions in ordinary text stay unchanged. It
+	// matches an equals sign with an operand, or another sign followed by a function call or a DDE link.
+	innerFormula = regexp.MustCompile(`^` + padding + `([=＝]+[^=＝;\r\n]|[+\-@＋－＠].*(\w\(|\|))`)
+)
+
+// Defuse inserts an apostrophe before each formula in a CSV cell, so that a spreadsheet shows it as text. A formula
+// that already follows apostrophes gets another one, so that Restore is exact.
+func Defuse(cell string) string {
+	return mapFormulas(cell, func(formula string) string { return "'" + formula })
+}
+
+// Restore is the inverse of Defuse.
+func Restore(cell string) string {
+	if !strings.Contains(cell, "'") {
+		return cell
+	}
+	return mapFormulas(cell, func(formula string) string { return strings.TrimPrefix(formula, "'") })
+}
+
+// mapFormulas applies change to each part of the cell that is a formula apart from its leading apostrophes.
+func mapFormulas(cell string, change func(string) string) string {
+	if !strings.ContainsAny(cell, formulaSigns) || signedNumber.MatchString(strings.TrimLeft(cell, "'")) {
+		return cell
+	}
+	var out strings.Builder
+	out.Grow(len(cell) + 1)
+	// The first part includes leading line breaks, which a spreadsheet may skip.
+	start := len(cell) - len(strings.TrimLeft(cell, "' \t\r\n"))
+	for formula := leadingFormula; cell != ""; formula, start = innerFormula, 0 {
+		end := len(cell)
+		if i := strings.IndexAny(cell[start:], separators); i >= 0 {
+			end = start + i + 1
+		}
+		part := cell[:end]
+		if formula.MatchString(strings.TrimLeft(part, "'")) {
+			part = change(part)
+		}
+		out.WriteString(part)
+		cell = cell[end:]
+	}
+	return out.String()
+}
