@@ -302,7 +302,7 @@ test-stored: setup ## open and restore the stored data of every release, and run
 	  -run 'TestEveryFixtureRestores|TestSeparateServersConvert|TestScriptsOfReleases'
 
 .PHONY: test-migration
-test-migration: setup ## build commit 849759f, and migrate its clusters as docs/history/retired-builds.md describes
+test-migration: setup ## build commit 849759f, and migrate its clusters as docs/operating/upgrading.md describes
 	former=$$(scripts/build-commit.sh 849759f); \
 	  scripts/test.sh program migration ./test/released -run TestMigration -released.former="$$former"
 

@@ -17,7 +17,7 @@ func (d *doctor) tableIDs() {
 				"Pegasus's Python and Node clients cannot use it, and the Python client reports no error",
 				fmt.Sprintf("its id is %d, but those clients support ids only up to %d; other clients work", id, limit),
 				"backup create file:move --wait; then restore that backup on a new volume, following the steps in "+
-					"docs/start/container.md#volumes-of-release-100")
+					"docs/operating/upgrading.md#container-volumes-of-100")
 		}
 	}
 }

@@ -10,7 +10,7 @@
 # returns; on an existing cluster it starts the servers that are not running.
 # launch starts them without waiting. add starts one more replica server.
 # --secure creates certificates first, in DIR/certs: connect with --cert DIR/certs/clients/root.
-# --convert is passed to the servers that are started, see docs/reference/retired-builds.md.
+# --convert is passed to the servers that are started, see docs/operating/upgrading.md.
 # status prints `NAME PID ADDRESS STATE` per server; STATE is running, paused
 # or dead. kill is kill -9; stop tries a graceful shutdown first. Both return once the
 # ports and the directories are free.

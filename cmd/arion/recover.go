@@ -81,7 +81,7 @@ func rescue(out io.Writer, cfg *config.Config, f func(deps meta.Deps) (meta.Surv
 		return meta.Survivor{}, usageError{fmt.Errorf("%w. Nothing was changed. You can recover with the earlier release and upgrade afterwards. "+
 			"To recover with this release instead: (1) stop every server, (2) start this meta server and the replica "+
 			"servers with --convert, (3) stop this meta server, (4) run `arion meta recover`. "+
-			"To use `arion meta rebuild` instead, give it an empty directory. See docs/reference/retired-builds.md", raft.ErrNotConverted)}
+			"To use `arion meta rebuild` instead, give it an empty directory. See docs/operating/upgrading.md", raft.ErrNotConverted)}
 	}
 	lock, err := takeDir(cfg.Node.Dir)
 	if err != nil {
@@ -160,7 +160,7 @@ func printNextSteps(out io.Writer, cfg *config.Config) {
 		"--meta %s doctor\n   Running replica servers find it within about ten seconds. If one that was stopped does "+
 		"not find it,\n   add this address to its meta.servers and restart it. If the replica servers run an earlier "+
 		"release,\n   first stop them all and start them with this release and --convert: see "+
-		"docs/reference/retired-builds.md.\n", self, self)
+		"docs/operating/upgrading.md.\n", self, self)
 	others := slices.DeleteFunc(slices.Clone(cfg.Meta.Servers), func(a string) bool { return a == self })
 	if len(others) > 0 {
 		_, _ = fmt.Fprintln(out,

@@ -75,7 +75,7 @@ func newServe(role, short string, check func(*config.Config) error, open server.
 		"settings file (see config/samples); environment variables (ARION_SECTION_KEY) override it")
 	cmd.Flags().BoolVar(&checkOnly, "check", false, "check the settings and the files they refer to, then exit")
 	cmd.Flags().BoolVar(&convert, "convert", false,
-		"irreversibly convert a raft log written by an earlier release; see docs/reference/retired-builds.md")
+		"irreversibly convert a raft log written by an earlier release; see docs/operating/upgrading.md")
 	return cmd
 }
 

@@ -25,7 +25,7 @@ for role in meta replica; do
     echo "arion-$role is still running the old version; restart it once every shard has all its replicas: arion shell -e 'cluster restart' does this node by node"
     # A raft directory of format 1 cannot be upgraded that way.
     if grep -qs '"format":1' "/var/lib/arion/$role"/raft*/settings.json; then
-      echo "arion-$role: this upgrade cannot be rolling: it requires stopping the whole cluster once. Read docs/reference/retired-builds.md before you restart anything"
+      echo "arion-$role: this upgrade cannot be rolling: it requires stopping the whole cluster once. Read docs/operating/upgrading.md before you restart anything"
     fi
   fi
 done

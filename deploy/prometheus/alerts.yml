@@ -12,7 +12,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is not responding"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-server-does-not-answer-prometheus
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#prometheus-cannot-reach-a-server
       - alert: ArionNoMetaLeader
         expr: >-
           sum by (job, namespace, cluster, arion_cluster) (arion_meta_leader) == 0
@@ -23,7 +23,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The meta servers have no leader"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#no-meta-server-leads
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#the-meta-servers-have-no-leader
       - alert: ArionWritesMayBeLost
         expr: >-
           arion_replica_disputed_copy > 0
@@ -46,7 +46,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Shard {{ $labels.table }}.{{ $labels.shard }} has a leader but has not committed any writes for {{ $value | humanizeDuration }}"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-shard-does-not-commit
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-shard-cannot-commit-writes
       - alert: ArionReplicaCannotCatchUp
         expr: >-
           arion_meta_replica_lag_entries{state="stuck"}
@@ -94,7 +94,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} shards have been under-replicated for 20 minutes"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#replicas-stay-missing
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#shards-remain-under-replicated
       - alert: ArionReplicasDiffer
         expr: >-
           arion_meta_shards_differing > 0
@@ -102,7 +102,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Replicas of the same shard hold different records"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#replicas-differ
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#replicas-have-diverged
       - alert: ArionNodeDead
         expr: >-
           arion_meta_nodes{alive="false"} * ignoring (alive) group_left () arion_meta_leader > 0
@@ -134,7 +134,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The 99th percentile of disk sync latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-disk-syncs-slowly
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-disk-is-slow
       - alert: ArionLogStuck
         expr: >-
           arion_raft_log_waiting_seconds > 5
@@ -166,7 +166,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Compactions on {{ $labels.instance }} keep failing"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#space-does-not-come-back
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#disk-space-is-not-reclaimed
       - alert: ArionSpaceNotReclaimed
         expr: >-
           arion_replica_stored_bytes - 2 * arion_replica_live_bytes > 1e9
@@ -174,7 +174,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Most of the disk space of table {{ $labels.table }} on {{ $labels.instance }} holds expired, deleted or overwritten data"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#space-does-not-come-back
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#disk-space-is-not-reclaimed
       - alert: ArionClockWrong
         expr: >-
           abs(arion_clock_ahead_seconds) > 0.5
@@ -191,7 +191,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.instance }} are failing"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#many-requests-fail
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#the-error-rate-is-high
       - alert: ArionFilesRunOut
         expr: >-
           process_open_fds{job="arion"} / process_max_fds{job="arion"} > 0.8
@@ -199,7 +199,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has used {{ $value | humanizePercentage }} of its file descriptors"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#file-descriptors-run-out
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-server-is-running-out-of-file-descriptors
       - alert: ArionPanic
         expr: >-
           increase(arion_rpc_handler_panics_total[10m]) > 0
@@ -207,7 +207,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A request handler panicked on {{ $labels.instance }}"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-request-has-met-a-bug
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-server-has-recovered-from-a-panic
       - alert: ArionBackupFailed
         expr: >-
           arion_meta_backup_plans{state="failed"} * ignoring (state) group_left () arion_meta_leader > 0
@@ -238,7 +238,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Changes on {{ $labels.instance }} have waited {{ $value | humanizeDuration }} to be archived"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#an-archive-stands-still
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#archiving-has-stalled
       - alert: ArionChangesCutShort
         expr: >-
           arion_replica_changes_cut_short > 0
@@ -246,7 +246,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is trimming the change feeds of {{ $value }} shards early for lack of space"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#changes-are-cut-short
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#changes-are-deleted-early
       - alert: ArionConsumerGroupBehind
         expr: >-
           max without (instance) (arion_replica_group_lag_seconds / arion_replica_group_keep_seconds) > 0.5
@@ -254,21 +254,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The consumer group {{ $labels.group }} of {{ $labels.table }} lags by {{ $value | humanizePercentage }} of changes.keep"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-consumer-group-falls-behind
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-consumer-group-is-lagging
       - alert: ArionConsumerGroupStalled
         expr: max without (instance) (arion_replica_group_stalled) > 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "The consumer group {{ $labels.group }} of {{ $labels.table }} is not making progress"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-consumer-group-falls-behind
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-consumer-group-is-lagging
       - alert: ArionConsumerGroupLost
         expr: max without (instance) (arion_replica_group_lost) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "The consumer group {{ $labels.group }} of {{ $labels.table }} has lost changes"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-consumer-group-falls-behind
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-consumer-group-is-lagging
       - alert: ArionCertificateEndsSoon
         expr: >-
           arion_certificate_end_timestamp_seconds - time() < 30 * 86400
@@ -276,7 +276,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-certificate-ends-soon
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-certificate-expires-soon
       - alert: ArionAuthorityEndsSoon
         expr: >-
           arion_certificate_authority_end_timestamp_seconds - time() < 30 * 86400
@@ -284,7 +284,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The CA {{ $labels.name }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-certificate-ends-soon
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-certificate-expires-soon
       - alert: ArionDuplicationCertificateEndsSoon
         expr: >-
           arion_replica_duplication_certificate_end_timestamp_seconds - time() < 30 * 86400
@@ -292,4 +292,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A certificate in certs/{{ $labels.certs }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-certificate-ends-soon
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-certificate-expires-soon

@@ -32,7 +32,7 @@ func notConverted(dir string) error {
 	return fmt.Errorf("%s: %w. Nothing was changed. Servers of the two releases cannot work together, and the "+
 		"earlier release cannot open a converted directory. To upgrade: (1) stop every server of the cluster, (2) copy "+
 		"each server's directories if you want to be able to roll back, (3) start every server of this release once "+
-		"with --convert. To postpone the upgrade, start the earlier release again. See docs/reference/retired-builds.md",
+		"with --convert. To postpone the upgrade, start the earlier release again. See docs/operating/upgrading.md",
 		dir, ErrNotConverted)
 }
 

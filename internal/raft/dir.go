@@ -69,7 +69,7 @@ func readSettings(dir string) (s settings, found bool, err error) {
 	switch {
 	case s.Format == partitionsFormat:
 		return settings{}, false, fmt.Errorf("%s was written by an earlier release; copy the data to a new cluster "+
-			"as described in docs/reference/retired-builds.md", path)
+			"as described in docs/operating/upgrading.md", path)
 	case s.Format > settingsFormat:
 		return settings{}, false,
 			fmt.Errorf("%s has format %d, but this build supports formats up to %d: start the node with the newer release",

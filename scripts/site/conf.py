@@ -38,9 +38,6 @@ html_use_index = False
 # The first alternative consumes code blocks and spans, so that links inside them are not matched.
 LINK = re.compile(r"(?P<code>^```.*?^```|`[^`\n]*`)|\]\((?P<path>[^)#:\s]+)(?P<anchor>#[^)\s]*)?\)", re.DOTALL | re.MULTILINE)
 
-# A heading that was reworded keeps its former anchor, because released programs and alert rules print it.
-FORMER_ANCHOR = re.compile(r'^<a id="([\w-]+)"></a>\n\n#+ (.*)$', re.MULTILINE)
-
 
 def resolve(page: str, path: str) -> str:
     """Returns the target of a relative link as a path from the repository root, or raises an error if it is
@@ -52,27 +49,16 @@ def resolve(page: str, path: str) -> str:
     return target.relative_to(ROOT).as_posix()
 
 
-@functools.cache
-def former_anchors(path: str) -> dict[str, str]:
-    """Maps a page's former anchors to the anchors of its current headings, which are the only ones that MyST knows."""
-    return {
-        f"#{former}": "#" + re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
-        for former, heading in FORMER_ANCHOR.findall((ROOT / path).read_text())
-    }
-
-
 def rewrite_links(page: str, text: str, pages: frozenset[str]) -> str:
-    """Points links to source files and directories at the GitHub repository, and replaces former anchors."""
+    """Points links to source files and directories at the GitHub repository."""
 
     def rewrite(link: re.Match[str]) -> str:
         if link["code"]:
             return link[0]
         target = resolve(page, link["path"])
         anchor = link["anchor"] or ""
-        if target.endswith((".png", ".svg")):
+        if target.endswith((".png", ".svg")) or target.removesuffix(".md") in pages:
             return link[0]
-        if target.removesuffix(".md") in pages:
-            return f"]({link['path']}{former_anchors(target).get(anchor, anchor)})"
         return f"]({REPOSITORY}{target}{anchor})"
 
     return LINK.sub(rewrite, text)
@@ -126,8 +112,6 @@ def prepare_page(app: Any, page: str, source: list[str]) -> None:
     source[0] += "".join(toctree(caption, entries) for caption, entries in menu.get(page, {}).items())
     in_menu = any(page in entries for sections in menu.values() for entries in sections.values())
     metadata: dict[str, Any] = {"orphan": not in_menu}
-    if not in_menu and page.startswith("docs/"):  # a stub page that keeps an old URL working
-        metadata["nosearch"] = True
     if page in summaries():  # a search also finds the page by the words of its summary
         metadata["myst"] = {"html_meta": {"keywords": ", ".join(re.findall(r"\w+", summaries()[page]))}}
     front_matter = json.dumps({name: value for name, value in metadata.items() if value})

@@ -150,10 +150,6 @@ func TestAlertsHaveRunbook(t *testing.T) {
 		if title, is := strings.CutPrefix(line, "## "); is {
 			sections[strings.ReplaceAll(strings.ToLower(strings.TrimSpace(title)), " ", "-")] = true
 		}
-		formerAnchor, found := strings.CutPrefix(line, `<a id="`)
-		if found {
-			sections[strings.TrimSuffix(formerAnchor, "\"></a>\n")] = true
-		}
 	}
 	text := read(t, alerts)
 	links := regexp.MustCompile(`runbook_url: \S+/docs/operating/alerts\.md#(\S+)`).FindAllStringSubmatch(text, -1)

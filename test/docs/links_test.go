@@ -13,7 +13,6 @@ import (
 var (
 	link        = regexp.MustCompile(`\]\(([\w./-]+\.\w+|LICENSE)(?:#([\w-]+))?\)`)
 	heading     = regexp.MustCompile(`(?m)^#+ (.*)$`)
-	anchorTag   = regexp.MustCompile(`<a id="([\w-]+)"></a>`)
 	punctuation = regexp.MustCompile(`[^\w -]`)
 )
 
@@ -35,9 +34,6 @@ func TestLinks(t *testing.T) {
 func anchors(text string) (all []string) {
 	for _, m := range heading.FindAllStringSubmatch(text, -1) {
 		all = append(all, strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-"))
-	}
-	for _, m := range anchorTag.FindAllStringSubmatch(text, -1) {
-		all = append(all, m[1])
 	}
 	return all
 }

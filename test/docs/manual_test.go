@@ -35,36 +35,7 @@ func TestLevelsStayOnTheirPage(t *testing.T) {
 
 func TestIndexListsEveryPage(t *testing.T) {
 	index := read(t, root+"docs/README.md")
-	for _, page := range pages(t, "start", "guides", "operating", "reference", "internals", "history") {
-		if movedPages[page] == "" {
-			assert.Contains(t, index, "]("+page+")", "docs/README.md must list the page")
-		}
-	}
-}
-
-// movedPages maps the paths that released programs, charts, packages and alert rules print to the current pages.
-var movedPages = map[string]string{
-	"changes.md":                      "guides/changes.md",
-	"compatibility.md":                "reference/pegasus.md",
-	"disks.md":                        "operating/disks.md",
-	"duplication.md":                  "operating/duplication.md",
-	"embedded.md":                     "guides/embedded.md",
-	"http.md":                         "reference/http.md",
-	"install.md":                      "start/install.md",
-	"kubernetes.md":                   "operating/kubernetes.md",
-	"operations.md":                   "operating/recovery.md",
-	"security.md":                     "operating/security.md",
-	"shell.md":                        "reference/shell.md",
-	"upgrading.md":                    "history/retired-builds.md",
-	"reference/retired-builds.md":     "history/retired-builds.md",
-	"reference/upgrading-from-0.x.md": "history/upgrading-from-0.x.md",
-	"reference/upgrading-from-1.1.md": "history/upgrading-from-1.1.md",
-}
-
-func TestOldAddressesLeadOn(t *testing.T) {
-	for old, page := range movedPages {
-		relative, err := filepath.Rel(filepath.Dir(old), page)
-		require.NoError(t, err)
-		assert.Contains(t, read(t, root+"docs/"+old), "]("+relative, old)
+	for _, page := range pages(t, "start", "guides", "operating", "reference", "internals") {
+		assert.Contains(t, index, "]("+page+")", "docs/README.md must list the page")
 	}
 }

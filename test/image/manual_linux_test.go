@@ -13,7 +13,7 @@ import (
 
 // example returns the first code block of the manual's pages on containers that contains a text.
 func example(t *testing.T, containing string) string {
-	pages := read(t, checkout+"docs/start/container.md") + read(t, checkout+"docs/history/volumes-of-1.0.0.md")
+	pages := read(t, checkout+"docs/start/container.md") + read(t, checkout+"docs/operating/upgrading.md")
 	for _, block := range codeBlock.FindAllStringSubmatch(pages, -1) {
 		if strings.Contains(block[2], containing) {
 			return block[2]

@@ -28,7 +28,7 @@ func TestVolumeWithLargeTableIDsMoves(t *testing.T) {
 		s := newSite(t, t.TempDir(), cluster.Binary(t))
 		s.env = []string{"ARION_PROFILES=" + s.path("profiles.json"), launch.SmallDisk}
 		unpack(t, containerFixture, s.dir)
-		page := readFile(t, filepath.Join(checkout, "docs/history/volumes-of-1.0.0.md"))
+		page := readFile(t, filepath.Join(checkout, "docs/operating/upgrading.md"))
 		steps := regexp.MustCompile(`arion shell --yes -e '(.*)'`).FindAllStringSubmatch(page, -1)
 		require.Len(t, steps, 3)
 

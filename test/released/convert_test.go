@@ -9,7 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestSeparateServersConvertOnlyWhenTold takes the steps of docs/reference/retired-builds.md with a killed cluster of the first release.
+// TestSeparateServersConvertOnlyWhenTold takes the steps of docs/operating/upgrading.md with a killed
+// cluster of the first release.
 func TestSeparateServersConvertOnlyWhenTold(t *testing.T) {
 	inOwnNetwork(t, func() { checkConversion(t) })
 }
@@ -27,7 +28,7 @@ func checkConversion(t *testing.T) {
 		var exit *exec.ExitError
 		require.ErrorAs(t, err, &exit, line)
 		require.Equal(t, 2, exit.ExitCode(), line)
-		require.Regexp(t, `must be converted\. Nothing was changed\..* --convert.* docs/reference/retired-builds\.md`, err.Error(), line)
+		require.Regexp(t, `must be converted\. Nothing was changed\..* --convert.* docs/operating/upgrading\.md`, err.Error(), line)
 	}
 	require.Contains(t, s.run("replica", "--config", "replica.toml", "--check", "--convert"), "the settings are valid")
 	require.Equal(t, before, s.fingerprint("onebox"))

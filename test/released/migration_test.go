@@ -24,7 +24,7 @@ import (
 
 var former = flag.String("released.former", "", "the build of commit 849759f; see make test-migration")
 
-// TestMigration takes the steps of docs/history/retired-builds.md from a real cluster of commit 849759f.
+// TestMigration takes the steps of docs/operating/upgrading.md from a real cluster of commit 849759f.
 func TestMigration(t *testing.T) {
 	if *former == "" {
 		t.Skip("needs a build of commit 849759f; make test-migration makes one")
@@ -100,7 +100,7 @@ func (s *site) requireRefusal(dir string) {
 		"offline verify " + dir + "/replica1", "offline records " + dir + "/replica2 --partition 1.0", "offline log " + dir + "/meta1",
 	} {
 		_, err := s.try(strings.Fields(line)...)
-		require.ErrorContains(s.t, err, `"From 849759f" in docs/reference/retired-builds.md`, line)
+		require.ErrorContains(s.t, err, `"From 849759f" in docs/operating/upgrading.md`, line)
 	}
 	require.Equal(s.t, before, s.fingerprint(dir))
 }
@@ -128,7 +128,7 @@ func (s *site) fingerprint(dir string) map[string]string {
 
 // documentedSteps returns the arguments of the page's commands that copy.
 func documentedSteps(t *testing.T, source, target string) (steps [][]string) {
-	page := readFile(t, checkout, "docs/history/retired-builds.md")
+	page := readFile(t, checkout, "docs/operating/upgrading.md")
 	page = strings.NewReplacer("$OLD", source, "$NEW", target).Replace(page)
 	for _, line := range regexp.MustCompile(`(?m)^ +arion (.*copy_cluster.*)`).FindAllStringSubmatch(page, -1) {
 		steps = append(steps, strings.Fields(line[1]))

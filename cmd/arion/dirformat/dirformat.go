@@ -31,7 +31,7 @@ func Check(dir string) error {
 	for _, node := range nodes {
 		if hasPartitions(node) {
 			return fmt.Errorf(`%s: %w. Nothing was changed. Start the release that wrote this directory, and copy the data to a new cluster `+
-				`with "arion copy_cluster": see "From 849759f" in docs/reference/retired-builds.md`, dir, ErrPartitions)
+				`with "arion copy_cluster": see "From 849759f" in docs/operating/upgrading.md`, dir, ErrPartitions)
 		}
 	}
 	return nil

@@ -10,7 +10,7 @@ image:
   pullSecrets: []
 
 # Allows servers to convert raft logs written by an earlier release. This cannot be undone. Set it only after
-# stopping the whole cluster: see docs/reference/retired-builds.md.
+# stopping the whole cluster: see docs/operating/upgrading.md.
 convert: false
 
 meta:
