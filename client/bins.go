@@ -77,6 +77,7 @@ func (b *Bins) get(ctx context.Context, set string, digest []byte, call binCall)
 // BinWrite says how Operate writes.
 type BinWrite struct {
 	TTL     time.Duration // rounded up to seconds; 0 = as the table has it, negative = for ever
+	KeepTTL bool          // an existing record keeps its expiry, and TTL is ignored
 	Replace bool          // bins that are not named go
 	Remove  bool          // the record goes
 	// IfGeneration, unless nil, is what the record must have, else ErrVersion; 0 = it must not exist.
@@ -142,9 +143,12 @@ func (b *Bins) operation(r *BinRecord, ops []bins.Op, w BinWrite) aerospike.Mess
 	if w.Replace {
 		m.Info3 |= aerospike.Info3CreateOrReplace
 	}
-	if w.TTL < 0 {
+	switch {
+	case w.KeepTTL:
+		m.TTL = kv.TTLKeep
+	case w.TTL < 0:
 		m.TTL = kv.TTLNever
-	} else if w.TTL > 0 {
+	case w.TTL > 0:
 		m.TTL = uint32(min(wholeSeconds(w.TTL), math.MaxInt32))
 	}
 	return m
