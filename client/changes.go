@@ -206,7 +206,7 @@ type ChangesOptions struct {
 	Where func(hashKey, sortKey []byte) bool
 	// Filter, unless it is empty, has the servers leave out the changes that fail an expression, whose parameters are Args.
 	// A put is judged by its new value, and a delete or an expiry by its OldValue. Without one, it comes unless its keys
-	// rule it out. Wipes always come. A cursor does not keep the filter. Older servers end the feed with ErrNotSupported.
+	// rule it out. Wipes always come. A cursor does not keep the filter.
 	Filter string
 	Args   []any
 	// Departures adds the puts by which a record stops passing the Filter, with Change.Departed set. Without Details

@@ -46,24 +46,19 @@ type changesReply struct {
 	end   uint32 // slot behind the shard's
 	next  []byte // of a copy
 	model setting.Model
-
-	filtered bool
-	place    *int32 // see the response
-	parts    *int64 // likewise
+	place int32  // see the response
+	parts *int64 // likewise
 }
 
 // wholeChanges joins the pieces of a version that is too large for one reply, so that no other shard's changes come
 // in the middle of an atomic write.
 func (t *Table) wholeChanges(ctx context.Context, q changesCall) (changesReply, error) {
 	r, err := t.changes(ctx, q)
-	for err == nil && r.place != nil && *r.place > 0 {
+	for err == nil && r.place > 0 {
 		earlier := r.page
-		q.at.At, q.at.Place = r.at, int(*r.place)
+		q.at.At, q.at.Place = r.at, int(r.place)
 		r, err = t.nextPiece(ctx, q)
 		r.page = slices.Concat(earlier, r.page)
-		if err == nil && r.place == nil { // an older leader has sent the whole version, so the page is fetched anew
-			err = &Error{Op: opChanges.name, Table: t.name, Partition: -1, Kind: ErrServer, Cause: errNoField}
-		}
 	}
 	return r, err
 }
@@ -97,20 +92,8 @@ func (t *Table) changes(ctx context.Context, q changesCall) (changesReply, error
 	if q.oldest {
 		request.Oldest = new(true)
 	}
-	r, err := prepare(t, &opChanges, key.HashIn(slot), frame.RPCArionChanges, request, decodeChanges).wait(ctx)
-	if err == nil && q.filter != nil && !r.filtered {
-		err = &Error{Op: opChanges.name, Table: t.name, Partition: -1, Class: code.ClassPermanent, Kind: ErrNotSupported, Cause: errNoExpressions}
-	}
-	if err == nil && q.departures && r.place == nil {
-		err = &Error{
-			Op: opChanges.name, Table: t.name, Partition: -1,
-			Kind: ErrNotSupported, Cause: errNoDepartures, Class: code.ClassPermanent,
-		}
-	}
-	return r, err
+	return prepare(t, &opChanges, key.HashIn(slot), frame.RPCArionChanges, request, decodeChanges).wait(ctx)
 }
-
-var errNoDepartures = errors.New("the shard's leader runs an older release that cannot report records that stop matching the filter")
 
 func decodeChanges(c *pendingCall, body []byte) (changesReply, error) {
 	resp := arion.NewChangesResponse()
@@ -123,7 +106,7 @@ func decodeChanges(c *pendingCall, body []byte) (changesReply, error) {
 	return changesReply{
 		page: clone(resp.Page), at: feed.Position{History: uint64(resp.History), Version: uint64(resp.Version)},
 		until: time.UnixMilli(resp.UntilMs), end: uint32(resp.EndSlot), next: clone(resp.CopyNext), model: setting.Model(resp.Model),
-		filtered: resp.Filtered != nil && *resp.Filtered, place: resp.Place, parts: resp.Parts,
+		place: resp.GetPlace(), parts: resp.Parts,
 	}, c.checkShardEnd(resp.EndSlot)
 }
 
@@ -235,7 +218,6 @@ func (f *follower) step() error {
 var errOtherParts = errors.New("the user's read access to parts of the table has changed since the table was copied")
 
 // checkParts notes which parts of the table a mirror begins with, and fails at a page that was read with other rights.
-// An older server does not name them.
 func (f *follower) checkParts(parts *int64) error {
 	switch {
 	case !f.c.o.Mirror || parts == nil:

@@ -244,11 +244,6 @@ func (tx *Tx) commit(ctx context.Context) error {
 		x.If(c.HashKey, c.Check)
 	}
 	_, err := x.Commit(ctx)
-	e, failed := errors.AsType[*Error](err)
-	// retry in the form that older servers accept
-	if failed && e.Code == code.InvalidParameters && !e.Unknown && x.withoutKeptExpiries() {
-		_, err = x.Commit(ctx)
-	}
 	return err
 }
 

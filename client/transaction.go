@@ -193,16 +193,6 @@ func (x *Transaction) prepare(parts []kv.Part) prepared[TransactionResult] {
 	return p
 }
 
-// withoutKeptExpiries converts each ReplaceMutation into a plain put, and reports whether it converted any.
-func (x *Transaction) withoutKeptExpiries() (some bool) {
-	for _, p := range x.builder.Parts {
-		for i := range p.Do {
-			some, p.Do[i].KeepExpiry = some || p.Do[i].KeepExpiry, false
-		}
-	}
-	return some
-}
-
 // check validates the transaction by the same rules as the servers, to avoid sending a request that they
 // would reject.
 func (x *Transaction) check() error {

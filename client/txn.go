@@ -61,8 +61,7 @@ func PutUntilMutation(sortKey, value []byte, expires time.Time) Mutation {
 }
 
 // ReplaceMutation writes a value and keeps the record's expiry. A permanent record stays so in a table with a default
-// TTL, which only a new record gets. It is for a Txn or a Transaction, and is ErrInvalidArgument until all servers have
-// release 0.9 and the cluster is finalized.
+// TTL, which only a new record gets. It is for a Txn or a Transaction.
 func ReplaceMutation(sortKey, value []byte) Mutation {
 	return Mutation{put: Put{SortKey: sortKey, Value: value}, kind: kv.KindPut, keeps: true}
 }
@@ -98,7 +97,7 @@ func DeleteRangeMutation(from, to []byte) Mutation {
 
 // IncrMutation adds to a record that holds a decimal number, as Incr does, and returns the record with the sum. It
 // is for a Txn or a Transaction, which fails as a whole with ErrInvalidArgument if the value is no number or would
-// overflow. A Txn also fails so until all servers have release 0.9 and the cluster is finalized.
+// overflow.
 func IncrMutation(sortKey []byte, by int64) Mutation {
 	return Mutation{put: Put{SortKey: sortKey}, kind: kv.KindAdd, delta: by}
 }

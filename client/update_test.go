@@ -10,7 +10,6 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/kv/key"
 )
 
 // test/onebox has the meaning of expressions, on the fake and on real servers.
@@ -48,16 +47,12 @@ func TestOlderServersRefuseExpressions(t *testing.T) {
 		ctx, h := t.Context(), b("h")
 		s.refuse(frame.RPCArionTxn, 0, code.InvalidParameters)
 		s.reply(frame.RPCArionTransact, &arion.TransactResponse{Err: base.ErrorCodeOf(code.InvalidParameters), Hint: "malformed"})
-		s.reply(frame.RPCArionChanges, &arion.ChangesResponse{Err: base.ErrorCodeOf(code.OK), History: 1, EndSlot: key.SlotCount})
-		changes := must(s.tab.Changes(ctx, client.ChangesOptions{Filter: `a = 1`}))
 		for _, err := range []error{
 			errOf(s.tab.Update(ctx, h, h, client.Update{Set: `a = 1`})),
 			errOf(s.tab.Transaction().If(h, client.Matches(h, `a = 1`)).Commit(ctx)),
-			errOf(changes.Next()),
 		} {
 			require.ErrorIs(t, err, client.ErrNotSupported)
 			require.ErrorContains(t, err, "release level 9")
 		}
-		require.NoError(t, changes.Close())
 	})
 }

@@ -60,10 +60,6 @@ func (t *Table[V]) tryUpdate(ctx context.Context, hashKey, sortKey string, chang
 	}
 	unchanged := client.HasVersion(sort, old.Version)
 	r, err := t.raw.Txn(hash).If(unchanged).Then(client.ReplaceMutation(sort, data)).Commit(ctx)
-	// retry in the form that older servers accept
-	if errors.Is(err, client.ErrInvalidArgument) && !client.IsUnknownOutcome(err) {
-		r, err = t.raw.Txn(hash).If(unchanged).Then(client.PutUntilMutation(sort, data, old.Expires)).Commit(ctx)
-	}
 	return value, r.Held, err
 }
 
