@@ -26,6 +26,7 @@ func walk(root canceler, visitLocked func(*chain), leaf func(canceler)) {
 		switch node := todo[0].(type) {
 		case nil:
 		case *gathering:
+			leaf(node)
 			for _, ch := range node.members {
 				todo = append(todo, ch)
 			}
@@ -50,9 +51,6 @@ type ownDeferred[T any] struct {
 	canceller func() // may be nil
 	cancelled atomic.Bool
 }
-
-// firedByProgram is a marker method that identifies an ownDeferred, whatever its type argument.
-func (*ownDeferred[T]) firedByProgram() {}
 
 func (o *ownDeferred[T]) cancel(cause error) {
 	again := o.cancelled.Swap(true)
@@ -107,14 +105,11 @@ func (t *chainTimeout) reach(err error) error {
 	t.chain.cancelled = t.chain.cancelled && !expired
 	t.chain.mu.Unlock()
 	if !expired || !isCancellation(err) {
-		for _, d := range doubtsOf(err) {
-			d.endDelayBy(t.deadline.Add(callbackGrace))
-		}
 		return err
 	}
 	return amended(err, func(e *Error) {
 		e.Kind, e.Cause = ErrTimeout, nil
-		e.Unknown, e.partial = isMarkedUnknown(err), isPartial(err)
+		e.Unknown, e.partial = IsUnknownOutcome(err), isPartial(err)
 	})
 }
 

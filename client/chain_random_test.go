@@ -126,7 +126,7 @@ func checkRandomProgram(t *testing.T, s *sim, rnd *rand.Rand) {
 		require.Equal(t, root.fails, err != nil, about)
 		require.Equal(t, root.stores, stored, about)
 	}
-	mightHaveWritten := p.unanswered.Load() || p.leftRunning.Load() || (p.gatherings > 0 && p.triedToWrite.Load())
+	mightHaveWritten := p.unanswered.Load() || p.leftRunning.Load()
 	switch {
 	case stored > 0:
 		require.False(t, client.IsRetryable(err), "a write would be repeated: %s", about)
@@ -154,9 +154,8 @@ type program struct {
 	gatherings   int
 	racy         bool // the result depends on the order of events
 
-	triedToWrite atomic.Bool
-	unanswered   atomic.Bool // a write has an unknown outcome of its own
-	leftRunning  atomic.Bool // a gathering had a value or an answer, for which it does not await its other members
+	unanswered  atomic.Bool // a write has an unknown outcome of its own
+	leftRunning atomic.Bool // a gathering had a value or an answer, for which it does not await its other members
 }
 
 // fragment is a part of a program. fails and stores are what a loop of blocking calls would do in its place.
@@ -187,7 +186,6 @@ func (p *program) call() fragment {
 		f.stores = 1
 	}
 	f.start = func(ctx context.Context) *number {
-		p.triedToWrite.Store(true)
 		return table.IncrAsync(ctx, b("h"), nil, 1).AddErrback(func(err error) (int64, error) {
 			p.unanswered.CompareAndSwap(false, client.IsUnknownOutcome(err))
 			return 0, err

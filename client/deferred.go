@@ -227,7 +227,7 @@ func (d *Deferred[T]) Result() (T, error) {
 		return zero, ErrPending
 	}
 	v := d.value
-	return v, withoutDoubt(context.Background(), d.chain.unlock(), 0)
+	return v, d.chain.unlock()
 }
 
 // Wait blocks until the result is there and the callbacks added so far have run.
@@ -237,9 +237,6 @@ func (d *Deferred[T]) Result() (T, error) {
 // to give it up. If the call's own context has ended too, Wait returns the call's
 // result, whose error tells whether a write may have taken effect. It then gives
 // callbacks 50 ms at most, and after that returns such an error without them.
-//
-// After a temporary error of GatherValues, Wait also waits for other members that have steps to come, so that the
-// error is retryable if they only read. That takes at most ten seconds, and half of the time that ctx has left.
 func (d *Deferred[T]) Wait(ctx context.Context) (T, error) {
 	settled := d.chain.lockWhenSettled(ctx)
 	if !settled {
@@ -249,7 +246,7 @@ func (d *Deferred[T]) Wait(ctx context.Context) (T, error) {
 		}
 	}
 	v := d.value
-	return v, withoutDoubt(ctx, d.chain.unlock(), longestDelay)
+	return v, d.chain.unlock()
 }
 
 // Cancel gives up; see the description of the type. It does nothing once the

@@ -93,7 +93,7 @@ type Error struct {
 	Status code.Status
 	Class  Class
 	// Unknown is set if the call is a write that may have taken effect, or may yet. Prefer IsUnknownOutcome, which
-	// is also up to date for an error of GatherValues.
+	// also examines joined errors.
 	Unknown  bool
 	Attempts int
 	// Kind is one of the sentinels of this package.
@@ -105,8 +105,6 @@ type Error struct {
 
 	// partial is set if the operation has other writes, which a repetition would apply again.
 	partial bool
-	// doubt is set if Unknown may still be withdrawn.
-	doubt *doubt
 }
 
 const unknownSuffix = " (outcome unknown)"
@@ -141,11 +139,10 @@ func (e *Error) Error() string {
 	if e.Attempts > 1 {
 		fmt.Fprintf(&b, " (%d attempts)", e.Attempts)
 	}
-	unknown := e.isUnknown()
-	if unknown && e.TransactionID != "" {
+	if e.Unknown && e.TransactionID != "" {
 		fmt.Fprintf(&b, " (id %q)", e.TransactionID)
 	}
-	if unknown {
+	if e.Unknown {
 		b.WriteString(unknownSuffix)
 	}
 	return b.String()
@@ -170,8 +167,7 @@ func (e *Error) Timeout() bool { return errors.Is(e.Kind, ErrTimeout) || timeout
 // effect nevertheless. Reading the record back tells; for a call that can be
 // applied twice without harm, so does calling again.
 // It is also true of a chain, or of a write of several requests, that was interrupted half-way.
-// For an error of GatherValues, it becomes false once the other members have ended without writing.
-func IsUnknownOutcome(err error) bool { return anyError(err, (*Error).isUnknown) }
+func IsUnknownOutcome(err error) bool { return anyError(err, func(e *Error) bool { return e.Unknown }) }
 
 // anyError reports whether an *Error in the tree of err passes a test. errors.As would stop at the first one, and a
 // joined error may have several.
@@ -181,8 +177,6 @@ func anyError(err error, test func(*Error) bool) bool {
 		return false
 	case *Error:
 		return test(e) || anyError(e.Cause, test)
-	case *clearedError:
-		return anyError(e.wrapper, func(inner *Error) bool { return test(inner.cleared()) })
 	case interface{ Unwrap() []error }:
 		return slices.ContainsFunc(e.Unwrap(), func(err error) bool { return anyError(err, test) })
 	}

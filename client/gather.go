@@ -55,9 +55,6 @@ type Outcome[T any] struct {
 
 // Gather fires when every one has fired, with all outcomes in the order given,
 // and never with an error of its own. Cancelling it cancels them all.
-//
-// Gather does not wait for the members that a failed GatherValues has left running. Such an outcome becomes retryable
-// once those members have ended without writing.
 func Gather[T any](ds ...*Deferred[T]) *Deferred[[]Outcome[T]] {
 	all, out := new(Deferred[[]Outcome[T]]), make([]Outcome[T], len(ds))
 	watch(&gathering{chain: &all.chain}, ds, func(i int, v T, err error) *chain {
@@ -67,23 +64,32 @@ func Gather[T any](ds ...*Deferred[T]) *Deferred[[]Outcome[T]] {
 	return all
 }
 
-// GatherValues fires with all values in the order given, or with the first error. The others are left running; cancel
-// them if they are not wanted. As in a chain, the error takes account of their writes.
+// GatherValues fires with all values in the order given, or with the first error. As in a chain, the error takes
+// account of the writes of all members.
 //
-// The error comes immediately. While other members have steps to come, those may write, so errbacks see an unknown
-// outcome. Only [Deferred.Wait] delays, to learn whether the members merely read.
+// A definite error, such as ErrNotFound, fires immediately and leaves the other members running; cancel them if they
+// are not wanted. After a timeout, a cancellation or another temporary error, GatherValues waits for the other members
+// to end, so that the error is retryable if none of them wrote. Cancel and AddTimeout end that wait within 50 ms.
 func GatherValues[T any](ds ...*Deferred[T]) *Deferred[[]T] {
 	all, out := new(Deferred[[]T]), make([]T, len(ds))
-	g := &gathering{chain: &all.chain}
-	var failed atomic.Bool
-	watch(g, ds, func(i int, v T, err error) *chain {
-		out[i] = v
-		if err == nil || failed.Swap(true) {
-			return nil
-		}
-		g.leaveMembersRunning(err)
+	failure := new(firstFailure)
+	g := &gathering{chain: &all.chain, onCancel: failure.limitWait}
+	failure.deliver = func(err error) *chain {
+		g.leaveMembersRunning()
 		return all.resolve(nil, all.chain.errorOfWhole(err))
-	}, func() *chain { return all.resolve(out, nil) })
+	}
+	watch(g, ds, func(i int, v T, err error) *chain {
+		if err != nil {
+			return failure.add(err)
+		}
+		out[i] = v
+		return nil
+	}, func() *chain {
+		if err := failure.final(); err != nil {
+			return all.resolve(nil, all.chain.errorOfWhole(err))
+		}
+		return all.resolve(out, nil)
+	})
 	return all
 }
 
@@ -102,7 +108,7 @@ func GatherFirst[T any](ds ...*Deferred[T]) *Deferred[T] {
 		if err != nil || succeeded.Swap(true) {
 			return nil
 		}
-		g.leaveMembersRunning(nil)
+		g.leaveMembersRunning()
 		return first.resolve(v, nil)
 	}, func() *chain {
 		return first.resolve(zero, first.chain.errorOfWhole(timeouts.Expose(errors.Join(errs...))))

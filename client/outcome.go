@@ -44,7 +44,7 @@ func (e *amendedError) Unwrap() []error { return []error{e.inner, e.original} }
 func (e *amendedError) Timeout() bool { return timeouts.Is(e.inner) || timeouts.Is(e.original) }
 
 func (e *amendedError) Error() string {
-	if IsUnknownOutcome(e.inner) && !isMarkedUnknown(e.original) {
+	if IsUnknownOutcome(e.inner) && !IsUnknownOutcome(e.original) {
 		return e.original.Error() + unknownSuffix
 	}
 	return e.original.Error()
@@ -54,15 +54,10 @@ func (e *amendedError) Error() string {
 // data. An interruption such as a timeout is marked as having an unknown outcome, because the error would
 // otherwise imply that nothing was written. A definite result such as ErrNotFound is returned unchanged.
 func afterWrites(err error) error {
-	if err == nil || !isInterruption(err) || isDefinitelyUnknown(err) {
+	if err == nil || !isInterruption(err) || IsUnknownOutcome(err) {
 		return err
 	}
-	return amended(err, func(e *Error) { e.setUnknown(nil) })
-}
-
-func (e *Error) setUnknown(d *doubt) {
-	e.Unknown, e.Class = true, code.ClassUnknownOutcome
-	e.doubt = d
+	return amended(err, func(e *Error) { e.Unknown, e.Class = true, code.ClassUnknownOutcome })
 }
 
 func isInterruption(err error) bool {
@@ -104,21 +99,18 @@ func (ch *chain) errorOfWhole(err error) error {
 		return nil
 	}
 	ch.mu.Lock()
-	leftRunning := ch.leftRunning
+	wrote := ch.mayHaveWrittenLocked()
 	ch.mu.Unlock()
-	if ch.writes.Load() > 0 {
+	if wrote {
 		return afterWrites(err)
-	}
-	if slices.ContainsFunc(leftRunning, (*gatheredWork).mayWrite) {
-		return inDoubt(err, leftRunning)
 	}
 	return err
 }
 
 // errorOfCallback is like errorOfWhole, but handles an error that an application's callback returned. The error
-// is returned unchanged, unless it is retryable or is provisionally marked as having an unknown outcome.
+// is returned unchanged, unless it is retryable.
 func (ch *chain) errorOfCallback(err error) error {
-	if IsRetryable(err) || len(doubtsOf(err)) > 0 {
+	if IsRetryable(err) {
 		return ch.errorOfWhole(err)
 	}
 	return err
@@ -127,23 +119,14 @@ func (ch *chain) errorOfCallback(err error) error {
 // A survey is a snapshot of the state of an unfinished chain and of everything that the chain is waiting for.
 type survey struct {
 	wrote    bool      // a write is in flight, has taken effect, or may have taken effect
-	mayStart bool      // a remaining step may make further calls
+	mayStart bool      // a remaining step, or a function of the application, may make further calls
 	starting bool      // a step that may make further calls is running now
 	hasStep  bool      // a step in progress was found
 	live     bool      // the context of a step in progress is still active
 	shared   bool      // a call was made with the waiter's context
 	since    time.Time // when the latest result arrived, or was due to arrive
 	err      error     // the error of a call whose callbacks have not finished
-	// counted is like wrote, but ignores the members that gatherings left running.
-	counted bool
-	// awaitsProgram is set if a Deferred created by NewDeferred has not fired yet.
-	awaitsProgram bool
-	// inFunction is set if a function started by Async or AsyncOn has not returned yet.
-	inFunction bool
 }
-
-// isWorthWaiting reports whether waiting longer could establish that the chain writes nothing.
-func (s *survey) isWorthWaiting() bool { return !s.counted && !s.awaitsProgram }
 
 // surveyOf returns a snapshot of the state of a chain or a gathering, including everything that it is waiting
 // for. The channel argument is the Done channel of the waiting caller's context, or nil.
@@ -151,7 +134,6 @@ func surveyOf(root canceler, waiter <-chan struct{}) (s survey) {
 	now := time.Now()
 	walk(root, func(ch *chain) {
 		s.wrote = s.wrote || ch.mayHaveWrittenLocked()
-		s.counted = s.counted || ch.writes.Load() > 0
 		s.shared = s.shared || (waiter != nil && ch.ctx != nil && ch.ctx.Done() == waiter)
 		if !ch.settledLocked() {
 			s.addLocked(ch, now)
@@ -165,14 +147,12 @@ func surveyOf(root canceler, waiter <-chan struct{}) (s survey) {
 
 func (s *survey) addLocked(ch *chain, now time.Time) {
 	since, ended := endOf(ch.ctx, now)
-	s.inFunction = s.inFunction || (ch.foreign && !ch.fired)
+	s.mayStart = s.mayStart || (ch.foreign && !ch.fired)
 	s.starting = s.starting || ch.starting
 	s.mayStart = s.mayStart || ch.starting || ch.first.isAsync() || slices.ContainsFunc(ch.more, callback.isAsync)
 	switch ch.source.(type) {
 	case *chain, *gathering:
 		return
-	case interface{ firedByProgram() }:
-		s.awaitsProgram = true
 	}
 	s.hasStep = true
 	s.live = s.live || !ended

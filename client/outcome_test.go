@@ -141,8 +141,8 @@ func TestOnlyWritesChangeTheErrorOfAChain(t *testing.T) {
 		require.False(t, client.IsRetryable(errOf(own.AddTimeout(time.Second).Wait(ctx))), "its work may go on")
 
 		later, _ := client.NewDeferred[int64]()
-		err = errOf(client.GatherValues(get(0), client.ThenAsync(later, get)).Wait(ctx))
-		require.False(t, client.IsRetryable(err), "the step that is left running might write")
+		err = errOf(client.GatherValues(get(0), client.ThenAsync(later, get)).AddTimeout(time.Minute).Wait(ctx))
+		require.False(t, client.IsRetryable(err), "the work of the cancelled member may continue")
 
 		s.refuse("INCR", 2, code.Busy)
 		retry := func(err error) *number {

@@ -33,15 +33,6 @@ func Mark(err error) error {
 	return &marked{err}
 }
 
-// IsWrapper reports whether err itself was created by Mark.
-func IsWrapper(err error) bool {
-	switch err.(type) { //nolint:errorlint // only the outermost error matters
-	case *marked, *markedJoin:
-		return true
-	}
-	return false
-}
-
 type marked struct{ error }
 
 func (e *marked) Unwrap() error { return e.error }
