@@ -18,7 +18,7 @@ import (
 // adminCall runs an administrative call, which accesses no records, and applies the timeout for meta server
 // calls. Drain waits for the call. If the call is made on behalf of a Deferred and may change something, the
 // Deferred is considered to have made a write.
-func (c *Client) adminCall(ctx context.Context, rpc string, arg Message, call func(context.Context) error) error {
+func (c *Client) adminCall(ctx context.Context, rpc string, arg frame.Message, call func(context.Context) error) error {
 	ctx, cancel := c.metaContext(ctx)
 	defer cancel()
 	err := c.runAdminCall(ctx, rpc, arg, call)
@@ -31,7 +31,9 @@ func (c *Client) adminCall(ctx context.Context, rpc string, arg Message, call fu
 	return err
 }
 
-func (c *Client) runAdminCall(ctx context.Context, rpc string, arg Message, call func(context.Context) error) error {
+func (c *Client) runAdminCall(
+	ctx context.Context, rpc string, arg frame.Message, call func(context.Context) error,
+) error {
 	defer c.work.begin().end()
 	task := taskOf(ctx)
 	task.join(c)
@@ -54,7 +56,7 @@ func (c *Client) runAdminCall(ctx context.Context, rpc string, arg Message, call
 }
 
 // onlyReads reports whether a call is known to be read-only.
-func onlyReads(rpc string, arg Message) bool {
+func onlyReads(rpc string, arg frame.Message) bool {
 	switch rpc {
 	case frame.RPCQueryConfig, frame.RPCListApps, frame.RPCListNodes, frame.RPCClusterInfo,
 		frame.RPCDDDDiagnose, frame.RPCQueryManualCompactStatus, frame.RPCGetMaxReplicaCount,

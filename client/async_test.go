@@ -20,9 +20,9 @@ import (
 )
 
 func TestEveryOperationOnRecordsHasBothForms(t *testing.T) {
-	// These return handles or iterators, concern sessions or consumer groups, or serve servers and tools.
-	others := []string{"Bins", "Changes", "ChangesClock", "Duplicate", "DuplicateNotes", "DuplicateToPegasus", "Partitions",
-		"PartitionScanner", "UnorderedScanners", "Scan", "ScanPlaced", "QueryAll", "EndSession", "Sessions", "SkipVersions",
+	// These return handles or iterators, or concern sessions or consumer groups.
+	others := []string{"Bins", "Changes", "Partitions",
+		"PartitionScanner", "UnorderedScanners", "Scan", "QueryAll", "EndSession", "Sessions",
 		"Consume", "Groups", "CreateGroup", "CreateGroupFor", "SetGroupOwner", "ResetGroup", "DeleteGroup", "Identify"}
 	for _, handle := range []reflect.Type{reflect.TypeFor[*client.Table](), reflect.TypeFor[*client.Ordered](), reflect.TypeFor[*client.Txn]()} {
 		for m := range handle.Methods() {

@@ -16,6 +16,8 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -79,9 +81,11 @@ func TestBlockPacesEveryCall(t *testing.T) {
 
 func TestPackageOSRecognisesTheTimeoutOfEveryCall(t *testing.T) {
 	receivers := map[string]func(*client.Table) any{
-		"Client":  func(t *client.Table) any { return t.Client() },
-		"Admin":   func(t *client.Table) any { return admin.New(t.Client()) },
-		"Scanner": func(t *client.Table) any { return t.Scan(b("h"), client.Range{}, client.ScanOptions{}) },
+		"Client":         func(t *client.Table) any { return t.Client() },
+		"Admin":          func(t *client.Table) any { return admin.New(t.Client()) },
+		"toolapi.Client": func(t *client.Table) any { return toolapi.OfClient(t.Client()) },
+		"toolapi.Table":  func(t *client.Table) any { return toolapi.OfTable(t) },
+		"Scanner":        func(t *client.Table) any { return t.Scan(b("h"), client.Range{}, client.ScanOptions{}) },
 	}
 	for handle, receiver := range handles {
 		receivers[handle] = receiver
@@ -114,8 +118,8 @@ func TestPackageOSRecognisesTheTimeoutOfEveryCall(t *testing.T) {
 		both := errOf(client.GatherFirst(read(), read()).Wait(ctx))
 		assert.True(t, os.IsTimeout(both), "%v", both)
 		assert.Implements(t, (*interface{ Unwrap() []error })(nil), both)
-		message := sampleOf(reflect.TypeFor[client.Message](), "").Interface().(client.Message)
-		assert.True(t, os.IsTimeout(c.NodeCall(ctx, s.Node(0).Addr(), "RPC_ANY", message, message)))
+		message := sampleOf(reflect.TypeFor[frame.Message](), "").Interface().(frame.Message)
+		assert.True(t, os.IsTimeout(toolapi.OfClient(c).NodeCall(ctx, s.Node(0).Addr(), "RPC_ANY", message, message)))
 		read()
 		assert.True(t, os.IsTimeout(c.Drain(within(t, time.Second))))
 	})

@@ -341,10 +341,7 @@ func (c *Changes) run(ctx context.Context, resumed bool) {
 	}
 }
 
-// ChangesClock returns the latest time among the clocks of the table's shards, which advance with
-// each write. A feed whose Until is after it has delivered all that the leaders had applied by this
-// call, whatever the clock of this machine says.
-func (t *Table) ChangesClock(ctx context.Context) (time.Time, error) {
+func (t toolTable) ChangesClock(ctx context.Context) (time.Time, error) {
 	shards, err := t.startOfFeed(ctx, StartNow)
 	if err != nil {
 		return time.Time{}, err

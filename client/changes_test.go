@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
@@ -278,7 +279,7 @@ func TestChangesClockIsTheLatestOfAllShards(t *testing.T) {
 				assert.Zero(t, q.WaitMs, "an idle shard must answer at once")
 				return &arion.ChangesResponse{Err: base.ErrorCodeOf(code.OK), UntilMs: clocks[q.Slot/0x8000], EndSlot: q.Slot + 0x8000}
 			})
-			require.Equal(t, time.UnixMilli(7000), must(s.tab.ChangesClock(t.Context())))
+			require.Equal(t, time.UnixMilli(7000), must(toolapi.OfTable(s.tab).ChangesClock(t.Context())))
 		}
 	})
 }

@@ -210,14 +210,9 @@ func (c *Client) Table(name string) *Table {
 // their requests.
 func (c *Client) InFlight() (calls, bytes int64) { return c.limit.InFlight() }
 
-// Message is a structure of idl/pegasus/rrdb or idl/pegasus/admin.
-type Message = frame.Message
-
-// MetaCall runs a call of the meta service; outcome reads the reply after it was
-// filled in. A call that is not repeatable is given up when its outcome is
-// unknown. It is the base of client/admin and of tools; most programs want the
-// typed calls there.
-func (c *Client) MetaCall(ctx context.Context, rpc string, arg, reply Message, repeatable bool, outcome func() error) error {
+func (c toolClient) MetaCall(
+	ctx context.Context, rpc string, arg, reply frame.Message, repeatable bool, outcome func() error,
+) error {
 	return c.adminCall(ctx, rpc, arg, func(ctx context.Context) error {
 		return c.metas.Call(ctx, rpc, arg, reply, repeatable, outcome)
 	})
@@ -228,11 +223,9 @@ func (c *Client) MetaCall(ctx context.Context, rpc string, arg, reply Message, r
 // as those of Apache Pegasus do not.
 func (c *Client) MetaServers(ctx context.Context) []string { return c.metas.Learn(ctx) }
 
-// KnownMetaServers returns the addresses of the meta servers that the client uses, without asking any.
-func (c *Client) KnownMetaServers() []string { return c.metas.Known() }
+func (c toolClient) KnownMetaServers() []string { return c.metas.Known() }
 
-// QueryRouting asks a meta server for the routing of a table, as it is now.
-func (c *Client) QueryRouting(ctx context.Context, table string) (*admin.QueryCfgResponse, error) {
+func (c toolClient) QueryRouting(ctx context.Context, table string) (*admin.QueryCfgResponse, error) {
 	var routing *admin.QueryCfgResponse
 	err := c.adminCall(ctx, frame.RPCQueryConfig, nil, func(ctx context.Context) (err error) {
 		routing, err = c.metas.Query(ctx, table)
@@ -241,12 +234,11 @@ func (c *Client) QueryRouting(ctx context.Context, table string) (*admin.QueryCf
 	return routing, err
 }
 
-// NodeCall runs one call on the server at addr ("host:port"), once.
-func (c *Client) NodeCall(ctx context.Context, addr, rpc string, arg, reply Message) error {
+func (c toolClient) NodeCall(ctx context.Context, addr, rpc string, arg, reply frame.Message) error {
 	return c.adminCall(ctx, rpc, arg, func(ctx context.Context) error { return c.callNode(ctx, addr, rpc, arg, reply) })
 }
 
-func (c *Client) callNode(ctx context.Context, addr, rpc string, arg, reply Message) error {
+func (c *Client) callNode(ctx context.Context, addr, rpc string, arg, reply frame.Message) error {
 	request := wire.AppendRequest(nil, rpc, arg)
 	if rpc == frame.RPCQueryDiskInfo || rpc == frame.RPCCLICall {
 		// Without the mark of this client, the reply names a doubled table by the id that Pegasus's tools know,

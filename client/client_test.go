@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -32,8 +33,8 @@ func TestClosedClientSendsNothing(t *testing.T) {
 			maps.Copy(all, writes)
 			all["bins"] = errOf(tab.Bins(ctx))
 			all["del-range"] = errOf(tab.DelRange(ctx, b("h"), client.Range{}))
-			all["meta"] = c.MetaCall(ctx, frame.RPCListNodes, base.NewBlob(), nil, true, nil)
-			all["node"] = c.NodeCall(ctx, s.Node(0).Addr(), frame.RPCCLICall, base.NewBlob(), nil)
+			all["meta"] = toolapi.OfClient(c).MetaCall(ctx, frame.RPCListNodes, base.NewBlob(), nil, true, nil)
+			all["node"] = toolapi.OfClient(c).NodeCall(ctx, s.Node(0).Addr(), frame.RPCCLICall, base.NewBlob(), nil)
 			for name, err := range all {
 				require.ErrorIs(t, err, client.ErrClosed, name)
 				require.False(t, client.IsUnknownOutcome(err) || client.IsRetryable(err), name)

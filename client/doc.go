@@ -66,6 +66,5 @@
 // docs/guides/go.md is the guide. Package typed has string keys and typed values. Tests of programs
 // that use this package find a real cluster in test/onebox, and a fake one in test/fakekv.
 //
-// The methods of [Table] that begin with Duplicate are for Arion's own servers and tools. Programs need none.
 // DESIGN.md, in this directory, describes how the client works.
 package client

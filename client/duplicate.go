@@ -12,67 +12,40 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Duplicated is what a shard says to a cluster that sends it changes.
-type Duplicated struct {
-	Table   uint64    // random number of the table
-	Slots   key.Slots // of the shard
-	History uint64    // another one says that it may lack what it had before
-	Known   uint64    // version up to which the sender has what was written there
-	Next    []byte    // of a part of a copy: the key to go on with, empty if it is done
-	// Restored says that the table was made from a backup.
-	Restored bool
-	// NowMS is the time of that cluster in Unix milliseconds, or 0 if it does not tell.
-	NowMS uint64
-	// Tracks says that the cluster takes a kv.Track.
-	Tracks bool
-	// ExactExpiry says that it takes puts with a feed.Change.Exact.
-	ExactExpiry bool
-	// TracksKeys says that it takes a kv.Track for a table of model records too.
-	TracksKeys bool
-	// ReleaseLevel is the level of that cluster, or 0 if it does not tell.
-	ReleaseLevel int32
-	// Notes is the page that DuplicateNotes has asked for.
-	Notes []byte
-}
-
-// ErrShardSplit: the shard no longer has all that a request is about.
-var ErrShardSplit = errors.New("the shard was split")
-
 var opDuplicate = opSpec{name: "duplicate", class: classWrite, write: true, ownID: true}
 
-// Duplicate is for servers that send changes of the table with a number to this one, in another
-// cluster. Without changes it only asks for the shard that has a slot.
-func (t *Table) Duplicate(ctx context.Context, slot uint16, sender uint64, changes *kv.Duplicate) (Duplicated, error) {
+func (t toolTable) Duplicate(
+	ctx context.Context, slot uint16, sender uint64, changes *kv.Duplicate,
+) (toolapi.Duplicated, error) {
 	arg := &arion.DuplicateRequest{Slot: int32(slot), Table: int64(sender), Changes: []byte{}}
 	if changes != nil {
 		arg.Changes = changes.AppendTo(make([]byte, 0, changes.Size()))
 	}
-	return prepare(t, &opDuplicate, key.HashIn(slot), frame.RPCArionDuplicate, arg, decodeDuplicated).wait(ctx)
+	return prepare(t.Table, &opDuplicate, key.HashIn(slot), frame.RPCArionDuplicate, arg, decodeDuplicated).wait(ctx)
 }
 
-// DuplicateNotes is for Arion's own tools. It reads what duplications have told the shard of a slot about their transactions: the
-// notes with names from from on and below to; see txn.Arrivals. Next is the name to go on with.
-func (t *Table) DuplicateNotes(ctx context.Context, slot uint16, from, to []byte) (Duplicated, error) {
+func (t toolTable) DuplicateNotes(ctx context.Context, slot uint16, from, to []byte) (toolapi.Duplicated, error) {
 	arg := &arion.DuplicateRequest{Slot: int32(slot), Changes: []byte{}, NotesFrom: from, NotesTo: to}
-	return prepare(t, &opDuplicate, key.HashIn(slot), frame.RPCArionDuplicate, arg, decodeDuplicated).wait(ctx)
+	return prepare(t.Table, &opDuplicate, key.HashIn(slot), frame.RPCArionDuplicate, arg, decodeDuplicated).wait(ctx)
 }
 
-func decodeDuplicated(c *pendingCall, body []byte) (Duplicated, error) {
+func decodeDuplicated(c *pendingCall, body []byte) (toolapi.Duplicated, error) {
 	resp := arion.NewDuplicateResponse()
 	if err := wire.Decode(body, resp); err != nil {
-		return Duplicated{}, c.badDecode(err)
+		return toolapi.Duplicated{}, c.badDecode(err)
 	}
 	if resp.Err == nil {
-		return Duplicated{}, c.badDecode(errNoField)
+		return toolapi.Duplicated{}, c.badDecode(errNoField)
 	}
 	switch refused := resp.Err.Code(); refused {
 	case code.OK:
-		return Duplicated{
+		return toolapi.Duplicated{
 			NowMS: uint64(*cmp.Or(resp.NowMs, new(int64))), Tracks: resp.Tracks != nil && *resp.Tracks, Notes: clone(resp.Notes),
 			ExactExpiry: resp.ExactExpiry != nil && *resp.ExactExpiry, TracksKeys: resp.TracksKeys != nil && *resp.TracksKeys,
 			ReleaseLevel: *cmp.Or(resp.ReleaseLevel, new(int32)),
@@ -80,17 +53,15 @@ func decodeDuplicated(c *pendingCall, body []byte) (Duplicated, error) {
 			History: uint64(resp.History), Known: uint64(resp.Known), Next: clone(resp.CopyNext), Restored: resp.Restored != nil && *resp.Restored,
 		}, nil
 	case code.ChildRegistered:
-		return Duplicated{}, ErrShardSplit
+		return toolapi.Duplicated{}, toolapi.ErrShardSplit
 	default:
 		e := c.describe()
 		e.Code, e.Class, e.Kind, e.Cause = refused, refused.Class(), kindOfCode(refused, true), errors.New(resp.Hint)
-		return Duplicated{}, e
+		return toolapi.Duplicated{}, e
 	}
 }
 
-// DuplicateToPegasus is for servers that send puts and removes to this table in a cluster of Apache
-// Pegasus, which knows the sender by clusterID. The changes, one or more, must all be of one partition.
-func (t *Table) DuplicateToPegasus(ctx context.Context, clusterID int8, changes []feed.Change) error {
+func (t toolTable) DuplicateToPegasus(ctx context.Context, clusterID int8, changes []feed.Change) error {
 	if len(changes) == 0 {
 		return invalid(opDuplicate.name, t.name, "no changes were given")
 	}
@@ -102,7 +73,8 @@ func (t *Table) DuplicateToPegasus(ctx context.Context, clusterID int8, changes 
 	for i := range changes {
 		arg.Entries[i] = pegasusEntry(clusterID, &changes[i])
 	}
-	_, err = prepare(t, &opDuplicate, key.Hash(hashKey, sortKey), frame.RPCDuplicate, arg, decodePegasusDuplicated).wait(ctx)
+	hash := key.Hash(hashKey, sortKey)
+	_, err = prepare(t.Table, &opDuplicate, hash, frame.RPCDuplicate, arg, decodePegasusDuplicated).wait(ctx)
 	return err
 }
 

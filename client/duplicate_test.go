@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
@@ -29,8 +30,9 @@ func TestDuplicateGoesToTheShardOfItsSlot(t *testing.T) {
 			return &arion.DuplicateResponse{Err: base.ErrorCodeOf(code.OK), Table: -1, FirstSlot: 0x8000, EndSlot: key.SlotCount, History: 3, Known: 4, CopyNext: b("next")}
 		})
 		s.refuse(frame.RPCArionDuplicate, 1, code.Timeout) // changes may come twice
-		want := client.Duplicated{Table: math.MaxUint64, Slots: key.Slots{From: 0x8000, To: key.SlotCount}, History: 3, Known: 4, Next: b("next")}
-		require.Equal(t, want, must(s.tab.Duplicate(t.Context(), slot, sender, changes)))
+		want := toolapi.Duplicated{Table: math.MaxUint64, Slots: key.Slots{From: 0x8000, To: key.SlotCount},
+			History: 3, Known: 4, Next: b("next")}
+		require.Equal(t, want, must(toolapi.OfTable(s.tab).Duplicate(t.Context(), slot, sender, changes)))
 	})
 }
 
@@ -47,10 +49,12 @@ func TestDuplicateToPegasus(t *testing.T) {
 			}
 			return nil
 		})
-		require.ErrorContains(t, s.tab.DuplicateToPegasus(ctx, fakekv.PeerID+1, changes), "cluster id is unconfigured")
-		require.NoError(t, s.tab.DuplicateToPegasus(ctx, fakekv.PeerID, changes))
+		require.ErrorContains(t, toolapi.OfTable(s.tab).DuplicateToPegasus(ctx, fakekv.PeerID+1, changes),
+			"cluster id is unconfigured")
+		require.NoError(t, toolapi.OfTable(s.tab).DuplicateToPegasus(ctx, fakekv.PeerID, changes))
 		require.Equal(t, []client.Record{{SortKey: b("kept"), Value: b("v")}}, must(s.tab.MultiGetRange(ctx, b("h"), client.RangeOptions{})).Records)
 		require.Equal(t, time.Minute, must(s.tab.TTL(ctx, b("h"), b("kept"))))
-		require.ErrorIs(t, s.tab.DuplicateToPegasus(ctx, fakekv.PeerID, []feed.Change{{Key: b("x")}}), client.ErrInvalidArgument)
+		err := toolapi.OfTable(s.tab).DuplicateToPegasus(ctx, fakekv.PeerID, []feed.Change{{Key: b("x")}})
+		require.ErrorIs(t, err, client.ErrInvalidArgument)
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/typed"
 	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
 // This file finds the public calls by reflection, so that the tests of callkinds_test.go cover new ones too.
@@ -117,7 +118,7 @@ func sampleOf(want reflect.Type, method string) reflect.Value {
 		}
 	}
 	switch {
-	case want == reflect.TypeFor[client.Message]():
+	case want == reflect.TypeFor[frame.Message]():
 		return reflect.ValueOf(admin.NewQueryCfgRequest())
 	case want.Kind() == reflect.Pointer:
 		return reflect.New(want.Elem())

@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -636,7 +637,7 @@ func TestMetaFailover(t *testing.T) {
 			c.Meta(i % 3).Pause()
 			c.Meta((i + 1) % 3).Stop()
 			start := time.Now()
-			_, err := cl.QueryRouting(ctx, "temp")
+			_, err := toolapi.OfClient(cl).QueryRouting(ctx, "temp")
 			require.NoError(t, err)
 			require.Less(t, time.Since(start), 3*time.Second)
 			c.Meta(i % 3).Resume()
@@ -690,7 +691,7 @@ func TestReferral(t *testing.T) {
 	defer cl.Close()
 	require.NoError(t, cl.Table("temp").Set(background(t), b("h"), b("s"), b("v")))
 	require.Equal(t, 1, rule.Hits())
-	_, err = cl.QueryRouting(background(t), "temp")
+	_, err = toolapi.OfClient(cl).QueryRouting(background(t), "temp")
 	require.NoError(t, err)
 	require.Equal(t, 1, rule.Hits(), "the leader is asked first from then on")
 }

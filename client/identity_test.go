@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -57,7 +58,7 @@ func TestNoCallOfAPinnedClientReachesAnotherCluster(t *testing.T) {
 		for _, err := range []error{
 			pinned.Set(ctx, b("h"), nil, nil),
 			pinned.Client().Table("unused").Set(ctx, b("h"), nil, nil),
-			errOf(pinned.Client().QueryRouting(ctx, "temp")),
+			errOf(toolapi.OfClient(pinned.Client()).QueryRouting(ctx, "temp")),
 			errOf(pinned.Client().Dial(ctx, s.Node(0).Addr())),
 		} {
 			require.ErrorIs(t, err, client.ErrOtherCluster)

@@ -94,7 +94,7 @@ func By(identity string) WriteOption {
 }
 
 // Keeping stores the given version and modification count instead of letting the server assign
-// them. It is meant for tools that copy records from another store; see Ordered.SkipVersions.
+// them. It is meant for tools that copy records from another store.
 func Keeping(version, modifications int64) WriteOption {
 	return func(w *orderedWrite) { w.step.Version, w.step.Modifications = version, modifications }
 }
@@ -164,10 +164,7 @@ func (o *Ordered) updateEverywhere(ctx context.Context, step kv.Step) error {
 	})
 }
 
-// SkipVersions makes all partitions assign versions of at least next from now on. A tool that copies
-// records with Keeping calls it, so that their versions are never assigned again. It fails with
-// ErrInvalidArgument while the cluster is below release level 2.
-func (o *Ordered) SkipVersions(ctx context.Context, next int64) error {
+func (o toolOrdered) SkipVersions(ctx context.Context, next int64) error {
 	return o.updateEverywhere(ctx, kv.Step{Act: kv.ActSkipVersions, Version: next})
 }
 

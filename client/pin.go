@@ -54,7 +54,7 @@ func (t *Table) pinnedTo(number int64) *Table {
 // resumes. A new job passes 0. Identify fails with ErrTableReplaced if the table's number differs from the
 // stored number, or if t is pinned to a different table.
 func (t *Table) Identify(ctx context.Context, earlier int64) (number int64, _ error) {
-	routing, err := t.c.QueryRouting(ctx, t.name)
+	routing, err := toolClient{t.c}.QueryRouting(ctx, t.name)
 	if err != nil {
 		return 0, err
 	}

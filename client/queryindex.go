@@ -4,41 +4,24 @@ import (
 	"context"
 	"errors"
 
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/query"
 )
 
-// IndexProgress returns how much of an index has been built, as a percentage. The index can serve queries
-// once it reaches 100. Use package admin to create indexes.
-func (t *Table) IndexProgress(ctx context.Context, index string) (int, error) {
-	return queryCall(t, Query{Index: index}, func(ctx context.Context, r *query.Run) (int, error) { return r.Progress(ctx) })(ctx)
-}
-
-// IndexReport is the result of VerifyIndex.
-type IndexReport struct {
-	// Indexed is the number of records that are found through the index. Missing is the number of records that
-	// should be in the index but are not.
-	Indexed, Missing int64
-	// Unused is the number of index entries whose records have expired, were deleted in bulk, or have just
-	// changed. Queries skip these entries.
-	Unused int64
-	// Stale is the number of index entries that match no stored record, and will never be removed. Earlier releases
-	// left such entries when a clock was set back. Queries skip them, but a count may include them until the index is
-	// rebuilt. In a cluster whose upgrade has not been finalized, they are counted as Unused instead.
-	Stale int64
-	// Examples contains the first few missing records, without their values.
-	Examples []Match
+func (t toolTable) IndexProgress(ctx context.Context, index string) (int, error) {
+	return queryCall(t.Table, Query{Index: index}, func(ctx context.Context, r *query.Run) (int, error) {
+		return r.Progress(ctx)
+	})(ctx)
 }
 
 const maxIndexExamples = 10
 
-// VerifyIndex checks an index against the table's records on the shard leaders. It looks both for records
-// without an index entry and for entries without a record. Writes may continue during the check.
-func (t *Table) VerifyIndex(ctx context.Context, index string) (IndexReport, error) {
-	t = t.Pinned()
+func (tool toolTable) VerifyIndex(ctx context.Context, index string) (toolapi.IndexReport, error) {
+	t := tool.Pinned()
 	q := Query{Index: index, NoValue: true}
-	report, err := queryCall(t, q, func(ctx context.Context, r *query.Run) (IndexReport, error) {
+	report, err := queryCall(t, q, func(ctx context.Context, r *query.Run) (toolapi.IndexReport, error) {
 		n, err := r.Count(ctx)
-		return IndexReport{Indexed: n, Unused: r.Examined - n - r.Repeated}, err
+		return toolapi.IndexReport{Indexed: n, Unused: r.Examined - n - r.Repeated}, err
 	})(ctx)
 	if err != nil {
 		return report, err
@@ -50,10 +33,10 @@ func (t *Table) VerifyIndex(ctx context.Context, index string) (IndexReport, err
 		}
 		report.Unused = max(report.Unused-report.Stale, 0)
 	}
-	return queryCall(t, q, func(ctx context.Context, r *query.Run) (IndexReport, error) {
+	return queryCall(t, q, func(ctx context.Context, r *query.Run) (toolapi.IndexReport, error) {
 		err := r.Missing(ctx, func(rec query.Record) bool {
 			if report.Missing++; len(report.Examples) < maxIndexExamples {
-				report.Examples = append(report.Examples, matchOf(&rec))
+				report.Examples = append(report.Examples, rec)
 			}
 			return true
 		})
@@ -67,16 +50,6 @@ func countStale(ctx context.Context, r *query.Run) (int64, error) {
 		return 0, nil
 	}
 	return n, err
-}
-
-// IndexProgressAsync is the asynchronous version of IndexProgress.
-func (t *Table) IndexProgressAsync(ctx context.Context, index string) *Deferred[int] {
-	return inBackground(ctx, t, func(ctx context.Context) (int, error) { return t.IndexProgress(ctx, index) })
-}
-
-// VerifyIndexAsync is the asynchronous version of VerifyIndex.
-func (t *Table) VerifyIndexAsync(ctx context.Context, index string) *Deferred[IndexReport] {
-	return inBackground(ctx, t, func(ctx context.Context) (IndexReport, error) { return t.VerifyIndex(ctx, index) })
 }
 
 // Explanation describes how a query would be executed. Reason and Order are human-readable, and their wording

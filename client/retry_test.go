@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/memnet"
 )
@@ -197,7 +198,8 @@ func TestCloseEndsAdministrativeCalls(t *testing.T) {
 			s.refuse("LIST_NODES", 0, code.ServiceNotActive)
 			c, start := s.tab.Client(), time.Now()
 			time.AfterFunc(time.Second, func() { _ = c.Close() })
-			err := c.MetaCall(t.Context(), frame.RPCListNodes, admin.NewConfigurationListNodesRequest(), nil, repeatable, nil)
+			err := toolapi.OfClient(c).MetaCall(t.Context(), frame.RPCListNodes,
+				admin.NewConfigurationListNodesRequest(), nil, repeatable, nil)
 			require.ErrorIs(t, err, client.ErrClosed)
 			require.Less(t, time.Since(start), 2*time.Second)
 		})

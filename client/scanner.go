@@ -206,7 +206,7 @@ func (s *Scanner) Next(ctx context.Context) (Row, error) {
 		return rows[0], nil
 	}
 	s.mu.Unlock()
-	rows, err := s.NextPageOf(ctx, 1)
+	rows, err := toolScanner{s}.NextPageOf(ctx, 1)
 	if err != nil {
 		return Row{}, err
 	}
@@ -220,11 +220,10 @@ func (s *Scanner) NextAsync() *Deferred[Row] {
 
 // NextPage gives the records that are there, at least one, or io.EOF.
 func (s *Scanner) NextPage(ctx context.Context) ([]Row, error) {
-	return s.NextPageOf(ctx, 0)
+	return toolScanner{s}.NextPageOf(ctx, 0)
 }
 
-// NextPageOf is NextPage for at most limit records; 0 is no limit.
-func (s *Scanner) NextPageOf(ctx context.Context, limit int) ([]Row, error) {
+func (s toolScanner) NextPageOf(ctx context.Context, limit int) ([]Row, error) {
 	if ctx.Err() != nil && !s.isOver() { // a slow reader never waits, since the next page is always there
 		return nil, ctx.Err()
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/seed"
@@ -238,7 +239,7 @@ func TestScanReuse(t *testing.T) {
 		s := scanners[0]
 		var got []string
 		for {
-			rows, err := s.NextPageOf(background(t), limit)
+			rows, err := toolapi.OfScanner(s).NextPageOf(background(t), limit)
 			if err == io.EOF {
 				break
 			}

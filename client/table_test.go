@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/toolapi"
 )
 
 func TestSetGetDel(t *testing.T) {
@@ -332,7 +333,7 @@ func TestMissingTableIsNotAnEmptyOne(t *testing.T) {
 			"UnorderedScanners":   errOf(tab.UnorderedScanners(ctx, 1, client.ScanOptions{})),
 			"PartitionScanner":    errOf(tab.PartitionScanner(ctx, 0, client.ScanOptions{})),
 			"Wipe":                tab.Wipe(ctx, client.Wipe{All: true}),
-			"ChangesClock":        errOf(tab.ChangesClock(ctx)),
+			"ChangesClock":        errOf(toolapi.OfTable(tab).ChangesClock(ctx)),
 			"Ordered.Scan":        lastErrorOf(o.Scan(ctx, "", "")),
 			"Ordered.Last":        errOf(o.Last(ctx, "")),
 			"Ordered.DeleteRange": o.DeleteRange(ctx, "a", "b"),

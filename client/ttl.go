@@ -70,9 +70,9 @@ func (t *Table) Now(ctx context.Context) (time.Time, error) {
 // time remains in use.
 func (t *Table) rereadClock(ctx context.Context) {
 	request := &admin.QueryCfgRequest{AppName: t.name, WantsNumber: new(true)}
-	for _, addr := range t.c.KnownMetaServers() {
+	for _, addr := range t.c.metas.Known() {
 		reply := admin.NewQueryCfgResponse()
-		err := t.c.NodeCall(ctx, addr, frame.RPCQueryConfig, request, reply)
+		err := toolClient{t.c}.NodeCall(ctx, addr, frame.RPCQueryConfig, request, reply)
 		if err == nil && reply.NowUnixMs != nil {
 			t.route.SetClock(*reply.NowUnixMs)
 			return

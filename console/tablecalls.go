@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/duration"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -97,7 +98,7 @@ type indexJSON struct {
 }
 
 func (c *tableCall) describeIndex(ctx context.Context, x admin.Index) (indexJSON, error) {
-	percent, err := c.client.Table(c.table).IndexProgress(ctx, x.Name)
+	percent, err := toolapi.OfTable(c.client.Table(c.table)).IndexProgress(ctx, x.Name)
 	if errors.Is(err, client.ErrNoIndex) { // some shard has not received the new index yet
 		percent, err = 0, nil
 	}

@@ -7,7 +7,9 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/mux"
+	"github.com/arionkv/arion/internal/toolapi"
 )
 
 // A node that advertises a host name has two forms of address. Calls that use the Pegasus protocol, such as
@@ -75,12 +77,12 @@ func withoutNames(nodes []NamedNode) []Node {
 	return plain
 }
 
-// nodeCall is like client.Client.NodeCall, but accepts either form of a node's address. If a host name cannot
+// nodeCall is like toolapi.Client.NodeCall, but accepts either form of a node's address. If a host name cannot
 // be resolved locally or leads to another cluster, nothing has been sent yet, and nodeCall retries with the
 // address that the meta servers report. Querying the meta servers also lets the client detect that its
 // cluster has been recreated.
-func (a *Admin) nodeCall(ctx context.Context, addr, rpc string, arg, reply client.Message) error {
-	err := a.c.NodeCall(ctx, addr, rpc, arg, reply)
+func (a *Admin) nodeCall(ctx context.Context, addr, rpc string, arg, reply frame.Message) error {
+	err := toolapi.OfClient(a.c).NodeCall(ctx, addr, rpc, arg, reply)
 	misled := errors.As(err, new(*net.DNSError)) || errors.Is(err, mux.ErrOtherCluster)
 	if !misled || !errors.Is(err, mux.ErrNotSent) || slices.Contains(a.knownMetas(), addr) {
 		return err
@@ -89,5 +91,5 @@ func (a *Admin) nodeCall(ctx context.Context, addr, rpc string, arg, reply clien
 	if !n.Alive {
 		return err
 	}
-	return a.c.NodeCall(ctx, n.Addr, rpc, arg, reply)
+	return toolapi.OfClient(a.c).NodeCall(ctx, n.Addr, rpc, arg, reply)
 }

@@ -33,6 +33,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/ops"
 )
 
@@ -151,7 +152,7 @@ type operation struct {
 // response is a generated reply. Servers refuse most calls inside of a successful reply, in its
 // field err.
 type response interface {
-	client.Message
+	frame.Message
 	GetErr() *base.ErrorCode
 }
 
@@ -179,13 +180,14 @@ func outcomeOf(reply response) error {
 
 // meta runs a call on whichever meta server takes it and fills in reply, whose fields mean nothing
 // after an error.
-func (a *Admin) meta(ctx context.Context, c operation, arg client.Message, reply response) error {
-	return c.wrap(a.c.MetaCall(ctx, c.rpc, arg, reply, c.repeatable, func() error { return outcomeOf(reply) }))
+func (a *Admin) meta(ctx context.Context, c operation, arg frame.Message, reply response) error {
+	outcome := func() error { return outcomeOf(reply) }
+	return c.wrap(toolapi.OfClient(a.c).MetaCall(ctx, c.rpc, arg, reply, c.repeatable, outcome))
 }
 
 // askNode makes a call on the server at addr, see despiteSilence. It is for calls that change nothing,
 // and never reports an unknown outcome.
-func (a *Admin) askNode(ctx context.Context, op, addr, rpc string, arg client.Message, reply response) error {
+func (a *Admin) askNode(ctx context.Context, op, addr, rpc string, arg frame.Message, reply response) error {
 	err := a.despiteSilence(ctx, func() error { return a.nodeCall(ctx, addr, rpc, arg, reply) })
 	if err == nil {
 		err = outcomeOf(reply)
@@ -194,15 +196,18 @@ func (a *Admin) askNode(ctx context.Context, op, addr, rpc string, arg client.Me
 }
 
 // Meta runs any call of the meta service, for those without a method here.
-// outcome reads the error of the reply; see client.Client.MetaCall.
-func (a *Admin) Meta(ctx context.Context, rpc string, arg, reply client.Message, repeatable bool, outcome func() error) error {
-	return operation{op: rpc, repeatable: repeatable}.wrap(a.c.MetaCall(ctx, rpc, arg, reply, repeatable, outcome))
+// outcome reads the error of the reply; see toolapi.Client.MetaCall.
+func (a *Admin) Meta(
+	ctx context.Context, rpc string, arg, reply frame.Message, repeatable bool, outcome func() error,
+) error {
+	err := toolapi.OfClient(a.c).MetaCall(ctx, rpc, arg, reply, repeatable, outcome)
+	return operation{op: rpc, repeatable: repeatable}.wrap(err)
 }
 
 // Node makes one attempt of any call on the server at addr. It assumes that the call changes
 // something, so a lost reply is an unknown outcome. Checking the fields of reply for a refusal is
 // left to the caller.
-func (a *Admin) Node(ctx context.Context, addr, rpc string, arg, reply client.Message) error {
+func (a *Admin) Node(ctx context.Context, addr, rpc string, arg, reply frame.Message) error {
 	return operation{op: rpc, target: addr}.wrap(a.nodeCall(ctx, addr, rpc, arg, reply))
 }
 

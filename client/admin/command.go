@@ -15,6 +15,7 @@ import (
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/metacmd"
 )
@@ -147,7 +148,7 @@ func (a *Admin) knownMetas() []string {
 	if len(a.o.Metas) > 0 {
 		return a.o.Metas
 	}
-	return a.c.KnownMetaServers()
+	return toolapi.OfClient(a.c).KnownMetaServers()
 }
 
 // metasByUse returns the meta servers in the order in which to try them: the leader, then the initially known
@@ -166,7 +167,7 @@ func (a *Admin) metasByUse(ctx context.Context) ([]string, error) {
 	}
 	// After any other error, facts is empty, so only the initially known servers are used.
 	var servers []string
-	first := firstMeta(facts.Get("primary_meta_server"), a.c.KnownMetaServers()[0])
+	first := firstMeta(facts.Get("primary_meta_server"), toolapi.OfClient(a.c).KnownMetaServers()[0])
 	for _, addr := range slices.Concat([]string{first}, known, strings.Split(facts.Get("meta_servers"), ",")) {
 		if addr = strings.TrimSpace(addr); addr != "" && !slices.Contains(servers, addr) {
 			servers = append(servers, addr)

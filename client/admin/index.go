@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/kv/release"
@@ -27,8 +28,7 @@ type Index = setting.RecordIndex
 // ErrIndexExists means that the table already has an index with that name but a different definition.
 var ErrIndexExists = errors.New("index exists")
 
-// Indexes lists the indexes of a table in order of creation. See also the methods IndexProgress and
-// VerifyIndex of client.Table.
+// Indexes lists the indexes of a table in order of creation.
 func (a *Admin) Indexes(ctx context.Context, table string) ([]Index, error) {
 	t, err := a.GetTable(ctx, table)
 	if err != nil {
@@ -94,7 +94,7 @@ func (a *Admin) StartIndex(ctx context.Context, table string, x Index) error {
 // isBelowLevel reports whether the cluster is known to be below the given release level. It requires only a
 // right on the table, not on the cluster.
 func (a *Admin) isBelowLevel(ctx context.Context, table string, level int32) bool {
-	routing, err := a.c.QueryRouting(ctx, table)
+	routing, err := toolapi.OfClient(a.c).QueryRouting(ctx, table)
 	return err == nil && routing.ReleaseLevel != nil && *routing.ReleaseLevel < level
 }
 
@@ -180,7 +180,7 @@ func (a *Admin) indexJob(ctx context.Context, object string) (*Job, error) {
 	if name == "" {
 		return nil, misuse(fmt.Sprintf("invalid index name %q: expected TABLE/INDEX", object), "")
 	}
-	percent, err := a.c.Table(table).IndexProgress(ctx, name)
+	percent, err := toolapi.OfTable(a.c.Table(table)).IndexProgress(ctx, name)
 	if errors.Is(err, client.ErrBusy) { // a busy server must not abort a wait
 		return unknownIndexJob(object, err), nil
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -50,9 +51,9 @@ func TestIndexFromCreationToDrop(t *testing.T) {
 	left, err := orders.QueryCount(ctx, q)
 	require.NoError(t, err)
 	require.EqualValues(t, 1, left)
-	report, err := orders.VerifyIndex(ctx, x.Name)
+	report, err := toolapi.OfTable(orders).VerifyIndex(ctx, x.Name)
 	require.NoError(t, err)
-	require.Equal(t, client.IndexReport{Indexed: 9}, report)
+	require.Equal(t, toolapi.IndexReport{Indexed: 9}, report)
 
 	require.NoError(t, a.DropIndex(ctx, "orders", x.Name))
 	require.ErrorIs(t, a.DropIndex(ctx, "orders", x.Name), client.ErrNoIndex)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 )
@@ -246,7 +247,7 @@ func (h *handover) connect(ctx context.Context) (err error) {
 // tableNumber returns the random number of the table that currently has the given name, or 0 if the meta
 // servers' release does not report table numbers.
 func tableNumber(ctx context.Context, conn *client.Client, name string) (uint64, error) {
-	routing, err := conn.QueryRouting(ctx, name)
+	routing, err := toolapi.OfClient(conn).QueryRouting(ctx, name)
 	if err != nil || routing.TableNumber == nil {
 		return 0, err
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/duration"
 	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
@@ -342,7 +343,7 @@ func (r Routing) Places() (places []ops.Placement) {
 // QueryTable asks where the partitions of a table are, as clients do. A Leader is the last one known,
 // and may serve no longer; see QueryServing.
 func (a *Admin) QueryTable(ctx context.Context, name string) (Routing, error) {
-	q, err := a.c.QueryRouting(ctx, name)
+	q, err := toolapi.OfClient(a.c).QueryRouting(ctx, name)
 	if err != nil {
 		return Routing{}, operation{op: "query-table", target: name, repeatable: true}.wrap(err)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/toolapi"
 )
 
 // This file decides when Open returns. The process that gets the directory's lock follows the table
@@ -173,7 +174,7 @@ func (f *follower) present(ctx context.Context, local time.Time) time.Time {
 		return local
 	}
 	defer c.Close()
-	if clock, err := c.Table(f.table).ChangesClock(ctx); err == nil && clock.After(local) {
+	if clock, err := toolapi.OfTable(c.Table(f.table)).ChangesClock(ctx); err == nil && clock.After(local) {
 		return clock
 	}
 	return local

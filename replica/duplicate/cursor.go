@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -74,7 +74,7 @@ func (c *cursor) anew() cursor {
 type remoteShard struct {
 	Slots   key.Slots
 	History uint64
-	Known   uint64 // see client.Duplicated; when the copy began
+	Known   uint64 // see toolapi.Duplicated; when the copy began
 }
 
 func (c *cursor) encode() []byte {
@@ -125,7 +125,7 @@ func (c *cursor) placeOf(slot uint32) *remoteShard {
 
 // fits reports whether the receiving shard d can be assumed to still hold what it was sent: it
 // belongs to the same table and has not been re-formed since the duplication began.
-func (c *cursor) fits(d *client.Duplicated) bool {
+func (c *cursor) fits(d *toolapi.Duplicated) bool {
 	p := c.placeOf(d.Slots.From)
 	return d.Table == c.Table && (p == nil || p.History == d.History)
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
@@ -132,15 +132,15 @@ func TestWhichDestinationsFitACursor(t *testing.T) {
 	child := key.Slots{From: lowerHalf.To - 1, To: lowerHalf.To}
 	for _, tc := range []struct {
 		name string
-		d    client.Duplicated
+		d    toolapi.Duplicated
 		fits bool
 	}{
-		{"first shard", client.Duplicated{Table: 2, Slots: lowerHalf, History: 10}, true},
-		{"second shard", client.Duplicated{Table: 2, Slots: upperHalf, History: 11}, true},
-		{"child of a split", client.Duplicated{Table: 2, Slots: child, History: 10}, true},
-		{"child formed anew", client.Duplicated{Table: 2, Slots: child, History: 12}, false},
-		{"history of its neighbour", client.Duplicated{Table: 2, Slots: upperHalf, History: 10}, false},
-		{"another table", client.Duplicated{Table: 3, Slots: lowerHalf, History: 10}, false},
+		{"first shard", toolapi.Duplicated{Table: 2, Slots: lowerHalf, History: 10}, true},
+		{"second shard", toolapi.Duplicated{Table: 2, Slots: upperHalf, History: 11}, true},
+		{"child of a split", toolapi.Duplicated{Table: 2, Slots: child, History: 10}, true},
+		{"child formed anew", toolapi.Duplicated{Table: 2, Slots: child, History: 12}, false},
+		{"history of its neighbour", toolapi.Duplicated{Table: 2, Slots: upperHalf, History: 10}, false},
+		{"another table", toolapi.Duplicated{Table: 3, Slots: lowerHalf, History: 10}, false},
 	} {
 		require.Equal(t, tc.fits, c.fits(&tc.d), tc.name)
 	}

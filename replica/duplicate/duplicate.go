@@ -29,9 +29,9 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/auth/cert"
-	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/tasks"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
@@ -62,9 +62,9 @@ type Source interface {
 	Unlocked() bool
 }
 
-// remote is the destination table. *client.Table implements it.
+// remote is the destination table. toolapi.Table implements it.
 type remote interface {
-	Duplicate(ctx context.Context, slot uint16, sender uint64, changes *kv.Duplicate) (client.Duplicated, error)
+	Duplicate(ctx context.Context, slot uint16, sender uint64, changes *kv.Duplicate) (toolapi.Duplicated, error)
 	DuplicateToPegasus(ctx context.Context, clusterID int8, changes []feed.Change) error
 	Partitions(ctx context.Context) (int, error)
 }

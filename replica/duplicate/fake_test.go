@@ -14,6 +14,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
@@ -199,9 +200,10 @@ func (w *world) Slots() key.Slots {
 
 // The remote.
 
-func (w *world) Duplicate(_ context.Context, slot uint16, _ uint64, d *kv.Duplicate) (client.Duplicated, error) {
+func (w *world) Duplicate(_ context.Context, slot uint16, _ uint64, d *kv.Duplicate) (toolapi.Duplicated, error) {
 	defer w.lock()()
-	out := client.Duplicated{Table: w.number, History: w.history, Restored: w.restored, NowMS: nowMS() + w.thereAheadMS, Slots: key.PartitionSlots(key.PartitionAt(slot, w.shards), w.shards)}
+	out := toolapi.Duplicated{Table: w.number, History: w.history, Restored: w.restored, NowMS: nowMS() + w.thereAheadMS,
+		Slots: key.PartitionSlots(key.PartitionAt(slot, w.shards), w.shards)}
 	if w.fail != nil {
 		if err := w.fail(slot); err != nil {
 			return out, err
@@ -215,7 +217,7 @@ func (w *world) Duplicate(_ context.Context, slot uint16, _ uint64, d *kv.Duplic
 	case d.LatestMS() > out.NowMS+farAhead:
 		return out, client.ErrBusy
 	case !out.Slots.Holds(d.Slots):
-		return out, client.ErrShardSplit
+		return out, toolapi.ErrShardSplit
 	}
 	w.requests++
 	w.received = append(w.received, *d)

@@ -9,7 +9,7 @@ import (
 	"github.com/sirupsen/logrus/hooks/test"
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/setting"
@@ -23,7 +23,7 @@ type tapped struct {
 	// after it, which stands for a lost answer. It runs under world.mu, and so does answer.
 	call func(name string) error
 	// answer may change what the other cluster says.
-	answer  func(*kv.Duplicate, *client.Duplicated)
+	answer  func(*kv.Duplicate, *toolapi.Duplicated)
 	applied chan struct{}
 }
 
@@ -100,9 +100,11 @@ func (p *tapped) NoteSent(id uint64, cursor []byte, done func(error)) {
 	done(err)
 }
 
-func (p *tapped) Duplicate(ctx context.Context, slot uint16, sender uint64, d *kv.Duplicate) (client.Duplicated, error) {
+func (p *tapped) Duplicate(
+	ctx context.Context, slot uint16, sender uint64, d *kv.Duplicate,
+) (toolapi.Duplicated, error) {
 	if err := p.at("send"); err != nil {
-		return client.Duplicated{}, err
+		return toolapi.Duplicated{}, err
 	}
 	out, err := p.world.Duplicate(ctx, slot, sender, d)
 	if p.answer != nil {

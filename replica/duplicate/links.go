@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -162,7 +163,8 @@ func addLink(e *endpoint, c *client.Client, running *sync.WaitGroup) *link {
 		return l
 	}
 	ctx, cancel := context.WithCancel(e.ctx)
-	l := &link{table: func(name string) remote { return c.Table(name) }, cluster: c.ClusterID, end: cancel}
+	table := func(name string) remote { return toolapi.OfTable(c.Table(name)) }
+	l := &link{table: table, cluster: c.ClusterID, end: cancel}
 	l.usedAt = time.Now()
 	e.links = append(e.links, l)
 	running.Go(func() {

@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/release"
@@ -27,7 +27,8 @@ func (s *sending) hasReceipts() bool {
 // receiverTakesReceipts reports whether all shards of the destination table accept transaction receipts.
 func (s *sending) receiverTakesReceipts(ctx context.Context) (bool, error) {
 	err := s.ask(ctx)
-	return err == nil && !slices.ContainsFunc(s.places, func(d client.Duplicated) bool { return !release.SharedReceipts.In(d.ReleaseLevel) }), err
+	isOlder := func(d toolapi.Duplicated) bool { return !release.SharedReceipts.In(d.ReleaseLevel) }
+	return err == nil && !slices.ContainsFunc(s.places, isOlder), err
 }
 
 // announce notifies every shard of the destination table that more transaction receipts may follow. Without this

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/release"
@@ -20,7 +20,9 @@ type slowReceiver struct {
 	level int32
 }
 
-func (r slowReceiver) Duplicate(ctx context.Context, slot uint16, sender uint64, d *kv.Duplicate) (client.Duplicated, error) {
+func (r slowReceiver) Duplicate(
+	ctx context.Context, slot uint16, sender uint64, d *kv.Duplicate,
+) (toolapi.Duplicated, error) {
 	if d != nil && len(d.Copied.To) > 0 {
 		time.Sleep(time.Minute)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/panics"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -35,7 +36,7 @@ type sending struct {
 	news     bool // something was sent since the cursor was written down
 	notedAt  time.Time
 	probedAt time.Time
-	places   []client.Duplicated // shards that take over, in order; none = to be asked for
+	places   []toolapi.Duplicated // shards that take over, in order; none = to be asked for
 
 	settledAt   time.Time // of the last report, see track.go
 	announcedAt time.Time // of the last report or announcement, see receipts.go
@@ -175,7 +176,7 @@ func (s *sending) ask(ctx context.Context) error {
 	if len(s.places) > 0 {
 		return nil
 	}
-	var places []client.Duplicated // all or none: changes without a place would be left out
+	var places []toolapi.Duplicated // all or none: changes without a place would be left out
 	slots := s.Source.Slots()
 	for slot := slots.From; slot < slots.To; {
 		d, err := s.to.Duplicate(ctx, uint16(slot), s.Number, nil)
@@ -409,7 +410,7 @@ func (s *sending) watch(ctx context.Context) error {
 
 // request is the share of a page that goes to one destination shard.
 type request struct {
-	to client.Duplicated
+	to toolapi.Duplicated
 	kv.Duplicate
 }
 
@@ -568,7 +569,7 @@ func (s *sending) deliver(ctx context.Context, requests []request) error {
 	}
 	all.Wait()
 	err := errors.Join(errs...)
-	if errors.Is(err, client.ErrShardSplit) || err != nil && (s.tracks() || requests[0].to.ExactExpiry) {
+	if errors.Is(err, toolapi.ErrShardSplit) || (err != nil && (s.tracks() || requests[0].to.ExactExpiry)) {
 		s.places = nil
 	}
 	return err

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
@@ -211,7 +211,7 @@ func TestPegasusIsSentOwnRecordsAndExpiriesAsRemoves(t *testing.T) {
 func TestCopyTellsWhatWasKnownWhenItBegan(t *testing.T) {
 	inWorld(t, toArion, func(t *testing.T, w *world) {
 		known, began := uint64(100), nowMS()
-		w.tap().answer = func(_ *kv.Duplicate, d *client.Duplicated) { d.Known = known + uint64(d.Slots.From) }
+		w.tap().answer = func(_ *kv.Duplicate, d *toolapi.Duplicated) { d.Known = known + uint64(d.Slots.From) }
 		w.fill("value")
 		w.cutAfter(3)
 		w.run(time.Second)
@@ -235,7 +235,7 @@ func TestPartIsRepeatedUntilTheReceiverIsThrough(t *testing.T) {
 		first, _ := key.AllSlots.Bounds()
 		next := map[string][]byte{string(first): []byte("aaaa"), "aaaa": []byte("bbbb")}
 		w.shards = 1
-		w.tap().answer = func(part *kv.Duplicate, d *client.Duplicated) {
+		w.tap().answer = func(part *kv.Duplicate, d *toolapi.Duplicated) {
 			if part != nil {
 				d.Next = next[string(part.Copied.From)]
 			}
@@ -254,7 +254,7 @@ func TestPartIsRepeatedUntilTheReceiverIsThrough(t *testing.T) {
 // because what it lacks is deleted there.
 func TestCopyIncludesWhatCameFromTheDestination(t *testing.T) {
 	for _, copied := range []bool{false, true} {
-		s := &sending{cursor: cursor{Table: 2}, places: []client.Duplicated{{Slots: key.AllSlots}}}
+		s := &sending{cursor: cursor{Table: 2}, places: []toolapi.Duplicated{{Slots: key.AllSlots}}}
 		requests := s.requests(nil)
 		change := &feed.Change{Kind: feed.Put, Key: stored(0), Origin: feed.Origin{Table: 2}}
 

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/toolapi"
 )
 
 // A client stays connected to its cluster for as long as that cluster responds, even if the configured
@@ -109,7 +110,7 @@ func identify(ctx context.Context, addr string, options []client.Option) *arion.
 	}
 	defer c.Close()
 	reply := arion.NewMetasResponse()
-	if c.NodeCall(ctx, addr, frame.RPCArionMetas, arion.NewMetasRequest(), reply) != nil {
+	if toolapi.OfClient(c).NodeCall(ctx, addr, frame.RPCArionMetas, arion.NewMetasRequest(), reply) != nil {
 		return nil
 	}
 	return reply

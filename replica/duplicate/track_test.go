@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/setting"
@@ -37,12 +37,14 @@ type upgradable struct {
 	tracks bool
 }
 
-func (u *upgradable) Duplicate(ctx context.Context, slot uint16, sender uint64, d *kv.Duplicate) (client.Duplicated, error) {
+func (u *upgradable) Duplicate(
+	ctx context.Context, slot uint16, sender uint64, d *kv.Duplicate,
+) (toolapi.Duplicated, error) {
 	unlock := u.lock()
 	tracks := u.tracks
 	unlock()
 	if d != nil && d.Track.On && !tracks {
-		return client.Duplicated{}, kv.ErrInvalid
+		return toolapi.Duplicated{}, kv.ErrInvalid
 	}
 	out, err := u.world.Duplicate(ctx, slot, sender, d)
 	out.Tracks = tracks

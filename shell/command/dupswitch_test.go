@@ -7,13 +7,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
 // numberThere makes the far cluster tell that its table has this number.
 func (s *twoSites) numberThere(number int64) {
-	reply, err := s.there.Client().QueryRouting(s.t.Context(), "temp")
+	reply, err := toolapi.OfClient(s.there.Client()).QueryRouting(s.t.Context(), "temp")
 	require.NoError(s.t, err)
 	reply.TableNumber = &number
 	s.far.Script(fakekv.Match{RPC: frame.RPCQueryConfig}, 0, fakekv.Action{Reply: reply})

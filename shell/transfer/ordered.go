@@ -10,13 +10,14 @@ import (
 	"unicode/utf8"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/shell/warn"
 )
 
 // OrderedParts holds the parts of an ordered table's record other than its key and value.
 type OrderedParts struct {
 	Indexes []IndexEntry
-	// PartitionKey, if set, determines the record's partition instead of its key; see client.PlacedRecord. It
+	// PartitionKey, if set, determines the record's partition instead of its key; see toolapi.Placed. It
 	// is valid only for tables whose partition count equals Partitions, or for any table if Partitions is 0.
 	PartitionKey string
 	Partitions   int
@@ -29,15 +30,15 @@ type IndexEntry struct {
 }
 
 // OrderedRecord converts a record from a scan of an ordered table to a Record.
-func OrderedRecord(r client.PlacedRecord) Record {
+func OrderedRecord(r toolapi.Placed[client.OrderedRecord]) Record {
 	parts := &OrderedParts{}
 	if r.PartitionKey != "" {
 		parts.PartitionKey, parts.Partitions = r.PartitionKey, r.Partitions
 	}
-	for _, x := range r.Indexes {
+	for _, x := range r.Record.Indexes {
 		parts.Indexes = append(parts.Indexes, IndexEntry{x.Index, x.Key})
 	}
-	return Record{HashKey: []byte(r.Key), Value: r.Value, Ordered: parts}
+	return Record{HashKey: []byte(r.Record.Key), Value: r.Record.Value, Ordered: parts}
 }
 
 var orderedHeader = []string{"key", "value", "indexes", "partition_key", "partitions"}

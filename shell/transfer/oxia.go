@@ -22,6 +22,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 )
@@ -354,7 +355,7 @@ func (o *Oxia) skipPast(ctx context.Context, version int64) error {
 	if o.VersionsMayRecur || version+versionGap <= o.skipped {
 		return nil
 	}
-	switch err := o.To.SkipVersions(ctx, version+2*versionGap); {
+	switch err := toolapi.OfOrdered(o.To).SkipVersions(ctx, version+2*versionGap); {
 	case errors.Is(err, client.ErrInvalidArgument), errors.Is(err, client.ErrDenied):
 		o.VersionsMayRecur = true
 	case err != nil:

@@ -26,6 +26,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/internal/resolver"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/test/memnet"
 	"github.com/arionkv/arion/test/seed"
@@ -297,12 +298,12 @@ func (h *history) OnClusterSwitch(from, to int64) {
 func pooledCalls(c *client.Client) []call {
 	return []call{
 		{"QueryRouting", func(ctx context.Context, _ string) error {
-			_, err := c.QueryRouting(ctx, "test")
+			_, err := toolapi.OfClient(c).QueryRouting(ctx, "test")
 			return err
 		}},
 		{"Set", func(ctx context.Context, _ string) error { return c.Table("test").Set(ctx, []byte("h"), nil, nil) }},
 		{"NodeCall", func(ctx context.Context, addr string) error {
-			return c.NodeCall(ctx, addr, frame.RPCPut, &base.Blob{}, rrdb.NewUpdateResponse())
+			return toolapi.OfClient(c).NodeCall(ctx, addr, frame.RPCPut, &base.Blob{}, rrdb.NewUpdateResponse())
 		}},
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
@@ -216,6 +217,6 @@ func (s *site) receiveOldWrite(sortKey string, written time.Time) {
 	put := feed.Change{Kind: feed.Put, Key: key.AppendStored(nil, []byte("h"), []byte(sortKey)), Value: []byte("v")}
 	put.TimeMS = uint64(written.UnixMilli())
 	page := &kv.Duplicate{Table: 9, Slots: key.AllSlots, Page: put.AppendTo(nil, 1)}
-	_, err := s.client.Table(table).Duplicate(s.t.Context(), 0, page.Table, page)
+	_, err := toolapi.OfTable(s.client.Table(table)).Duplicate(s.t.Context(), 0, page.Table, page)
 	require.NoError(s.t, err)
 }

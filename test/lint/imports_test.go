@@ -87,21 +87,21 @@ var rules = []rule{
 		in: []string{"client/admin"}, except: []string{"client/admin/verify"}, forbids: []string{ours},
 		allows: []string{
 			"auth/acl", "auth/secrets", "backup/plan", "client", "idl", "kv", "ops",
-			"internal/duration", "internal/halving", "internal/mux", "internal/patience", "internal/plural",
+			"internal/duration", "internal/halving", "internal/mux", "internal/patience", "internal/plural", "internal/toolapi",
 		},
 		instead: "client/admin may use what client does, and the plain data of reports and backups",
 	}, {
 		in: []string{"client"}, except: []string{"client/admin"}, forbids: []string{ours},
 		allows: []string{
 			"auth/acl", "auth/cert", "auth/secrets", "client", "idl", "kv",
-			"internal/env/fsys",
+			"internal/env/fsys", "internal/toolapi",
 			"internal/cursor", "internal/halving", "internal/mux", "internal/retry", "internal/socket", "internal/wait",
 		},
 		instead: "client may use only the packages of this rule, so that users can import it without the servers",
 	}, {
 		in: []string{"shell"}, forbids: []string{ours},
 		allows: []string{
-			"auth", "shell", "client", "config", "idl", "kv", "ops", "internal/duration",
+			"auth", "shell", "client", "config", "idl", "kv", "ops", "internal/duration", "internal/toolapi",
 			"internal/durable", "internal/halving", "internal/patience", "internal/plural", "internal/textfile",
 		},
 		instead: "shell speaks to servers through client only",
@@ -112,6 +112,7 @@ var rules = []rule{
 		in: []string{"console"}, forbids: []string{ours},
 		allows: []string{
 			"auth", "console", "client", "idl", "kv", "ops", "shell", "internal/duration", "internal/hostname", "internal/mux",
+			"internal/toolapi",
 		},
 		instead: "the console speaks to servers through client only",
 	}, {

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/test/cluster"
 )
 
@@ -54,7 +55,7 @@ func TestRealVolumes(t *testing.T) {
 
 	// The calls of Pegasus's admin-cli.
 	call := func(name string, arg, reply frame.Message) {
-		require.NoError(t, r.admin.Client().NodeCall(t.Context(), r.Addr(server), name, arg, reply))
+		require.NoError(t, toolapi.OfClient(r.admin.Client()).NodeCall(t.Context(), r.Addr(server), name, arg, reply))
 	}
 	added := wire.NewAddNewDiskResponse()
 	call(frame.RPCAddNewDisk, &wire.AddNewDiskRequest{DiskStr: "b:" + b + ",c:" + b + "/missing"}, added)

@@ -23,17 +23,15 @@ import (
 )
 
 // notInterrupted has the other methods that take a context.
-const notInterrupted = `Aggregate All BatchGet Bins Changes ChangesClock Count Dial Drain DuplicateNotes Exist Explain
-	Find FindAll Get GetRecord GetSortKeys GetWith Groups HTTPGet Identify IndexProgress Info Last Leader MetaServers
-	MultiGet MultiGetRange Nearest Next NextPage NextPageOf Now Owner PartitionScanner Partitions Ping Query QueryAll
-	QueryCount QueryRouting Rows Scan ScanPartitions ScanPlaced Sessions SortKeyCount TTL TransactionOutcome
-	ParallelScan ParallelScanPrefix UnorderedScanners VerifyIndex Wait ` +
+const notInterrupted = `Aggregate All BatchGet Bins Changes Count Dial Drain Exist Explain
+	Find FindAll Get GetRecord GetSortKeys GetWith Groups HTTPGet Identify Info Last Leader MetaServers
+	MultiGet MultiGetRange Nearest Next NextPage Now Owner PartitionScanner Partitions Ping Query QueryAll
+	QueryCount Rows Scan ScanPartitions Sessions SortKeyCount TTL TransactionOutcome
+	ParallelScan ParallelScanPrefix UnorderedScanners Wait ` +
 	// These store nothing without a commit.
 	`BinTxn.Operate BinTxn.Abort typed.Tx.Update typed.Unique.Claim typed.Unique.Release ` +
-	// These carry the calls of package admin and of the servers, or run a handler until they are ended.
-	`Client.MetaCall Client.NodeCall Table.Duplicate Table.DuplicateToPegasus Consume ` +
-	// No read shows its effect. It shares its loop with DeleteRange.
-	`Ordered.SkipVersions`
+	// This runs a handler until it is ended.
+	`Consume`
 
 // harmlessToRepeat may be retryable half-way: their results name what is done, and doing it again changes nothing.
 var harmlessToRepeat = []string{

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	pegasus "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/test/cluster"
 )
 
@@ -43,7 +44,7 @@ func TestOnlyReadersOfTheWholeTableShareASealKey(t *testing.T) {
 			var r pegasus.QueryCfgResponse
 			for _, meta := range s.Metas() {
 				q := &pegasus.QueryCfgRequest{AppName: "temp", WantsSealKey: new(true)}
-				require.NoError(t, c.NodeCall(t.Context(), meta, frame.RPCQueryConfig, q, &r))
+				require.NoError(t, toolapi.OfClient(c).NodeCall(t.Context(), meta, frame.RPCQueryConfig, q, &r))
 				require.Len(t, r.SealKey, 32)
 				keys[string(r.SealKey)] = true
 			}

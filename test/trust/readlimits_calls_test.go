@@ -27,6 +27,7 @@ import (
 	"github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/idl/thrift/dialect"
 	"github.com/arionkv/arion/idl/thrift/store"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/thrifttest"
@@ -271,7 +272,7 @@ func (c caller) aerospikeCalls() []limitedCall {
 }
 
 func (c caller) oxiaCalls() []limitedCall {
-	routing, err := c.client.QueryRouting(c.t.Context(), "default")
+	routing, err := toolapi.OfClient(c.client).QueryRouting(c.t.Context(), "default")
 	require.NoError(c.t, err)
 	cc, err := grpc.NewClient("passthrough:///"+c.Addr(c.Replicas()[0]),
 		grpc.WithContextDialer(c.Dial), grpc.WithTransportCredentials(credentials.NewTLS(c.tls)))

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/records"
 	"github.com/arionkv/arion/shell/render"
@@ -132,8 +133,8 @@ func runOrderedExport(ctx context.Context, c *cli.Run) error {
 	e.warnings = endingWarnings(c)
 	e.scan = func(write func(transfer.Record) error) error {
 		ephemeral := 0
-		for r, err := range o.ScanPlaced(ctx) {
-			if err == nil && r.Ephemeral {
+		for r, err := range toolapi.OfOrdered(o).ScanPlaced(ctx) {
+			if err == nil && r.Record.Ephemeral {
 				ephemeral++
 			} else if err == nil {
 				err = write(transfer.OrderedRecord(r))

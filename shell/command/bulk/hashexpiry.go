@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/transfer"
@@ -65,7 +66,7 @@ func newHashExpiries(c *cli.Run, t *client.Table, settings *setting.Values) *has
 // server can handle any key.
 func (h *hashExpiries) dial(ctx context.Context, database int) (redis.Conn, error) {
 	cluster, s := h.table.Client(), h.c.Session
-	routing, err := cluster.QueryRouting(ctx, h.table.Name())
+	routing, err := toolapi.OfClient(cluster).QueryRouting(ctx, h.table.Name())
 	if err != nil {
 		return nil, err
 	}

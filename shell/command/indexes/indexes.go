@@ -9,10 +9,11 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/patience"
 	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/internal/toolapi"
+	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/tables"
@@ -198,7 +199,7 @@ func runVerify(ctx context.Context, c *cli.Run) error {
 	if err := cmp.Or(err, needName(c)); err != nil {
 		return err
 	}
-	r, err := t.VerifyIndex(ctx, c.Text(1))
+	r, err := toolapi.OfTable(t).VerifyIndex(ctx, c.Text(1))
 	if err != nil {
 		return c.BlameModel(ctx, cli.ModelRecords, err)
 	}
@@ -231,8 +232,8 @@ func needName(c *cli.Run) error {
 	return nil
 }
 
-func incomplete(c *cli.Run, r client.IndexReport) error {
-	examples := cli.Mapped(r.Examples, func(m client.Match) string {
+func incomplete(c *cli.Run, r toolapi.IndexReport) error {
+	examples := cli.Mapped(r.Examples, func(m query.Record) string {
 		return cli.Quoted(string(m.HashKey)) + " : " + cli.Quoted(string(m.SortKey))
 	})
 	return &cli.Refusal{

@@ -74,7 +74,7 @@ func countRecords(ctx context.Context, t *client.Table, hashKey []byte, where *e
 	}
 	defer s.Close()
 	for {
-		rows, err := s.NextPageOf(ctx, 0)
+		rows, err := s.NextPage(ctx)
 		if errors.Is(err, io.EOF) {
 			return n, nil
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/halving"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cli"
 )
@@ -86,9 +87,9 @@ func (s *Selection) Narrow(scanner *client.Scanner, err error) (*client.Scanner,
 // applies.
 func (s *Selection) NextPage(ctx context.Context, c *cli.Run, scanner *client.Scanner, limit int) ([]client.Row, error) {
 	if s.where != nil {
-		return scanner.NextPageOf(ctx, limit)
+		return toolapi.OfScanner(scanner).NextPageOf(ctx, limit)
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
 	defer cancel()
-	return scanner.NextPageOf(ctx, limit)
+	return toolapi.OfScanner(scanner).NextPageOf(ctx, limit)
 }

@@ -1,0 +1,59 @@
+package toolapi
+
+import (
+	"errors"
+
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/query"
+)
+
+// Duplicated is what a shard says to a cluster that sends it changes.
+type Duplicated struct {
+	Table   uint64    // random number of the table
+	Slots   key.Slots // of the shard
+	History uint64    // another one says that it may lack what it had before
+	Known   uint64    // version up to which the sender has what was written there
+	Next    []byte    // of a part of a copy: the key to go on with, empty if it is done
+	// Restored says that the table was made from a backup.
+	Restored bool
+	// NowMS is the time of that cluster in Unix milliseconds, or 0 if it does not tell.
+	NowMS uint64
+	// Tracks says that the cluster takes a kv.Track.
+	Tracks bool
+	// ExactExpiry says that it takes puts with a feed.Change.Exact.
+	ExactExpiry bool
+	// TracksKeys says that it takes a kv.Track for a table of model records too.
+	TracksKeys bool
+	// ReleaseLevel is the level of that cluster, or 0 if it does not tell.
+	ReleaseLevel int32
+	// Notes is the page that DuplicateNotes has asked for.
+	Notes []byte
+}
+
+// ErrShardSplit: the shard no longer has all that a request is about.
+var ErrShardSplit = errors.New("the shard was split")
+
+// IndexReport is the result of VerifyIndex.
+type IndexReport struct {
+	// Indexed is the number of records that are found through the index. Missing is the number of records that
+	// should be in the index but are not.
+	Indexed, Missing int64
+	// Unused is the number of index entries whose records have expired, were deleted in bulk, or have just
+	// changed. Queries skip these entries.
+	Unused int64
+	// Stale is the number of index entries that match no stored record, and will never be removed. Queries skip
+	// them, but a count may include them until the index is rebuilt.
+	Stale int64
+	// Examples contains the first few missing records, without their values.
+	Examples []query.Record
+}
+
+// Placed is a record of an ordered table, with what is needed to copy it into the same partition of another table.
+type Placed[R any] struct {
+	Record R
+	// PartitionKey is empty if the record is stored in the partition of its own key. Otherwise the record was written
+	// with client.With, or is part of a sequence. The original partition key is not stored, so this is a substitute that
+	// maps to the same partition in a table with the same number of Partitions.
+	PartitionKey string
+	Partitions   int
+}

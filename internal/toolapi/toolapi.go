@@ -1,0 +1,91 @@
+// Package toolapi gives Arion's own servers and tools the calls of package client that applications do not need.
+//
+// These calls use the client's private state, so package client implements them on unexported types. The client
+// imports this package, which therefore cannot name its types. Each function says which type it takes.
+package toolapi
+
+import (
+	"context"
+	"iter"
+	"time"
+
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
+)
+
+// Extend returns the implementation of this package's interface for a handle of package client, which sets the variable
+// during its initialisation.
+var Extend func(handle any) any
+
+// Client makes administrative calls.
+type Client interface {
+	// MetaCall calls the meta service, and then calls outcome to read the reply's error. A call that is not repeatable
+	// fails as soon as its outcome is unknown.
+	MetaCall(ctx context.Context, rpc string, arg, reply frame.Message, repeatable bool, outcome func() error) error
+	// NodeCall calls the server at addr ("host:port"), without retries.
+	NodeCall(ctx context.Context, addr, rpc string, arg, reply frame.Message) error
+	// QueryRouting asks a meta server for the current routing of a table.
+	QueryRouting(ctx context.Context, table string) (*admin.QueryCfgResponse, error)
+	// KnownMetaServers returns the addresses of the meta servers that the client uses, without sending a request.
+	KnownMetaServers() []string
+}
+
+// OfClient returns the calls of a *client.Client.
+func OfClient(c interface{ ClusterID() int64 }) Client { return Extend(c).(Client) }
+
+// Table duplicates changes to a table, and inspects its change feed and indexes.
+type Table interface {
+	// Duplicate sends changes from another cluster's table, whose number is sender. Without changes, it only describes
+	// the shard that stores the slot.
+	Duplicate(ctx context.Context, slot uint16, sender uint64, changes *kv.Duplicate) (Duplicated, error)
+	// DuplicateNotes reads the notes on duplicated transactions whose names are in [from, to), from the shard that stores
+	// the slot; see txn.Arrivals. The result's Next is the name at which to continue.
+	DuplicateNotes(ctx context.Context, slot uint16, from, to []byte) (Duplicated, error)
+	// DuplicateToPegasus sends puts and removes to a table of Apache Pegasus, which knows the sender as clusterID. There
+	// must be at least one change, and all must belong to one partition.
+	DuplicateToPegasus(ctx context.Context, clusterID int8, changes []feed.Change) error
+	// Partitions returns the number of partitions.
+	Partitions(ctx context.Context) (int, error)
+	// ChangesClock returns the latest time among the shards' clocks, which advance with each write. Once a feed's Until
+	// is later, it has delivered everything that the leaders had applied before this call.
+	ChangesClock(ctx context.Context) (time.Time, error)
+	// IndexProgress returns the percentage of an index that has been built. At 100, the index serves queries.
+	IndexProgress(ctx context.Context, index string) (int, error)
+	// VerifyIndex looks for records without an index entry, and for entries without a record, on the shards' leaders.
+	// Writes may continue during the check.
+	VerifyIndex(ctx context.Context, index string) (IndexReport, error)
+}
+
+// OfTable returns the calls of a *client.Table.
+func OfTable(t interface{ Name() string }) Table { return Extend(t).(Table) }
+
+// Ordered copies the records of an ordered table. R is client.OrderedRecord.
+type Ordered[R any] interface {
+	// ScanPlaced returns all records, each with its placement.
+	ScanPlaced(ctx context.Context) iter.Seq2[Placed[R], error]
+	// SkipVersions makes all partitions assign versions of at least next, so that the versions of records that were
+	// copied with client.Keeping are never assigned again.
+	SkipVersions(ctx context.Context, next int64) error
+}
+
+// OfOrdered returns the calls of a *client.Ordered.
+func OfOrdered[R any](o interface {
+	Get(context.Context, string) (R, error)
+}) Ordered[R] {
+	return Extend(o).(Ordered[R])
+}
+
+// Scanner reads short pages. R is client.Row.
+type Scanner[R any] interface {
+	// NextPageOf is like NextPage, but returns at most limit records. A limit of 0 means no limit.
+	NextPageOf(ctx context.Context, limit int) ([]R, error)
+}
+
+// OfScanner returns the calls of a *client.Scanner.
+func OfScanner[R any](s interface {
+	Next(context.Context) (R, error)
+}) Scanner[R] {
+	return Extend(s).(Scanner[R])
+}
