@@ -63,18 +63,12 @@ type Raft struct {
 	SnapshotEntries int           `mapstructure:"snapshot_entries"` // entries between log truncations
 	MaxInMemLog     Size          `mapstructure:"max_in_mem_log"`   // per group; beyond it proposals answer busy
 	SnapshotRate    Size          `mapstructure:"snapshot_rate"`    // bytes per second a node sends to catch others up, and as many into backups; 0 = unlimited
-
-	// Deprecated: it has no effect. All groups of a node share one log.
-	LogShards int `mapstructure:"log_shards" retired:"all groups of a node share one log"`
 }
 
 // Gossip configures the membership protocol among all nodes.
 type Gossip struct {
 	Listen    string `mapstructure:"listen"`    // empty = derived from the rpc port, see GossipAddress
 	Advertise string `mapstructure:"advertise"` // empty = derived
-
-	// Deprecated: Validate rejects any key. Set TLS.Certs, which encrypts gossip too.
-	Key string `mapstructure:"key" retired:"tls.certs encrypts gossip"`
 }
 
 // TLS says how this server proves itself, and whether others have to.
@@ -137,13 +131,6 @@ type Replica struct {
 
 	// RowCachePercent is the row cache's part of what WriteBuffer leaves of BlockCache; 0 = automatic.
 	RowCachePercent int `mapstructure:"row_cache_percent"`
-
-	// Deprecated: it has no effect. The limit is fixed.
-	MaxScanners int `mapstructure:"max_scanners" retired:"the limit on open scans is fixed"`
-	// Deprecated: it has no effect. The lifetime is fixed.
-	ScannerTTL time.Duration `mapstructure:"scanner_ttl" retired:"the lifetime of an idle scan is fixed"`
-	// Deprecated: it has no effect. The length is fixed.
-	ProposalQueue int `mapstructure:"proposal_queue" retired:"the length of the write queue is fixed"`
 }
 
 // Backup says where backups may go, and how. Meta and replica servers need the same.

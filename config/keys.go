@@ -118,7 +118,7 @@ func checkKeys(keys []string, path string) error {
 	slices.Sort(keys)
 	var problems Problems
 	for _, key := range keys {
-		if slices.Contains(known, key) || isRetired(key) {
+		if slices.Contains(known, key) {
 			continue
 		}
 		text := "is not a setting"

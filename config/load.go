@@ -32,7 +32,7 @@ func LoadFor(r Resources, path string, overrides map[string]any) (*Config, error
 	v := viper.New()
 	// Only full names are bound: ARION_META belongs to the shell, and must not
 	// be taken for the section meta.
-	for _, s := range accepted() {
+	for _, s := range Default().Settings() {
 		v.SetDefault(s.Key, s.Value)
 		if err := v.BindEnv(s.Key, envName(s.Key)); err != nil {
 			return nil, err
@@ -87,9 +87,6 @@ func (c *Config) Settings() []Setting {
 		section := root.Type().Field(i).Tag.Get("mapstructure")
 		values := root.Field(i)
 		for j := range values.NumField() {
-			if values.Type().Field(j).Tag.Get(retiredTag) != "" {
-				continue
-			}
 			key := section + "." + values.Type().Field(j).Tag.Get("mapstructure")
 			all = append(all, Setting{Key: key, Value: plain(values.Field(j).Interface())})
 		}
@@ -161,7 +158,7 @@ func checkEnvNames(environ []string) error {
 
 func envNames() (known, sections map[string]bool) {
 	known, sections = make(map[string]bool), make(map[string]bool)
-	for _, s := range accepted() {
+	for _, s := range Default().Settings() {
 		upper := strings.ToUpper(s.Key)
 		section, _, _ := strings.Cut(upper, ".")
 		sections[section] = true

@@ -54,7 +54,6 @@ func (c *Config) Validate() error {
 	c.validateReplica(&p)
 	c.validateBackup(&p)
 	c.validateLog(&p)
-	c.validateRetired(&p)
 	return p.orNil()
 }
 

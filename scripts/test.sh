@@ -71,7 +71,7 @@ run_uncached() {
 # programs that they compile. It does not ask git, because a source archive has no repository.
 read_by_children() {
   {
-    find scripts deploy client clients idl/code -type f
+    find scripts deploy client clients -type f
     find test -type f \( -name '*.cc' -o -name '*.py' \) ! -path 'test/clients/*'
   } | grep -Ev '(\.md|_test\.go|\.(o|so|a|pc|pyc))$' | LC_ALL=C sort
 }

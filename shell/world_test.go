@@ -89,7 +89,6 @@ func newWorld(cluster *fakekv.Cluster) *world {
 		"node.resume":          cluster.Node(2).Addr() + " is active",
 		"shard.list":           shardsOfTemp(cluster),
 		"shard.split":          "temp.0 will split at slot 4000; shard.list shows the progress",
-		"partition.recover":    "temp.0 is formed anew from " + cluster.Node(0).Addr() + " at index 1842",
 		"shard.recover":        "temp.3 is formed anew from " + cluster.Node(0).Addr() + " at index 1842",
 		"repair.status":        "1 shards are not as they should be; the meta level is steady\n1.3  2 of 3 replicas at work",
 		"replica.hot-keys":     `[{"shard":"1.0","kind":"write","hash_key":"user1","length":5,"share":0.62,"recent_requests":310}]`,
@@ -114,8 +113,6 @@ func newWorld(cluster *fakekv.Cluster) *world {
 	progress := int32(40)
 	for rpc, reply := range map[string]frame.Message{
 		"START_PARTITION_SPLIT":       &admin.StartPartitionSplitResponse{Err: ok()},
-		"QUERY_PARTITION_SPLIT":       &admin.QuerySplitResponse{Err: refused("ERR_INVALID_STATE"), Status: map[int32]admin.SplitStatus{}},
-		"CONTROL_PARTITION_SPLIT":     &admin.ControlSplitResponse{Err: ok()},
 		"CONTROL_BULK_LOAD":           &admin.ControlBulkLoadResponse{Err: ok()},
 		"CLEAR_BULK_LOAD":             &admin.ClearBulkLoadStateResponse{Err: ok()},
 		"START_MANUAL_COMPACT":        &admin.StartAppManualCompactResponse{Err: ok(), HintMsg: "succeed"},

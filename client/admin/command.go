@@ -120,7 +120,8 @@ func (a *Admin) sendToMetas(ctx context.Context, q commandRequest) (string, erro
 	var last error
 	for i, addr := range servers {
 		one, stop := ctx, func() {}
-		if i < len(servers)-1 && metacmd.Repeatable(q.Cmd) && !readsStore(q.Cmd) && !recovers(q.Cmd) {
+		// A recovery waits for unresponsive nodes, and retrying it on another meta server would only restart that wait.
+		if i < len(servers)-1 && metacmd.Repeatable(q.Cmd) && !readsStore(q.Cmd) && q.Cmd != metacmd.ShardRecover.Name {
 			one, stop = context.WithTimeout(ctx, a.timeout()/3)
 		}
 		text, err := a.send(one, addr, q)

@@ -110,12 +110,6 @@ func (a *Admin) RecoverShards(ctx context.Context, which string, really bool) (r
 	}
 }
 
-// recovers reports whether a command recovers shards. The leader waits for unresponsive nodes during such a
-// command, and retrying it on another meta server would only restart that wait.
-func recovers(command string) bool {
-	return command == metacmd.ShardRecover.Name || command == metacmd.PartitionRecover.Name
-}
-
 // Repair describes a shard that is missing a replica or a leader, and the action being taken.
 type Repair struct{ Shard, Text string }
 

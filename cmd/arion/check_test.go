@@ -38,9 +38,8 @@ func TestCheckChangesNothingAndRunsBesideTheServer(t *testing.T) {
 	require.NoError(t, err)
 	defer lock.Release()
 	require.False(t, neverUsed(dir))
-	out, err = checkFile(t, "replica", dir, "[raft]\nlog_shards = 4\n[tls]\nmode = 'only'\n[backup]\ndir = '/dev/null'")
+	out, err = checkFile(t, "replica", dir, "[tls]\nmode = 'only'\n[backup]\ndir = '/dev/null'")
 	require.NoError(t, err)
-	require.Contains(t, out, "warning: raft.log_shards")
 	require.Contains(t, out, "warning: tls.mode has no effect without tls.certs")
 	require.Contains(t, out, "warning: backup.dir: /dev/null is not a directory")
 }

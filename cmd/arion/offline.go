@@ -89,11 +89,8 @@ func newVerify() *cobra.Command {
 	return cmd
 }
 
-// shardFlag declares --shard, and --partition as its former name.
 func shardFlag(f *pflag.FlagSet, shard *string) {
 	f.StringVar(shard, "shard", "", "read only this shard, given as table_id.shard; default: all shards")
-	f.StringVar(shard, "partition", "", "old name of --shard")
-	f.Lookup("partition").Hidden = true
 }
 
 // onNode runs f while no server can start in dir. A directory that cannot be opened is a usage

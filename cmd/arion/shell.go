@@ -289,7 +289,7 @@ func addVerbs(root *cobra.Command, s *shellFlags) (run func(words []string) erro
 		taken[c.Name()] = true
 	}
 	run = func(words []string) error {
-		words = s.take(command.KeepImportFlag(words))
+		words = s.take(words)
 		o, err := s.options()
 		if err != nil {
 			return err

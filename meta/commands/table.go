@@ -50,7 +50,6 @@ var table = []command{
 	handle(metacmd.ShardSplit, shardSplit),
 	handle(metacmd.ShardProgress, shardProgress),
 	handle(metacmd.ShardRecover, recoverShards),
-	handle(metacmd.PartitionRecover, recoverPartition),
 	handle(metacmd.RepairStatus, repairStatus),
 	handle(metacmd.BalancePlan, balancePlan),
 	handle(metacmd.ZoneStatus, zoneStatus),

@@ -83,10 +83,6 @@ var (
 		Name: "shard.recover", Args: "all|TABLE|TABLE.SHARD [yes]", Min: 1, Max: 2, Rights: acl.Control,
 		Help: "rebuild shards that have permanently lost their quorum from the best remaining replica; may lose writes",
 	})
-	PartitionRecover = message(Spec{
-		Name: "partition.recover", Args: "all|TABLE|TABLE.PARTITION [yes]", Min: 1, Max: 2, Rights: acl.Control,
-		Help: "deprecated: shard.recover for the shard that stores the partition",
-	})
 	RepairStatus = listing(Spec{
 		Name: "repair.status", Max: Unlimited, Rights: acl.List,
 		Help: "list the unhealthy shards and the state of their repair",

@@ -168,23 +168,20 @@ func Tree(run func(words []string) error, complete func(words []string, last str
 		}
 		attach(byPath[path], path, v, hidden, run, complete)
 	}
-	addNames := func(v *Verb, hidden bool) {
+	addNames := func(v *Verb) {
 		for n, name := range append([]string{v.Name()}, v.Aliases...) {
 			for i, c := range name { // create the parent commands first
 				if c == ' ' && byPath[name[:i]] == nil {
-					add(name[:i], nil, hidden || n > 0)
+					add(name[:i], nil, n > 0)
 				}
 			}
-			add(name, v, hidden || n > 0)
+			add(name, v, n > 0)
 		}
 	}
 	for _, g := range Groups() {
 		for _, v := range g.Verbs {
-			addNames(v, false)
+			addNames(v)
 		}
-	}
-	for _, v := range registry.former {
-		addNames(v, true)
 	}
 	return roots
 }

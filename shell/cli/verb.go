@@ -83,7 +83,6 @@ var registry struct {
 	groups  []Group
 	byName  map[string]*Verb // by canonical name and alias, with words separated by one space
 	names   []string         // canonical names, in help order
-	former  []*Verb          // deprecated verbs, which still run but are not listed
 	ordered []Verb           // variants that replace the verb of the same name for ordered tables
 }
 
@@ -179,18 +178,13 @@ func NewGroup(title string, lists ...[]Verb) Group {
 }
 
 // Register registers the verbs. It must be called once, before any session runs. The verbs in groups are listed
-// in the help. The "former" slice holds deprecated verbs, which still run but are not listed. The "ordered"
-// slice holds the variants for ordered tables.
-func Register(groups []Group, former, ordered []Verb) {
+// in the help. The "ordered" slice holds the variants for ordered tables.
+func Register(groups []Group, ordered []Verb) {
 	registry.groups, registry.ordered, registry.byName = groups, ordered, map[string]*Verb{}
 	for _, g := range groups {
 		for _, v := range g.Verbs {
 			registry.names = append(registry.names, v.Name())
 			enter(v)
 		}
-	}
-	for _, v := range former {
-		enter(&v)
-		registry.former = append(registry.former, &v)
 	}
 }

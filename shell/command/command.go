@@ -31,11 +31,7 @@ func init() {
 		cli.NewGroup("Access", access.UserVerbs(), access.RoleVerbs()),
 		cli.NewGroup("Diagnosis", diagnose.DiagnosisVerbs(), diagnose.LiveVerbs()),
 		cli.NewGroup("Session", local.SessionVerbs(), []cli.Verb{cli.MoreVerb()}, local.ProfileVerbs(), records.KeyVerbs()),
-	}, formerVerbs(), orderedForms())
-}
-
-func formerVerbs() []cli.Verb {
-	return append(cluster.FormerShardVerbs(), tables.FormerSplitVerbs()...)
+	}, orderedForms())
 }
 
 func orderedForms() []cli.Verb { return append(records.OrderedVerbs(), bulk.OrderedFileVerbs()...) }
@@ -68,11 +64,10 @@ const (
 
 // These are the command lookup functions of package cli.
 var (
-	Changes        = cli.Changes
-	Each           = cli.Each
-	Hint           = cli.Hint
-	KeepImportFlag = cli.KeepImportFlag
-	Name           = cli.Name
-	TakesFields    = cli.TakesFields
-	Tree           = cli.Tree
+	Changes     = cli.Changes
+	Each        = cli.Each
+	Hint        = cli.Hint
+	Name        = cli.Name
+	TakesFields = cli.TakesFields
+	Tree        = cli.Tree
 )

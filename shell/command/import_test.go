@@ -86,7 +86,7 @@ func TestImportOfForeignFiles(t *testing.T) {
 	scenario(t, "backslashes are escapes only in our own", func(t *testing.T, s *testShell) {
 		s.write("x.txt", "hash_key,value\nk,C:\\new\n")
 		for flags, want := range map[string]string{
-			"": `C:\new`, "--escapes": "C:\new", "--no_escapes": `C:\new`, "--literal": `C:\new`,
+			"": `C:\new`, "--escapes": "C:\new", "--no_escapes": `C:\new`,
 			"--value_column value": `C:\new`, "--value_column value --escapes": "C:\new",
 		} {
 			s.ok("import x.txt -F csv " + flags)

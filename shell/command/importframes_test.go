@@ -84,7 +84,7 @@ func TestTextsWithoutAHeaderStopAStrictImport(t *testing.T) {
 			require.NotContains(t, s.ok(line), "warning")
 		}
 		s.write("x.tsv", "label\ttext\n"+rows+"label\ttext\n"+rows)
-		require.NotContains(t, s.ok(line+" --accept 'repeats the header'"), "looks like data")
+		require.NotContains(t, s.ok(line+" --accept repeated-header"), "looks like data")
 	})
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -183,17 +182,4 @@ func TestMistakesInTheFlagsOfImport(t *testing.T) {
 		})
 		require.Zero(t, s.kv.Len("temp"))
 	})
-}
-
-func TestLiteralIsAFlagOfImportUnlessOnlyTheFileFollows(t *testing.T) {
-	for line, flag := range map[string]bool{
-		"import x --literal": true, "import x --literal -q": true, "import --literal x --meta m": true, "import --literal -F csv x": true,
-		"import --literal x": false, "import -F csv --meta m --literal -x": false, "set k s --literal v": false, "import -- --literal": false,
-	} {
-		want := line
-		if flag {
-			want = strings.Replace(line, "--literal", "--literal=true", 1)
-		}
-		require.Equal(t, want, strings.Join(cli.KeepImportFlag(strings.Fields(line)), " "))
-	}
 }

@@ -40,14 +40,13 @@ func TestSynopsisAgreesWithTheBounds(t *testing.T) {
 	}
 }
 
-// On the command line, package shell removes --literal before a verb sees it. KeepImportFlag makes
-// the one exception.
+// On the command line, package shell removes --literal before a verb sees it.
 func TestNoVerbHasAFlagNamedLiteral(t *testing.T) {
 	for _, name := range cli.Names() {
 		v, _ := cli.Find(strings.Fields(name))
 		flags := pflag.NewFlagSet(name, pflag.ContinueOnError)
 		v.AddFlags(flags)
-		assert.Equal(t, v.Name() == "import", flags.Lookup("literal") != nil, name)
+		assert.Nil(t, flags.Lookup("literal"), name)
 	}
 }
 

@@ -213,8 +213,6 @@ var (
 var (
 	LongTTL = stopping("long-ttl",
 		"--ttl %s is treated as a duration of more than 31 years, not as a Unix time")
-	DeprecatedFlag = stopping("deprecated-flag",
-		"--literal is deprecated; use --no_escapes")
 	DuplicateKey = stopping("duplicate-key",
 		"an earlier record also has %s, and is replaced; this affects at least %s in total")
 	HeaderUnchecked = stopping("header-unchecked",

@@ -377,9 +377,9 @@ func runDataSize(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	}
 	sizes := ops.Sizes(now.Nodes)
 	if c.FlagOn("detailed") {
-		c.ColumnsWithFormer([]string{"partition"}, "table", "shard", "leader", "bytes", "all_replicas_bytes", "replicas")
+		c.Columns("table", "shard", "leader", "bytes", "all_replicas_bytes", "replicas")
 	} else {
-		c.ColumnsWithFormer([]string{"partitions"}, "table", "shards", "bytes", "all_replicas_bytes", "replicas")
+		c.Columns("table", "shards", "bytes", "all_replicas_bytes", "replicas")
 	}
 	found := false
 	for _, t := range now.Tables {
@@ -398,11 +398,11 @@ func runDataSize(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 func sizeRows(c *cli.Run, t ops.Table, size ops.TableSize) {
 	if !c.FlagOn("detailed") {
 		sum := size.Total()
-		c.Row(t.Name, len(size), render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Replicas, t.Partitions)
+		c.Row(t.Name, len(size), render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Replicas)
 		return
 	}
 	for _, i := range slices.Sorted(maps.Keys(size)) {
 		p := size[i]
-		c.Row(t.Name, i, cli.OrNil(p.Leader), render.Size(p.Bytes), render.Size(p.AllBytes), p.Replicas, i)
+		c.Row(t.Name, i, cli.OrNil(p.Leader), render.Size(p.Bytes), render.Size(p.AllBytes), p.Replicas)
 	}
 }

@@ -181,9 +181,6 @@ func newImporter(c *cli.Run, model setting.Model, table string) *importer {
 	if ttl := c.FlagText("ttl"); transfer.IsVeryLong(ttl) {
 		m.warnings = append(m.warnings, warn.LongTTL.With(ttl))
 	}
-	if c.Flags.Changed("literal") {
-		m.warnings = append(m.warnings, warn.DeprecatedFlag.With())
-	}
 	return m
 }
 

@@ -26,8 +26,6 @@ func importFlags(f *pflag.FlagSet) {
 	expiryColumnFlags(f)
 	sharedImportFlags(f)
 	f.Int("source_database", 0, "rdb: the database to import")
-	f.Bool("literal", false, "deprecated: --no_escapes")
-	f.Lookup("literal").Hidden = true
 }
 
 func binsImportFlags(f *pflag.FlagSet) {
@@ -113,7 +111,7 @@ func sharedImportFlags(f *pflag.FlagSet) {
 func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error) {
 	o = transfer.Options{
 		Model: model, Encoding: c.FlagText("encoding"), Header: c.FlagOn("header"), SkipEmpty: c.FlagOn("skip_empty"), Sheet: c.FlagText("sheet"),
-		Literal: cmp.Or(c.FlagOn("no_escapes"), c.FlagOn("literal")), Escapes: c.FlagOn("escapes"),
+		Literal: c.FlagOn("no_escapes"), Escapes: c.FlagOn("escapes"),
 		HashKey: cmp.Or(c.FlagText("key_column"), c.FlagText("hash_key_column")), SortKey: c.FlagText("sort_key_column"), Value: c.FlagText("value_column"),
 		Spread: c.FlagOn("spread"), Document: c.FlagOn("document"),
 		ExpiresColumn: c.FlagText("expires_column"), TTLColumn: c.FlagText("ttl_column"), DateOrder: c.FlagText("date_order"),

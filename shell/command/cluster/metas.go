@@ -98,7 +98,7 @@ func runRecover(ctx context.Context, c *cli.Run) error {
 		defer func() { c.Session.Timeout = cli.DefaultTimeout }()
 	}
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
-		text, err := recoverShards(ctx, c, a, false)
+		text, err := a.RecoverShards(ctx, c.Text(0), false)
 		if _, refused := errors.AsType[*admin.Refusal](err); refused && c.FlagOn("dry_run") {
 			text, err = err.Error(), nil
 		}
@@ -110,7 +110,7 @@ func runRecover(ctx context.Context, c *cli.Run) error {
 		return p, err
 	}
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
-		text, err := recoverShards(ctx, c, a, true)
+		text, err := a.RecoverShards(ctx, c.Text(0), true)
 		if err == nil {
 			text = withShardNames(ctx, c, a, text)
 		}

@@ -74,20 +74,11 @@ func runPlan(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	return showReport(c, plan, summary, []string{"what", "shard", "from", "to", "why"}, rows)
 }
 
-// report is a reply from the meta servers whose text consists of a headline followed by one line per shard.
-type report interface {
-	Headline() string
-	Text() string
-}
-
-// showReport prints the rows of a report and a human-readable summary. For programs written against the first
-// release, it also puts the report's full text in the first row and its headline in the summary.
-func showReport(c *cli.Run, r report, summary string, columns []string, rows [][]any) error {
-	c.ColumnsWithFormer([]string{"message"}, columns...)
-	var whole any = strings.TrimSpace(r.Text())
+// showReport prints the rows of a report and a human-readable summary. JSON output also has the report's headline.
+func showReport(c *cli.Run, r interface{ Headline() string }, summary string, columns []string, rows [][]any) error {
+	c.Columns(columns...)
 	for _, row := range rows {
-		c.Row(append(row, whole)...)
-		whole = nil
+		c.Row(row...)
 	}
 	s := cli.SummaryWith(summary, "message", r.Headline())
 	s.Uncounted = len(rows) == 0

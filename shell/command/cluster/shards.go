@@ -78,13 +78,23 @@ func runShardSplit(ctx context.Context, c *cli.Run) error {
 	})
 }
 
+// placeOfShard locates the shard that the first argument names.
+func placeOfShard(ctx context.Context, c *cli.Run, a *admin.Admin) (location, error) {
+	p, err := a.Placement(ctx, c.Text(0))
+	if err != nil || c.Session.Printer.People() {
+		return location{p, "shard " + c.Text(0)}, err
+	}
+	s, err := a.Shard(ctx, c.Text(0)) // machine-readable output uses the shard's id
+	return location{p, "shard " + s.Name}, err
+}
+
 // changeShard returns the run function of a command whose arguments are a shard and a node. The first parameter
 // describes the change to the user, and contains one %s for the shard's name.
 func changeShard(what string, change func(admin.Placement, string) ([]admin.Step, error)) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
 		var node string
 		find := func(ctx context.Context, a *admin.Admin) (location, error) {
-			at, err := placeOfArgument(ctx, c, a)
+			at, err := placeOfShard(ctx, c, a)
 			if err != nil {
 				return at, err
 			}

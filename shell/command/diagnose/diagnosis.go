@@ -112,14 +112,14 @@ func runDiagnose(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 		return err
 	}
 	shards, _ := a.Shards(ctx, "") // on error, each partition is treated as a shard
-	c.ColumnsWithFormer([]string{"partition_id"}, "shard", "reason", "nodes")
+	c.Columns("shard", "reason", "nodes")
 	stuck, named := 0, c.ShardNames(ctx, a)
 	for _, s := range found {
 		id := fmt.Sprintf("%d.%d", s.Partition.Table, ops.ShardOf(shards, s.Partition.Table, s.Partition.Index))
 		if only != "" && !strings.HasPrefix(id+".", only+".") {
 			continue
 		}
-		c.Row(named(id), s.Reason, s.Dropped, fmt.Sprintf("%d.%d", s.Partition.Table, s.Partition.Index))
+		c.Row(named(id), s.Reason, s.Dropped)
 		stuck++
 	}
 	return c.Done(render.Summary{Text: plural.Count(stuck, "shard") + " without a leader"})

@@ -98,9 +98,10 @@ func runRates(ctx context.Context, c *cli.Run) error {
 		all = ops.ByTable(all)
 	}
 	slices.SortStableFunc(all, func(x, y ops.Traffic) int { return cmp.Compare(y.Reads+y.Writes, x.Reads+x.Writes) })
-	c.ColumnsWithFormer([]string{"partition"}, "table", "shard", "leader", "reads", "writes", "read_bytes", "write_bytes")
+	c.Columns("table", "shard", "leader", "reads", "writes", "read_bytes", "write_bytes")
 	for _, x := range all {
-		c.Row(x.Table, cli.OrNil(x.Shard), cli.OrNil(x.Node), render.Rate(x.Reads), render.Rate(x.Writes), render.Size(x.ReadBytes), render.Size(x.WriteBytes), cli.OrNil(x.Shard))
+		c.Row(x.Table, cli.OrNil(x.Shard), cli.OrNil(x.Node), render.Rate(x.Reads), render.Rate(x.Writes),
+			render.Size(x.ReadBytes), render.Size(x.WriteBytes))
 	}
 	return c.Done(render.Summary{})
 }
@@ -113,9 +114,9 @@ func runHotKeys(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	slices.SortStableFunc(all, func(x, y admin.HotKey) int { return cmp.Compare(y.Requests, x.Requests) })
-	c.ColumnsWithFormer([]string{"partition_id"}, "shard", "kind", "hash_key", "share_percent", "requests", "node")
+	c.Columns("shard", "kind", "hash_key", "share_percent", "requests", "node")
 	for _, h := range all {
-		c.Row(h.Shard, h.Kind, shownKey(c, h.HashKey), int(100*h.Share), int64(h.Requests), h.Node, h.Shard)
+		c.Row(h.Shard, h.Kind, shownKey(c, h.HashKey), int(100*h.Share), int64(h.Requests), h.Node)
 	}
 	return c.Done(render.Summary{})
 }

@@ -56,15 +56,11 @@ func ctxFlags(f *pflag.FlagSet) {
 	f.Bool("default_strict", false, "enable --strict for imports and for filtered updates and deletes")
 	f.String("client_cert", "", "directory of the client certificate to connect with, as created by arion cert client")
 	f.String("pin_cluster_id", "", "send requests only to the cluster with this id, as shown by cluster info")
-	formerTLSFlags(f)
 }
 
 // runCtxAdd saves or replaces a profile without contacting its cluster. It validates the timeout and output
 // format now, because future shells will start with them.
 func runCtxAdd(_ context.Context, c *cli.Run) error {
-	if err := rejectFormerTLS(c); err != nil {
-		return err
-	}
 	p := &profile.Profile{
 		Name: c.Text(0), Metas: strings.Split(c.Text(1), ","), Table: c.FlagText("default_table"),
 		Timeout: c.FlagText("default_timeout"), Output: c.FlagText("default_output"),
@@ -146,7 +142,7 @@ func runCtxList(_ context.Context, c *cli.Run) error {
 	if c.MayAddColumns() {
 		columns = append(columns, "cluster_id")
 	}
-	c.ColumnsWithFormer([]string{"tls", "tls_key"}, columns...)
+	c.Columns(columns...)
 	for _, p := range all {
 		var pin any
 		if p.ClusterID != 0 {
@@ -156,8 +152,7 @@ func runCtxList(_ context.Context, c *cli.Run) error {
 			p.Name, p.Name == used, p.Metas, cli.OrNil(p.Table), cli.OrNil(p.Timeout), cli.OrNil(p.Output),
 			cli.OrNil(p.Cert), pin,
 		}
-		tls, key := formerTLSCells(p)
-		c.Row(append(row[:len(columns)], tls, key)...)
+		c.Row(row[:len(columns)]...)
 	}
 	return c.Done(render.Summary{Local: true})
 }

@@ -56,7 +56,7 @@ func runTableStat(ctx context.Context, c *cli.Run) error {
 		}
 		for _, t := range now.Tables {
 			if t.Name == only {
-				return shardStats(c, &t, ops.EntryRates(before, now)[t.ID], ops.Sizes(now.Nodes)[t.ID])
+				return shardStats(c, ops.EntryRates(before, now)[t.ID], ops.Sizes(now.Nodes)[t.ID])
 			}
 		}
 		// The table is not in the snapshot. Look it up to get the standard error for a missing table.
@@ -71,30 +71,28 @@ func tableStats(c *cli.Run, before, now *ops.Cluster) error {
 	if c.MayAddColumns() {
 		columns = append(columns, "feed_bytes", "index_bytes")
 	}
-	c.ColumnsWithFormer([]string{"partitions"}, columns...)
+	c.Columns(columns...)
 	for _, t := range now.Tables {
 		sum, hottest := sizes[t.ID].Total(), hottestOf(rates[t.ID])
 		parts := sizes[t.ID].Parts()
-		c.Row(t.Name, len(sizes[t.ID]), sum.Led, render.Rate(rates[t.ID].Sum()), hottest,
-			render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Lag,
-			render.Size(parts.Feed), render.Size(parts.AllIndexes()), t.Partitions)
+		row := []any{
+			t.Name, len(sizes[t.ID]), sum.Led, render.Rate(rates[t.ID].Sum()), hottest,
+			render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Lag, render.Size(parts.Feed), render.Size(parts.AllIndexes()),
+		}
+		c.Row(row[:len(columns)]...)
 	}
 	return c.Done(render.Summary{Text: "writes are log entries per second; concurrent writes are batched into one entry"})
 }
 
-// shardStats prints one row per shard of t. Each row also repeats the table-level columns of tableStats, for
-// scripts that pass --table and read those columns.
-func shardStats(c *cli.Run, t *ops.Table, rates ops.Rates, size ops.TableSize) error {
-	former := []string{"partition", "table", "shards", "partitions", "led", "all_replicas_bytes", "hottest"}
-	sum := size.Total()
-	c.ColumnsWithFormer(former, "shard", "leader", "replicas", "writes", "bytes", "applied", "lag")
+// shardStats prints one row per shard of a table.
+func shardStats(c *cli.Run, rates ops.Rates, size ops.TableSize) error {
+	c.Columns("shard", "leader", "replicas", "writes", "bytes", "applied", "lag")
 	for _, i := range slices.Sorted(maps.Keys(size)) {
 		p, lag := size[i], any(nil)
 		if p.Leader != "" {
 			lag = p.Lag()
 		}
-		c.Row(i, cli.OrNil(p.Leader), p.Replicas, render.Rate(rates[i]), render.Size(p.Bytes), p.Applied, lag,
-			i, t.Name, len(size), t.Partitions, sum.Led, render.Size(sum.AllBytes), hottestOf(rates))
+		c.Row(i, cli.OrNil(p.Leader), p.Replicas, render.Rate(rates[i]), render.Size(p.Bytes), p.Applied, lag)
 	}
 	return c.Done(render.Summary{})
 }

@@ -1,8 +1,0 @@
-package acl
-
-// The release levels that features require.
-//
-// Deprecated: use package kv/release.
-const (
-	ScriptLevel = 4
-)
