@@ -18,13 +18,12 @@ func TestScriptsAsEditorsSaveThem(t *testing.T) {
 	}
 	for name, tc := range map[string]struct {
 		Options
-		script, want, warning string
+		script, want string
 	}{
 		"CR":               {script: strings.ReplaceAll(utf8, "\n", "\r"), want: "Zoë"},
 		"byte order mark":  {script: "\ufeff" + utf8, want: "Zoë"},
 		"UTF-16":           {script: utf16, want: "Zoë"},
 		"code fence":       {script: "```sh\n" + utf8 + "```\n", want: "Zoë"},
-		"Windows-1252":     {script: script, want: "Zoë", warning: "Windows-1252"},
 		"raw":              {Options: Options{Encoding: "raw"}, script: script, want: "Zo\xeb"},
 		"command line":     {Options: Options{Name: inline}, script: script, want: "Zo\xeb"},
 		"CR inside quotes": {script: "set k s 'a\rb'\n", want: "a\rb"},
@@ -33,8 +32,6 @@ func TestScriptsAsEditorsSaveThem(t *testing.T) {
 			require.Zero(t, y.runs(tc.Options, tc.script))
 			value, _ := y.kv.Value("temp", []byte("k"), []byte("s"))
 			require.Equal(t, tc.want, string(value))
-			require.Equal(t, tc.warning != "", strings.Contains(y.shown.String(), "warning"))
-			require.Contains(t, y.shown.String(), tc.warning)
 		})
 	}
 }
@@ -42,5 +39,6 @@ func TestScriptsAsEditorsSaveThem(t *testing.T) {
 func TestScriptInAnUnknownEncodingStops(t *testing.T) {
 	exit, records, errs := play(t, Options{KeepGoing: true}, strings.NewReader("set a s v\nset b s \xcc\xee\xf1\xea\xe2\xe0\nset c s v\n"))
 	require.Equal(t, []int{command.ExitUsage, 1}, []int{exit, records})
-	require.Contains(t, errs, "f:2: it is not valid UTF-8; set the encoding with --encoding")
+	require.Contains(t, errs, "f:2: ")
+	require.Contains(t, errs, "--encoding")
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // maxLine bounds one command with its continuation lines: a value of the
@@ -192,10 +191,6 @@ func (l *lines) next() (string, error) {
 	}
 	if l.broken = err != nil; l.broken {
 		return "", err
-	}
-	if l.in.Guessed() == line.Line {
-		l.session.PrintWarnings(warn.ScriptEncoding.New("the script is not UTF-8 and is read as Windows-1252; " +
-			"--encoding selects another encoding, and --encoding raw keeps the bytes").At(l.options.place(l.number)))
 	}
 	return string(line.Text), nil
 }

@@ -310,7 +310,7 @@ func (w *Walk) finished(i int) {
 // importScopeFlags extends ScopeFlags for imports. These flags determine how a file is converted into
 // records.
 var importScopeFlags = []string{
-	"key_column", "key_type", "set", "set_column", "text_columns", "decimal_comma",
+	"key_column", "key_type", "set", "set_column", "text_columns", "decimal_comma", "decimal_point", "sort_key_type",
 	"document", "ignore_columns", "delimiter", "encoding",
 	"expires_column", "ttl_column", "ttl", "time_zone", "date_order", "column_names", "header", "null", "skip_empty", "sheet", "source_database",
 	"types", "generate_keys", "century_start", "header_line", "also_null", "allow_short_rows",
