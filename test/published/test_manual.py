@@ -23,7 +23,7 @@ WORK = Path(os.environ["CLUSTER_DIR"] + "-manual")
 INSTALL = re.compile(r"(?:^pip3? install .*\n)+|(?<=`)pip3? install [^`]+(?=`)", re.MULTILINE)
 PROGRAM = re.compile(r"^```python\n(.*?)^```", re.MULTILINE | re.DOTALL)
 # Pages that have no program of their own.
-PROGRAM_PAGES = {"docs/reference/python.md": "README.md", "clients/python-ikv/README.md": "docs/reference/ikv.md"}
+PROGRAM_PAGES = {"docs/reference/python.md": "docs/guides/python.md", "clients/python-ikv/README.md": "docs/reference/ikv.md"}
 
 
 def installations():
