@@ -21,6 +21,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/test/listing"
 )
 
 // server answers text commands, and as a meta server what the cluster is.
@@ -69,7 +70,7 @@ func (s *server) answer(command string) string {
 	defer s.mu.Unlock()
 	s.told = append(s.told, command)
 	if text, ok := s.says[command]; ok {
-		return text
+		return listing.Typed(command, text)
 	}
 	return "unknown command '" + command + "'"
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/ops/metrics"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/tier"
@@ -187,9 +188,9 @@ func (s *side) write(ctx context.Context, who string) (written int) {
 }
 
 func (s *side) shards() []ops.Shard {
-	text, err := s.admin.RemoteCommand(s.t.Context(), s.Metas()[0], "shard.list", table)
+	shards, err := admin.Call(s.t.Context(), s.admin, metacmd.ShardList, table)
 	require.NoError(s.t, err)
-	return ops.Shards(text)
+	return shards
 }
 
 // split divides the first shard and waits until that is done.

@@ -24,6 +24,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/test/chaos"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/tier"
@@ -89,8 +90,7 @@ func (f *fixture) command(name string, args ...string) (text string, err error) 
 }
 
 func (f *fixture) shards() ([]ops.Shard, error) {
-	text, err := f.command("shard.list", "t")
-	return ops.Shards(text), err
+	return admin.Call(f.ctx, f.admin, metacmd.ShardList, "t")
 }
 
 // split divides every shard, as soon as somebody takes the order.

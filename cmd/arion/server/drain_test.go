@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/listing"
 )
 
 // Whatever happens, a drain leaves the mark of the node as it found it.
@@ -51,7 +52,7 @@ func TestDrain(t *testing.T) {
 					cancel()
 					text = moving
 				}
-				return &base.String{V: text}
+				return &base.String{V: listing.Typed(c.Cmd, text)}
 			}})
 			if _, err := Drain(ctx, cfg); tc.failure == "" {
 				require.NoError(t, err)

@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/listing"
 )
 
 // drainedNode is the catalog's state of one node.
@@ -44,7 +45,7 @@ func (n *drainedNode) answer(t *testing.T, args []byte) frame.Message {
 		n.state = "active"
 	}
 	const status = "n:1  STATE  leaders=0  replicas=1  copies=0  stuck=0  STATE"
-	return &base.String{V: strings.ReplaceAll(status, "STATE", n.state)}
+	return &base.String{V: listing.Typed(c.Cmd, strings.ReplaceAll(status, "STATE", n.state))}
 }
 
 func (n *drainedNode) swap(state string) string {
