@@ -166,8 +166,7 @@ func (a *Admin) diskCommand(ctx context.Context, node, command string, args ...s
 		return err
 	})
 	if refused, ok := errors.AsType[*Refusal](err); ok && refused.Try != "" {
-		return "", failure(client.ErrNotSupported,
-			"%s is not a replica server, or runs a release that supports only one disk per node", node)
+		return "", failure(client.ErrNotSupported, "%s is not a replica server of Arion", node)
 	} else if ok {
 		return "", failure(client.ErrServer, "%s", refused.Text)
 	}

@@ -210,21 +210,20 @@ func (a *Admin) askMetas(ctx context.Context) []*ops.Server {
 	return inParallel(a.VotingMetas(short), func(addr string) *ops.Server {
 		ctx, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 		defer cancel()
-		var info string
 		err := a.despiteSilence(ctx, func() (err error) {
-			info, err = a.RemoteCommand(ctx, addr, "server-info")
+			_, err = a.RemoteCommand(ctx, addr, "server-info")
 			return err
 		})
 		if err != nil {
 			return &ops.Server{Addr: addr, Err: err, Unresolved: errors.As(err, new(*net.DNSError))}
 		}
-		return a.queryMeta(ctx, addr, releaseOf(info))
+		return a.queryMeta(ctx, addr)
 	})
 }
 
 // queryMeta collects the metrics, settings and status of a meta server that has responded.
-func (a *Admin) queryMeta(ctx context.Context, addr, release string) *ops.Server {
-	s := &ops.Server{Addr: addr, Release: release}
+func (a *Admin) queryMeta(ctx context.Context, addr string) *ops.Server {
+	s := &ops.Server{Addr: addr}
 	var omitted omissions
 	var err error
 	s.Metrics, err = fetchMetrics(ctx, a.c, addr)
@@ -235,17 +234,6 @@ func (a *Admin) queryMeta(ctx context.Context, addr, release string) *ops.Server
 	omitted.note("settings", err)
 	s.Idle, s.Unexamined = a.idle(ctx, addr), omitted.list
 	return s
-}
-
-// releaseOf extracts the release from a meta server's reply to server-info. It returns "" if the server is
-// not an Arion meta server.
-func releaseOf(info string) string {
-	rest, ok := strings.CutPrefix(info, "Arion meta ")
-	if !ok {
-		return ""
-	}
-	release, _, _ := strings.Cut(rest, " ")
-	return release
 }
 
 // askLeader adds to the snapshot the information that only the meta leader has. If a request fails, the

@@ -1,7 +1,7 @@
 package admin
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -21,6 +21,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/listing"
 	"github.com/arionkv/arion/test/memnet"
 )
 
@@ -84,16 +85,23 @@ func TestSnapshot(t *testing.T) {
 	})
 }
 
-// answerEach has the servers answer these commands, and all others with an empty list.
+// answerEach has the servers answer the commands that have these names or arguments, and all others with an empty list.
 func answerEach(fake *fakekv.Cluster, texts map[string]string) {
-	fake.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Answer: func(_ *fakekv.Node, args []byte) frame.Message {
-		for command, text := range texts {
-			if bytes.Contains(args, []byte(command)) {
-				return &base.String{V: text}
-			}
+	answerBy(fake, func(q *wire.Command) string {
+		return cmp.Or(texts[q.Cmd], texts[strings.Join(q.Arguments, " ")], "[]")
+	})
+}
+
+// answerBy has the servers answer each command with the text that reply returns for it.
+func answerBy(fake *fakekv.Cluster, reply func(q *wire.Command) string) {
+	answer := func(_ *fakekv.Node, args []byte) frame.Message {
+		var q wire.Command
+		if frame.Decode(args, &q) != nil {
+			return nil
 		}
-		return &base.String{V: "[]"}
-	}})
+		return &base.String{V: listing.Typed(q.Cmd, reply(&q))}
+	}
+	fake.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Answer: answer})
 }
 
 func TestWhatTheLeaderSaysReachesTheFindings(t *testing.T) {
@@ -128,12 +136,12 @@ func TestDoctorWaitsUntilANewLeaderCanJudge(t *testing.T) {
 	} {
 		onFake(t, name, func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 			begin := time.Now()
-			fake.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Answer: func(_ *fakekv.Node, args []byte) frame.Message {
-				if bytes.Contains(args, []byte("repair.status")) && time.Since(begin) < tc.young {
-					return &base.String{V: "error: just begun"}
+			answerBy(fake, func(q *wire.Command) string {
+				if q.Cmd == "repair.status" && time.Since(begin) < tc.young {
+					return "error: just begun"
 				}
-				return &base.String{V: "[]"}
-			}})
+				return "[]"
+			})
 			ctx, cancel := context.WithTimeout(t.Context(), tc.deadline)
 			defer cancel()
 			_, now, err := c.Doctor(ctx, 0)
@@ -147,16 +155,15 @@ func TestDoctorWaitsForTheNewShardOfASplit(t *testing.T) {
 	for takes, reported := range map[time.Duration]bool{3 * time.Second: false, time.Hour: true} {
 		onFake(t, takes.String(), func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 			begin := time.Now()
-			answer := func(_ *fakekv.Node, args []byte) frame.Message {
+			answerBy(fake, func(q *wire.Command) string {
 				switch {
-				case !bytes.Contains(args, []byte("shard.list")):
-					return &base.String{V: "[]"}
+				case q.Cmd != "shard.list":
+					return "[]"
 				case time.Since(begin) < takes:
-					return &base.String{V: "header\n1.0 0000-7fff 2 0 a:1 - splits\n1.1 8000-ffff 2 0 - - begins"}
+					return "header\n1.0 0000-7fff 2 0 a:1 - splits\n1.1 8000-ffff 2 0 - - begins"
 				}
-				return &base.String{V: "header\n1.0 0000-7fff 2 0 a:1 - serves\n1.1 8000-ffff 2 0 a:1 - serves"}
-			}
-			fake.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Answer: answer})
+				return "header\n1.0 0000-7fff 2 0 a:1 - serves\n1.1 8000-ffff 2 0 a:1 - serves"
+			})
 			findings, _, err := c.Doctor(t.Context(), 0)
 			require.NoError(t, err)
 			require.Equal(t, reported, strings.Contains(fmt.Sprint(findings), "no leader"), findings)
@@ -439,9 +446,4 @@ func TestAnArchiveIsIdleWithoutKeptChanges(t *testing.T) {
 	require.Equal(t, "file:b", table.report().IdleArchive)
 	table.Envs[setting.KeepChanges] = "60"
 	require.Empty(t, table.report().IdleArchive)
-}
-
-func TestReleaseOfAMetaServer(t *testing.T) {
-	require.Equal(t, "0.1.0", releaseOf("Arion meta 0.1.0 (unknown), go1.26.8, started at 2026-12-26 08:45:11"))
-	require.Empty(t, releaseOf("Pegasus Server 2.5.0 (1a2b3c) Release"))
 }

@@ -44,7 +44,7 @@ func (s twoClusters) switchWithin(ctx context.Context, limit time.Duration) erro
 	return errOf(s.Switch(ctx, s.found, admin.SwitchOptions{There: []client.Option{s.dial}}))
 }
 
-// The fake ignores the id in a request, as servers of earlier releases do.
+// The fake ignores the id in a request, as Apache Pegasus does.
 func TestDuplicationOfAReplacedTableIsRefused(t *testing.T) {
 	onTwoClusters(t, func(t *testing.T, s twoClusters) {
 		ctx := t.Context()

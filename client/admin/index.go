@@ -11,9 +11,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/toolapi"
-	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/fieldindex"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 )
@@ -64,7 +62,7 @@ func (a *Admin) StartIndex(ctx context.Context, table string, x Index) error {
 	if err != nil {
 		return failure(client.ErrInvalidArgument, "%v", err)
 	}
-	err = a.editIndexes(ctx, table, x.Name, func(all []listedIndex, i int) ([]listedIndex, error) {
+	return a.editIndexes(ctx, table, x.Name, func(all []listedIndex, i int) ([]listedIndex, error) {
 		switch {
 		case i < 0 && len(all) >= fieldindex.MaxPerTable:
 			return nil, failure(client.ErrInvalidArgument,
@@ -82,20 +80,6 @@ func (a *Admin) StartIndex(ctx context.Context, table string, x Index) error {
 			"index %s of %s already exists with the paths %s and the sort key prefix %q; drop it, or choose another name",
 			x.Name, table, strings.Join(old.Paths, ", "), old.SortKeyPrefix)
 	})
-	needed := expr.LevelOf(added.Fields.Paths)
-	if errors.Is(err, client.ErrInvalidArgument) && release.Arrays.In(needed) && a.isBelowLevel(ctx, table, needed) {
-		// An older meta server rejects such paths as malformed.
-		return failure(client.ErrNotSupported,
-			"an index with [*], size or nocase needs release level %d: upgrade all servers, then run cluster finalize", needed)
-	}
-	return err
-}
-
-// isBelowLevel reports whether the cluster is known to be below the given release level. It requires only a
-// right on the table, not on the cluster.
-func (a *Admin) isBelowLevel(ctx context.Context, table string, level int32) bool {
-	routing, err := toolapi.OfClient(a.c).QueryRouting(ctx, table)
-	return err == nil && routing.ReleaseLevel != nil && *routing.ReleaseLevel < level
 }
 
 // WaitIndex waits until an index is ready to serve queries. Cancelling ctx stops the wait but not the build.

@@ -50,12 +50,6 @@ func TestWaitCanStop(t *testing.T) {
 	onFake(t, "a meta server", func(t *testing.T, fake *fakekv.Cluster, a *Admin) {
 		waits(t, a, fake.Meta, reportAs(fake, 0, fake.Meta))
 	})
-	onFake(t, "a node, under meta servers that do not know the question", func(t *testing.T, fake *fakekv.Cluster, a *Admin) {
-		answerText(fake, "unknown command")
-		waits(t, a, fake.Node, reportAs(fake, 1, fake.Node))
-		_, err := a.WaitCanStop(t.Context(), "nobody:1")
-		require.ErrorIs(t, err, client.ErrNotFound)
-	})
 	onFake(t, "needs that never end are only returned", func(t *testing.T, fake *fakekv.Cluster, a *Admin) {
 		answerEach(fake, map[string]string{"node.needed": `[{"group":"single.0","node":"n:1","always":true}]`})
 		needs, err := a.WaitCanStop(t.Context(), "n:1")
@@ -74,6 +68,8 @@ func TestWaitCanStop(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, needs, 1)
 		require.False(t, needs[0].Always)
+		_, err = a.CheckStop(t.Context(), "nobody:1")
+		require.ErrorIs(t, err, client.ErrNotFound)
 	})
 	onFake(t, "no answer is no permission", func(t *testing.T, fake *fakekv.Cluster, a *Admin) {
 		for i := range 3 {
@@ -118,10 +114,5 @@ func TestWaitStopPermit(t *testing.T) {
 		_, err := a.WaitStopPermit(ctx, "n:1")
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.ErrorContains(t, err, "n:2 is about to stop")
-	})
-	onFake(t, "meta servers without permits", func(t *testing.T, fake *fakekv.Cluster, a *Admin) {
-		answerEach(fake, map[string]string{"node.needed": `[]`, "node.stop-permit": "unknown command"})
-		_, err := a.WaitStopPermit(t.Context(), "n:1")
-		require.NoError(t, err)
 	})
 }

@@ -117,10 +117,6 @@ func (a *Admin) Switch(ctx context.Context, d Duplication, o SwitchOptions) (met
 		a.say("the switch is complete, but you may still be able to re-enable writes to this table without the control "+
 			"right: %v", err)
 	}
-	if h.unproven {
-		a.say("servers of an earlier release do not report which table they sent to: if %q was renamed or replaced in "+
-			"the other cluster, compare the two tables", d.To.Table)
-	}
 	return h.metas, nil
 }
 
@@ -133,10 +129,8 @@ type handover struct {
 	from        Table
 	to          Destination
 	// number is the number of the table that will take over, or 0 if its cluster does not report table numbers.
-	number uint64
-	// unproven is set if the latest reports could not be checked against number.
-	unproven bool
-	trouble  string // the shard error that was reported most recently
+	number  uint64
+	trouble string // the shard error that was reported most recently
 	// mayDeny is set if the local table denies writes for a switchover, or a request to do so may have been
 	// applied.
 	mayDeny bool
@@ -244,8 +238,8 @@ func (h *handover) connect(ctx context.Context) (err error) {
 	})
 }
 
-// tableNumber returns the random number of the table that currently has the given name, or 0 if the meta
-// servers' release does not report table numbers.
+// tableNumber returns the random number of the table that currently has the given name, or 0 on Apache
+// Pegasus, which has no table numbers.
 func tableNumber(ctx context.Context, conn *client.Client, name string) (uint64, error) {
 	routing, err := toolapi.OfClient(conn).QueryRouting(ctx, name)
 	if err != nil || routing.TableNumber == nil {
@@ -371,7 +365,6 @@ func (h *handover) await(ctx context.Context, what string, done func(sum ops.Dup
 		}
 		reports = slices.DeleteFunc(reports, func(r ops.Duplication) bool { return r.ID != h.to.ID })
 		sum := ops.SumDuplications(reports)[h.to.ID]
-		h.unproven = !h.to.ToPegasus() && (h.number == 0 || slices.ContainsFunc(reports, func(r ops.Duplication) bool { return r.Into == 0 }))
 		astray := h.number != 0 && slices.ContainsFunc(reports, func(r ops.Duplication) bool { return r.Into != 0 && r.Into != h.number })
 		if sum.Error != "" && sum.Error != h.trouble {
 			h.trouble = sum.Error

@@ -296,7 +296,7 @@ func (a *Admin) reread(ctx context.Context, t *Table) (Table, error) {
 }
 
 // onlyOn runs a write that is meant for t and carries its id. The meta servers check the id with the
-// write. Those of earlier releases ignore it, so it is also checked just before.
+// write. Those of Apache Pegasus ignore it, so it is also checked just before.
 func (a *Admin) onlyOn(ctx context.Context, t *Table, write func() error) error {
 	if _, err := a.reread(ctx, t); err != nil {
 		return err

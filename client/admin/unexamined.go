@@ -16,7 +16,7 @@ type omissions struct {
 }
 
 // note records that a request failed with err. The first argument names the requested information. Nothing is
-// recorded if err is nil, or if the server is too old to support the request.
+// recorded if err is nil, or if the server does not support the request, as with Apache Pegasus.
 func (o *omissions) note(what string, err error) {
 	if err == nil || errors.Is(err, client.ErrNotSupported) {
 		return

@@ -71,5 +71,5 @@ func probe(ctx context.Context, address string) error {
 	case response.StatusCode == http.StatusServiceUnavailable:
 		return errors.New(text)
 	}
-	return fmt.Errorf("the server is not a onebox, or runs an earlier release: it returned %s", response.Status)
+	return fmt.Errorf("the server is not a onebox: it returned %s", response.Status)
 }

@@ -36,7 +36,7 @@ spec:
     spec:
       serviceAccountName: {{ include "arion.name" $ }}
       automountServiceAccountToken: false
-      enableServiceLinks: false # releases before 1.2 mistake the injected variables for misspelt settings
+      enableServiceLinks: false # the injected variables begin with ARION_, as settings do
       terminationGracePeriodSeconds: {{ add $.Values.stopWaitSeconds 100 }} # the extra 100 s allow up to 50 s for the drain, and the rest for shutdown
       {{- include "arion.podAccess" $ | nindent 6 }}
       {{- include "arion.placement" $this | nindent 6 }}
