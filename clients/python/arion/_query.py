@@ -4,7 +4,6 @@ import importlib
 import inspect
 import json
 import secrets
-import warnings
 from collections.abc import Callable, Iterator, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, replace
@@ -131,7 +130,6 @@ def members_of(options: Selection, **fixed: Any) -> Object:
 
 
 class QuerySteps(OnTable, Generic[V]):
-    _was_read = False
     _unset: Sequence[str] = ()  # the options that were passed as None
 
     def __init__(self, table: Handle, members: Object, table_id: int = 0) -> None:
@@ -172,7 +170,6 @@ class QuerySteps(OnTable, Generic[V]):
         return self._next_page(cursor, 0)
 
     def _next_page(self, cursor: str | None, taken: int) -> Steps[Page[V]]:
-        self._was_read = True
         # Without an index, every page of a sorted query reads all matching records.
         ordered = "order_by" in self._members
         limit = MAX_PAGE_RECORDS if ordered and taken else PAGE_RECORDS
@@ -263,12 +260,13 @@ class QuerySteps(OnTable, Generic[V]):
 
     @public
     def delete(self, *, progress: Callable[[Tally], object] | None = None) -> Steps[Tally]:
-        """Delete every record that matches the filter. Whole records are deleted, regardless of `fields`."""
+        """Delete every record that matches the filter. The query must not have `fields`."""
         self._check_change(progress)
-        # If the query was read first, `fields` was meant for that read.
-        if self._members.get("fields") and not self._was_read:
-            message = 'delete() ignores fields= and deletes whole records; update("remove NAME") removes a field'
-            warnings.warn(message, stacklevel=3)
+        if self._members.get("fields"):
+            raise InvalidArgument(
+                "delete() removes whole records, but the query has fields=, so nothing was deleted; "
+                'omit fields= to delete the records, or call update("remove NAME") to remove a field'
+            )
         if "limit" in self._members:
             return self._change_first({"op": "delete"}, progress)
         return self._change("/query/delete", {}, progress)

@@ -1,5 +1,6 @@
 import multiprocessing
 import tracemalloc
+from typing import Any
 
 import pytest
 
@@ -103,11 +104,11 @@ def test_parts_and_records_travel_between_processes(arion_table: Table) -> None:
     assert "n" in records[0] and "m" not in records[0]
 
 
-@pytest.mark.filterwarnings("ignore:delete")
 def test_a_change_with_a_limit_follows_the_order(arion_table: Table) -> None:
     t = fill(arion_table, 10)
-    top = t.query("odd = ?", 1, scan=True, order_by="n desc", fields="n", limit=2)
-    assert top.update("n -= ?", 10) == top.delete() == arion.Tally(changed=2)
+    top = t.query("odd = ?", 1, scan=True, order_by="n desc", limit=2)
+    projection = t.query("odd = ?", 1, scan=True, order_by="n desc", fields="n", limit=2)
+    assert projection.update("n -= ?", 10) == top.delete() == arion.Tally(changed=2)
     assert sorted(numbers(t.query("odd = 1", scan=True))) == [-3, -1, 1]
     assert t.query("odd = 2", scan=True, limit=2).delete() == arion.Tally()
     with pytest.raises(arion.PartialError) as caught:
@@ -119,11 +120,20 @@ def test_a_change_with_a_limit_follows_the_order(arion_table: Table) -> None:
     assert t.scan().count() == 9
 
 
-@pytest.mark.filterwarnings("error")
-def test_a_delete_warns_of_fields_that_nothing_has_read(arion_table: Table) -> None:
+@pytest.mark.parametrize("options", [{"fields": "note"}, {"fields": ["note"], "limit": 1}])
+def test_a_delete_of_a_projection_is_refused(arion_table: Table, options: dict[str, Any]) -> None:
     arion_table.set("h", "s", {"n": 1, "note": "x"})
-    query = arion_table.query("n = 1", scan=True, fields="note")
-    with pytest.raises(UserWarning, match="whole records"):
-        query.delete()
-    assert [record.value for record in query] == [{"note": "x"}]
-    assert query.delete().changed == 1
+    query = arion_table.query("n = 1", scan=True, **options)
+    for _ in "before a read", "after a read":
+        with pytest.raises(arion.InvalidArgument, match="whole records"):
+            query.delete()
+        assert [record.value for record in query] == [{"note": "x"}]
+    assert query.update("remove note").changed == 1
+    assert arion_table.get("h", "s") == {"n": 1}
+
+
+@pytest.mark.parametrize("options", [{}, {"fields": None}, {"fields": []}, {"keys_only": True}])
+def test_a_delete_without_fields_removes_whole_records(arion_table: Table, options: dict[str, Any]) -> None:
+    arion_table.set("h", "s", {"n": 1, "note": "x"})
+    assert arion_table.query("n = 1", scan=True, **options).delete().changed == 1
+    assert arion_table.get("h", "s") is None
