@@ -17,7 +17,7 @@ from ._feed import Start
 from ._records import Handle, OnTable
 from ._transport import Steps
 from ._values import Codec, Duration, Object, seconds, to_json
-from .errors import ArionError, Denied, InvalidArgument, TableNotFound, TableReplaced, UnknownOutcome
+from .errors import ArionError, Denied, TableNotFound, TableReplaced, UnknownOutcome
 
 INDEX_POLL_SECONDS = 0.2
 
@@ -114,8 +114,6 @@ class ClientSteps:
         try:
             table_id = yield from _member(self._cluster, "tables/" + segment(name), "id")
             yield from _remove(self._cluster, "tables", name, confirm, table_id)
-        except InvalidArgument:  # Arion 0.12 servers reject table_id in this request.
-            yield from _remove(self._cluster, "tables", name, confirm)
         except Denied:  # The user may be allowed to drop the table but not to look it up.
             request = Request("DELETE", f"tables/{segment(name)}{confirm}", attempt_timeout=SLOW)
             yield from _Unrepeatable(self._cluster, writes=True).complete(request)

@@ -39,15 +39,8 @@ class TransactionSteps(Operations[V]):
     def _add(
         self, operation: Object, hash_key: Key, sort_key: Key, ttl: Duration | None = None, version: int | None = None
     ) -> Self:
-        record = key_bytes(hash_key), key_bytes(sort_key)
-        if operation["op"] == "update" and record in self._written:
-            # Below release level 11, the server checks whether the record existed before the transaction,
-            # ignoring the transaction's earlier writes, so do the check here.
-            if self._written[record]["op"] == "delete" and not operation["create"]:
-                raise ConditionFailed("cannot update a record that this transaction has deleted")
-            operation["create"] = True
         super()._add(operation, hash_key, sort_key, ttl, version)
-        self._written[record] = operation
+        self._written[key_bytes(hash_key), key_bytes(sort_key)] = operation
         return self
 
     def require(self, hash_key: Key, sort_key: Key, where: str, *args: Any) -> Self:

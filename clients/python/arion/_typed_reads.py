@@ -11,15 +11,12 @@ from typing import TYPE_CHECKING, Any, Concatenate, Generic, Self, overload
 
 from ._calls import Awaited, Blocking, P, T, public
 from ._transport import Steps
-
-Buffers = bytes | bytearray | memoryview
+from ._types import Buffers, Key
 
 if not TYPE_CHECKING:
     public_value = public_values = public
     value_property, cached_value_property = property, cached_property
 else:
-    from ._values import Key
-
     Pending = Coroutine[Any, Any, T]
 
     class public_value(Generic[P, T]):

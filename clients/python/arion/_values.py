@@ -10,9 +10,11 @@ from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Generic, cast
 
 from ._json import Envelope
-from ._json import to_json as to_json  # Re-exported because codecs pickled by release 1.1 refer to it here.
+from ._json import to_json as to_json  # Re-exported because stored pickles of codecs refer to it here.
 from ._transport import raise_if_from_signal
-from ._typed_reads import Buffers, cached_value_property
+from ._typed_reads import cached_value_property
+from ._types import Buffers
+from ._types import Key as Key
 from .errors import InvalidArgument, _decode_error
 
 # V is the type of a table's values. Python 3.11 does not support TypeVar defaults, but only type checkers
@@ -26,7 +28,6 @@ else:
 
     V = TypeVar("V")
 
-Key = str | bytes
 Duration = timedelta | float
 Object = dict[str, Any]
 

@@ -16,7 +16,6 @@ from pathlib import Path
 import pytest  # type: ignore[import-not-found,unused-ignore]
 
 from . import Client, Table, connect
-from .errors import InvalidArgument as _InvalidArgument
 
 _SERVERS = 3
 _START_SECONDS = 120
@@ -73,10 +72,7 @@ def _table(arion_client: Client) -> Iterator[Table]:
     name = "test_" + secrets.token_hex(6)
     arion_client.create_table(name, replicas=1, settings={"changes.keep": 3600})
     yield arion_client.table(name)
-    try:
-        arion_client.drop_table(name, reserve=1)
-    except _InvalidArgument:  # Servers before 1.0 reject `reserve`, and keep the table for seven days.
-        arion_client.drop_table(name)
+    arion_client.drop_table(name, reserve=1)
 
 
 arion_servers = pytest.fixture(_servers, name="arion_servers", scope="session")

@@ -55,7 +55,6 @@ def test_an_installed_package(source: str, page: str, arion_servers: list[str], 
     assert licence.read_text() == (ROOT / "LICENSE").read_text() == (ROOT / "clients/python-ikv/LICENSE").read_text()
     assert run_examples("clients/python/README.md", arion_servers[0], tmp_path / "installed")
     assert run_examples(page, arion_servers[0], tmp_path / "installed")
-    run_examples("README.md", arion_servers[0], tmp_path / "installed")
 
 
 def test_orders(arion_table: arion.Table) -> None:

@@ -157,3 +157,12 @@ def test_a_condition_sees_the_earlier_writes_of_its_transaction(arion_table: Tab
         arion_table.transact(buy)
     arion_table.transact(lambda tx: buy(tx.incr("other", "n").update("p", "s", "stock += 2")))
     assert arion_table.get("p", "s") == {"stock": 0}
+
+
+def test_an_update_sees_that_its_transaction_deleted_the_record(arion_table: Table) -> None:
+    arion_table.set("h", "s", {"n": 5})
+    with pytest.raises(arion.ConditionFailed):
+        arion_table.transact(lambda tx: tx.delete("h", "s").update("h", "s", "n += 1"))
+    assert arion_table.get("h", "s") == {"n": 5}
+    arion_table.transact(lambda tx: tx.delete("h", "s").update("h", "s", "n += 1", create=True))
+    assert arion_table.get("h", "s") == {"n": 1}
