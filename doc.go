@@ -5,6 +5,8 @@
 //
 //   - [github.com/arionkv/arion/client] reads and writes records. Below it are typed tables, embedded readers, and
 //     [github.com/arionkv/arion/client/admin], which manages tables and clusters.
+//   - [github.com/arionkv/arion/auth/cert] loads a client's certificate, and [github.com/arionkv/arion/kv/bins] has the
+//     operations on bins.
 //   - [github.com/arionkv/arion/idl/pegasus/code] has the error codes of the protocol.
 //   - [github.com/arionkv/arion/idl/thrift/store] is the generated client of the Thrift service.
 //   - [github.com/arionkv/arion/test/fakekv] is a cluster in memory for tests, which fails on demand.

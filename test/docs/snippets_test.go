@@ -98,6 +98,11 @@ func strict(t *testing.T, snippet string) string {
 
 func TestGoExamplesRun(t *testing.T) {
 	tier.Deep(t)
+	runGoExamples(t, func(t *testing.T, page string) string { return read(t, root+page) })
+}
+
+// runGoExamples runs the examples of one edition of the manual, as one program.
+func runGoExamples(t *testing.T, textOf func(t *testing.T, page string) string) {
 	c := cluster.Start(t, cluster.Options{Replicas: 3})
 	a := admin.New(cluster.Connect(t, c.Metas()))
 	for table, envs := range map[string]map[string]string{
@@ -109,7 +114,7 @@ func TestGoExamplesRun(t *testing.T) {
 	}
 	var calls strings.Builder
 	for _, page := range []string{"README.md", "docs/guides/go.md", "docs/guides/async.md", "docs/guides/tables.md", "docs/reference/go-client.md", "docs/guides/changes.md", "docs/guides/embedded.md", "docs/guides/transactions.md", "docs/guides/queries.md"} {
-		for _, block := range goBlock.FindAllStringSubmatch(read(t, root+page), -1) {
+		for _, block := range goBlock.FindAllStringSubmatch(textOf(t, page), -1) {
 			if !strings.Contains(block[1], "fakekv.") { // that one belongs into a test
 				fmt.Fprintf(&calls, "run(%q, func() error {\n%sreturn nil\n})\n", page, strict(t, block[1]))
 			}

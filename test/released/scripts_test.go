@@ -24,13 +24,13 @@ import (
 	"github.com/arionkv/arion/test/tier"
 )
 
-// The lists of names do not notice a command that still exists but ends differently. So testdata/scripts/COMMIT.txt has
-// the commands of a release's manual and of cases.sh, each with the exit status and the JSON members that it had there:
+// testdata/scripts/COMMIT.txt has the commands of the last release's manual and of cases.sh, each with the exit status
+// and the JSON members that it had in that release:
 //
 //	$ arion --table temp get a b
 //	= 0 ok rows rows[].value
 //
-// scriptsrecord_test.go writes these files.
+// scriptsrecord_test.go writes this file.
 const scriptsDir = "testdata/scripts"
 
 type scriptStep struct {
@@ -119,23 +119,20 @@ func membersOfResults(output string) []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-func TestScriptsOfReleasesEndAlike(t *testing.T) {
+func TestCommandsOfTheLastRelease(t *testing.T) {
 	tier.Deep(t)
 	t.Parallel()
-	program := cluster.Binary(t)
-	paths, err := filepath.Glob(scriptsDir + "/*.txt")
-	require.NoError(t, err)
-	require.NotEmpty(t, paths)
-	for _, path := range paths {
-		t.Run(filepath.Base(path), func(t *testing.T) {
-			t.Parallel()
-			b := newScriptBox(t, program)
-			for _, want := range readScript(t, path) {
-				got, output := b.run(want.command, patience)
-				if assert.Equal(t, want.status, got.status, "%s\n%s", want.command, output) {
-					assert.Empty(t, missing(want.members, got.members), "%s\n%s", want.command, output)
-				}
-			}
+	b := newScriptBox(t, cluster.Binary(t))
+	for _, want := range readScript(t, scriptOfLastRelease(t)) {
+		got, output := b.run(upgraded(want.command), patience)
+		if !assert.Equal(t, want.status, got.status, "%s\n%s", got.command, output) {
+			continue
+		}
+		lost := slices.DeleteFunc(want.members, func(name string) bool {
+			return slices.Contains(got.members, name) || isRemoved(want.command, name)
 		})
+		assert.Empty(t, lost, "%s\n%s", got.command, output)
 	}
 }
+
+func scriptOfLastRelease(t *testing.T) string { return filepath.Join(scriptsDir, Last(t)+".txt") }

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var scriptsOf = flag.String("released.scripts", "", "the commit whose commands -released.program records")
+var recordsScript = flag.Bool("released.record", false, "record the manual's commands with -released.program")
 
 var (
 	// manualCommand matches a file that a page writes, a command line, or a command at the prompt with its table.
@@ -30,19 +29,13 @@ var (
 	createdTable   = regexp.MustCompile(`(?:^arion |table |-e ')create ([\w-]+)`)
 )
 
-// TestRecordScripts writes the script of a release, and its results for the generated cases:
+// TestRecordScripts writes the script of the last release. It keeps the commands that succeed with that release:
 //
-//	go test ./test/released -run TestRecordScripts -released.scripts COMMIT \
-//		-released.program $(scripts/build-commit.sh COMMIT)
+//	go test ./test/released -run TestRecordScripts -released.record -released.program $(scripts/build-commit.sh COMMIT)
 func TestRecordScripts(t *testing.T) {
-	if *scriptsOf == "" {
-		t.Skip("it runs only with -released.scripts")
+	if !*recordsScript {
+		t.Skip("it runs only with -released.record")
 	}
-	t.Run("manual", recordManual)
-}
-
-// recordManual keeps the commands that succeed with the release's program.
-func recordManual(t *testing.T) {
 	r := scriptRecorder{box: newScriptBox(t, *writeWith)}
 	cases, err := os.ReadFile(scriptsDir + "/cases.sh")
 	require.NoError(t, err)
@@ -51,10 +44,10 @@ func recordManual(t *testing.T) {
 			r.try(line)
 		}
 	}
-	for _, command := range commandsOfManual(t, *scriptsOf) {
+	for _, command := range commandsOfManual(t, Last(t)) {
 		r.tryWithTables(command)
 	}
-	require.NoError(t, os.WriteFile(filepath.Join(scriptsDir, *scriptsOf+".txt"), []byte(r.script.String()), 0o644))
+	require.NoError(t, os.WriteFile(scriptOfLastRelease(t), []byte(r.script.String()), 0o644))
 }
 
 func commandsOfManual(t *testing.T, commit string) (commands []string) {
