@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/bulk"
-	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/transfer/live"
 )
 
 func TestCursorOfACopyFromAerospike(t *testing.T) {
@@ -71,8 +71,8 @@ func TestResumedAerospikeCopyKeepsItsTimes(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		table, err := s.CurrentTable(t.Context())
 		require.NoError(t, err)
-		start := func() (*transfer.Aerospike, time.Time) {
-			a := &transfer.Aerospike{To: table, Since: time.Now().Add(-2 * time.Hour)}
+		start := func() (*live.Aerospike, time.Time) {
+			a := &live.Aerospike{To: table, Since: time.Now().Add(-2 * time.Hour)}
 			cursor, err := bulk.ResumeAerospike(a, "2h", "c")
 			require.NoError(t, err)
 			return a, cursor.Began

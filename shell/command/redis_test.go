@@ -11,7 +11,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/transfer/live"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/launch"
 	"github.com/arionkv/arion/test/ports"
@@ -184,8 +184,8 @@ func TestRepeatedCopyOfRedisFindsDeletedKeys(t *testing.T) {
 	require.Equal(t, 3, s.kv.Len("temp"))
 }
 
-func openRedis(t *testing.T, address string, ahead time.Duration) *transfer.RedisServer {
-	source := &transfer.RedisSource{Password: "secret", Timeout: time.Minute, ClockAhead: ahead}
+func openRedis(t *testing.T, address string, ahead time.Duration) *live.RedisServer {
+	source := &live.RedisSource{Password: "secret", Timeout: time.Minute, ClockAhead: ahead}
 	server, err := source.Open(t.Context(), address)
 	require.NoError(t, err)
 	t.Cleanup(server.Close)
@@ -196,7 +196,7 @@ func TestTTLsOfRedisCountFromTheTargetsClock(t *testing.T) {
 	address, do := startRedis(t)
 	do("SET", "k", "v", "EX", 3600)
 	var expires time.Time
-	_, err := openRedis(t, address, 24*time.Hour).Page(transfer.RedisStart, func(keys []transfer.RedisKey) error {
+	_, err := openRedis(t, address, 24*time.Hour).Page(live.RedisStart, func(keys []live.RedisKey) error {
 		expires = keys[0].Records[0].Expires
 		return nil
 	})

@@ -20,7 +20,8 @@ import (
 type HashExpiry struct{ Key, Field time.Time }
 
 var (
-	errEmptyField = errors.New("it has a field with an empty name, which Arion cannot store")
+	// ErrEmptyField is the reason for rejecting a hash that has a field without a name.
+	ErrEmptyField = errors.New("it has a field with an empty name, which Arion cannot store")
 	errLongKey    = errors.New("its name is too long")
 	errEmptyHash  = errors.New("it is a hash with an empty name, which Arion cannot store")
 )
@@ -28,8 +29,8 @@ var (
 // longestKey is the maximum length of a hash key, in bytes.
 const longestKey = 1<<16 - 2
 
-// redisRecord returns the record for a Redis string (if field is nil) or for one field of a Redis hash.
-func redisRecord(key, field, value []byte, e HashExpiry) (Record, error) {
+// RedisRecord returns the record for a Redis string (if field is nil) or for one field of a Redis hash.
+func RedisRecord(key, field, value []byte, e HashExpiry) (Record, error) {
 	r := Record{HashKey: key, SortKey: field, Value: value, Expires: cmp.Or(e.Key, e.Field)}
 	if !e.Field.IsZero() && e.Field.Before(r.Expires) {
 		r.Expires = e.Field
@@ -42,7 +43,7 @@ func redisRecord(key, field, value []byte, e HashExpiry) (Record, error) {
 	}
 	switch {
 	case field != nil && len(field) == 0:
-		return r, errEmptyField
+		return r, ErrEmptyField
 	case field != nil && len(key) == 0:
 		return r, errEmptyHash
 	case len(key) > longestKey:
@@ -175,7 +176,7 @@ func (r *rdbReader) readAhead() error {
 		case err != nil:
 			return fmt.Errorf("key %d: %w", r.number, err)
 		default:
-			record, err = redisRecord(r.key.Name, f.Name, f.Value, HashExpiry{Key: fromUnixMS(r.key.ExpiryMS), Field: fromUnixMS(f.ExpiryMS)})
+			record, err = RedisRecord(r.key.Name, f.Name, f.Value, HashExpiry{Key: fromUnixMS(r.key.ExpiryMS), Field: fromUnixMS(f.ExpiryMS)})
 		}
 		switch {
 		case err != nil && r.begun:

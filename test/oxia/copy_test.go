@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/transfer/live"
 	"github.com/arionkv/arion/test/cluster"
 )
 
@@ -40,9 +40,9 @@ func TestCopyOfNamespace(t *testing.T) {
 	put("much changed", client.Keeping(highest, 7))
 	put("elsewhere", client.With("another key"))
 
-	o := transfer.Oxia{
-		From: c.Addr(c.Replicas()[0]), Namespace: "default", Indexes: []string{"i"}, To: to, Count: 4, State: transfer.OxiaState{},
-		Copied: func(int) {}, Keep: func(transfer.OxiaState) error { return nil },
+	o := live.Oxia{
+		From: c.Addr(c.Replicas()[0]), Namespace: "default", Indexes: []string{"i"}, To: to, Count: 4, State: live.OxiaState{},
+		Copied: func(int) {}, Keep: func(live.OxiaState) error { return nil },
 	}
 	o.Natural = true
 	require.ErrorContains(t, o.Run(ctx, false), "hierarchical order")

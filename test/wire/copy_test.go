@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
-	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/transfer/live"
 	"github.com/arionkv/arion/test/cluster"
 )
 
@@ -37,8 +37,8 @@ func TestCopyAerospike(t *testing.T) {
 	require.Equal(t, "ok", conn.Ask("sindex-create:ns=old;set=s;indexname=by_l;indextype=list;indexdata=l,numeric"))
 
 	copied, interrupted := 0, errors.New("interrupted")
-	a := transfer.Aerospike{
-		From: transfer.AerospikeCluster{Seed: c.Addr("replica1"), Namespace: "old"}, To: table,
+	a := live.Aerospike{
+		From: live.AerospikeCluster{Seed: c.Addr("replica1"), Namespace: "old"}, To: table,
 		Copied:  func(n int) { copied += n },
 		Refused: func(what string, why error) { t.Errorf("%s: %v", what, why) },
 		Keep:    func([]uint16) error { return interrupted },

@@ -19,7 +19,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/records"
 	"github.com/arionkv/arion/shell/render"
-	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/transfer/live"
 	"github.com/arionkv/arion/shell/warn"
 )
 
@@ -117,7 +117,7 @@ func runCopyAerospike(ctx context.Context, c *cli.Run) error {
 
 // aerospikeWarnings returns warnings about changes that a repeated copy does not pick up. It must be called
 // before anything is written to the target.
-func aerospikeWarnings(ctx context.Context, c *cli.Run, a *transfer.Aerospike) (warnings []warn.Warning) {
+func aerospikeWarnings(ctx context.Context, c *cli.Run, a *live.Aerospike) (warnings []warn.Warning) {
 	if len(a.Done) == aerospike.Partitions {
 		return []warn.Warning{warn.CopyFinished.New(
 			"the cursor file belongs to a finished copy, so no record was read; name a new --cursor_file to copy again")}
@@ -138,7 +138,7 @@ func aerospikeWarnings(ctx context.Context, c *cli.Run, a *transfer.Aerospike) (
 // ResumeAerospike loads the cursor file at path, if it exists, and configures the given copy to save its
 // progress there. The cursor does not record the source address, so a copy can be resumed through a different
 // Aerospike node.
-func ResumeAerospike(a *transfer.Aerospike, since, path string) (*AerospikeCursor, error) {
+func ResumeAerospike(a *live.Aerospike, since, path string) (*AerospikeCursor, error) {
 	what := fmt.Sprintf("namespace %q, set %q, since %q, to %q", a.From.Namespace, a.Set, since, a.To.Name())
 	cursor := &AerospikeCursor{Copy: what, Began: time.Now(), Since: a.Since}
 	if err := cli.ReadCursor(path, cursor); err != nil {
@@ -157,8 +157,8 @@ func ResumeAerospike(a *transfer.Aerospike, since, path string) (*AerospikeCurso
 
 // aerospikeCopy parses the arguments and validates the source and the target. Only tables with the bins model
 // appear as Aerospike namespaces, so it checks the target's model by querying the namespace of that name.
-func aerospikeCopy(ctx context.Context, c *cli.Run) (a *transfer.Aerospike, err error) {
-	a = &transfer.Aerospike{Set: c.FlagText("set"), PerSecond: c.FlagInt("rate")}
+func aerospikeCopy(ctx context.Context, c *cli.Run) (a *live.Aerospike, err error) {
+	a = &live.Aerospike{Set: c.FlagText("set"), PerSecond: c.FlagInt("rate")}
 	if a.To, err = c.Session.CurrentTable(ctx); err != nil {
 		return nil, err
 	}
@@ -185,8 +185,8 @@ func aerospikeCopy(ctx context.Context, c *cli.Run) (a *transfer.Aerospike, err 
 
 // aerospikeSource parses the flags that describe the source cluster. The password is read from a file to keep
 // it out of the shell history and the process list.
-func aerospikeSource(c *cli.Run, table string) (transfer.AerospikeCluster, error) {
-	from := transfer.AerospikeCluster{Seed: c.Text(0), Namespace: c.Optional(1, table), User: c.FlagText("source_user"), Alternate: c.FlagOn("alternate")}
+func aerospikeSource(c *cli.Run, table string) (live.AerospikeCluster, error) {
+	from := live.AerospikeCluster{Seed: c.Text(0), Namespace: c.Optional(1, table), User: c.FlagText("source_user"), Alternate: c.FlagOn("alternate")}
 	passwordFile := c.FlagText("source_password_file")
 	if from.User == "" && passwordFile != "" {
 		c.PrintWarnings(warn.FlagIgnored.New("--source_password_file has no effect without --source_user"))

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/shell/cli"
-	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/transfer/live"
 )
 
 // Editors end a file with a newline, which is no part of the password. Blanks are.
@@ -22,6 +22,6 @@ func TestPasswordOfAnAerospikeSource(t *testing.T) {
 		require.NoError(t, os.WriteFile("password", []byte(" a b "+ending), 0o600))
 		source, err := aerospikeSource(c, "shop")
 		require.NoError(t, err)
-		require.Equal(t, transfer.AerospikeCluster{Seed: "db", Namespace: "shop", User: "ada", Password: " a b ", Alternate: true}, source)
+		require.Equal(t, live.AerospikeCluster{Seed: "db", Namespace: "shop", User: "ada", Password: " a b ", Alternate: true}, source)
 	}
 }

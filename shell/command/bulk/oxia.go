@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/records"
-	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/transfer/live"
 	"github.com/arionkv/arion/shell/warn"
 )
 
@@ -39,7 +39,7 @@ func copyOxiaFlags(f *pflag.FlagSet) {
 // command succeed without copying anything.
 type OxiaCursor struct {
 	Copy        string // identifies the source and target
-	Shards      transfer.OxiaState
+	Shards      live.OxiaState
 	TableNumber int64 `json:",omitempty"`
 }
 
@@ -47,7 +47,7 @@ func anotherCopy(path, what string) error {
 	return cli.Usagef(path + " is the cursor file of another copy (" + what + "); specify a different file")
 }
 
-// runCopyOxia copies an Oxia namespace; see transfer.Oxia. The cursor file is kept after a successful copy,
+// runCopyOxia copies an Oxia namespace; see live.Oxia. The cursor file is kept after a successful copy,
 // so that repeating the command copies only newer changes.
 func runCopyOxia(ctx context.Context, c *cli.Run) error {
 	t, count, err := c.Session.ExistingTable(ctx)
@@ -65,7 +65,7 @@ func runCopyOxia(ctx context.Context, c *cli.Run) error {
 	namespace := c.Optional(1, "default")
 	indexes = slices.Compact(slices.Sorted(slices.Values(indexes)))
 	what := fmt.Sprintf("namespace %q, indexes %q, to %q", namespace, indexes, t.Name())
-	kept, cursor := c.FlagText("cursor_file"), OxiaCursor{Copy: what, Shards: transfer.OxiaState{}}
+	kept, cursor := c.FlagText("cursor_file"), OxiaCursor{Copy: what, Shards: live.OxiaState{}}
 	if err := cli.ReadCursor(kept, &cursor); err != nil {
 		return err
 	}
@@ -80,11 +80,11 @@ func runCopyOxia(ctx context.Context, c *cli.Run) error {
 		warnings = append(warnings, keepsDeleted)
 	}
 	total, p := 0, c.Progress("records")
-	o := transfer.Oxia{
+	o := live.Oxia{
 		From: c.Text(0), Namespace: namespace, Token: c.FlagText("token"), Indexes: indexes,
 		To: t.Ordered(), Natural: settings.KeyOrder == setting.Natural, Count: count, State: cursor.Shards,
 		Copied: func(n int) { total += n; p.Add(int64(n), 0) },
-		Keep: func(s transfer.OxiaState) error {
+		Keep: func(s live.OxiaState) error {
 			return cli.WriteCursor(kept, OxiaCursor{what, s, cursor.TableNumber})
 		},
 	}

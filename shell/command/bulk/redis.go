@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/transfer/live"
 	"github.com/arionkv/arion/shell/warn"
 )
 
@@ -140,7 +141,7 @@ func (r *redisCopy) prepare(ctx context.Context) (settings setting.Values, err e
 	return settings, err
 }
 
-func adviceOnSource(source *transfer.RedisSource, err error) string {
+func adviceOnSource(source *live.RedisSource, err error) string {
 	switch text := err.Error(); {
 	case strings.Contains(text, "NOAUTH") || strings.Contains(text, "WRONGPASS"):
 		return "log in with --source_password_file and --source_user"
@@ -267,11 +268,11 @@ func (r *redisCopy) summary() render.Summary {
 
 // redisSource parses the flags that describe the source. The password is read from a file to keep it out of
 // the shell history and the process list.
-func redisSource(c *cli.Run) (s transfer.RedisSource, err error) {
+func redisSource(c *cli.Run) (s live.RedisSource, err error) {
 	if err := c.RefuseEmpty("match", "cursor_file", "surplus_file", "source_user", "source_password_file", "source_ca", "source_cert", "source_key"); err != nil {
 		return s, err
 	}
-	s = transfer.RedisSource{Address: c.Text(0), User: c.FlagText("source_user"), Database: c.FlagInt("source_database"), Match: c.FlagText("match"), Timeout: c.Session.Timeout}
+	s = live.RedisSource{Address: c.Text(0), User: c.FlagText("source_user"), Database: c.FlagInt("source_database"), Match: c.FlagText("match"), Timeout: c.Session.Timeout}
 	if _, _, err := net.SplitHostPort(s.Address); err != nil || strings.ContainsAny(s.Address, "/@") {
 		return s,
 			cli.Usagef("specify the source as HOST:PORT, such as 10.0.0.5:6379; use flags for the password, database and TLS")

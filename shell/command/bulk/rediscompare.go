@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/transfer/live"
 )
 
 // This file verifies a Redis copy. It reads every key of the source again, together with the table's records
@@ -50,7 +51,7 @@ func (r *redisCopy) visitAll(ctx context.Context, unit string, visit keyVisitor)
 // only in the table.
 func (r *redisCopy) preview(ctx context.Context) (notes []string, err error) {
 	r.source.TypesOnly = true
-	err = r.visitAll(ctx, "keys checked", func(ctx context.Context, _ *transfer.RedisServer, keys []transfer.RedisKey) error {
+	err = r.visitAll(ctx, "keys checked", func(ctx context.Context, _ *live.RedisServer, keys []live.RedisKey) error {
 		for _, k := range keys {
 			if !k.IsCopied() {
 				r.left.Add(k.Type, k.Name)
@@ -70,7 +71,7 @@ func (r *redisCopy) preview(ctx context.Context) (notes []string, err error) {
 	return notes, err
 }
 
-func (r *redisCopy) compareKeys(ctx context.Context, server *transfer.RedisServer, keys []transfer.RedisKey) error {
+func (r *redisCopy) compareKeys(ctx context.Context, server *live.RedisServer, keys []live.RedisKey) error {
 	differences, records := make([]string, len(keys)), 0
 	group, failed := errgroup.WithContext(ctx)
 	group.SetLimit(keysAtOnce)
@@ -106,13 +107,13 @@ func (r *redisCopy) compareKeys(ctx context.Context, server *transfer.RedisServe
 	return r.keepPace(ctx, records)
 }
 
-func (r *redisCopy) scanKey(k *transfer.RedisKey) *client.Scanner {
+func (r *redisCopy) scanKey(k *live.RedisKey) *client.Scanner {
 	return r.table.Scan(k.Name, client.Range{}, client.ScanOptions{Expiry: true, NoPrefetch: true})
 }
 
 // compareSmall compares the table with a key whose fields have all been read. It returns the kind of
 // difference, or "" if there is none.
-func (r *redisCopy) compareSmall(ctx context.Context, k *transfer.RedisKey) (string, error) {
+func (r *redisCopy) compareSmall(ctx context.Context, k *live.RedisKey) (string, error) {
 	if len(k.Name) == 0 { // an empty hash key cannot be scanned
 		return r.compareNameless(ctx, k)
 	}
@@ -124,7 +125,7 @@ func (r *redisCopy) compareSmall(ctx context.Context, k *transfer.RedisKey) (str
 	return r.differenceOf(k.Records, rows), err
 }
 
-func (r *redisCopy) compareNameless(ctx context.Context, k *transfer.RedisKey) (string, error) {
+func (r *redisCopy) compareNameless(ctx context.Context, k *live.RedisKey) (string, error) {
 	found, err := r.table.GetRecord(ctx, nil, nil)
 	if errors.Is(err, client.ErrNotFound) {
 		return r.differenceOf(k.Records, nil), nil
@@ -135,7 +136,7 @@ func (r *redisCopy) compareNameless(ctx context.Context, k *transfer.RedisKey) (
 // compareLarge is like compareSmall, but works for a hash of any size. For each page of the table's fields,
 // it fetches the same fields from the source. The hashes are equal if all those fields match and both sides
 // have the same number of fields.
-func (r *redisCopy) compareLarge(ctx context.Context, server *transfer.RedisServer, k *transfer.RedisKey) (difference string, err error) {
+func (r *redisCopy) compareLarge(ctx context.Context, server *live.RedisServer, k *live.RedisKey) (difference string, err error) {
 	var have, want int64
 	err = r.eachPage(ctx, r.scanKey(k), func(rows []client.Row) (bool, error) {
 		var names [][]byte

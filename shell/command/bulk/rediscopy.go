@@ -15,13 +15,14 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/transfer/live"
 	"github.com/arionkv/arion/shell/warn"
 )
 
 // redisCopy holds the state of one run of copy_redis.
 type redisCopy struct {
 	*cli.Run
-	source  transfer.RedisSource
+	source  live.RedisSource
 	servers []string
 	runIDs  []string // run IDs of the servers when the command started
 	keys    int64    // number of keys reported by the source; 0 if unknown
@@ -122,7 +123,7 @@ func (r *redisCopy) sourceError(address string, err error) error {
 
 // A keyVisitor processes a batch of keys from a source server. It may use server to read the remaining fields
 // of large keys.
-type keyVisitor func(ctx context.Context, server *transfer.RedisServer, keys []transfer.RedisKey) error
+type keyVisitor func(ctx context.Context, server *live.RedisServer, keys []live.RedisKey) error
 
 // scanServer passes the keys of one source server to the "visit" callback. It starts from the server's scan
 // cursor in the cursors map. After each page, it updates that cursor and calls the "progressed" callback with
@@ -137,7 +138,7 @@ func (r *redisCopy) scanServer(ctx context.Context, address string, cursors map[
 	for cursors[id] != scanDone {
 		var visitErr error
 		count := 0
-		next, err := server.Page(cmp.Or(cursors[id], transfer.RedisStart), func(keys []transfer.RedisKey) error {
+		next, err := server.Page(cmp.Or(cursors[id], live.RedisStart), func(keys []live.RedisKey) error {
 			count, visitErr = count+len(keys), visit(ctx, server, keys)
 			return visitErr
 		})
@@ -147,7 +148,7 @@ func (r *redisCopy) scanServer(ctx context.Context, address string, cursors map[
 		if err != nil {
 			return r.sourceError(address, err)
 		}
-		if cursors[id] = next; next == transfer.RedisStart {
+		if cursors[id] = next; next == live.RedisStart {
 			cursors[id] = scanDone
 		}
 		r.bar.Add(int64(count), 0)
@@ -196,7 +197,7 @@ func (r *redisCopy) copyAll(ctx context.Context) (err error) {
 
 // copyKeys copies each key either completely or not at all, because clients would mistake a partial hash for
 // a complete one.
-func (r *redisCopy) copyKeys(ctx context.Context, server *transfer.RedisServer, keys []transfer.RedisKey) (err error) {
+func (r *redisCopy) copyKeys(ctx context.Context, server *live.RedisServer, keys []live.RedisKey) (err error) {
 	var records []transfer.Record
 	var replaced [][]byte // cleared first, so that fields deleted in the source do not survive
 	for _, k := range keys {

@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/redis/glob"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
-	"github.com/arionkv/arion/shell/transfer"
+	"github.com/arionkv/arion/shell/transfer/live"
 	"github.com/arionkv/arion/shell/warn"
 )
 
@@ -93,7 +93,7 @@ func (r *redisCopy) findSurplus(ctx context.Context) error {
 // eachSurplus scans the table and calls visit for each page, passing the surplus keys and the number of keys
 // checked.
 func (r *redisCopy) eachSurplus(ctx context.Context, visit func(names [][]byte, checked int) error) error {
-	var servers []*transfer.RedisServer
+	var servers []*live.RedisServer
 	defer func() {
 		for _, server := range servers {
 			server.Close()
@@ -145,7 +145,7 @@ func (r *redisCopy) belongsInSource(row *client.Row) bool {
 
 // missingFromSource returns those of the given keys that do not exist in the Redis source. It queries the
 // source's servers one after another, until every key has been checked on the server that owns the key.
-func (r *redisCopy) missingFromSource(servers []*transfer.RedisServer, names [][]byte) (all [][]byte, _ error) {
+func (r *redisCopy) missingFromSource(servers []*live.RedisServer, names [][]byte) (all [][]byte, _ error) {
 	for i, server := range servers {
 		lacked, elsewhere, err := server.Lacks(names)
 		if err != nil {

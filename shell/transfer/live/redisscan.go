@@ -1,4 +1,4 @@
-package transfer
+package live
 
 import (
 	"cmp"
@@ -9,14 +9,17 @@ import (
 	"time"
 
 	"github.com/gomodule/redigo/redis"
+
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/transfer"
 )
 
 // RedisKey is a key read from Redis with its content, or one part of a large hash.
 type RedisKey struct {
 	Name    []byte
 	Type    string
-	Expires time.Time // zero if the key does not expire
-	Records []Record  // empty unless the key is a string or a hash
+	Expires time.Time         // zero if the key does not expire
+	Records []transfer.Record // empty unless the key is a string or a hash
 	// Fault, if not nil, is the reason why Arion cannot store the key. Records is then empty.
 	Fault error
 	// rest is the HSCAN cursor for the remaining fields of a hash, or "" if there are none.
@@ -70,7 +73,7 @@ func (r *RedisServer) Page(cursor string, visit func([]RedisKey) error) (next st
 	for _, k := range keys {
 		switch k.Type {
 		case "string": // read at most one byte more than the largest allowed value
-			err = cmp.Or(err, r.conn.Send("GETRANGE", k.Name, 0, maxCell), r.conn.Send("EXISTS", k.Name))
+			err = cmp.Or(err, r.conn.Send("GETRANGE", k.Name, 0, setting.LargestValue), r.conn.Send("EXISTS", k.Name))
 		case "hash":
 			err = cmp.Or(err, r.conn.Send("HSCAN", k.Name, RedisStart, "COUNT", redisPageKeys))
 		}
@@ -152,7 +155,8 @@ func (r *RedisServer) expiryIn(ms int64) time.Time {
 		return time.Time{}
 	}
 	// add milliseconds directly, because a Duration could overflow
-	return time.UnixMilli(r.source.Now().UnixMilli() + min(ms, 1000*year10000))
+	const longest = 1 << 48 // about 9,000 years
+	return time.UnixMilli(r.source.Now().UnixMilli() + min(ms, longest))
 }
 
 func keyError(name []byte, err error) error {
@@ -205,13 +209,14 @@ func (r *RedisServer) receive(keys []RedisKey) (read, rest []RedisKey, err error
 func (r *RedisServer) findEmptyField(k *RedisKey) error {
 	found, err := redis.Bool(r.second.Do("HEXISTS", k.Name, ""))
 	if found {
-		k.markUncopyable(errEmptyField)
+		k.markUncopyable(transfer.ErrEmptyField)
 	}
 	return err
 }
 
 func (k *RedisKey) add(field, value []byte, expires time.Time) {
-	if record, err := redisRecord(k.Name, field, value, HashExpiry{Key: k.Expires, Field: expires}); err != nil {
+	record, err := transfer.RedisRecord(k.Name, field, value, transfer.HashExpiry{Key: k.Expires, Field: expires})
+	if err != nil {
 		k.markUncopyable(err)
 	} else if k.Fault == nil {
 		k.Records = append(k.Records, record)
@@ -271,7 +276,7 @@ func (r *RedisServer) NextFields(k RedisKey) (RedisKey, error) {
 
 // Fields returns records for the named fields that exist in a hash, and the hash's total number of fields. It
 // may be called from Page's visit function.
-func (r *RedisServer) Fields(k RedisKey, names [][]byte) (records []Record, count int64, err error) {
+func (r *RedisServer) Fields(k RedisKey, names [][]byte) (records []transfer.Record, count int64, err error) {
 	var values, fields [][]byte
 	if count, err = redis.Int64(r.second.Do("HLEN", k.Name)); err == nil && len(names) > 0 {
 		values, err = redis.ByteSlices(r.second.Do("HMGET", redis.Args{k.Name}.AddFlat(names)...))

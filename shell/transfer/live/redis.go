@@ -1,4 +1,4 @@
-package transfer
+package live
 
 import (
 	"cmp"
@@ -17,7 +17,7 @@ import (
 )
 
 // This file discovers and connects to the servers of a running Redis, Valkey or Kvrocks deployment.
-// redisscan.go reads their keys. Nothing is ever written to these servers.
+// redisscan.go reads their keys.
 
 // RedisSource describes a Redis server or cluster to copy from, and how to connect to it.
 type RedisSource struct {
@@ -175,7 +175,8 @@ var keyspaceLine = regexp.MustCompile(`(?m)^db(\d+):keys=(\d+)`)
 func (r *RedisServer) Keys() map[int]int64 {
 	keys := map[int]int64{}
 	for _, found := range keyspaceLine.FindAllStringSubmatch(r.info, -1) {
-		keys[atoi(found[1])] = int64(atoi(found[2]))
+		database, _ := strconv.Atoi(found[1]) // the pattern admits only digits
+		keys[database], _ = strconv.ParseInt(found[2], 10, 64)
 	}
 	return keys
 }
