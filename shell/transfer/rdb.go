@@ -212,6 +212,8 @@ func (r *rdbReader) nextKey() (err error) {
 	switch r.number++; {
 	case errors.Is(err, rdb.ErrTooLarge):
 		return r.reject(errLongKey)
+	case err != nil && r.number == 1: // the fault may precede the first key
+		return err
 	case err != nil:
 		return fmt.Errorf("key %d: %w", r.number, err)
 	case r.key.Database != r.database:
@@ -236,10 +238,11 @@ func (r *rdbReader) Line() int64 { return r.number }
 
 func (r *rdbReader) Warnings() (all []warn.Warning) {
 	if n := r.otherTypes.Total(); n > 0 {
-		all = append(all, warn.OtherKeyTypes.With(plural.Count(n, "key"), &r.otherTypes))
+		all = append(all, warn.KeysNotCopied.Newf("skipped %s of other types: %s", plural.Count(n, "key"), &r.otherTypes))
 	}
 	if n := r.otherDatabases.Total(); n > 0 {
-		all = append(all, warn.OtherDatabases.With(plural.Count(n, "key"), &r.otherDatabases))
+		all = append(all, warn.KeysNotCopied.Newf("skipped %s in other databases: %s",
+			plural.Count(n, "key"), &r.otherDatabases))
 	}
 	return all
 }

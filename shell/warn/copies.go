@@ -1,9 +1,29 @@
 package warn
 
-// Warnings of exports and copies.
+// Codes for the content of workbooks and Parquet files.
 var (
-	CopyFinished = Define("copy-finished",
-		"The cursor file belongs to a finished copy, so nothing was read.")
+	UnsupportedType = DefineRefusal("unknown-type",
+		"A column of a Parquet file or a cell of a workbook has a type that would be stored as its raw encoding.")
+	FormulaNotComputed = DefineRefusal("uncomputed-formula",
+		"A formula in a workbook has no saved result.")
+	ContentChanged = Define("content-changed",
+		"Part of a workbook or Parquet file, such as an error cell or an infinity, is not stored as it is shown.")
+	SheetsNotImported = Define("other-sheets",
+		"A workbook has several sheets, and only the first is imported.")
+)
+
+// Codes of copies.
+var (
+	ExpiryChanged = Define("expiry-changed",
+		"Records expire differently in the table than in their source.")
+	KeysNotCopied = Define("keys-not-copied",
+		"The source has keys that were not copied.")
+	TargetNotEmpty = Define("target-not-empty",
+		"The target of a copy has records that may not be in the source.")
+)
+
+// Codes of exports.
+var (
 	EphemeralSkipped = Define("ephemeral-skipped",
 		"Ephemeral records are not exported.")
 	EscapesWritten = Define("escapes-written",
@@ -12,20 +32,6 @@ var (
 		"An export stopped early, and left the target file unchanged.")
 	FormulaExported = Define("formula-exported",
 		"A spreadsheet may run an exported cell as a formula.")
-	HashExpiryConverted = Define("hash-expiry-converted",
-		"The expiry of a Redis hash became the TTL of each of its records.")
-	HashExpiryLost = Define("hash-expiry-lost",
-		"A table was swapped during a copy, and may lack the expiries of some hashes.")
 	JSONLinesWritten = Define("json-lines-written",
 		"An export wrote JSON Lines, although the file's extension suggests another format.")
-	KeysNotCopied = Define("keys-not-copied",
-		"The source has keys that were not copied.")
-	KeysRejected = Define("keys-rejected",
-		"The table rejected keys of a copy.")
-	NothingCompared = Define("nothing-compared",
-		"A comparison found no keys in the source.")
-	SurplusKeys = Define("surplus-keys",
-		"The table had keys that are not in the source.")
-	TargetNotEmpty = Define("target-not-empty",
-		"The target of a copy already has records.")
 )

@@ -25,6 +25,11 @@ var (
 	ErrTooLarge = errors.New("too large")
 	// ErrChecksum is returned for data that does not match its checksum.
 	ErrChecksum = errors.New("the checksum does not match")
+
+	errAppendOnlyBase = errors.New("the file is the base of an append-only directory, and lacks the changes in that " +
+		"directory's other files; run BGSAVE and import the file that it writes, or use copy_redis")
+	errHashTemplates = errors.New("the data uses the hash templates of Redis 8.10, which are not supported; " +
+		"copy_redis reads such hashes from a running server")
 )
 
 // Type is the type of a key, as reported by the Redis command TYPE.
@@ -53,6 +58,7 @@ type Field struct {
 
 // The opcodes. An opcode appears in place of a key's encoding byte, and starts an item other than a key.
 const (
+	opHashTemplate = 242
 	opKeyMetadata  = 243 // in Valkey, this opcode describes a slot import job
 	opSlotInfo     = 244
 	opFunctions    = 245
@@ -191,8 +197,13 @@ func (d *decoder) skipMetadata(op byte) bool {
 	case opFrequency:
 		d.byte()
 	case opProperty:
-		d.skipString()
-		d.skipString()
+		name, _ := d.string()
+		value, _ := d.string()
+		if string(name) == "aof-base" && string(value) == "1" {
+			d.fail(errAppendOnlyBase)
+		}
+	case opHashTemplate: // it has no name, so it must not be read as a key
+		d.skipValue(op)
 	case opDatabaseSize:
 		d.skipNumbers(2)
 	default:

@@ -119,7 +119,8 @@ func TestDamageIsNeverTakenForTheEnd(t *testing.T) {
 		require.Error(t, err, "byte %d", i)
 	}
 	_, err := contents(strings.NewReader(file("\x63\x01k")))
-	require.EqualError(t, err, "at byte 12: a key has the encoding 99 of RDB version 12, which is not supported")
+	require.EqualError(t, err, "at byte 12: a key has the encoding 99 of RDB version 12, which is not supported; "+
+		"copy_redis reads strings and hashes from a running server")
 	_, err = contents(strings.NewReader("REDIS0012\xff" + le64(0)))
 	require.NoError(t, err, "a server may leave the checksum out")
 }

@@ -16,11 +16,19 @@ func (d *decoder) skipValue(encoding byte) Type {
 		d.skipModuleValues()
 		return name
 	}
-	d.fail(fmt.Errorf("a key has the encoding %d of RDB version %d, which is not supported", encoding, d.version))
+	if (encoding == opHashTemplate || (firstTemplateHash <= encoding && encoding <= lastTemplateHash)) && !d.valkey() {
+		d.fail(errHashTemplates)
+		return ""
+	}
+	d.fail(fmt.Errorf("a key has the encoding %d of RDB version %d, which is not supported; "+
+		"copy_redis reads strings and hashes from a running server", encoding, d.version))
 	return ""
 }
 
 const moduleValue = 7
+
+// The range of Redis's encodings for a hash whose field names are in a shared template.
+const firstTemplateHash, lastTemplateHash = 29, 32
 
 // otherValues maps the encodings of the other built-in types to the type's name and a function that skips the
 // value.
