@@ -49,11 +49,14 @@ func (r *reader) findRangeIndex(ignored func(column string) bool) {
 	case err != nil || x.Kind != "range" || x.Step == 0:
 	case x.Name == nil:
 		if x.Start != 0 || x.Step != 1 {
-			r.warnings = append(r.warnings, warn.PandasIndexSkipped.With())
+			r.warnings = append(r.warnings, warn.ContentChanged.New(
+				"the pandas index has no name and is not imported; to keep it, write the file with index=True"))
 		}
 	case ignored(name) || slices.ContainsFunc(r.fields, func(n *node) bool { return n.Name == name }):
 	case x.length() != r.file.NumRows():
-		r.warnings = append(r.warnings, warn.PandasIndexMismatch.With(name))
+		r.warnings = append(r.warnings, warn.ContentChanged.Newf(
+			"the pandas index %.60q does not match the file's rows, and is not imported; write the file with index=True",
+			name))
 	default:
 		r.index = x
 	}

@@ -74,7 +74,7 @@ func Open(input *io.SectionReader, ignored func(column string) bool) (_ transfer
 	}
 	applyArrowTypes(root.leaves, r.metadata(arrowSchemaKey))
 	applySparkTypes(r.fields, r.metadata(sparkSchemaKey))
-	markGeometries(r.fields, r.metadata("geo"))
+	r.applySparkCalendar(root.leaves)
 	r.warnOfUnknownTypes()
 	r.findRangeIndex(ignored)
 	r.findDefaultIndex()
@@ -98,7 +98,7 @@ func (r *reader) isFromFastparquet() bool {
 	return strings.HasPrefix(r.file.Metadata().CreatedBy, "fastparquet")
 }
 
-func (r *reader) Warnings() []warn.Warning { return slices.Concat(r.warnings, r.nonFiniteWarnings()) }
+func (r *reader) Warnings() []warn.Warning { return slices.Concat(r.warnings, r.infinityWarnings()) }
 
 func (r *reader) Next() ([]transfer.Field, error) {
 	fields, err := r.next()

@@ -70,7 +70,7 @@ func TestTypes(t *testing.T) {
 		Bytes []byte    `parquet:"bytes"`
 	}
 	file := write(t, []row{{"José", math.MaxUint64, -5, [4]byte{255, 255, 255, 133}, 0.1, math.NaN(), -1, time.Unix(2056701600, 5e6), [16]byte{15: 1}, []byte{0, 255}}})
-	require.Equal(t, []string{`{"id":"José","big":18446744073709551615,"price":-0.05,"wide":-12.3,"ratio":0.1,"odd":"NaN","day":"1969-12-31",` +
+	require.Equal(t, []string{`{"id":"José","big":18446744073709551615,"price":-0.05,"wide":-12.3,"ratio":0.1,"odd":null,"day":"1969-12-31",` +
 		`"at":"2035-03-05T10:00:00.005000Z","uuid":"00000000-0000-0000-0000-000000000001","bytes":"AP8="}`}, read(file, documents))
 	require.Equal(t, []string{"\x00\xff"}, read(file, transfer.Options{HashKey: "id", Value: "bytes", ExpiresColumn: "at"}))
 	require.Equal(t, []string{`it has no key; its fields are "id", "big", "price", "wide", "ratio", "odd", "day", "at", "uuid", and --hash_key_column names the one to take`},

@@ -36,8 +36,8 @@ type node struct {
 	cursor *cursor
 	write  valueWriter
 	binary bool
-	// nonFinite is true once NaN or an infinity has been read.
-	nonFinite bool
+	// infinite is true once an infinity has been read.
+	infinite bool
 }
 
 func (n *node) is(r format.FieldRepetitionType) bool { return n.RepetitionType.V == r }
@@ -254,7 +254,7 @@ func (a *assembly) leaf(n *node) error {
 	if a.out, err = n.write(a.out, v); err != nil {
 		a.fault = fmt.Errorf("%.60s: %w", n.Name, err)
 	} else if a.out[from] == '"' && n.isFloat() {
-		n.nonFinite = true
+		n.infinite = true
 	}
 	return nil
 }

@@ -59,6 +59,7 @@ func applyArrowTypes(leaves []*node, schema string) {
 				leaf.unknown = name + string(t.parameters)
 			}
 		case name == "", name == "arrow.json", name == "arrow.parquet.variant", name == "arrow.uuid" && !leaf.binary:
+		case strings.HasSuffix(name, ".wkb"): // a geometry
 		default:
 			leaf.unknown = name
 		}
@@ -97,30 +98,18 @@ func applySparkTypes(fields []*node, schema string) {
 	}
 }
 
-// markGeometries marks the geometry columns of GeoParquet 1 as unsupported. They have no logical type, and
-// are listed only in the file's metadata.
-func markGeometries(fields []*node, description string) {
-	var described struct{ Columns map[string]any }
-	_ = json.Unmarshal([]byte(description), &described) // most files have no such metadata
-	for _, n := range fields {
-		if described.Columns[n.Name] != nil {
-			n.unknown = "GEOMETRY"
-		}
-	}
-}
-
 // applyLogicalType marks the field as a variant, or as unknown if its logical type is not supported.
 func (n *node) applyLogicalType() {
 	switch n.LogicalType.Value.(type) {
 	case *format.VariantType:
 		n.markVariant()
-	case *format.BsonType, *format.GeometryType, *format.GeographyType, *futureType:
+	case *format.BsonType, *futureType:
 		n.unknown = n.LogicalType.String()
 	case nil:
 		if n.isConverted(deprecated.Bson) {
 			n.unknown = "BSON"
 		}
-	case *format.NullType:
+	case *format.NullType, *format.GeometryType, *format.GeographyType: // a geometry is stored as its standard bytes
 	default:
 		if n.binary { // the logical type does not match the physical type
 			n.unknown = n.LogicalType.String()
@@ -140,7 +129,9 @@ func (n *node) firstUnknown() string {
 func (r *reader) warnOfUnknownTypes() {
 	for _, field := range r.fields {
 		if name := field.firstUnknown(); name != "" {
-			r.warnings = append(r.warnings, warn.UnknownType.With(field.Name, name))
+			r.warnings = append(r.warnings, warn.UnsupportedType.Newf(
+				"the column %.60q has an unsupported type (%.60s), and would be stored as the numbers or bytes that "+
+					"encode it; convert it to text first, or omit it with --ignore_columns", field.Name, name))
 		}
 	}
 }
@@ -151,11 +142,12 @@ func (n *node) isFloat() bool {
 	return n.Type.V == format.Float || n.Type.V == format.Double || (isHalf && !n.binary)
 }
 
-// nonFiniteWarnings returns a warning for each column in which NaN or an infinity has been read so far.
-func (r *reader) nonFiniteWarnings() (all []warn.Warning) {
+// infinityWarnings returns a warning for each column in which an infinity has been read so far.
+func (r *reader) infinityWarnings() (all []warn.Warning) {
 	for _, field := range r.fields {
-		if slices.ContainsFunc(field.leaves, func(leaf *node) bool { return leaf.nonFinite }) {
-			all = append(all, warn.NonFiniteNumber.With(field.Name))
+		if slices.ContainsFunc(field.leaves, func(leaf *node) bool { return leaf.infinite }) {
+			all = append(all, warn.ContentChanged.Newf(
+				"the column %.60q has an infinity, which JSON cannot represent, so it is read as text", field.Name))
 		}
 	}
 	return all

@@ -41,12 +41,13 @@ func TestRangeIndexOfPandasIsAColumn(t *testing.T) {
 	require.Empty(t, warningsOf(t, file("null", 0, 2, 1)))
 }
 
-func TestGeometriesAreNamed(t *testing.T) {
+func TestGeometriesAreBytes(t *testing.T) {
 	type row struct {
 		G []byte `parquet:"g"`
 	}
 	file := write(t, []row{{[]byte{1}}}, parquetgo.KeyValueMetadata("geo", `{"columns":{"g":{"encoding":"WKB"}}}`))
-	require.Contains(t, warningsOf(t, file), `the column "g" has an unsupported type (GEOMETRY)`)
+	require.Empty(t, warningsOf(t, file))
+	require.Equal(t, []string{`{"g":"AQ=="}`}, read(file, transfer.Options{HashKey: "g", Document: true}))
 }
 
 func TestPeriods(t *testing.T) {
@@ -144,7 +145,7 @@ func warningsAfter(t *testing.T, file []byte, o transfer.Options) string {
 	return warnings
 }
 
-func TestNonFiniteNumbersAreReported(t *testing.T) {
+func TestNaNIsNullAndInfinitiesAreReported(t *testing.T) {
 	type row struct {
 		ID   int       `parquet:"id"`
 		X    float64   `parquet:"x"`
@@ -154,9 +155,10 @@ func TestNonFiniteNumbersAreReported(t *testing.T) {
 	finite := row{ID: 1, X: 1e300, List: []float32{0}, Text: "NaN"}
 	require.Empty(t, warningsAfter(t, write(t, []row{finite}), documents))
 	file := write(t, []row{finite, {ID: 2, X: math.NaN()}})
-	require.Regexp(t, `^the column "x" has NaN or an infinity[^|]*$`, warningsAfter(t, file, documents))
+	require.Empty(t, warningsAfter(t, file, documents))
+	require.Contains(t, read(file, documents)[1], `"x":null`)
 	file = write(t, []row{{List: []float32{1, float32(math.Inf(-1))}}, finite})
-	require.Regexp(t, `^the column "list" has NaN or an infinity[^|]*$`, warningsAfter(t, file, documents))
+	require.Regexp(t, `^the column "list" has an infinity[^|]*$`, warningsAfter(t, file, documents))
 }
 
 func TestUnnamedIndexOfPandasIsReported(t *testing.T) {

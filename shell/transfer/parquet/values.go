@@ -101,9 +101,8 @@ func appendPhysical(dst []byte, v *parquetgo.Value) ([]byte, error) {
 	case parquetgo.Int32, parquetgo.Int64:
 		return strconv.AppendInt(dst, integerOf(v), 10), nil
 	case parquetgo.Int96: // a Spark or Hive timestamp: nanoseconds within the day, and the Julian day
-		const julianDayOf1970 = 2440588
 		words := v.Int96()
-		t := time.Unix((int64(words[2])-julianDayOf1970)*86400, int64(words[1])<<32|int64(words[0]))
+		t := time.Unix((int64(words[2])-julianDayOf1970)*secondsPerDay, int64(words[1])<<32|int64(words[0]))
 		return appendTime(dst, t, toSeconds+".000000000Z"), nil
 	case parquetgo.Float:
 		return appendFloat(dst, float64(v.Float()), 32), nil
@@ -140,12 +139,12 @@ func appendUUID(dst []byte, v *parquetgo.Value) ([]byte, error) {
 	return fmt.Appendf(dst, `"%x-%x-%x-%x-%x"`, b[:4], b[4:6], b[6:8], b[8:10], b[10:]), nil
 }
 
-// appendFloat appends the shortest decimal that parses back to f. NaN and the infinities are written as
-// strings, because JSON has no numbers for them.
+// appendFloat appends the shortest decimal that parses back to f. JSON has no numbers for NaN and the
+// infinities. NaN, which marks a missing number, is written as null, and the infinities are written as strings.
 func appendFloat(dst []byte, f float64, bits int) []byte {
 	switch abs := math.Abs(f); {
 	case math.IsNaN(f):
-		return append(dst, `"NaN"`...)
+		return append(dst, "null"...)
 	case math.IsInf(f, 1):
 		return append(dst, `"Infinity"`...)
 	case math.IsInf(f, -1):

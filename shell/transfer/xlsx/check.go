@@ -35,6 +35,11 @@ type findings struct {
 	numeric      *numericCells
 	name         string
 	isDefault    bool // this is the first visible sheet
+	// neverComputed is true if the workbook asks to be computed when it is opened. A library that cannot evaluate
+	// formulas does that, and may save 0 in place of each result.
+	neverComputed bool
+	// errorTexts holds the values of the error cells, such as #N/A.
+	errorTexts map[string]bool
 }
 
 func (f *findings) note(w warn.Warning) { f.warnings = append(f.warnings, w) }
@@ -131,6 +136,7 @@ type sheetCheck struct {
 	kind              string
 	value             []byte
 	inValue, computed bool
+	hasValue          bool // the cell has a value element, even an empty one
 
 	errorCells, uncomputed, merged, unknown tally
 	unknownKind                             string // type of the first cell with an unknown type
@@ -161,6 +167,7 @@ const rowDepth = 3 // worksheet, sheetData, row
 
 func checkSheet(part, sharedStrings *zip.File, found *findings) (err error) {
 	s := &sheetCheck{findings: found}
+	found.errorTexts = map[string]bool{}
 	if s.lengths, err = stringLengths(sharedStrings, found); err != nil {
 		return err
 	}
@@ -171,10 +178,12 @@ func checkSheet(part, sharedStrings *zip.File, found *findings) (err error) {
 		return fmt.Errorf("row %d: %w", s.row, err)
 	}
 	found.lastRow = s.row
-	s.errorCells.report(found, warn.ErrorCell.With())
-	s.uncomputed.report(found, warn.UncomputedFormula.With())
-	s.unknown.report(found, warn.UnknownCellType.With(s.unknownKind))
-	s.merged.report(found, warn.MergedCells.With())
+	s.errorCells.report(found, warn.ContentChanged.New("an error such as #N/A is read as an empty cell"))
+	s.uncomputed.report(found, warn.FormulaNotComputed.New(
+		"a formula has no saved result; open the workbook in a spreadsheet, recalculate it and save it"))
+	s.unknown.report(found, warn.UnsupportedType.Newf(
+		"the type %.20q is not supported, so the content would be read as a number or as text", s.unknownKind))
+	s.merged.report(found, warn.ContentChanged.New("only the first row of the merged cells has the value"))
 	return nil
 }
 
@@ -215,15 +224,28 @@ func (s *sheetCheck) start(e *xml.StartElement, depth int) (err error) {
 			return corrupt("a cell is out of order")
 		}
 		s.column, s.kind, s.value, s.computed = next, attribute(e, "t"), s.value[:0], false
+		s.hasValue = false
 		return s.checkStyle(e)
 	case "v":
-		s.inValue = true
+		s.inValue, s.hasValue = true, true
+	case "is":
+		s.hasValue = true
 	case "f":
 		s.computed = true
 	case "mergeCell":
-		s.merged.add(attribute(e, "ref"))
+		if cells := attribute(e, "ref"); spansRows(cells) {
+			s.merged.add(cells)
+		}
 	}
 	return nil
+}
+
+// spansRows reports whether a range such as A1:C2 has more than one row.
+func spansRows(cells string) bool {
+	first, last, _ := strings.Cut(cells, ":")
+	_, top, _ := excelize.SplitCellName(first) // an invalid name yields -1
+	_, bottom, _ := excelize.SplitCellName(last)
+	return bottom > top
 }
 
 // checkStyle rejects a cell whose style attribute is neither empty nor a number. The style cannot be ignored,
@@ -247,6 +269,9 @@ func (s *sheetCheck) cellName() string {
 	return name
 }
 
+// Limits on errorTexts. Spreadsheets have fewer than 20 kinds of error, with short names.
+const errorKinds, longestError = 50, 50
+
 // cellKinds lists the valid values of a cell's type attribute.
 var cellKinds = []string{"", "n", "s", "str", "inlineStr", "b", "d", "e"}
 
@@ -259,7 +284,10 @@ func (s *sheetCheck) endCell() error {
 		s.needsRewrite = true
 	case s.kind == "e":
 		s.errorCells.add(s.cellName())
-	case value == "" && s.computed && s.kind != "str":
+		if len(value) <= longestError && len(s.errorTexts) < errorKinds {
+			s.errorTexts[value] = true
+		}
+	case s.computed && s.lacksResult(value):
 		s.uncomputed.add(s.cellName())
 	case s.kind == "s" && len(s.value) > 0:
 		i, err := strconv.Atoi(value)
@@ -276,6 +304,14 @@ func (s *sheetCheck) endCell() error {
 		return s.numeric.add(s.row, s.column)
 	}
 	return nil
+}
+
+// lacksResult reports whether the current cell, which has a formula and the given value, has no saved result.
+func (s *sheetCheck) lacksResult(value string) bool {
+	if s.kind == "str" || s.kind == "inlineStr" { // the result may be empty text
+		return !s.hasValue
+	}
+	return value == "" || (value == "0" && s.neverComputed)
 }
 
 func attribute(e *xml.StartElement, name string) (value string) {

@@ -59,7 +59,8 @@ func (all numberFormats) add(id int, custom map[int]string) string {
 	code, isCustom := custom[id]
 	switch {
 	case !isCustom && id > lastPlainID, len(code) > longestFormat:
-		f.warning = warn.UnknownNumberFormat.With(id)
+		f.warning = warn.ContentChanged.Newf(
+			"the number format %d is not supported, so its cells are stored as plain numbers", id)
 	default:
 		f.sections = sectionsOf(code)
 	}
@@ -70,7 +71,8 @@ func (all numberFormats) add(id int, custom map[int]string) string {
 	for _, s := range f.sections {
 		pads = pads || s.pad("1") != "1"
 		if s.hasText {
-			f.warning = warn.TextInNumberFormat.With(code)
+			f.warning = warn.ContentChanged.Newf(
+				"the number format %#.60q shows text that is not stored with the number", code)
 		}
 	}
 	if !pads && f.warning.IsZero() {

@@ -59,6 +59,9 @@ func selectSheet(file *io.SectionReader, name string, found *findings) (*selecti
 		Properties struct {
 			From1904 bool `xml:"date1904,attr"`
 		} `xml:"workbookPr"`
+		Calculation struct {
+			OnLoad bool `xml:"fullCalcOnLoad,attr"`
+		} `xml:"calcPr"`
 		Sheets []listedSheet `xml:"sheets>sheet"`
 	}
 	if err := decodePart(a[book], &workbook); err != nil {
@@ -75,6 +78,7 @@ func selectSheet(file *io.SectionReader, name string, found *findings) (*selecti
 		sharedStrings: a[targetOf(links, "sharedStrings", "xl/sharedstrings.xml")],
 		from1904:      workbook.Properties.From1904,
 	}
+	found.neverComputed = workbook.Calculation.OnLoad
 	s.sheet, err = a.chooseSheet(workbook.Sheets, links, name, found)
 	return s, err
 }
@@ -187,7 +191,8 @@ func (a archive) chooseSheet(sheets []listedSheet, links []link, name string, fo
 	case a[parts[sheets[i].Relation]] == nil:
 		return nil, corrupt("the sheet " + sheets[i].Name + " is missing")
 	case name == "" && len(sheets) > 1:
-		found.note(warn.OtherSheets.With(sheets[i].Name, sheetNames(sheets)))
+		found.note(warn.SheetsNotImported.Newf("only the sheet %q is imported; --sheet takes one of %s",
+			sheets[i].Name, sheetNames(sheets)))
 	}
 	found.name, found.isDefault = sheets[i].Name, i == first
 	return a[parts[sheets[i].Relation]], nil

@@ -130,6 +130,9 @@ func (s *sheet) nextTexts() (cells []string, err error) {
 		return nil, fmt.Errorf("row %d: %w", s.number, corrupt(err))
 	}
 	for i, text := range cells {
+		if s.errorTexts[text] {
+			text = ""
+		}
 		cells[i] = writeTime(text, s.from1904)
 	}
 	return cells, nil

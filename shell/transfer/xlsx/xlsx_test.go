@@ -239,7 +239,7 @@ func TestWhatIsLeftOutIsNamed(t *testing.T) {
 	title := `<row r="1"><c t="inlineStr"><is><t>Report</t></is></c></row>`
 	file := workbook(t, title+strings.Replace(header, `r="1"`, `r="3"`, 1)+row(4, `t="e"><v>#N/A</v>`)+row(6, `<f>1+1</f>`)+row(7, `<v>1</v></c><c r="E7"><v>9</v>`), nil)
 	values, warnings := read(t, file, "")
-	require.Equal(t, "4:#N/A | 6: | 7:1 | 7:9", values)
+	require.Equal(t, "4: | 6: | 7:1 | 7:9", values)
 	for _, want := range []string{`only the sheet "People" is imported`, "cell B4: an error", "cell B6: a formula has no saved result", "line 1: skipped", "column 5 has no name"} {
 		require.Contains(t, warnings, want)
 	}
