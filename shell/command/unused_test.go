@@ -81,7 +81,7 @@ func TestAerospikeCopyReadsEachFlag(t *testing.T) {
 	s := newShell(t)
 	line := "copy_aerospike " + emptyAerospike().replaceNodes(s)
 	values := map[string]string{"since": "1h", "cursor_file": "cursor"}
-	s.readsEachFlag(line, values, "source_user", "source_ca", "source_tls_name")
+	s.readsEachFlag(line, values, "source_user", "source_password_file", "source_ca", "source_tls_name")
 }
 
 func TestTableBeforeTheCommandIsHeededOrWarnedOf(t *testing.T) {

@@ -3,11 +3,8 @@ package bulk
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -100,9 +97,7 @@ func runCopyAerospike(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	if err != nil {
-		// Do not wrap err, or the shell would report an Aerospike failure as a failure of the Arion cluster.
-		return cmp.Or[error](ctx.Err(), &cli.Refusal{Code: "COPY_FAILED", Exit: cli.ExitFailed, What: c.Verb + ": " +
-			err.Error(), Try: "run the command again; with --cursor_file it resumes where it stopped"})
+		return cmp.Or(ctx.Err(), copyFailed(c, err.Error()))
 	}
 	text := fmt.Sprintf("%s, %s and %s copied to %s", plural.Count(records, "record"), plural.Count(indexes, "index"), plural.Count(scripts, "script"), cli.Quoted(a.To.Name()))
 	if refused > 0 {
@@ -119,8 +114,7 @@ func runCopyAerospike(ctx context.Context, c *cli.Run) error {
 // before anything is written to the target.
 func aerospikeWarnings(ctx context.Context, c *cli.Run, a *live.Aerospike) (warnings []warn.Warning) {
 	if len(a.Done) == aerospike.Partitions {
-		return []warn.Warning{warn.CopyFinished.New(
-			"the cursor file belongs to a finished copy, so no record was read; name a new --cursor_file to copy again")}
+		c.Note("the cursor file belongs to a finished copy, so no record was read; name a new --cursor_file to copy again")
 	}
 	if len(a.Done) > 0 {
 		return nil
@@ -141,11 +135,8 @@ func aerospikeWarnings(ctx context.Context, c *cli.Run, a *live.Aerospike) (warn
 func ResumeAerospike(a *live.Aerospike, since, path string) (*AerospikeCursor, error) {
 	what := fmt.Sprintf("namespace %q, set %q, since %q, to %q", a.From.Namespace, a.Set, since, a.To.Name())
 	cursor := &AerospikeCursor{Copy: what, Began: time.Now(), Since: a.Since}
-	if err := cli.ReadCursor(path, cursor); err != nil {
+	if err := readCopyCursor(path, cursor, &cursor.Copy); err != nil {
 		return nil, err
-	}
-	if cursor.Copy != what {
-		return nil, anotherCopy(path, cursor.Copy)
 	}
 	a.Done, a.Since = cursor.Done, cursor.Since
 	a.Keep = func(done []uint16) error {
@@ -168,11 +159,10 @@ func aerospikeCopy(ctx context.Context, c *cli.Run) (a *live.Aerospike, err erro
 		}
 	}
 	if a.From, err = aerospikeSource(c, a.To.Name()); err != nil {
-		return nil, cli.Usagef(err.Error())
+		return nil, err
 	}
 	if err := a.From.Check(ctx); err != nil {
-		return nil, cmp.Or[error](ctx.Err(), &cli.Refusal{Code: "NO_SOURCE", Exit: cli.ExitFailed, What: c.Verb +
-			": cannot read from Aerospike", Cause: err.Error(), Try: "help copy_aerospike"})
+		return nil, unreadableSource(ctx, c, err, "help copy_aerospike")
 	}
 	return a, records.OnBins(ctx, c, func(ctx context.Context, b *client.Bins) error {
 		if answer, err := b.Info(ctx, "namespace/"+a.To.Name()); answer != "type=unknown" {
@@ -183,32 +173,18 @@ func aerospikeCopy(ctx context.Context, c *cli.Run) (a *live.Aerospike, err erro
 	})
 }
 
-// aerospikeSource parses the flags that describe the source cluster. The password is read from a file to keep
-// it out of the shell history and the process list.
-func aerospikeSource(c *cli.Run, table string) (live.AerospikeCluster, error) {
-	from := live.AerospikeCluster{Seed: c.Text(0), Namespace: c.Optional(1, table), User: c.FlagText("source_user"), Alternate: c.FlagOn("alternate")}
-	passwordFile := c.FlagText("source_password_file")
-	if from.User == "" && passwordFile != "" {
-		c.PrintWarnings(warn.FlagIgnored.New("--source_password_file has no effect without --source_user"))
+// aerospikeSource parses the flags that describe the source cluster.
+func aerospikeSource(c *cli.Run, table string) (from live.AerospikeCluster, err error) {
+	from = live.AerospikeCluster{Seed: c.Text(0), Namespace: c.Optional(1, table), Alternate: c.FlagOn("alternate")}
+	from.User, from.Password, err = sourceLogin(c)
+	switch {
+	case err != nil:
+	case from.User == "" && from.Password != "":
+		err = cli.Usagef("--source_password_file needs --source_user")
+	case c.FlagText("source_ca") != "":
+		from.TLS, err = sourceTLS(c)
+	case c.Flags.Changed("source_tls_name"):
+		err = cli.Usagef("--source_tls_name needs --source_ca, which enables TLS")
 	}
-	if from.User != "" {
-		password, err := os.ReadFile(passwordFile)
-		if err != nil {
-			return from, fmt.Errorf("--source_user needs --source_password_file: %w", err)
-		}
-		from.Password = strings.TrimRight(string(password), "\r\n")
-	}
-	if path := c.FlagText("source_ca"); path != "" {
-		pem, err := os.ReadFile(path)
-		if err != nil {
-			return from, err
-		}
-		from.TLS = &tls.Config{RootCAs: x509.NewCertPool(), ServerName: c.FlagText("source_tls_name")}
-		if !from.TLS.RootCAs.AppendCertsFromPEM(pem) {
-			return from, fmt.Errorf("%s does not contain a PEM certificate", path)
-		}
-	} else if c.Flags.Changed("source_tls_name") {
-		return from, errors.New("--source_tls_name needs --source_ca, which enables TLS")
-	}
-	return from, nil
+	return from, err
 }

@@ -128,11 +128,6 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 	}, append(warnings, expiry.warnings()...))
 }
 
-// keepsDeleted is the warning for copying into a non-empty table. A copy only adds and replaces records, so
-// it does not propagate deletes.
-var keepsDeleted = warn.TargetNotEmpty.New(
-	"the target was not empty, and keeps any records that the source has deleted; for an exact copy, begin with an empty table")
-
 // copyTarget opens the target table, which may be in another cluster, and verifies that it exists.
 //
 // On success the caller must call the returned function when done. The session's password and token are not

@@ -43,14 +43,14 @@ func (e *expiryRules) apply(r *transfer.Record) {
 
 func (e *expiryRules) warnings() (all []warn.Warning) {
 	if last := latestExpiry.Format(time.DateOnly); e.far > 0 && e.defaultTTL > 0 {
-		all = append(all, warn.ExpiryTooLate.Newf(
+		all = append(all, warn.ExpiryChanged.Newf(
 			"the expiry of %s is after %s, and is set to that day", plural.Count(e.far, "record"), last))
 	} else if e.far > 0 {
-		all = append(all, warn.ExpiryTooLate.Newf(
+		all = append(all, warn.ExpiryChanged.Newf(
 			"the expiry of %s is after %s, and is dropped", plural.Count(e.far, "record"), last))
 	}
 	if e.defaulted > 0 {
-		all = append(all, warn.DefaultTTLApplies.Newf(
+		all = append(all, warn.ExpiryChanged.Newf(
 			"the default_ttl of table %s makes %s without an expiry expire after %s",
 			cli.Quoted(e.table), plural.Count(e.defaulted, "record"), e.defaultTTL))
 	}

@@ -10,8 +10,6 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
@@ -39,9 +37,6 @@ type hashExpiries struct {
 	pool  *redis.Pool // nil if hash expiries cannot be set through the Redis protocol
 	// perField is set once a hash's expiry has been stored as the TTL of its fields.
 	perField bool
-	// unpinned is set if a server was too old to pin a connection to the table. The table's identity must then
-	// be checked after each batch.
-	unpinned atomic.Bool
 }
 
 const (
@@ -106,10 +101,6 @@ func (h *hashExpiries) pin(ctx context.Context, conn redis.Conn) error {
 		return err
 	}
 	_, err = redis.DoContext(conn, ctx, "CLIENT", "PIN-TABLE", number)
-	if reply, ok := errors.AsType[redis.Error](err); ok && strings.HasPrefix(string(reply), "ERR unknown subcommand") {
-		h.unpinned.Store(true)
-		return nil
-	}
 	return err
 }
 
@@ -167,9 +158,6 @@ func (h *hashExpiries) around(write importTarget) importTarget {
 			})
 		}
 		err = group.Wait()
-		if err == nil && h.unpinned.Load() {
-			err = h.checkTable(ctx)
-		}
 		if errors.Is(err, client.ErrTableReplaced) {
 			h.warnOfSwap(hashes)
 		}
@@ -186,11 +174,7 @@ func (h *hashExpiries) checkTable(ctx context.Context) error {
 
 func (h *hashExpiries) warnOfSwap(hashes []transfer.Record) {
 	keys := cli.Mapped(hashes, func(r transfer.Record) string { return string(r.HashKey) })
-	text := fmt.Sprintf("the former table may lack the expiries of these keys: %q", keys)
-	if h.unpinned.Load() {
-		text += "; older servers may have set them in the other table"
-	}
-	h.c.PrintWarnings(warn.HashExpiryLost.New(text))
+	h.c.PrintWarnings(warn.ExpiryChanged.Newf("the former table may lack the expiries of these keys: %q", keys))
 }
 
 // withoutHashExpiries returns a copy of batch in which each field has only its own expiry, not that of its
@@ -215,7 +199,7 @@ func (h *hashExpiries) warnings() []warn.Warning {
 	if !h.perField {
 		return nil
 	}
-	return []warn.Warning{warn.HashExpiryConverted.New(
+	return []warn.Warning{warn.ExpiryChanged.New(
 		"the expiry of a hash became the TTL of each of its records, which Redis's EXPIRE and PERSIST do not extend; " +
 			"for Redis's clients, load the data into a table that has redis.database and no default_ttl")}
 }

@@ -34,17 +34,11 @@ func copyOxiaFlags(f *pflag.FlagSet) {
 	f.String("cursor_file", "", "file that records the progress; if it exists, the copy resumes from it")
 }
 
-// OxiaCursor is the saved progress of copy_oxia, as stored in its cursor file. On resume, the Copy field must
-// match the command's source and target. Otherwise the cursor of a different, finished copy would make the
-// command succeed without copying anything.
+// OxiaCursor is the saved progress of copy_oxia, as stored in its cursor file.
 type OxiaCursor struct {
 	Copy        string // identifies the source and target
 	Shards      live.OxiaState
 	TableNumber int64 `json:",omitempty"`
-}
-
-func anotherCopy(path, what string) error {
-	return cli.Usagef(path + " is the cursor file of another copy (" + what + "); specify a different file")
 }
 
 // runCopyOxia copies an Oxia namespace; see live.Oxia. The cursor file is kept after a successful copy,
@@ -61,16 +55,12 @@ func runCopyOxia(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	indexes, _ := c.Flags.GetStringArray("index") // pflag has already validated the flag
 	namespace := c.Optional(1, "default")
-	indexes = slices.Compact(slices.Sorted(slices.Values(indexes)))
+	indexes := slices.Compact(slices.Sorted(slices.Values(c.FlagList("index"))))
 	what := fmt.Sprintf("namespace %q, indexes %q, to %q", namespace, indexes, t.Name())
 	kept, cursor := c.FlagText("cursor_file"), OxiaCursor{Copy: what, Shards: live.OxiaState{}}
-	if err := cli.ReadCursor(kept, &cursor); err != nil {
+	if err := readCopyCursor(kept, &cursor, &cursor.Copy); err != nil {
 		return err
-	}
-	if cursor.Copy != what {
-		return anotherCopy(kept, cursor.Copy)
 	}
 	if err := c.KeepTable(ctx, t, &cursor.TableNumber); err != nil {
 		return err

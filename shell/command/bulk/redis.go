@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
 	"net"
-	"os"
 	"slices"
 	"strings"
 
@@ -90,7 +88,9 @@ func runCopyRedis(ctx context.Context, c *cli.Run) error {
 	}
 	r.warnings = slices.Concat(r.warnings, hashes.warnings(), r.expiry.warnings())
 	if err == nil {
-		r.warnings = append(r.warnings, r.surplusWarnings()...)
+		if r.surplus.Total() > 0 && !c.FlagOn("remove_surplus") {
+			r.warnings = append(r.warnings, warn.TargetNotEmpty.New("kept the keys that are "+r.surplus.String()))
+		}
 		err = r.conclude()
 	}
 	if err == nil {
@@ -133,8 +133,7 @@ func (r *redisCopy) prepare(ctx context.Context) (settings setting.Values, err e
 		return settings, err
 	}
 	if err := r.survey(ctx); err != nil {
-		return settings, cmp.Or[error](ctx.Err(), &cli.Refusal{Code: "NO_SOURCE", Exit: cli.ExitFailed,
-			What: r.Verb + ": " + r.source.Address + " cannot be read", Cause: err.Error(), Try: adviceOnSource(&r.source, err)})
+		return settings, unreadableSource(ctx, r.Run, err, adviceOnSource(&r.source, err))
 	}
 	r.source.ClockAhead = clusterAhead(ctx, r.table)
 	r.replaces, err = hasRecords(ctx, r.table)
@@ -228,7 +227,7 @@ func (r *redisCopy) conclude() error {
 		return &cli.Refusal{Code: "COPY_DIFFERS", Exit: cli.ExitFailed, Try: try, What: what, Cause: r.different.String()}
 	}
 	if r.FlagOn("compare_only") && r.equal+r.left.Total() == 0 {
-		r.warnings = append(r.warnings, warn.NothingCompared.Newf(
+		r.warnings = append(r.warnings, warn.KeysNotCopied.Newf(
 			"nothing was compared, because no key was found in database %d of "+
 				"the source; check --source_database and --match", r.source.Database))
 	}
@@ -266,55 +265,39 @@ func (r *redisCopy) summary() render.Summary {
 	return render.Summary{Text: text, Fields: fields}
 }
 
-// redisSource parses the flags that describe the source. The password is read from a file to keep it out of
-// the shell history and the process list.
+// redisSource parses the flags that describe the source.
 func redisSource(c *cli.Run) (s live.RedisSource, err error) {
 	if err := c.RefuseEmpty("match", "cursor_file", "surplus_file", "source_user", "source_password_file", "source_ca", "source_cert", "source_key"); err != nil {
 		return s, err
 	}
-	s = live.RedisSource{Address: c.Text(0), User: c.FlagText("source_user"), Database: c.FlagInt("source_database"), Match: c.FlagText("match"), Timeout: c.Session.Timeout}
+	s = live.RedisSource{
+		Address: c.Text(0), Database: c.FlagInt("source_database"), Match: c.FlagText("match"), Timeout: c.Session.Timeout,
+	}
 	if _, _, err := net.SplitHostPort(s.Address); err != nil || strings.ContainsAny(s.Address, "/@") {
 		return s,
 			cli.Usagef("specify the source as HOST:PORT, such as 10.0.0.5:6379; use flags for the password, database and TLS")
 	}
-	if path := c.FlagText("source_password_file"); path != "" {
-		password, err := os.ReadFile(path)
-		if err != nil {
-			return s, cli.Usagef("--source_password_file: " + err.Error())
-		}
-		s.Password = strings.TrimRight(strings.TrimPrefix(string(password), "\ufeff"), "\r\n")
+	if s.User, s.Password, err = sourceLogin(c); err != nil {
+		return s, err
 	}
-	if s.User != "" && s.Password == "" {
-		return s, cli.Usagef("--source_user needs a password in --source_password_file")
-	}
-	if s.TLS, err = redisTLS(c); err != nil {
-		return s, cli.Usagef(err.Error())
-	}
-	return s, nil
+	s.TLS, err = redisTLS(c)
+	return s, err
 }
 
 // redisTLS returns the TLS configuration for the source, or nil if no TLS flag is set.
 func redisTLS(c *cli.Run) (*tls.Config, error) {
-	authority, name, cert, key := c.FlagText("source_ca"), c.FlagText("source_tls_name"), c.FlagText("source_cert"), c.FlagText("source_key")
-	if !c.FlagOn("source_tls") && authority+name+cert+key == "" {
+	cert, key := c.FlagText("source_cert"), c.FlagText("source_key")
+	if !c.FlagOn("source_tls") && c.FlagText("source_ca")+c.FlagText("source_tls_name")+cert+key == "" {
 		return nil, nil
 	}
-	config := &tls.Config{ServerName: name}
-	if authority != "" {
-		pem, err := os.ReadFile(authority)
-		if err != nil {
-			return nil, fmt.Errorf("--source_ca: %w", err)
-		}
-		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%s does not contain a PEM certificate", authority)
-		}
+	config, err := sourceTLS(c)
+	if err != nil || cert+key == "" {
+		return config, err
 	}
-	if cert+key != "" {
-		pair, err := tls.LoadX509KeyPair(cert, cmp.Or(key, cert))
-		if err != nil {
-			return nil, fmt.Errorf("--source_cert and --source_key: %w", err)
-		}
-		config.Certificates = []tls.Certificate{pair}
+	pair, err := tls.LoadX509KeyPair(cert, cmp.Or(key, cert))
+	if err != nil {
+		return nil, cli.Usagef("--source_cert and --source_key: " + err.Error())
 	}
+	config.Certificates = []tls.Certificate{pair}
 	return config, nil
 }

@@ -69,13 +69,7 @@ const (
 func (r *redisCopy) loadCursor() error {
 	what := fmt.Sprintf("database %d of %s, match %q, to %q", r.source.Database, r.source.Address, r.source.Match, r.table.Name())
 	r.cursor = redisCursor{Copy: what}
-	if err := cli.ReadCursor(r.FlagText("cursor_file"), &r.cursor); err != nil {
-		return err
-	}
-	if r.cursor.Copy != what {
-		return anotherCopy(r.FlagText("cursor_file"), r.cursor.Copy)
-	}
-	return nil
+	return readCopyCursor(r.FlagText("cursor_file"), &r.cursor, &r.cursor.Copy)
 }
 
 func (r *redisCopy) saveCursor() error {
@@ -114,11 +108,8 @@ func (r *redisCopy) eachTablePage(ctx context.Context, visit func([]client.Row) 
 	return r.eachPage(ctx, scanners[0], visit)
 }
 
-// sourceError converts an error from the source to a Refusal, so that the shell does not report it as a
-// failure of the Arion cluster.
 func (r *redisCopy) sourceError(address string, err error) error {
-	return &cli.Refusal{Code: "COPY_FAILED", Exit: cli.ExitFailed, What: r.Verb + ": " + address + ": " + err.Error(),
-		Try: "run the command again; with --cursor_file it resumes where it stopped"}
+	return copyFailed(r.Run, address+": "+err.Error())
 }
 
 // A keyVisitor processes a batch of keys from a source server. It may use server to read the remaining fields
@@ -189,7 +180,7 @@ func (r *redisCopy) copyAll(ctx context.Context) (err error) {
 		})
 	}
 	if r.refused.Total() > 0 {
-		r.warnings = append(r.warnings, warn.KeysRejected.New("the table rejected keys: "+r.refused.String()))
+		r.warnings = append(r.warnings, warn.KeysNotCopied.New("the table rejected keys: "+r.refused.String()))
 	}
 	r.cursor.Copied = err == nil
 	return cmp.Or(err, r.saveCursor())
