@@ -20,8 +20,7 @@ import (
 type HashExpiry struct{ Key, Field time.Time }
 
 var (
-	// ErrEmptyField is the reason for rejecting a hash that has a field without a name.
-	ErrEmptyField = errors.New("it has a field with an empty name, which Arion cannot store")
+	errEmptyField = errors.New("it has a field with an empty name, which Arion cannot store")
 	errLongKey    = errors.New("its name is too long")
 	errEmptyHash  = errors.New("it is a hash with an empty name, which Arion cannot store")
 )
@@ -43,7 +42,7 @@ func RedisRecord(key, field, value []byte, e HashExpiry) (Record, error) {
 	}
 	switch {
 	case field != nil && len(field) == 0:
-		return r, ErrEmptyField
+		return r, errEmptyField
 	case field != nil && len(key) == 0:
 		return r, errEmptyHash
 	case len(key) > longestKey:

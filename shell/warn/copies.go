@@ -19,7 +19,7 @@ var (
 	KeysNotCopied = Define("keys-not-copied",
 		"The source has keys that were not copied.")
 	TargetNotEmpty = Define("target-not-empty",
-		"The target of a copy has records that may not be in the source.")
+		"The target of a copy had records that may not be in the source.")
 )
 
 // Codes of exports.

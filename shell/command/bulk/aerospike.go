@@ -162,7 +162,7 @@ func aerospikeCopy(ctx context.Context, c *cli.Run) (a *live.Aerospike, err erro
 		return nil, err
 	}
 	if err := a.From.Check(ctx); err != nil {
-		return nil, unreadableSource(ctx, c, err, "help copy_aerospike")
+		return nil, unreadableSource(ctx, c, "cannot read from Aerospike", err, "help copy_aerospike")
 	}
 	return a, records.OnBins(ctx, c, func(ctx context.Context, b *client.Bins) error {
 		if answer, err := b.Info(ctx, "namespace/"+a.To.Name()); answer != "type=unknown" {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"fmt"
 	"os"
 	"strings"
 
@@ -70,10 +69,10 @@ func readCopyCursor(path string, cursor any, description *string) error {
 }
 
 // unreadableSource returns the error for a source that fails before the copy starts.
-func unreadableSource(ctx context.Context, c *cli.Run, err error, try string) error {
+func unreadableSource(ctx context.Context, c *cli.Run, what string, err error, try string) error {
 	return cmp.Or[error](ctx.Err(), &cli.Refusal{
 		Code: "NO_SOURCE", Exit: cli.ExitFailed,
-		What: fmt.Sprintf("%s: %s cannot be read", c.Verb, c.Text(0)), Cause: err.Error(), Try: try,
+		What: c.Verb + ": " + what, Cause: err.Error(), Try: try,
 	})
 }
 

@@ -88,9 +88,7 @@ func runCopyRedis(ctx context.Context, c *cli.Run) error {
 	}
 	r.warnings = slices.Concat(r.warnings, hashes.warnings(), r.expiry.warnings())
 	if err == nil {
-		if r.surplus.Total() > 0 && !c.FlagOn("remove_surplus") {
-			r.warnings = append(r.warnings, warn.TargetNotEmpty.New("kept the keys that are "+r.surplus.String()))
-		}
+		r.warnings = append(r.warnings, r.surplusWarnings()...)
 		err = r.conclude()
 	}
 	if err == nil {
@@ -133,7 +131,7 @@ func (r *redisCopy) prepare(ctx context.Context) (settings setting.Values, err e
 		return settings, err
 	}
 	if err := r.survey(ctx); err != nil {
-		return settings, unreadableSource(ctx, r.Run, err, adviceOnSource(&r.source, err))
+		return settings, unreadableSource(ctx, r.Run, r.source.Address+" cannot be read", err, adviceOnSource(&r.source, err))
 	}
 	r.source.ClockAhead = clusterAhead(ctx, r.table)
 	r.replaces, err = hasRecords(ctx, r.table)

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer/live"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // A key is surplus if it exists in the table and matches --match, but the source has no string or hash of
@@ -158,4 +159,16 @@ func (r *redisCopy) missingFromSource(servers []*live.RedisServer, names [][]byt
 			fmt.Errorf("no server owns the key %.60q, because the source cluster's topology has changed", names[0]))
 	}
 	return all, nil
+}
+
+// surplusWarnings returns a warning about the keys that were found only in the table and did not count as
+// differences. The warning says whether the keys were kept or removed.
+func (r *redisCopy) surplusWarnings() []warn.Warning {
+	switch {
+	case r.surplus.Total() == 0:
+		return nil
+	case r.FlagOn("remove_surplus"):
+		return []warn.Warning{warn.TargetNotEmpty.New("removed the keys that were " + r.surplus.String())}
+	}
+	return []warn.Warning{warn.TargetNotEmpty.New("kept the keys that are " + r.surplus.String())}
 }

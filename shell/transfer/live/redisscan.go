@@ -209,7 +209,7 @@ func (r *RedisServer) receive(keys []RedisKey) (read, rest []RedisKey, err error
 func (r *RedisServer) findEmptyField(k *RedisKey) error {
 	found, err := redis.Bool(r.second.Do("HEXISTS", k.Name, ""))
 	if found {
-		k.markUncopyable(transfer.ErrEmptyField)
+		k.add([]byte{}, nil, time.Time{}) // which rejects the field
 	}
 	return err
 }
