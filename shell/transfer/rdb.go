@@ -175,7 +175,8 @@ func (r *rdbReader) readAhead() error {
 		case err != nil:
 			return fmt.Errorf("key %d: %w", r.number, err)
 		default:
-			record, err = RedisRecord(r.key.Name, f.Name, f.Value, HashExpiry{Key: fromUnixMS(r.key.ExpiryMS), Field: fromUnixMS(f.ExpiryMS)})
+			record, err = RedisRecord(r.key.Name, f.Name, f.Value,
+				HashExpiry{Key: fromUnixMS(r.key.ExpiryMS), Field: fromUnixMS(f.ExpiryMS)})
 		}
 		switch {
 		case err != nil && r.begun:

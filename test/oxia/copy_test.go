@@ -41,8 +41,8 @@ func TestCopyOfNamespace(t *testing.T) {
 	put("elsewhere", client.With("another key"))
 
 	o := live.Oxia{
-		From: c.Addr(c.Replicas()[0]), Namespace: "default", Indexes: []string{"i"}, To: to, Count: 4, State: live.OxiaState{},
-		Copied: func(int) {}, Keep: func(live.OxiaState) error { return nil },
+		From: c.Addr(c.Replicas()[0]), Namespace: "default", Indexes: []string{"i"}, To: to, Count: 4,
+		State: live.OxiaState{}, Copied: func(int) {}, Keep: func(live.OxiaState) error { return nil },
 	}
 	o.Natural = true
 	require.ErrorContains(t, o.Run(ctx, false), "hierarchical order")

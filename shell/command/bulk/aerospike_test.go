@@ -22,6 +22,7 @@ func TestPasswordOfAnAerospikeSource(t *testing.T) {
 		require.NoError(t, os.WriteFile("password", []byte(" a b "+ending), 0o600))
 		source, err := aerospikeSource(c, "shop")
 		require.NoError(t, err)
-		require.Equal(t, live.AerospikeCluster{Seed: "db", Namespace: "shop", User: "ada", Password: " a b ", Alternate: true}, source)
+		want := live.AerospikeCluster{Seed: "db", Namespace: "shop", User: "ada", Password: " a b ", Alternate: true}
+		require.Equal(t, want, source)
 	}
 }

@@ -136,7 +136,9 @@ func (r *redisCopy) compareNameless(ctx context.Context, k *live.RedisKey) (stri
 // compareLarge is like compareSmall, but works for a hash of any size. For each page of the table's fields,
 // it fetches the same fields from the source. The hashes are equal if all those fields match and both sides
 // have the same number of fields.
-func (r *redisCopy) compareLarge(ctx context.Context, server *live.RedisServer, k *live.RedisKey) (difference string, err error) {
+func (r *redisCopy) compareLarge(
+	ctx context.Context, server *live.RedisServer, k *live.RedisKey,
+) (difference string, err error) {
 	var have, want int64
 	err = r.eachPage(ctx, r.scanKey(k), func(rows []client.Row) (bool, error) {
 		var names [][]byte

@@ -139,7 +139,8 @@ func (r *redisCopy) scanServer(ctx context.Context, address string, cursors map[
 		if err != nil {
 			return r.sourceError(address, err)
 		}
-		if cursors[id] = next; next == live.RedisStart {
+		cursors[id] = next
+		if next == live.RedisStart {
 			cursors[id] = scanDone
 		}
 		r.bar.Add(int64(count), 0)
