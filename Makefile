@@ -391,8 +391,8 @@ bench-failover: build ## measure how long writes fail after a leader's server is
 BENCH       := go run -trimpath ./test/bench
 BENCH_NEEDS := $(if $(ARION),setup,build)
 
-# These variables hold the flags of the benchmark with the same name, as in `make bench-scale SCALE=-short`.
-BENCH_VARIABLES := DISK KEYS KVROCKS OVERLOAD SCALE TRANSFER
+# These variables hold the flags of the benchmark with the same name, as in `make bench-overload OVERLOAD=-short`.
+BENCH_VARIABLES := DISK KEYS OVERLOAD TRANSFER
 
 bench-%: $(BENCH_NEEDS) ## run the benchmark with that name; go run ./test/bench lists them
 	$(BENCH) $* $($(filter $(BENCH_VARIABLES),$(shell tr a-z A-Z <<<$*)))
@@ -405,7 +405,7 @@ setup-bench-peers:
 	@scripts/unpack-servers.sh redis-server redis-tools
 	@command -v etcd >/dev/null || scripts/unpack-servers.sh etcd-server
 setup-bench-disk:
-	@scripts/bootstrap.sh fio rocksdb-tools
+	@scripts/bootstrap.sh fio
 
 .PHONY: bench-guard
 bench-guard: $(BENCH_NEEDS) ## compare this program's throughput with that of LAST_RELEASE
