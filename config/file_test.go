@@ -25,7 +25,7 @@ func TestSettingsAsEditorsSaveThem(t *testing.T) {
 			utf16 += string([]byte{byte(r), 0})
 		}
 		for _, saved := range []string{
-			text, "\ufeff" + text, utf16, strings.ReplaceAll(text, "ü", "\xfc"),
+			text, "\ufeff" + text, utf16,
 			strings.ReplaceAll(text, "\n", "\r"), strings.ReplaceAll(text, "\n", "\r\n"), "```toml\n" + text + "```\n",
 		} {
 			c, err := loadSavedAs(t, name, saved)
@@ -39,6 +39,7 @@ func TestUnreadableSettingsNameTheCause(t *testing.T) {
 	for _, tc := range []struct{ name, text, want string }{
 		{"A.TOML", "\ufeff[node]\rzoen = \"zh\"\r", "in line 2 is not a setting"},
 		{"a.toml", "[node]\nzone\u00a0= \"zh\"\n", "line 2 contains a no-break space"},
+		{"a.toml", "[node]\n# Z\xfcrich\n", "line 2: it is not valid UTF-8; save the file as UTF-8"},
 		{"a.conf", "[node]\n", "must end in .toml"},
 		{"a.toml", strings.Repeat("#", maxFile+1), "line 1 is longer than the limit of 4 MiB"},
 	} {

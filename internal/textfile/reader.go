@@ -32,25 +32,28 @@ type Piece struct {
 // file is reported as io.EOF.
 type Reader struct {
 	scanner *bufio.Scanner
-	charset charset
-	line    int64   // line number of the scanner's next piece
-	again   []Piece // stack of pieces pushed back by Unread
-	long    []byte  // buffer for lines that span several pieces
-	err     error
+	// encoding is the name of the file's encoding. startsWithZeros is true if the first line has a zero byte.
+	encoding        string
+	startsWithZeros bool
+
+	line  int64   // line number of the scanner's next piece
+	again []Piece // stack of pieces pushed back by Unread
+	long  []byte  // buffer for lines that span several pieces
+	err   error
 }
 
 // NewReader returns a Reader for r, which may be compressed. encoding is a name such as "windows-1251", or
-// Raw, or empty to detect UTF-8, UTF-16, UTF-32 and Windows-1252 automatically.
+// Raw, or empty for UTF-8. A byte order mark overrides any name except Raw.
 func NewReader(r io.Reader, encoding string) (*Reader, error) {
 	in, err := Decompress(r)
 	if err != nil {
 		return nil, err
 	}
-	t := &Reader{line: 1}
-	text, err := t.charset.open(in, encoding)
+	text, name, err := decode(in, encoding)
 	if err != nil {
 		return nil, err
 	}
+	t := &Reader{line: 1, encoding: name}
 	t.scanner = bufio.NewScanner(text)
 	t.scanner.Buffer(make([]byte, 0, 2*pieceSize), 2*pieceSize)
 	t.scanner.Split(splitPieces)
@@ -110,10 +113,13 @@ func (r *Reader) Piece() (Piece, error) {
 		r.err = cmp.Or(r.scanner.Err(), io.EOF)
 		return Piece{}, r.err
 	}
-	p := Piece{Line: r.line, Text: r.charset.convert(text, r.line), End: end, More: end == "" && len(text) >= pieceSize-utf8.UTFMax}
+	if r.line == 1 && bytes.IndexByte(text, 0) >= 0 {
+		r.startsWithZeros = true
+	}
+	p := Piece{Line: r.line, Text: text, End: end, More: end == "" && len(text) >= pieceSize-utf8.UTFMax}
 	if end != "" {
 		r.line++
-	} else if !p.More && r.charset.name != Raw {
+	} else if !p.More && r.encoding != Raw {
 		p.Text = bytes.TrimRight(p.Text, endOfFile)
 	}
 	return p, nil
@@ -166,20 +172,6 @@ func Append(buffer, text []byte, limit int) []byte {
 	}
 	return append(buffer, text...)
 }
-
-// Check returns an error if text, which must have come from r, was not valid in the file's encoding.
-func (r *Reader) Check(text []byte) error {
-	if r.charset.name == Raw || utf8.Valid(text) {
-		return nil
-	}
-	if r.charset.guessedAt > 0 {
-		return errors.New("it is not valid UTF-8 or Windows-1252")
-	}
-	return fmt.Errorf("it is not valid %s", cmp.Or(r.charset.name, utf8Name))
-}
-
-// Guessed returns the number of the first line that was assumed to be Windows-1252, or 0 if there is none.
-func (r *Reader) Guessed() int64 { return r.charset.guessedAt }
 
 // ReadAll reads a small file, and returns it as UTF-8 with LF line endings. It fails if the text exceeds
 // limit bytes.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/japanese"
+	"golang.org/x/text/encoding/unicode"
 )
 
 func encoded(t *testing.T, e encoding.Encoding, text string) string {
@@ -36,10 +37,8 @@ func TestEveryWayOfSavingGivesTheSameText(t *testing.T) {
 	files := map[string]string{
 		"UTF-8": text, "with a mark": "\ufeff" + text, "no last line end": strings.TrimSuffix(text, "\n"),
 		"CRLF": strings.ReplaceAll(text, "\n", "\r\n"), "CR": strings.ReplaceAll(text, "\n", "\r"), "mixed": "name\r\nZoë – 5 €\n\rend\r",
-		"Windows-1252": encoded(t, charmap.Windows1252, text), "bare UTF-16LE": encoded(t, utf16LE, text), "bare UTF-16BE": encoded(t, utf16BE, text),
-	}
-	for _, m := range marks[1:] {
-		files[m.name+" "+m.mark] = m.mark + encoded(t, m.encoding, text)
+		"UTF-16LE": encoded(t, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), text),
+		"UTF-16BE": encoded(t, unicode.UTF16(unicode.BigEndian, unicode.UseBOM), text),
 	}
 	for name, file := range files {
 		for _, ending := range []string{"x", "x.GZ", "x.zst"} {
@@ -55,6 +54,8 @@ func TestWhatCannotBeReadIsNamed(t *testing.T) {
 	for file, want := range map[string]string{
 		"a\n" + encoded(t, charmap.Windows1251, "Москва"): "line 2: it is not valid UTF-8",
 		"Zoë\nJos\xe9":                   "line 2: it is not valid UTF-8",
+		"a\nJos\xe9":                     "line 2: it is not valid UTF-8; save the file as UTF-8",
+		"a\x00\n\x00":                    "line 1: it is not valid UTF-8",
 		"Zoë and half a \xc3":            "line 1: it is not valid UTF-8",
 		"\ufeffJos\xe9":                  "line 1: it is not valid UTF-8",
 		"\xff\xfea\x00\x00\xd8b\x00":     "line 1: it is not valid UTF-16",
@@ -66,27 +67,6 @@ func TestWhatCannotBeReadIsNamed(t *testing.T) {
 		_, err := ReadAll(strings.NewReader(file), 1<<20)
 		require.ErrorContains(t, err, want)
 	}
-}
-
-func TestWesternTextIsRecognised(t *testing.T) {
-	for _, text := range []string{"ÄÖÜ äöüß\n", "ÄÖÜäöüß\nMüller\n", "æøåÆØÅ\n", "¿ñáéíóú?\n", "€€€€\n", "„Gruß“\n", "Zoë\nGruß…\n", "«\u00a0café\u00a0»\n"} {
-		got, err := ReadAll(strings.NewReader(encoded(t, charmap.Windows1252, text)), 1<<20)
-		require.NoError(t, err, text)
-		require.Equal(t, text, string(got))
-	}
-}
-
-func TestLineOfAnotherScriptCostsNoWesternLine(t *testing.T) {
-	file := encoded(t, charmap.Windows1251, "Москва\nда\nпиво\n") + encoded(t, japanese.ShiftJIS, "アイ\n") + "M\xfcller\n"
-	r, err := NewReader(strings.NewReader(file), "")
-	require.NoError(t, err)
-	var valid []string
-	for line, err := r.Line(100); err == nil; line, err = r.Line(100) {
-		if r.Check(line.Text) == nil {
-			valid = append(valid, string(line.Text))
-		}
-	}
-	require.Equal(t, []string{"Müller"}, valid)
 }
 
 func TestOnlyAFinalCtrlZIsDropped(t *testing.T) {
@@ -106,7 +86,6 @@ func TestNamedEncodings(t *testing.T) {
 		line, err := r.Line(100)
 		require.NoError(t, errors.Join(err, r.Check(line.Text)))
 		require.Equal(t, tc.want, string(line.Text))
-		require.Zero(t, r.Guessed())
 	}
 	_, err := NewReader(strings.NewReader(""), "morse")
 	require.ErrorContains(t, err, `"morse" is unknown`)
