@@ -47,7 +47,7 @@ func TestResumedImportKeepsItsTable(t *testing.T) {
 
 func TestRejectsCanBeImportedLater(t *testing.T) {
 	s := newShell(t)
-	s.write("x.csv", "hash_key,sort_key,value,ttl_seconds\nk,s,\\xFF,3600\n")
+	s.write("x.csv", "hash_key,sort_key,value,ttl_seconds,base64_columns\nk,s,/w==,3600,value\n")
 	refusing := s.kv.Script(fakekv.Match{Table: "temp"}, 0, fakekv.Action{Error: "ERR_INVALID_DATA"})
 	s.ends(ExitFailed, "import x.csv")
 	refusing.Remove()
@@ -250,7 +250,7 @@ func TestImportWithEveryBatchSize(t *testing.T) {
 		s.write("x.csv", "hash_key,value,expires\nbad\n"+expired+"a,v,\n"+expired+"bad\nb,v,\n")
 		for size := range 8 {
 			const want = "2\t2\t2\nwarning: rejected line 2: it has 1 cell, the header has 3; " +
-				"--allow_short_rows reads missing last cells as empty [row-rejected]"
+				"--allow_short_rows reads missing last cells as empty [rejected-rows]"
 			require.Equal(t, want, s.ends(ExitFailed, fmt.Sprint("import x.csv -o raw -b ", size)))
 			require.Equal(t, "a b", s.cells("hash_key", "scan --sort hash_key"))
 			s.ok("batch_del a '' b ''")

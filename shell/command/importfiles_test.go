@@ -22,10 +22,11 @@ func TestImportOfSeveralFiles(t *testing.T) {
 	require.EqualValues(t, 4, s.object("import part-0.csv part-3.json part-3.json --dry-run" + flags)["would_write"])
 	require.Zero(t, s.kv.Len("temp"))
 
+	require.Contains(t, s.ends(ExitRefused, "import part-*"+flags),
+		`part-0.csv: line 3 and part-2.csv: line 2 are different, but both have the hash key "b"`)
 	for range 2 { // the second time the pattern also matches the rejects
-		out := s.ends(ExitFailed, "import part-*"+flags)
+		out := s.ends(ExitFailed, "import part-* --accept duplicate-key"+flags)
 		require.Contains(t, out, "4 records imported")
-		require.Contains(t, out, `part-2.csv: line 2: an earlier record also has the hash key "b"`)
 		require.Contains(t, s.read("part-0.csv.rejects"), `"error":"part-2.csv: line 3: it has 1 cell`)
 		require.Equal(t, "a,1 b,3 c,4", s.cells("hash_key,value", "scan --sort hash_key"))
 	}
@@ -35,17 +36,18 @@ func TestImportResumesInTheFileThatStoppedIt(t *testing.T) {
 	s := newShell(t)
 	s.write("a.csv", "hash_key,value\na,1\nb,2\n")
 	s.write("b.csv", "no,header\nc,3\n")
-	out := s.ends(ExitFailed, "import *.csv")
-	require.Contains(t, out, "b.csv: there is no column")
-	_, resume, _ := strings.Cut(out, "repeat the command with")
-	resume, _, _ = strings.Cut(resume, "\n")
+	require.Contains(t, s.ends(ExitUsage, "import *.csv"), "b.csv: there is no column")
+	require.Zero(t, s.kv.Len("temp"))
+
+	s.write("b.csv", "hash_key,value\nc,3\n")
+	s.failCallAfter("PUT", 2)
+	resume := s.advisedFlags(ExitBusy, "import *.csv")
 
 	s.write("0.csv", "hash_key,value\n")
 	require.Contains(t, s.ends(ExitUsage, "import *.csv"+resume), "no longer matches the same files")
 	require.NoError(t, os.Remove("0.csv"))
 
 	s.write("a.csv", "not read again")
-	s.write("b.csv", "hash_key,value\nc,3\n")
 	require.EqualValues(t, 3, s.object("import *.csv" + resume)["written"])
 }
 
@@ -69,7 +71,7 @@ func TestImportNamesTheBadAttributeOfAFirstItem(t *testing.T) {
 
 func TestFlagsForTheFilesOfDatabases(t *testing.T) {
 	for i, tc := range []struct{ file, flags, want string }{
-		{"1\t\\N\tC:\\\\new\n", "--format postgres --column_names id,a,b", `b,C:\\new`},
+		{"1\t\\N\tC:\\\\new\n", "--format postgres --column_names id,a,b", `b,C:\new`},
 		{"id,a,b\n1,,\"\"\n", "--null ''", "b,"},
 		{"id,a,b\n1,,7\n", "--skip_empty", "b,7"},
 		{"x,y\n1,2\n", "--header --column_names id,a", "a,2"},
@@ -96,6 +98,6 @@ func TestUnixTimeIsNoTTLOfAnImport(t *testing.T) {
 		s.write("x.csv", "hash_key,value\na,1\n")
 		require.Contains(t, s.ends(ExitUsage, "import x.csv --ttl 2056701600"), "looks like a timestamp")
 		require.Zero(t, s.kv.Len("temp"))
-		require.Contains(t, s.ok("import x.csv --ttl 2000000000"), "more than 31 years")
+		s.ok("import x.csv --ttl 2000000000")
 	})
 }

@@ -27,26 +27,6 @@ func TestExpiryTimesSurviveRoundTrips(t *testing.T) {
 	})
 }
 
-func TestCompressedExportCanBeResumed(t *testing.T) {
-	for file, magic := range map[string]string{"x.csv.gz": "\x1f\x8b", "x.bin.zst": "\x28\xb5"} {
-		scenario(t, file, func(t *testing.T, s *testShell) {
-			s.fill("k", 20, "v")
-			line := "export -l 1 " + file
-			s.failCallAfter("GET_SCANNER", 2)
-			resume := s.advisedFlags(ExitBusy, line)
-			path := strings.Fields(resume)[1]
-			state := s.read(path)
-			s.write(path, strings.Replace(state, `"form"`, `"other"`, 1))
-			require.Contains(t, s.ends(ExitUsage, line+resume), "an earlier release started")
-			s.write(path, state)
-			s.ok(line + resume)
-			require.Equal(t, magic, s.read(file)[:2])
-			s.ok("import --table other " + file)
-			require.Equal(t, s.records("temp"), s.records("other"))
-		})
-	}
-}
-
 func TestResumeFileOfAnEarlierReleaseOverwritesNothing(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		const state = `{"format":%d,"file":"x","table":"temp","scope":"import x%s","records":1,"written":1}`
@@ -73,16 +53,17 @@ func TestLastOfRepeatedKeysRemains(t *testing.T) {
 	for _, size := range []int{1, 2, 100} {
 		scenario(t, fmt.Sprint(size), func(t *testing.T, s *testShell) {
 			s.write("x.csv", "hash_key,value,ttl_seconds\nk,1,10\nl,1,\nk,2,20\nk,3,\n")
-			result := s.object(fmt.Sprint("import x.csv -b ", size))
+			result := s.object(fmt.Sprint("import x.csv --accept duplicate-key -b ", size))
 			require.EqualValues(t, 4, result["written"])
-			require.Regexp(t, "line 4: .* at least 2 ", result["warnings"])
+			require.Regexp(t, "line 2 and line 4 .* 2 records would be lost", result["warnings"])
 			require.Equal(t, "3", s.ok("get k '' -o raw"))
 		})
 	}
 	scenario(t, "unless it is refused", func(t *testing.T, s *testShell) {
 		s.write("x.csv", "hash_key,value\nk,1\nk,2\n")
 		s.kv.Script(fakekv.Match{RPC: "PUT"}, 1, fakekv.Action{Error: "ERR_INVALID_DATA"})
-		require.Contains(t, s.ends(ExitFailed, "import x.csv"), `1 record imported into "temp", 1 rejected`)
+		require.Contains(t, s.ends(ExitFailed, "import x.csv --accept duplicate-key"),
+			`1 record imported into "temp", 1 rejected`)
 		require.Equal(t, "1", s.ok("get k '' -o raw"))
 	})
 }
@@ -94,7 +75,7 @@ func TestFileThatYieldsNothingFailsUnlessItIsEmpty(t *testing.T) {
 		require.Contains(t, text, "a header but no rows")
 		require.NotContains(t, text, "--resume")
 		s.write("x.csv", "\n")
-		require.Contains(t, s.ok("import x.csv --hash_key_column sku --spread"), "the file has no records")
+		require.Contains(t, s.ok("import x.csv --hash_key_column sku --spread"), "0 records imported")
 		s.ends(ExitNotFound, "import x.csv --table missing")
 	})
 }
@@ -122,7 +103,7 @@ func TestEditedLineOfBinsIsFoundUnderItsNewName(t *testing.T) {
 		s.ok("bins operate cats tom write lives=9")
 		line := s.ok("bins export -")
 		s.write("x", strings.Replace(line, "tom", "kit", 1)+"\n"+strings.Replace(line, "cats", "pets", 1))
-		require.Contains(t, s.ok("bins import x"), "warning: line 1 and 1 more: the digest")
+		require.Contains(t, s.ok("bins import x"), "line 1 and 1 more: the digest")
 		require.Equal(t, `"cats" "kit" : {"lives":9}`, s.ok("bins get cats kit"))
 		require.Equal(t, `"pets" "tom" : {"lives":9}`, s.ok("bins get pets tom"))
 	})

@@ -30,7 +30,7 @@ func TestRowsWithoutTheirLastCells(t *testing.T) {
 	scenario(t, "other faults still show", func(t *testing.T, s *testShell) {
 		const line, start = "import x.csv --spread --hash_key_column id" + flag, "id,a,b,c\n1,x,y,z\n"
 		for rows, want := range map[string]string{
-			"(1 row)\n": "not a comment", "2,\"x,y,z\n3,x,y\",z\n": "stray quote", "2,x": "truncated",
+			"(1 row)\n": "a comment", "2,\"x,y,z\n3,x,y\",z\n": "stray quote", "2,x": "truncated",
 		} {
 			s.write("x.csv", start+rows)
 			require.Contains(t, s.ok(line), want)
@@ -40,6 +40,6 @@ func TestRowsWithoutTheirLastCells(t *testing.T) {
 			require.NotContains(t, s.ends(ExitFailed, line), flag)
 		}
 		s.write("x.csv", "")
-		require.Contains(t, s.ok(line), "has no records")
+		require.Contains(t, s.ok(line), "0 records imported")
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -132,7 +133,7 @@ func (m *mapper) exportedBins(r *row, b *client.BinRecord) (err error) {
 	switch digest := b.Digest; {
 	case len(b.Key) > 0:
 		if b.Digest = client.BinDigest(b.Set, b.Key); len(digest) > 0 && m.Set == "" && !bytes.Equal(digest, b.Digest) {
-			m.warnings.add(r.line, warn.DigestMismatch.With())
+			m.warnings.add(r.line, remark("the digest does not match, so the record is stored under its set and key"))
 		}
 	case len(digest) == 0:
 		return errors.New("it has neither a key nor a digest")
@@ -141,7 +142,7 @@ func (m *mapper) exportedBins(r *row, b *client.BinRecord) (err error) {
 	}
 	return eachMember(all, func(name string, text []byte) error {
 		if text[0] == 'n' {
-			m.warnings.add(r.line, warn.NullField.With())
+			m.warnings.add(r.line, nullField)
 			return nil
 		}
 		particle, data, err := parseBin(text, false)
@@ -200,6 +201,10 @@ func (m *mapper) columnBins(r *row, b *client.BinRecord) error {
 			}
 		default:
 			particle, data, err = m.typedCell(r, c)
+			if errors.Is(err, errAllSkipped) {
+				skipped = true
+				continue
+			}
 		}
 		if err := addBin(b, c.name, particle, data, err); err != nil {
 			return err
@@ -209,6 +214,39 @@ func (m *mapper) columnBins(r *row, b *client.BinRecord) error {
 		return errAllSkipped
 	}
 	return nil
+}
+
+// typedCell converts a CSV cell to a bin value of its column's type. It returns errAllSkipped for a missing number.
+func (m *mapper) typedCell(r *row, c *cell) (particle byte, data []byte, err error) {
+	t := m.typingOf(r, c)
+	if t.surveyed != nil {
+		t.surveyed.observe(m, r.line, c)
+	}
+	if t.kind == typeText {
+		data, err = r.bytes(c)
+		return bins.ParticleString, data, err
+	}
+	text := bytes.TrimSpace(c.text)
+	if len(text) == 0 || isMissing(text) {
+		return 0, nil, errAllSkipped
+	}
+	if text, err = m.appendNumber(nil, r, c, text); err != nil {
+		return 0, nil, err
+	}
+	if t.kind == typeInteger {
+		n, err := strconv.ParseInt(string(text), 10, 64)
+		return bins.ParticleInteger, binary.BigEndian.AppendUint64(nil, uint64(n)), err
+	}
+	f, err := strconv.ParseFloat(string(text), 64)
+	return bins.ParticleFloat, binary.BigEndian.AppendUint64(nil, math.Float64bits(f)), err
+}
+
+// warnOfRounding warns if a bin's JSON value contains a number that loses digits as a float.
+func (m *mapper) warnOfRounding(r *row, bin string, value []byte) {
+	if losesDigits(value) {
+		m.warnings.add(r.line, warn.ValueChanged.Newf("a number in the bin %.60q has more digits than a float can "+
+			"represent, and is rounded; write it as a string to keep all digits", bin))
+	}
 }
 
 // binKey returns the key in cell c, prefixed with its type byte.

@@ -80,8 +80,9 @@ func TestCSVColumns(t *testing.T) {
 		malformed  string // the row
 	}{
 		{name: "as exported", text: "hash_key,sort_key,value,expires\na,s,1,2030-01-31T12:00:00Z\n", want: []Record{expiring}},
-		{name: "escapes", text: "hash_key,value\na,\\x01\n", want: []Record{record("a", "", "\x01")}},
-		{name: "escapes taken as they stand", text: "hash_key,value\na,\\x01\n", columns: Options{Literal: true}, want: []Record{record("a", "", `\x01`)}},
+		{name: "escapes", text: "hash_key,value\na,\\x01\n", columns: Options{Escapes: true},
+			want: []Record{record("a", "", "\x01")}},
+		{name: "escapes taken as they stand", text: "hash_key,value\na,\\x01\n", want: []Record{record("a", "", `\x01`)}},
 		{name: "others of any order", text: "\ufeffv,x,id\n1,2,a\n", columns: Options{HashKey: "id", Value: "v"}, want: []Record{record("a", "", "1")}},
 		{name: "spread", text: "name,id,age\nann,a,7\n", columns: Options{HashKey: "id", Spread: true}, want: []Record{record("a", "name", "ann"), record("a", "age", "7")}},
 		{name: "spread, with nothing to spread", text: "id\na\n", columns: Options{HashKey: "id", Spread: true},

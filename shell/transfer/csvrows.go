@@ -6,43 +6,83 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/internal/textfile"
-	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/warn"
 )
 
 // csvRows reads the rows below the header of a CSV file.
 type csvRows struct {
 	splitter
-	in      *textfile.Reader
-	m       *mapper
-	header  *header // nil if the file is empty
-	escapes escapeMode
-	// exportHeader is true if the header has exactly the columns that export writes for the table's data model.
-	exportHeader bool
+	in         *textfile.Reader
+	m          *mapper
+	header     *header // nil if the file is empty
+	headerText []byte
 	// width is the number of cells in the first data row. It exceeds the header's width if the rows end with a
 	// delimiter and the header does not.
 	width int
+	cells []cell
 	row   row
 }
 
 func newCSVRows(in *textfile.Reader, m *mapper) (*csvRows, error) {
-	h, err := findHeader(in, m)
-	r := &csvRows{in: in, m: m, header: h}
-	if h != nil && err == nil {
-		r.splitter, r.escapes = h.rowSplitter(m), escapeModeOf(&m.Options)
-		if m.format.hasBackslashes() {
-			r.escapes = literal // fill decodes the cells
-		}
-		h.warnIfShort(m)
-		m.semicolons = h.delimiter == ';'
-		r.exportHeader = r.hasExportHeader()
-		m.keylessAllowed = r.exportHeader && !m.named() && m.Model == setting.ModelRecords && len(m.ColumnNames) == 0
-		err = r.checkFirstRow()
+	r := &csvRows{in: in, m: m}
+	d, err := chooseDialect(in, m)
+	if err != nil || len(d.head) == 0 {
+		return r, err
 	}
-	return r, err
+	r.splitter = m.newSplitter(d.delimiter)
+	h, consumed := m.settleHeader(d.head)
+	r.header = h
+	if consumed > 0 {
+		if err := r.readHeader(); err != nil {
+			return nil, err
+		}
+	}
+	return r, h.check(m)
+}
+
+// readHeader consumes the lines up to and including the header, and adapts the splitter to its spacing.
+func (r *csvRows) readHeader() error {
+	line, err := r.in.Line(maxLine)
+	for err == nil && line.Line < r.header.line {
+		line, err = r.in.Line(maxLine)
+	}
+	if err != nil {
+		return err
+	}
+	r.skipBefore = r.delimiter != ' '
+	whole, fault, err := r.splitRow(r.in, line)
+	if err != nil {
+		return err
+	}
+	if fault != nil {
+		return fmt.Errorf("line %d cannot be read as the header: %w", line.Line, fault)
+	}
+	r.headerText = bytes.Clone(whole.Text)
+	var names []string
+	for i := range r.spans {
+		names = append(names, string(r.cell(whole.Text, i)))
+	}
+	r.header.adoptExport(r.m, names)
+	r.adoptPadding(whole.Text)
+	return nil
+}
+
+// adoptPadding examines the header that has just been split. If it has a space after every delimiter, such spaces are
+// removed from all rows. If it also has a space before every delimiter, those spaces are removed too.
+func (r *csvRows) adoptPadding(text []byte) {
+	m, names := r.m, r.filled(text)
+	r.skipBefore = (m.Delimiter == 0 || m.Padded) && len(m.ColumnNames) == 0 && !r.backslashes && names > 1
+	r.skipAfter = r.skipBefore
+	for i := 1; i < names; i++ {
+		from := r.spans[i-1].to
+		between := text[from:r.spans[i].from]
+		r.skipBefore = r.skipBefore && bytes.Contains(between, []byte{r.delimiter, ' '})
+		r.skipAfter = r.skipAfter && r.skipBefore && text[max(0, from+bytes.IndexByte(between, r.delimiter)-1)] == ' '
+	}
 }
 
 // ErrNoRows is returned for a file that has a header with the requested columns, but no data rows.
@@ -58,28 +98,22 @@ func (r *csvRows) atEnd() error {
 }
 
 func (r *csvRows) next() (*row, error) {
-	for r.header != nil {
-		whole, err := r.nextRow()
-		if err != nil {
-			return nil, err
-		}
-		if r.escapes == undecided && r.hasEscapes(whole.Text) {
-			r.escapes = r.decideEscapes(whole)
-			continue
-		}
-		if err := checkEncoding(r.in, whole.Text); err != nil {
-			return nil, malformed(whole.Line, whole.Text, err)
-		}
-		if r.passedTab {
-			r.m.spreadSince(countsRivalHeaders)
-		}
-		r.warnOfSwallowedRows(whole)
-		r.warnOfSecondHeader(whole)
-		r.warnOfKeptEscapes(whole)
-		r.warnOfPostgresText(whole)
-		return r.fill(whole), nil
+	if r.header == nil {
+		return nil, io.EOF
 	}
-	return nil, io.EOF
+	whole, err := r.nextRow()
+	if err != nil {
+		return nil, err
+	}
+	r.cells = r.cells[:0]
+	for i := range r.spans {
+		r.cells = append(r.cells, r.cellOf(whole.Text, i))
+	}
+	if r.header.export == nil {
+		r.checkCells(whole)
+	}
+	r.row = row{line: whole.Line, text: whole.Text, cells: r.row.cells[:0]}
+	return &r.row, r.header.fill(r.m, &r.row, r.cells)
 }
 
 // nextRow reads and splits the next data row, skipping empty rows and repeated headers.
@@ -90,16 +124,19 @@ func (r *csvRows) nextRow() (textfile.Piece, error) {
 			return line, err
 		}
 		whole, fault, err := r.splitRow(r.in, line)
-		switch {
+		switch err = cmp.Or(err, checkEncoding(r.in, whole)); {
 		case err != nil:
 			return whole, err
 		case r.backslashes && string(whole.Text) == postgresEnd:
 			continue
-		case fault == nil && (r.filled(whole.Text) == 0 || len(r.spans) == 1 && isFiller(whole.Text)):
-			r.warnOfEmptyRecord(whole)
+		case r.m.keylessAllowed && string(whole.Text) == ",,,":
+			r.m.warnings.skip(whole.Line, remark("skipped, because it is empty; if it is the record with empty keys "+
+				"and an empty value, write hex: in its first cell"))
 			continue
-		case fault == nil && bytes.Equal(bytes.TrimPrefix(whole.Text, []byte("\ufeff")), r.header.text):
-			r.m.warnings.skip(whole.Line, warn.RepeatedHeader.With())
+		case fault == nil && (r.filled(whole.Text) == 0 || len(r.spans) == 1 && isFiller(whole.Text)):
+			continue
+		case fault == nil && bytes.Equal(bytes.TrimPrefix(whole.Text, []byte("\ufeff")), r.headerText):
+			r.m.warnings.skip(whole.Line, repeatedHeader)
 			continue
 		case fault == nil:
 			fault = r.checkWidth(whole)
@@ -119,6 +156,8 @@ func (r *csvRows) nextRow() (textfile.Piece, error) {
 	}
 }
 
+var repeatedHeader = remark("skipped, because it repeats the header")
+
 // isFiller reports whether line is a Markdown code fence or the DOS end-of-file marker.
 func isFiller(line []byte) bool { return textfile.IsFence(line) || string(line) == "\x1a" }
 
@@ -130,17 +169,13 @@ func (r *csvRows) checkWidth(whole textfile.Piece) error {
 		r.pad(whole)
 		return nil
 	}
-	if r.width == 0 {
-		r.width = n
-	}
+	r.width = cmp.Or(r.width, n)
 	switch {
 	case len(r.m.ColumnNames) > 0 && (n < named || r.filled(whole.Text) > named):
 		return fmt.Errorf("it has %s, and --column_names has %s%s",
 			plural.Count(n, "cell"), plural.Count(named, "name"), adviceOnWidth(n, named))
-	case n < named || r.filled(whole.Text) > len(r.header.columns) || (n > r.header.width() && n != r.width):
+	case n < named || r.filled(whole.Text) > len(r.header.columns) || (n > max(named, r.header.width) && n != r.width):
 		return fmt.Errorf("it has %s, the header has %d%s", plural.Count(n, "cell"), named, adviceOnWidth(n, named))
-	case n > r.header.width():
-		r.m.warnings.add(whole.Line, warn.ExtraEmptyCells.With())
 	}
 	return nil
 }
@@ -154,16 +189,12 @@ func adviceOnWidth(cells, columns int) string {
 	return "; --allow_short_rows reads missing last cells as empty"
 }
 
-// pad appends empty cells to a short row. It warns if the row is probably short for another reason, such as a
-// truncated file.
+// pad appends empty cells to a short row. It warns if the row may be short for another reason.
 func (r *csvRows) pad(whole textfile.Piece) {
-	switch {
-	case bytes.ContainsAny(whole.Text, "\r\n") && !r.backslashes:
-		r.m.warnings.add(whole.Line, warn.ShortRowMultiline.With())
-	case len(r.spans) == 1:
-		r.m.warnings.add(whole.Line, warn.ShortRowSingleCell.With())
-	case whole.End == "":
-		r.m.warnings.add(whole.Line, warn.TruncatedFile.With())
+	multiline := bytes.ContainsAny(whole.Text, "\r\n") && !r.backslashes
+	if multiline || len(r.spans) == 1 || whole.End == "" {
+		r.m.warnings.add(whole.Line, warn.DoubtfulRow.New(
+			"the short row is stored; check that it is not a comment, truncated, or joined by a stray quote"))
 	}
 	r.width = cmp.Or(r.width, len(r.header.cells))
 	for len(r.spans) < len(r.header.cells) {
@@ -171,16 +202,40 @@ func (r *csvRows) pad(whole textfile.Piece) {
 	}
 }
 
-// fill builds a row from the split text, pairing each cell with its column.
-func (r *csvRows) fill(whole textfile.Piece) *row {
-	r.row = row{line: whole.Line, text: whole.Text, cells: r.row.cells[:0], escaped: r.escapes >= probablyEscaped}
-	for i, c := range r.header.columns[:min(len(r.header.columns), len(r.spans))] {
-		if r.m.admits(c, c.unnamed && r.isBlank(whole.Text, i)) {
-			r.row.cells = append(r.row.cells, r.cellOf(c, whole.Text, i))
+// checkCells looks for cells that are valid CSV, but probably do not mean what they say.
+func (r *csvRows) checkCells(whole textfile.Piece) {
+	for i, c := range r.cells {
+		switch {
+		case c.quoted && r.swallowsRows(i):
+			r.m.warnings.add(whole.Line, warn.DoubtfulRow.New("a quoted cell spans lines that look like rows, and they "+
+				`are stored in that cell; write a quote that begins a cell as """ and end the cell with "`))
+		case !c.quoted && string(c.text) == postgresNull && !r.m.hasNulls() && !r.m.Literal:
+			r.m.warnings.add(whole.Line, warn.NullAsText.New(`\N is how databases write NULL; add --format postgres `+
+				`or --format mysql, which also decode their escapes, or --null '\N'`))
+		case i < len(r.header.cells) && r.isSecondHeader(i):
+			r.m.warnings.add(0, twoHeaders(r.header.line, whole.Line))
 		}
 	}
-	if w := escapeWarnings[r.escapes]; !w.IsZero() && r.hasEscapes(whole.Text) {
-		r.m.warnings.add(whole.Line, w)
+}
+
+// swallowsRows reports whether two stray quotes seem to have merged several rows into cell i. Such a cell starts with
+// the remainder of one row, and ends with the beginning of a later row up to the same column.
+func (r *csvRows) swallowsRows(i int) bool {
+	text, delimiter := r.cells[i].text, []byte{r.delimiter}
+	firstEnd := bytes.IndexAny(text, "\r\n")
+	if firstEnd < 0 || len(r.cells) == 1 {
+		return false
 	}
-	return &r.row
+	first := i + 1 + bytes.Count(text[:firstEnd], delimiter) // number of cells that the first line would have as a row
+	last := text[bytes.LastIndexAny(text, "\r\n"):]
+	return len(r.header.cells) <= first && first <= len(r.cells) && bytes.Count(last, delimiter) == i
+}
+
+// isSecondHeader reports whether cell i repeats the name of the key column, in a row without numbers.
+func (r *csvRows) isSecondHeader(i int) bool {
+	name := r.header.columns[i]
+	if name.folded != r.m.key.folded || r.m.Header || !bytes.EqualFold(r.cells[i].text, []byte(name.name)) {
+		return false
+	}
+	return !slices.ContainsFunc(r.cells, func(c cell) bool { return isValue(string(c.text)) && !isPeriod(string(c.text)) })
 }

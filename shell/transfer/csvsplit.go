@@ -37,8 +37,6 @@ type splitter struct {
 	// inQuotes is true if escapedCell has read an opening quote but not yet the closing one.
 	inQuotes bool
 	closed   int // offset of the last closing quote that escapedCell has read
-	// passedTab is true if any row so far had a tab after a closing quote.
-	passedTab bool
 }
 
 // newSplitter returns a splitter configured for the file's format.
@@ -129,7 +127,6 @@ func (s *splitter) quotedCell(text []byte) error {
 	cell := span{from: s.open, to: s.at - 1, quoted: true}
 	s.open = 0
 	for s.at < len(text) && (text[s.at] == ' ' || text[s.at] == '\t') && text[s.at] != s.delimiter {
-		s.passedTab = s.passedTab || text[s.at] == '\t'
 		s.at++
 	}
 	switch {

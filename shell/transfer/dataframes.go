@@ -6,11 +6,9 @@ import (
 	"slices"
 
 	"github.com/go-json-experiment/json/jsontext"
-
-	"github.com/arionkv/arion/shell/warn"
 )
 
-// This file warns about output that pandas writes by default but that users rarely intend to import.
+// This file recognises output that pandas writes by default but that users rarely intend to import.
 
 // looksLikeFrame reports whether a JSON row looks like a whole pandas data frame, written by to_json in the
 // "columns", "index" or "split" layout. In the first two layouts, all values are objects with identical member
@@ -20,7 +18,7 @@ func (r *row) looksLikeFrame(hasKey bool) bool {
 	if len(r.cells) == 0 {
 		return false
 	}
-	columns, data := r.cellNamed("columns"), r.cellNamed("data")
+	columns, data := r.find("columns"), r.find("data")
 	if columns != nil && data != nil && len(r.cells) <= 3 {
 		return columns.text[0] == '[' && data.text[0] == '['
 	}
@@ -52,9 +50,10 @@ func firstNames(value []byte) (names []string) {
 
 var unnamedIndex = regexp.MustCompile(`^__index_level_\d+__$`)
 
-// warnOfUnnamedIndex warns if c is the column in which pandas saved the row index of a Parquet file.
-func (m *mapper) warnOfUnnamedIndex(c *column, marked bool) {
+// noteUnnamedIndex says in the summary if c is the column in which pandas saved the row index of a Parquet file.
+func (m *mapper) noteUnnamedIndex(c *column, marked bool) {
 	if (marked || unnamedIndex.MatchString(c.name)) && m.takesAll() && !m.flagNames(c) {
-		m.warnings.add(0, warn.PandasIndexStored.With(c.name))
+		m.warnings.add(0, remark("the unnamed pandas index is stored as %q; --ignore_columns %[1]s omits it",
+			c.name))
 	}
 }

@@ -10,9 +10,9 @@ const exportedHeader = "hash_key,sort_key,value,expires\n"
 
 func TestEarlyExportOfEmptyKeys(t *testing.T) {
 	runFileCases(t, []fileCase{
-		{"is stored", exportedHeader + ",,e,\na,b,c,\n", Options{}, "/=e | a/b=c", "line 2: both keys are empty"},
-		{"with escapes", exportedHeader + `,,\x00,`, Options{}, "/=\x00", "line 2: both keys are empty"},
-		{"only once", exportedHeader + ",,e,\n,,f,\n", Options{}, "/=e | line 3: it has no hash key", "line 2: both keys are empty"},
+		{"is stored", exportedHeader + ",,e,\na,b,c,\n", Options{}, "/=e | a/b=c", ""},
+		{"with escapes", exportedHeader + `,,\x00,`, Options{}, "/=\x00", ""},
+		{"only once", exportedHeader + ",,e,\n,,f,\n", Options{}, "/=e | line 3: it has no hash key", ""},
 		{"not with named columns", exportedHeader + ",,e,\n", Options{Value: "value"}, "line 2: it has no hash key", ""},
 		{"an empty row", exportedHeader + ",,,\na,b,c,\n", Options{}, "a/b=c", "line 2: skipped, because it is empty"},
 	})
@@ -30,25 +30,31 @@ func TestStrayQuotes(t *testing.T) {
 	})
 }
 
-func TestPathsThatNoExportHasWritten(t *testing.T) {
-	const kept = "stored literally"
+func TestBackslashesAreEscapesOnlyUnderTheirHeader(t *testing.T) {
 	ordered := Options{Model: setting.ModelOrdered}
 	runFileCases(t, []fileCase{
-		{"ordered", "key,value\n" + `a,C:\temp\x86`, ordered, `a/=C:\temp\x86`, kept},
-		{"ordered, with the flag", "key,value\n" + `a,\x00`, Options{Model: setting.ModelOrdered, Escapes: true}, "a/=\x00", ""},
+		{"typed by hand", "hash_key,sort_key,value\n" + `a,hex:00,CORP\tom`, Options{}, `a/hex:00=CORP\tom`, ""},
+		{"an export", exportedHeader + `\x68ex:00,a;\x3D1,1\\2\t,` + "\nhex:,,v,", Options{}, "hex:00/a;=1=1\\2\t | /=v", ""},
+		{"an export without escapes", exportedHeader + `a,b,C:\temp,`, Options{Literal: true}, `a/b=C:\temp`, ""},
+		{"a bad escape", exportedHeader + `a,s,\q,` + "\nb,s,v,", Options{}, "line 2: value: …", ""},
+		{"ordered", "key,value\n" + `a,C:\temp\x86`, ordered, `a/=C:\temp\x86`, ""},
+		{"ordered, with the flag", "key,value\n" + `a,\x00`,
+			with(ordered, func(o *Options) { o.Escapes = true }), "a/=\x00", ""},
 		{"ordered, as exported", "key,value,indexes,partition_key,partitions\n" + `a,\x00,,,`, ordered, "a/=\x00", ""},
-		{"bins", "key,a\n" + `d\new,C:\temp`, Options{Model: setting.ModelBins}, `/"d\\new"={"a":"C:\\temp"}`, kept},
-		{"an escaped letter", exportedHeader + `a,b,C:\temp\x64\release,`, Options{}, `a/b=C:\temp\x64\release`, kept},
-		{"an escaped digit", exportedHeader + `a,b,\x32\release,`, Options{}, `a/b=\x32\release`, kept},
-		{"what export does escape", exportedHeader + `\x68ex:00,a;\x3D1,\x43:\temp,`, Options{}, "hex:00/a;=1=C:\temp", ""},
+		{"bins", "key,a\n" + `d\new,C:\temp`, Options{Model: setting.ModelBins}, `/"d\\new"={"a":"C:\\temp"}`, ""},
+		{"apostrophes and base64", "hash_key,sort_key,value,expires,base64_columns\n'=1,AP8=,\"a\nb\",,sort_key\n,,,,hash_key",
+			Options{}, "=1/\x00\xff=a\nb | /=", ""},
+		{"apostrophes of people", "hash_key,value\na,'=1", Options{}, "a/='=1", ""},
+		{"fields", "hash_key,sort_key,tel,base64_columns\nk,,'+49 30,", Options{Document: true},
+			`k/={"hash_key":"k","sort_key":"","tel":"+49 30"}`, ""},
 	})
 }
 
 func TestRowsThatLookLikeHeaders(t *testing.T) {
 	runFileCases(t, []fileCase{
 		{"below a preamble", "Customer,SKU\nDate,today\n\nsku,name\n1,Ada\n", bySKU, "today/Customer=Date | name/Customer=sku | Ada/Customer=1",
-			"line 4: the row looks like a header, but is stored as data under the header in line 1"},
-		{"of a second table", "sku,a\n1,x\nSKU,2031\n", bySKU, "1/a=x | SKU/a=2031", "line 3: the row looks like a header"},
+			"could be in line 1 or in line 4"},
+		{"of a second table", "sku,a\n1,x\nSKU,2031\n", bySKU, "1/a=x | SKU/a=2031", "could be in line 1 or in line 3"},
 		{"a value that is the key's name", "sku,a\n1,SKU\n", bySKU, "1/a=SKU", ""},
 	})
 }
@@ -56,7 +62,8 @@ func TestRowsThatLookLikeHeaders(t *testing.T) {
 func TestForeignFilesForBins(t *testing.T) {
 	inSet, named := Options{Model: setting.ModelBins, Set: "s"}, Options{Model: setting.ModelBins, HashKey: "sku"}
 	runFileCases(t, []fileCase{
-		{"export's names are bins in CSV", "key,set,expires,ttl_seconds\n1,t,2020-01-01,5\n", inSet, `s/"1"={"expires":"2020-01-01","set":"t","ttl_seconds":5}`, ""},
+		{"export's names are bins in CSV", "key,set,expires,ttl_seconds\n1,t,2020-01-01,5\n", inSet,
+			`s/"1"={"expires":"2020-01-01","set":"t","ttl_seconds":"5"}`, ""},
 		{"also without flags", "key,set,expires\n1,t,2020-01-01\n", Options{Model: setting.ModelBins}, `t/"1"={"expires":"2020-01-01"}`, ""},
 		{"an export keeps its expiry", `{"key":1,"expires":"2040-01-01T00:00:00Z","bins":{"a":1}}`, inSet, `s/1={"a":1} expires`, ""},
 		{"a rounded number", `{"sku":1,"v":12345678901234567.89}`, named, `/1={"v":1…`, `line 1: a number in the bin "v" has more digits`},
@@ -70,7 +77,7 @@ func TestWrappedRecordsAreNamed(t *testing.T) {
 		{"with the key inside", `{"n":1,"data":[ {"sku":1}]}`, bySKU, `line 1: it has no sku, and seems to wrap its records in the field "data"…`, ""},
 		{"without flags", `{"data":[{"sku":1}]}`, Options{}, `line 1: it has no hash_key, and seems to wrap…`, ""},
 		{"for bins", `{"data":[{"sku":1}]}`, Options{Model: setting.ModelBins}, `line 1: it has no key, and seems to wrap…`, ""},
-		{"a record with a list", `{"id":1,"tags":[{"a":1}]}`, bySKU, `line 1: it has no sku; its fields are…`, "--hash_key_column"},
+		{"a record with a list", `{"id":1,"tags":[{"a":1}]}`, bySKU, `line 1: it has no sku; its fields are…`, ""},
 	})
 }
 

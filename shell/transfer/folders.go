@@ -7,8 +7,6 @@ import (
 	"slices"
 
 	"github.com/go-json-experiment/json/jsontext"
-
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // partitionFolder matches the name of a partition folder. Spark, Hive and Arrow write a partitioned data set
@@ -58,6 +56,6 @@ func (r *fieldRows) chooseFolders(ofFile []Field) {
 		return hasField(ofFile, f.Name) || r.m.ignores(newColumn(f.Name)) || !named && !r.m.takesAll()
 	})
 	for _, f := range r.folders {
-		r.m.warnings.add(0, warn.ColumnFromFolder.With(f.Name))
+		r.m.warnings.add(0, remark("the column %.60q is taken from the folder name, as a string", f.Name))
 	}
 }

@@ -32,8 +32,8 @@ func TestByteOrderMark(t *testing.T) {
 // encoding/json would put U+FFFD for the byte, and keys that differ would become one.
 func TestJSONInAnotherEncoding(t *testing.T) {
 	_, err := firstOf(JSONL, "{\"hash_key\":\"\xcc\xee\xf1\xea\xe2\xe0\",\"sort_key\":\"\",\"value\":\"\"}")
-	require.ErrorAs(t, err, new(*Malformed))
-	require.ErrorContains(t, err, "UTF-8")
+	require.NotErrorAs(t, err, new(*Malformed))
+	require.ErrorContains(t, err, "line 1: it is not valid UTF-8; name the file's encoding with --encoding")
 }
 
 func TestReadErrorIsNeitherTheEndNorARejectedLine(t *testing.T) {

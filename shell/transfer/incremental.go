@@ -14,11 +14,8 @@ import (
 
 // ItemTimes tracks the newest change to each item in DynamoDB's incremental exports. The files have random
 // names, so changes are not read in order. All readers of an import share one ItemTimes, and skip older
-// changes. The zero value is ready to use.
+// changes, so a second pass reads only the newest. The zero value is ready to use.
 type ItemTimes struct {
-	// Survey, if not nil, is called when the first change is read, and should read all the files once. Without
-	// it, an older change is skipped only if it is read after a newer one.
-	Survey func()
 	newest map[[16]byte]int64 // write time in microseconds, by hash of the item's keys
 }
 
@@ -31,12 +28,15 @@ var errSuperseded = errors.New("the import has a newer change of the item")
 // checkNewest records the time of a change, and returns errSuperseded if a later change to the same item is
 // known.
 func (t *typedJSON) checkNewest(line int64, keys, metadata []byte) error {
+	if t.m.Survey != nil {
+		t.m.Survey.hasChanges = true
+	}
 	stamp := valueAt(metadata, "WriteTimestampMicros.N")
 	if stamp == nil {
 		stamp = valueAt(metadata, "WriteTimestampMicros")
 	}
 	if stamp == nil {
-		t.m.warnings.add(line, warn.ChangeWithoutTime.With())
+		t.m.warnings.add(line, warn.ExportOrder.New("the change has no WriteTimestampMicros, and may replace a newer one"))
 		return nil
 	}
 	written, err := strconv.ParseInt(string(bytes.Trim(stamp, `"`)), 10, 64)
@@ -50,9 +50,6 @@ func (t *typedJSON) checkNewest(line int64, keys, metadata []byte) error {
 	times := t.m.ItemTimes
 	if times.newest == nil {
 		times.newest = map[[16]byte]int64{}
-		if times.Survey != nil {
-			times.Survey()
-		}
 	}
 	sum := sha256.Sum256(canonical)
 	item := [16]byte(sum[:])
@@ -62,15 +59,17 @@ func (t *typedJSON) checkNewest(line int64, keys, metadata []byte) error {
 	case known || len(times.newest) < maxItemTimes:
 		times.newest[item] = written
 	default:
-		t.m.warnings.add(0, warn.TooManyItems.With(maxItemTimes))
+		t.m.warnings.add(0, warn.ExportOrder.Newf("the changes of more than %d items cannot be ordered; import "+
+			"one export at a time, the oldest first", maxItemTimes))
 	}
 	return nil
 }
 
-// warnOfFullExport warns if an item of a full export is read after an incremental export. Such an item has no
+// checkFullExport refuses an item of a full export that is read after an incremental export. Such an item has no
 // timestamp, so it may overwrite newer data.
-func (t *typedJSON) warnOfFullExport() {
-	if len(t.m.ItemTimes.newest) > 0 {
-		t.m.warnings.add(0, warn.ExportOrder.With())
+func (t *typedJSON) checkFullExport() {
+	if t.m.Survey != nil && t.m.Survey.hasChanges {
+		t.m.warnings.add(0, warn.ExportOrder.New("a full export follows an incremental one, and would replace newer "+
+			"items; import one export at a time, the oldest first"))
 	}
 }

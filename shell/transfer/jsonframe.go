@@ -7,7 +7,6 @@ import (
 	"io"
 
 	"github.com/arionkv/arion/internal/textfile"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // jsonFramer finds the boundaries of the documents in a JSON file. Documents are objects on one or more
@@ -171,7 +170,7 @@ func (f *jsonFramer) skipToDocument() error {
 		case textfile.IsFence(rest):
 			inComment = true
 		case bytes.HasPrefix(rest, []byte("//")):
-			f.warnings.skip(f.piece.Line, warn.CommentSkipped.With())
+			f.warnings.skip(f.piece.Line, remark("skipped, because it is a comment"))
 			inComment, f.skipped = true, true
 		default:
 			return nil

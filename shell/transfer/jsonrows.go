@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/warn"
 )
 
@@ -43,22 +44,23 @@ func (r *jsonRows) atEnd() error {
 func (r *jsonRows) next() (*row, error) {
 	if err := r.jsonFramer.next(); err != nil {
 		if r.isFrame && errors.Is(err, io.EOF) {
-			r.warnings.add(0, warn.WholeDataFrame.With())
+			r.warnings.add(0, warn.WholeDataFrame.New("the file is a single JSON object that looks like a whole data "+
+				`frame, and would become one record; write it with orient="records"`))
 		}
 		return nil, err
 	}
-	if r.doubtAt > 0 {
-		r.typed.m.countedSince(countsUnindentedJSON)
+	if err := checkEncoding(r.in, textfile.Piece{Line: r.line, Text: r.text}); err != nil {
+		return nil, err
 	}
 	r.row = row{line: r.line, text: r.text, cells: r.row.cells[:0], json: true}
 	err := r.fault
 	if err == nil {
-		err = checkEncoding(r.in, r.text)
-	}
-	if err == nil {
 		err = r.members.each(r.text, r.add)
 	}
 	r.isFrame = !r.begun && r.array == 0 && r.row.looksLikeFrame(r.typed.m.KeyPrefix == "")
+	if m := r.typed.m; !r.begun && !m.named() && r.row.isExported(m) {
+		m.ownKeys, m.wholeExport = true, true
+	}
 	r.begun = true
 	if err == nil {
 		err = r.makePlain()
@@ -70,6 +72,15 @@ func (r *jsonRows) next() (*row, error) {
 		return nil, malformed(r.line, r.text, err)
 	}
 	return &r.row, nil
+}
+
+// isExported reports whether a JSON row has the key in the form that only export writes.
+func (r *row) isExported(m *mapper) bool {
+	if m.Model == setting.ModelBins {
+		return r.find("digest") != nil
+	}
+	key := r.find(m.key.folded)
+	return key != nil && key.text[0] == '{' && isBytesObject(key.text)
 }
 
 func (r *jsonRows) add(name string, text []byte) error {
@@ -244,4 +255,22 @@ func countValues(text []byte) (n int) {
 		}
 	}
 	return n
+}
+
+// leastDecoded returns a lower bound on the length of text after its backslash escapes are decoded. It allows an
+// oversized cell to be rejected before memory is allocated for it.
+func leastDecoded(text []byte) (n int) {
+	for {
+		plain := bytes.IndexByte(text, '\\')
+		if plain < 0 {
+			return n + len(text)
+		}
+		size := len(`\n`)
+		if bytes.HasPrefix(text[plain:], []byte(`\x`)) {
+			size = len(`\xHH`)
+		} else if bytes.HasPrefix(text[plain:], []byte(`\u`)) {
+			size = len(`\uHHHH`)
+		}
+		n, text = n+plain+1, text[min(len(text), plain+size):]
+	}
 }

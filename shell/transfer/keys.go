@@ -8,10 +8,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/arionkv/arion/client/typed"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // A key comes from one column, is joined from several, or is generated.
@@ -34,7 +35,7 @@ func (m *mapper) readKey(r *row, w *wanted) (key []byte, blank bool, err error) 
 	switch {
 	case w == m.key && m.KeyPrefix != "":
 		return m.generateKey(r)
-	case len(w.parts) > 0 && r.cellNamed(w.folded) == nil: // prefer a single column whose name contains the comma
+	case len(w.parts) > 0 && r.find(w.folded) == nil: // prefer a single column whose name contains the comma
 		return m.joinKey(r, w)
 	}
 	c, err := r.need(w)
@@ -42,7 +43,62 @@ func (m *mapper) readKey(r *row, w *wanted) (key []byte, blank bool, err error) 
 		return nil, false, m.faultOf(w, err)
 	}
 	key, err = m.keyOf(r, c)
-	return key, len(c.text) == 0, m.faultOf(w, err)
+	if err == nil && w.keyType != "" {
+		key, err = m.sortableKey(c, key, w.keyType)
+	}
+	return key, len(c.text) == 0 && !c.explicit, m.faultOf(w, err)
+}
+
+// The values of --sort_key_type.
+const (
+	keyText = "text"
+	keyInt  = "int"
+	keyTime = "time"
+)
+
+func (o *Options) checkSortKeyTypes() error {
+	for _, keyType := range o.SortKeyTypes {
+		if !slices.Contains([]string{keyText, keyInt, keyTime}, keyType) {
+			return fmt.Errorf("--sort_key_type has %q; give text, int or time", keyType)
+		}
+	}
+	if n := len(o.SortKeyTypes); n > 0 && (o.Spread || n != strings.Count(o.SortKey, ",")+1) {
+		return errors.New("--sort_key_type needs one type for each column of the sort key")
+	}
+	return nil
+}
+
+func (w *wanted) setKeyTypes(types []string) {
+	if len(types) == 1 {
+		w.keyType = types[0]
+	}
+	for i, part := range w.parts[:min(len(w.parts), len(types))] {
+		part.keyType = types[i]
+	}
+}
+
+// sortableKey converts a cell to the text that the client libraries use for a sort key of the given type.
+func (m *mapper) sortableKey(c *cell, key []byte, keyType string) ([]byte, error) {
+	text := string(bytes.TrimSpace(key))
+	switch keyType {
+	case keyInt:
+		n, err := strconv.ParseInt(text, 10, 64)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %.60q is not a whole number of 64 bits", c.name, text)
+		}
+		return []byte(typed.IntKey(n)), nil
+	case keyTime:
+		t, zoned, err := m.readExactTime(text)
+		if err == nil && (t.IsZero() || t.After(lastSortableTime)) {
+			err = errNoTime(text)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", c.name, err)
+		}
+		m.noteZone(c, zoned)
+		return []byte(typed.TimeKey(t)), nil
+	}
+	return key, nil
 }
 
 // missingKeyError wraps the error for a row or file that has no usable hash key.
@@ -61,6 +117,22 @@ func (m *mapper) faultOf(w *wanted, err error) error {
 
 var keyEscapes = strings.NewReplacer(`\`, `\\`, ":", `\:`)
 
+var keyEscaped = remark(`in the joined key, each : and \ before the last column is escaped with a \`)
+
+// cutKeyPart returns the first part of a joined key without its escapes, and the remaining parts.
+func cutKeyPart(key []byte) (part, rest []byte) {
+	for i := 0; i < len(key); i++ {
+		if key[i] == ':' {
+			return part, key[i+1:]
+		}
+		if key[i] == '\\' && i+1 < len(key) {
+			i++
+		}
+		part = append(part, key[i])
+	}
+	return part, nil
+}
+
 // joinKey builds a key by joining several cells with colons. Colons and backslashes are escaped in all cells
 // but the last, so that different cells always give different keys.
 func (m *mapper) joinKey(r *row, w *wanted) (key []byte, blank bool, err error) {
@@ -73,7 +145,7 @@ func (m *mapper) joinKey(r *row, w *wanted) (key []byte, blank bool, err error) 
 		}
 		if i < len(parts)-1 && bytes.ContainsAny(parts[i], `\:`) {
 			parts[i] = []byte(keyEscapes.Replace(string(parts[i])))
-			m.warnings.add(r.line, warn.KeyEscaped.With(column.name))
+			m.warnings.add(r.line, keyEscaped)
 		}
 	}
 	if !slices.ContainsFunc(parts, func(part []byte) bool { return len(part) > 0 }) {
@@ -106,7 +178,6 @@ func (m *mapper) addSheetToPrefix(sheet Sheet) {
 	}
 	sum := sha256.Sum256([]byte(m.KeyPrefix + "\x00" + name))
 	m.KeyPrefix = hex.EncodeToString(sum[:])[:KeyPrefixLen]
-	m.countedSince(countsSettledHeaders)
 }
 
 // soleWrapper returns an error if the file's only document contains an array of objects. With generated keys,

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/shell/cells"
 	"github.com/arionkv/arion/shell/warn"
 )
 
@@ -222,7 +223,8 @@ type fieldRows struct {
 	source  TypedRows
 	m       *mapper
 	columns []*column
-	folders []Field // see folderFields
+	folders []Field       // see folderFields
+	export  *cells.Header // nil unless export has written the file
 	row     row
 }
 
@@ -236,19 +238,26 @@ func (r *fieldRows) next() (*row, error) {
 	}
 	if len(r.columns) == 0 {
 		r.chooseFolders(fields)
+		var names []string
+		for _, f := range fields {
+			names = append(names, f.Name)
+		}
+		r.export = r.m.recogniseExport(names)
 	}
 	for i, f := range append(slices.Clip(fields), r.folders...) {
-		if f.RangeIndex && fold(f.Name) != r.m.key.folded {
-			r.m.spreadSince(countsNewestChanges)
-		} else if i >= len(fields) {
-			r.m.spreadSince(countsFolders)
-		}
 		if i == len(r.columns) {
 			r.columns = append(r.columns, newColumn(f.Name))
-			r.m.warnOfUnnamedIndex(r.columns[i], f.UnnamedIndex)
+			r.m.noteUnnamedIndex(r.columns[i], f.UnnamedIndex)
 		}
 		r.row.cells = append(r.row.cells, cell{column: r.columns[i], text: f.JSON, binary: f.Binary})
 		r.row.text = append(append(append(append(r.row.text, f.Name...), '='), f.JSON...), ' ')
+	}
+	if r.export != nil {
+		list, _ := r.row.word(&r.row.cells[r.export.List]) // an unreadable list names no cell
+		for _, i := range r.export.Listed(list) {
+			r.row.cells[i].binary = true
+		}
+		r.row.cells = slices.Delete(r.row.cells, r.export.List, r.export.List+1)
 	}
 	if r.row.line == 1 { // all rows have the same columns, so a missing column is an error for the whole file
 		for _, w := range r.m.needed {

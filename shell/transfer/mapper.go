@@ -3,12 +3,9 @@ package transfer
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/warn"
@@ -19,19 +16,15 @@ type mapper struct {
 	Options
 	format   Format
 	warnings warnings
-	notices  warnings // see NoticesOf
-	// semicolons is true if the delimiter is a semicolon, as is usual in locales where 1.234 means 1234.
-	semicolons bool
-	// decimalCommas is true once a cell with a decimal comma has been seen. doubtfulPoints lists the columns
-	// with a number such as 1.234, where the point could be a thousands separator.
-	decimalCommas  bool
-	doubtfulPoints []*column
-	maybeCodes     []*column // see noteCodes
+	// delimiter separates the cells of a CSV file. It is 0 for other formats.
+	delimiter byte
+	// See Report.
+	ownKeys, wholeExport bool
 	// keylessAllowed permits one row whose key cells are both empty. Early releases exported the record with
 	// empty keys in that form.
 	keylessAllowed bool
-	revision       int   // see OldestEqualCount
-	generated      int64 // number of keys generated so far
+	generated      int64  // number of keys generated so far
+	scratch        []byte // holds a document while it is built
 
 	// The columns with a special role. Each is nil if it does not apply to the data model or the options.
 	key, sortKey, value, set, expires, ttl *wanted
@@ -46,10 +39,10 @@ func newMapper(o Options, f Format) *mapper {
 	m.Header = o.Header || o.HeaderLine > 0
 	m.ItemTimes = cmp.Or(o.ItemTimes, &ItemTimes{})
 	for _, name := range o.Ignore {
-		m.ignore = append(m.ignore, m.want(name, "", "--ignore_columns"))
+		m.ignore = append(m.ignore, m.wantField(name, "--ignore_columns"))
 	}
 	for _, name := range o.Text {
-		m.textColumns = append(m.textColumns, m.want(name, "", "--text_columns"))
+		m.textColumns = append(m.textColumns, m.wantField(name, "--text_columns"))
 	}
 	if o.Model == setting.ModelRecords {
 		m.key = m.wantKey(o.HashKey, m.UsualKey(), "--hash_key_column")
@@ -60,10 +53,11 @@ func newMapper(o Options, f Format) *mapper {
 		m.needed = append(m.needed, m.key)
 	}
 	for _, name := range o.Types.names {
-		m.want(name, "", "--types")
+		m.wantField(name, "--types")
 	}
 	if o.Model == setting.ModelRecords && !o.Spread {
 		m.sortKey = m.wantKey(o.SortKey, "sort_key", "--sort_key_column")
+		m.sortKey.setKeyTypes(o.SortKeyTypes)
 	}
 	if !m.takesAll() {
 		m.value = m.want(o.Value, "value", "--value_column")
@@ -100,6 +94,13 @@ func (m *mapper) want(name, usual, flag string) *wanted {
 	return w
 }
 
+// wantField is like want, for a flag that applies only to whole columns.
+func (m *mapper) wantField(name, flag string) *wanted {
+	w := &wanted{column: newColumn(name), flag: flag, topLevel: true}
+	m.given = append(m.given, w)
+	return w
+}
+
 // exportColumnName takes the name of a column that the export command writes. It returns that name if the file
 // may be an export, and "" if the user's flags specify the columns. In the second case, a column with a name
 // such as "expires" is ordinary data.
@@ -116,9 +117,6 @@ func (m *mapper) takesAll() bool { return m.Spread || m.Document || m.Model == s
 // records converts a row to one or more records and appends them to out.
 func (m *mapper) records(out []Record, r *row) (_ []Record, err error) {
 	m.dropIgnored(r)
-	if err := m.markBase64(r); err != nil {
-		return nil, err
-	}
 	if m.Model == setting.ModelRecords {
 		return m.plainRecords(out, r)
 	}
@@ -132,7 +130,9 @@ func (m *mapper) records(out []Record, r *row) (_ []Record, err error) {
 }
 
 func (m *mapper) dropIgnored(r *row) {
-	r.cells = slices.DeleteFunc(r.cells, func(c cell) bool { return m.ignores(c.column) })
+	if len(m.ignore) > 0 {
+		r.cells = slices.DeleteFunc(r.cells, func(c cell) bool { return m.ignores(c.column) })
+	}
 }
 
 func (m *mapper) ignores(c *column) (ignored bool) {
@@ -158,15 +158,12 @@ func (m *mapper) keyOf(r *row, c *cell) ([]byte, error) {
 	if c != nil && r.json && !isCompoundID(c) && (c.text[0] == 'n' || c.text[0] == '[' || c.text[0] == '{' && (!byteColumns[c.folded] || !isBytesObject(c.text))) {
 		return nil, fmt.Errorf("%s: a key must be a string or a number%s", c.name, adviceOnPath(c))
 	}
-	if c != nil && r.json && isCompoundID(c) {
-		m.spreadSince(countsNewestChanges)
-	}
 	key, err := r.bytes(c)
 	if r.json || !m.named() {
 		return key, err
 	}
 	if len(bytes.TrimSpace(key)) < len(key) {
-		m.warnings.add(r.line, warn.KeyWhitespace.With())
+		m.warnings.add(r.line, warn.DoubtfulRow.New("a key begins or ends with white space, which is stored"))
 	}
 	if c != nil && c.folded == m.key.folded {
 		m.warnOfTotal(r, key)
@@ -176,7 +173,7 @@ func (m *mapper) keyOf(r *row, c *cell) ([]byte, error) {
 
 func (m *mapper) warnOfTotal(r *row, cell []byte) {
 	if slices.ContainsFunc(totals, func(total []byte) bool { return bytes.EqualFold(total, cell) }) {
-		m.warnings.add(r.line, warn.TotalRow.With())
+		m.warnings.add(r.line, warn.DoubtfulRow.New("the row looks like a total, but is stored like any other row"))
 	}
 }
 
@@ -207,7 +204,7 @@ func (m *mapper) document(r *row) ([]byte, error) {
 	if len(r.text) > maxCell {
 		return nil, errCellSize
 	}
-	out := []byte{'{'}
+	out := append(m.scratch[:0], '{')
 	for i := range r.cells {
 		c := &r.cells[i]
 		if c.used = true; m.skipsEmpty(r, c) {
@@ -216,14 +213,13 @@ func (m *mapper) document(r *row) ([]byte, error) {
 		if len(out) > 1 {
 			out = append(out, ',')
 		}
-		var nameErr, err error
-		out, nameErr = jsontext.AppendQuote(out, c.name)
-		out, err = m.appendField(append(out, ':'), r, c)
-		if err := errors.Join(nameErr, err); err != nil {
+		var err error
+		if out, err = m.appendField(out, r, c); err != nil {
 			return nil, fmt.Errorf("%s: %w", c.name, plainJSONError(err))
 		}
 	}
-	return append(out, '}'), nil
+	m.scratch = append(out, '}')
+	return bytes.Clone(m.scratch), nil
 }
 
 // expiryOf returns a row's expiry time, taken from its expiry column or else from its TTL. A TTL is measured
@@ -241,51 +237,68 @@ func (m *mapper) expiryOf(r *row) (time.Time, error) {
 		if err != nil {
 			return time.Time{}, fmt.Errorf("%s: %w", at.name, err)
 		}
-		if !zoned && m.Zone == nil {
-			m.warnings.add(r.line, warn.NoExpiryZone.With())
-		}
+		m.noteZone(at, zoned)
 		return t, nil
 	}
 	ttl := m.TTL
 	if leftText != "" {
 		var err error
-		if ttl, err = m.ttlOf(r, leftText); err != nil {
+		if ttl, err = m.ttlOf(leftText); err != nil {
 			return time.Time{}, fmt.Errorf("%s: %w", left.name, err)
 		}
 	}
 	if ttl == 0 {
 		return time.Time{}, nil
 	}
+	if m.Survey != nil { // identical rows must yield identical records
+		return time.Unix(0, 0).Add(ttl), nil
+	}
 	return time.Now().Add(m.TTLOffset).Add(ttl), nil
 }
 
-// remarks lists the extra columns that scan output and rejects files contain in addition to the record. An
+// extraColumns lists the extra columns that scan output and rejects files contain in addition to the record. An
 // import ignores them.
-var remarks = map[string]bool{"partition": true, "error": true, "line": true}
+var extraColumns = map[string]bool{"partition": true, "error": true, "line": true}
 
-// checkUnused warns about cells that the mapping has not used. In a JSON line with export's field names, an
+// checkUnused reports the cells that the mapping has not used. In a JSON line with export's field names, an
 // unused field is an error instead, because a misspelt expires would make the record permanent.
 func (m *mapper) checkUnused(r *row, known string) error {
 	for _, c := range r.cells {
 		switch {
-		case c.used || c.entered && hasOneValue(c.text) || !m.named() && remarks[c.folded]:
+		case c.used || (c.entered && hasOneValue(c.text)) || (!m.named() && extraColumns[c.folded]):
 		case r.json && !m.named():
 			return fmt.Errorf("%.60s: there is no such field; the choices are %s, and --ignore_columns leaves others out", c.name, known)
 		case !c.unused:
 			c.unused = true
-			m.warnings.add(0, warn.ColumnNotImported.With(c.name).WithAdvice(m.adviceOn(c.folded)))
+			m.warnings.add(0, m.unusedColumn(c.column))
 		}
 	}
 	return nil
 }
 
-func (m *mapper) adviceOn(column string) string {
-	switch {
-	case m.Model == setting.ModelOrdered:
-	case column == "ttl" || column == "ttl_seconds":
-		return "--ttl_column makes it the time to live, and --expires_column the expiry time"
-	case slices.Contains([]string{"expires", "expiry", "expires_at", "expire", "expiration"}, column):
-		return "--expires_column makes it the expiry time"
+// unusedColumn returns a remark about a column that is not imported, or a refusal if it seems to hold the expiry.
+func (m *mapper) unusedColumn(c *column) warn.Warning {
+	expiryNames := []string{"ttl", "ttl_seconds", "expires", "expiry", "expires_at", "expire", "expiration"}
+	if m.isExpiryOpen() && slices.Contains(expiryNames, c.folded) {
+		return unusedExpiry(c.name)
 	}
-	return "--ignore_columns omits it without this warning"
+	return remark("the column %.60q is not imported", c.name)
+}
+
+// isExpiryOpen reports whether the records could expire, and no flag says how.
+func (m *mapper) isExpiryOpen() bool {
+	return m.Model != setting.ModelOrdered && m.ExpiresColumn+m.TTLColumn == "" && m.TTL == 0 && !m.NoTTL
+}
+
+func unusedExpiry(column string) warn.Warning {
+	return warn.AmbiguousExpiry.Newf("the column %.60q would not make the records expire; pass it to --ttl_column if "+
+		"it has durations or to --expires_column if it has times, or add --no_ttl", column)
+}
+
+// noteZone says in the summary that a column has a time without a time zone.
+func (m *mapper) noteZone(c *cell, zoned bool) {
+	if !zoned && m.Zone == nil && !c.zoneless {
+		c.zoneless = true
+		m.warnings.add(0, remark("the times in the column %.60q are read as UTC; --time_zone selects another zone", c.name))
+	}
 }

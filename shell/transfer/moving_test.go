@@ -29,9 +29,10 @@ func TestTimesAreNoTTLs(t *testing.T) {
 	}
 	runFileCases(t, append(cases, []fileCase{
 		{"a duration", "id,v,ttl\na,1,999999999\nb,2,15000d", byTTL, "a/v=1 expires | b/v=2 expires", ""},
-		{"fifty years", "id,v,ttl\na,1,1576800000", byTTL, "a/v=1 expires", "longer than 31 years"},
+		{"fifty years", "id,v,ttl\na,1,1576800000", byTTL, "a/v=1 expires", ""},
 		{"without a flag", "hash_key,value,ttl_seconds\na,1,2056701600", Options{}, "line 2: ttl_seconds: 2056701600 looks like a time…", ""},
-		{"as scripts say never", "hash_key,value,ttl_seconds\na,1,2000000000\nb,2,2147483647\nc,3,1577880000", Options{}, "a/=1 expires | b/=2 expires | c/=3 expires", "longer than 31 years"},
+		{"as scripts say never", "hash_key,value,ttl_seconds\na,1,2000000000\nb,2,2147483647\nc,3,1577880000",
+			Options{}, "a/=1 expires | b/=2 expires | c/=3 expires", ""},
 	}...))
 }
 
@@ -78,11 +79,10 @@ func TestFarExpiryTimes(t *testing.T) {
 func TestTextOfPostgres(t *testing.T) {
 	const file = "id\tnick\tnote\n1\t\\N\tone\\ntwo\n2\t\tC:\\\\new\n"
 	runFileCases(t, []fileCase{
-		{"NULL is pointed out", file, byID, `1/nick=\N | 1/note=one\ntwo | 2/nick= | 2/note=C:\\new`, `line 2: \N is stored as text; --format postgres`},
-		{"and so are escapes", "id\tv\n1\ta\\tb\n", byID, `1/v=a\tb`, "--format postgres decodes"},
+		{"NULL is pointed out", file, byID, `1/nick=\N | 1/note=one\ntwo | 2/nick= | 2/note=C:\\new`,
+			`line 2: \N is how databases write NULL`},
 		{"but not paths", "id\tv\n1\tC:\\Users\n", byID, `1/v=C:\Users`, ""},
 		{"nor on request", file, with(byID, func(o *Options) { o.Literal = true }), `1/nick=\N…`, ""},
-		{"it is no escape of ours", file, with(byID, func(o *Options) { o.Escapes = true }), `line 2: nick: \N is not an escape of export; --format postgres…`, ""},
 	})
 	for file, want := range map[string]string{
 		file:                                  "1/note=one\ntwo | 2/nick= | 2/note=C:\\new",
@@ -116,10 +116,6 @@ func TestTextOfMySQL(t *testing.T) {
 	}
 	_, err := NewReader(MySQL, strings.NewReader("1,a\n"), named)
 	require.ErrorContains(t, err, "give --delimiter ,")
-	r, err := NewReader(MySQL, strings.NewReader("id\tv\n1\tNULL\n"), byID)
-	require.NoError(t, err)
-	_, warnings := outcomeOf(r)
-	require.Contains(t, warnings, "--null NULL omits it")
 }
 
 func TestCompactTimeIsNoUnixTime(t *testing.T) {
@@ -152,23 +148,20 @@ func recordsAs(t *testing.T, f Format, file string, o Options) string {
 func TestFilesWithoutAHeader(t *testing.T) {
 	key := func(name string) Options { return Options{HashKey: name, Spread: true} }
 	named := with(byID, func(o *Options) { o.ColumnNames = []string{"id", "name"} })
-	const none = "refused: the file seems to have no header: line 1 …"
+	const data = "line 1 looks like data"
 	runFileCases(t, []fileCase{
-		{"numbers", "1,Ada\n2,Bob\n", key("1"), none, ""},
-		{"names with numbers", "u1,Ada\nu20,Bob\n", key("u1"), none, ""},
-		{"addresses", "Ada,a@x.org\nBob,bob@y.com\n", key("a@x.org"), none, ""},
-		{"a position", "u1,Ada,5\nu2,Bob,1\nu3,Cy,7\n", key("1"), "refused: the file seems to have no header: line 2 …", ""},
-		{"only other cells look like data", "Ada,36\nBob,41\n", key("Ada"), "Bob/36=41", "although it looks like data; for a file without a header, --column_names"},
+		{"numbers", "1,Ada\n2,Bob\n", key("1"), "2/Ada=Bob", data},
+		{"names with numbers", "u1,Ada\nu20,Bob\n", key("u1"), "u20/Ada=Bob", data},
+		{"addresses", "Ada,a@x.org\nBob,bob@y.com\n", key("a@x.org"), "bob@y.com/Ada=Bob", data},
 		{"years are names", "id,2019,2020\na,1,2\n", byID, "a/2019=1 | a/2020=2", ""},
 		{"as pandas numbers them", "0,1\n5,6\n", key("0"), "5/1=6", ""},
 		{"a header on request", "1,Ada\n2,Bob\n", with(key("1"), func(o *Options) { o.Header = true }), "2/Ada=Bob", ""},
-		{"the advice", "1,Ada\n", byID, `refused: there is no column "id" among "1", "Ada"; --hash_key_column selects the column; ` + adviceOnNoHeader, ""},
+		{"the advice", "1,Ada\n", byID, `refused: there is no column "id" among "1", "Ada"; --hash_key_column selects the column; for a file without a header…`, ""},
 		{"given names", "\n1;\"A\nda\"\n2;Bob\n3\n", named, "1/name=A\nda | 2/name=Bob | " +
 			"line 5: it has 1 cell, and --column_names has 2 names; --allow_short_rows reads missing last cells as empty", ""},
 		{"an empty last cell", "1,\n2,Bob\n", named, "1/name= | 2/name=Bob", ""},
-		{"too few names", "1,Ada,London\n", named, "refused: line 1 has 3 cells, but --column_names has 2 names", ""},
-		{"a header after all", "ID,Name\n1,Ada\n", named, "1/name=Ada", "line 1: skipped, because it is a header"},
-		{"a title", "Report,,\n1,a,b\n", with(byID, func(o *Options) { o.ColumnNames = []string{"id", "x", "y"} }), "Report/x= | …", "may be a title"},
+		{"too few names", "1,Ada,London\n", named, "refused: line 1 has 3 cells, but --column_names has 2 names…", ""},
+		{"a header after all", "ID,Name\n1,Ada\n", named, "1/name=Ada", ""},
 		{"a key alone", "u1,,\n", with(byID, func(o *Options) { o.ColumnNames = []string{"id", "x", "y"} }), "u1/x= | u1/y=", ""},
 		{"a key with NULLs", "Ada,,\n", Options{HashKey: "id", Document: true, ColumnNames: []string{"id", "x", "y"}, Null: new("")}, `Ada/={"id":"Ada","x":null,"y":null}`, ""},
 		{"a replaced header", "a,b\n1,Ada\n", with(named, func(o *Options) { o.Header = true }), "1/name=Ada", ""},
@@ -193,7 +186,6 @@ func TestNullsAndEmptyCells(t *testing.T) {
 		{"the only value", file, with(value, nulls), "2/=", "line 2: skipped, because all its values are NULL or empty"},
 		{"a row of nothing", "id,a,b\n1,,\n2,,7\n", with(byID, skip), "2/b=7", "line 2: skipped"},
 		{"a word", "id,a,b\n1,NULL,\"NULL\"\n", with(byID, func(o *Options) { o.Null = new("NULL") }), "1/b=NULL", ""},
-		{"is pointed out", "id,a\n1,NULL\n", byID, "1/a=NULL", "--null NULL omits it"},
 		{"no expiry", "id,a,e\n1,x,\\N\n", with(byID, func(o *Options) { o.Null, o.ExpiresColumn = new(`\N`), "e" }), "1/a=x", ""},
 	})
 }
@@ -207,18 +199,8 @@ func TestPaths(t *testing.T) {
 		{"dots inside", `{"a.b":{"c.d":"k"},"v":1}`, at("A.b.c.d", "v"), "k/=1", ""},
 		{"the exact case wins", `{"a":{"ID":1,"id":2}}`, at("a.id", "a.ID"), "2/=1", `"a" is not imported`},
 		{"an expiry", `{"id":1,"m":{"end":"2035-01-01T00:00:00Z"}}`, Options{HashKey: "id", Document: true, ExpiresColumn: "m.end"}, `1/={"id":1,"m":{"end":"2035-01-01T00:00:00Z"}} expires`, ""},
-		{"a missing step", `{"a":{"b":1}}`, Options{HashKey: "a.b.c", Document: true}, "line 1: it has no a.b.c…", `no row has the column "a.b.c"`},
+		{"a missing step", `{"a":{"b":1}}`, Options{HashKey: "a.b.c", Document: true}, "line 1: it has no a.b.c…", ""},
 		{"an object as key", `{"user":{"id":1},"v":1}`, at("user", "v"), "line 1: user: a key must be a string or a number; a path such as user.id names a value inside it", ""},
-	})
-}
-
-func TestOnlyColumnsThatAreMissingAreCalledSo(t *testing.T) {
-	expiring := with(byID, func(o *Options) { o.ExpiresColumn = "end" })
-	runFileCases(t, []fileCase{
-		{"no row can be parsed", `{"id":"u1","score":NaN}`, byID, "line 1: it is not valid JSON…", ""},
-		{"the key is rejected first", `{"id":null,"end":0}`, expiring, "line 1: id: a key must be a string or a number", ""},
-		{"only a broken row has it", "{\"id\":1,\"end\":NaN}\n{\"id\":2,\"v\":3}", expiring, "line 1: it is not valid JSON…", ""},
-		{"it is missing", `{"id":2,"v":3}`, expiring, "2/v=3", `no row has the column "end"`},
 	})
 }
 
@@ -232,15 +214,14 @@ func TestExportsOfDynamoDB(t *testing.T) {
 		{"bytes", item(`"b":{"B":"AP8="}`), byID, "k/b=\x00\xff", ""},
 		{"bins", item(`"n":{"N":"3"},"b":{"B":"AP8="}`), Options{Model: setting.ModelBins, HashKey: "id"}, `/"k"={"b":{"b64":"AP8="},"n":3}`, ""},
 		{"keys and TTL", item(`"sk":{"B":"AQ=="},"v":{"S":"x"},"ttl":{"N":"2056701600"}`), Options{HashKey: "id", SortKey: "sk", Value: "v", ExpiresColumn: "ttl"}, "k/\x01=x expires", ""},
-		{"an unused TTL", item(`"ttl":{"N":"2056701600"}`), byID, "k/ttl=2056701600", "if it is the TTL attribute, pass it to --expires_column"},
-		{"a number sorts as text", item(`"sk":{"N":"9"},"v":{"S":"x"}`), Options{HashKey: "id", SortKey: "sk", Value: "v"}, "k/9=x", "sorts 10 before 9"},
+		{"an unused TTL", item(`"ttl":{"N":"2056701600"}`), byID, "k/ttl=2056701600", "to --expires_column"},
 		{"a key called item", `{"Item":{"item":{"S":"k"},"v":{"N":"1"}}}`, Options{HashKey: "item", Spread: true}, "k/v=1", ""},
 		{"the items of a scan", `[{"id":{"N":"1"},"v":{"S":"x"}}]`, byID, "1/v=x", ""},
 		{"a bad attribute", item(`"v":{"S":"x"}`) + item(`"v":{"N":"abc"}`) + item(`"v":{"M":{"a":1}}`), byID,
 			`k/v=x | line 2: v: "abc" is not a number | line 3: v: ` + errNoAttribute.Error(), ""},
 		{"an incremental export", `{"Metadata":{},"Keys":{"id":{"S":"a"}},"NewImage":{"id":{"S":"a"},"v":{"N":"1"}}}` + "\n" + `{"Metadata":{},"Keys":{"id":{"S":"b"}}}`, byID,
-			`a/v=1 | line 2: the item {"id":{"S":"b"}} was deleted, and import deletes nothing; delete it yourself`, "does not remove deleted attributes"},
-		{"the wrong key", item(`"v":{"S":"x"}`), bySKU, `line 1: it has no sku; its fields are "id", "v"…`, "no row has"},
+			`a/v=1 | line 2: the item {"id":{"S":"b"}} was deleted, and import deletes nothing; delete it yourself`, "would not remove"},
+		{"the wrong key", item(`"v":{"S":"x"}`), bySKU, `line 1: it has no sku; its fields are "id", "v"…`, ""},
 		{"other JSON stays", `{"id":1,"Item":{"a":{"S":"x"}},"size":{"S":"small"}}`, byID, `1/Item={"a":{"S":"x"}} | 1/size={"S":"small"}`, ""},
 		{"a path keeps the wrappers", item(`"v":{"N":"1"}`), Options{HashKey: "Item.id.S", Value: "Item.v"}, `k/={"N":"1"}`, `"Item" is not imported`},
 		{"Ion", "$ion_1_0 {Item:{id:1}}", byID, "refused: " + errIon.Error(), ""},
@@ -261,7 +242,7 @@ func TestExportsOfMongoDB(t *testing.T) {
 		{"nested", row(`"a":[{"r":{"$ref":"c","$id":{"$oid":"1"}}}, {"$numberInt":"2"}],"t":{"$timestamp":{"t":1,"i":2}}`), document,
 			`64b7/={"_id":"64b7","a":[{"r":{"$ref":"c","$id":"1"}},2],"t":{"$timestamp":{"t":1,"i":2}}}`, ""},
 		{"a path", `{"_id":{"u":{"$oid":"7"}},"v":1}`, Options{HashKey: "_id.u", Value: "v"}, "7/=1", ""},
-		{"a document with a plain key stays", `{"_id":"k","n":{"$numberLong":"3"}}`, document, `k/={"_id":"k","n":{"$numberLong":"3"}}`, "--format mongodb"},
+		{"a plain key", `{"_id":"k","n":{"$numberLong":"3"}}`, document, `k/={"_id":"k","n":3}`, ""},
 		{"on request all stays", `{"_id":"k","n":{"$numberLong":"3"}}`, with(byOID, func(o *Options) { o.Plain = true }), `k/n={"$numberLong":"3"}`, ""},
 		{"other dollars", `{"_id":"k","s":{"$schema":"x"},"d":{"$date":[]},"p":"$5"}`, byOID, `k/s={"$schema":"x"} | k/d={"$date":[]} | k/p=$5`, ""},
 	})

@@ -2,83 +2,137 @@ package transfer
 
 import (
 	"bytes"
-	"encoding/binary"
-	"math"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
-
-	"github.com/arionkv/arion/kv/bins"
-	"github.com/arionkv/arion/shell/warn"
 )
 
-// A CSV cell is converted to a number only if that loses no information. 007, +49301234, a 20-digit number
-// and the identifier 12e3 therefore remain strings.
-var (
-	fraction         = regexp.MustCompile(`^-?(0|[1-9]\d*)(\.\d+([eE][+-]?\d+)?|[eE][+-]\d+)$`)
-	pointedThousands = regexp.MustCompile(`^-?[1-9]\d{0,2}\.\d{3}$`)
-	// localNumber matches text that is a number in some locale, such as 12,5 or 1 234.50.
-	localNumber = regexp.MustCompile(`^-?\d+([,. '\x{a0}\x{202f}]\d{3})*([,.]\d+)?$`)
-)
+// number is a number as people write it, such as -1,234.50. Its slices alias the text.
+type number struct {
+	sign     rune   // '-', '+' or 0
+	whole    []byte // includes the thousands separators
+	group    rune   // the thousands separator, or 0
+	fraction []byte // includes the decimal separator
+	exponent []byte // includes the e
+}
 
-// longestNumber is the maximum length of a cell that can be parsed as a number.
-const longestNumber = 32
+// parseNumber parses text as a number whose decimal separator is '.' or ','. The other of these characters, a space
+// or an apostrophe may separate thousands.
+func parseNumber(text []byte, decimal byte) (n number, ok bool) {
+	if sign, size := utf8.DecodeRune(text); sign == '+' {
+		n.sign, text = '+', text[size:]
+	} else if sign == '-' || sign == '\u2212' {
+		n.sign, text = '-', text[size:]
+	}
+	end := countDigits(text)
+	for mayGroup := 0 < end && end <= 3 && text[0] != '0'; mayGroup && end < len(text); {
+		group, size := utf8.DecodeRune(text[end:])
+		separates := group != rune(decimal) && strings.ContainsRune(".,' \u00a0\u202f\u2019", group)
+		if !separates || (n.group != 0 && group != n.group) || countDigits(text[end+size:]) != 3 {
+			break
+		}
+		n.group, end = group, end+size+3
+	}
+	n.whole, text = text[:end], text[end:]
+	if len(text) > 0 && text[0] == decimal {
+		end = 1 + countDigits(text[1:])
+		n.fraction, text = text[:end], text[end:]
+	}
+	if len(text) > 0 && !isExponent(text) {
+		return n, false
+	}
+	n.exponent = text
+	return n, len(n.whole) > 0 || len(n.fraction) > 1
+}
 
-// typedCell converts a CSV cell to a bin value, inferring whether it is an integer, a float or a string.
-func (m *mapper) typedCell(r *row, c *cell) (particle byte, data []byte, err error) {
-	if data, err = r.bytes(c); err != nil || slices.ContainsFunc(m.textColumns, func(w *wanted) bool { return w.matches(c.column) }) {
-		return bins.ParticleString, data, err
+func countDigits(text []byte) (n int) {
+	for n < len(text) && '0' <= text[n] && text[n] <= '9' {
+		n++
 	}
-	m.noteComma(data)
-	m.noteCodes(r, c, data)
-	wasMixed := c.numbers && c.strings
-	particle, bits := parseNumber(data, m.DecimalComma && !c.number)
-	if particle == bins.ParticleFloat && !m.DecimalComma {
-		m.notePoint(r, c, string(data))
+	return n
+}
+
+func isExponent(text []byte) bool {
+	digits := text[1:]
+	if len(digits) > 0 && (digits[0] == '+' || digits[0] == '-') {
+		digits = digits[1:]
 	}
-	if particle != bins.ParticleString {
-		c.numbers, data = true, binary.BigEndian.AppendUint64(nil, bits)
-	} else if !c.strings {
-		if c.strings = true; m.isLocalNumber(data) {
-			m.warnings.add(r.line, warn.NumberAsString.With(data, c.name))
+	return (text[0] == 'e' || text[0] == 'E') && 0 < len(digits) && len(digits) <= 3 && countDigits(digits) == len(digits)
+}
+
+func (n *number) hasLeadingZero() bool { return len(n.whole) > 1 && n.whole[0] == '0' }
+
+func (n *number) isInteger() bool { return len(n.fraction)+len(n.exponent) == 0 }
+
+// mayBeCode reports whether the text is more likely a code than a quantity: 007, +49301234, "5.", the identifier
+// 12e3, or a whole number beyond 64 bits.
+func (n *number) mayBeCode() bool {
+	if n.isInteger() && len(n.whole) > 18 {
+		if _, err := strconv.ParseInt(string(n.appendJSON(nil)), 10, 64); err != nil {
+			return true
 		}
 	}
-	if c.numbers && c.strings && !wasMixed {
-		m.warnings.add(r.line, warn.MixedTypes.With(c.name))
-	}
-	return particle, data, nil
+	bareExponent := len(n.fraction) == 0 && len(n.exponent) > 0 && countDigits(n.exponent[1:]) > 0
+	return n.sign == '+' || n.hasLeadingZero() || len(n.fraction) == 1 || bareExponent
 }
 
-// isLocalNumber reports whether a cell that was not parsed as a number would be a number with different
-// decimal or thousands separators.
-func (m *mapper) isLocalNumber(cell []byte) bool {
-	separated := bytes.ContainsAny(cell, ", '\u00a0\u202f") || m.DecimalComma && bytes.IndexByte(cell, '.') >= 0
-	return len(cell) <= longestNumber && separated && localNumber.Match(cell)
+// appendJSON appends n as a JSON number. It keeps all digits, because queries compare and add numbers exactly.
+func (n *number) appendJSON(out []byte) []byte {
+	if n.sign == '-' {
+		out = append(out, '-')
+	}
+	start := len(out)
+	for _, b := range n.whole {
+		if '0' <= b && b <= '9' && (b != '0' || len(out) > start) {
+			out = append(out, b)
+		}
+	}
+	if len(out) == start {
+		out = append(out, '0')
+	}
+	if len(n.fraction) > 1 {
+		out = append(append(out, '.'), n.fraction[1:]...)
+	}
+	return append(out, n.exponent...)
 }
 
-// parseNumber parses cell as an integer or a float, and returns its particle type and its 64-bit
-// representation. It returns ParticleString if cell is not a number.
-func parseNumber(cell []byte, decimalComma bool) (particle byte, bits uint64) {
-	if len(cell) == 0 || len(cell) > longestNumber || cell[0] != '-' && (cell[0] < '0' || cell[0] > '9') {
-		return bins.ParticleString, 0
+var (
+	// signedAmount matches an amount such as -$4 or $ -4, and captures its sign, currency symbol and number.
+	signedAmount = regexp.MustCompile(`^([-+\x{2212}]?)(\p{Sc})\pZ*(.+)$`)
+	// trailingUnit matches an amount such as 52% or 4 €, and captures its number and unit.
+	trailingUnit = regexp.MustCompile(`^(.+?)\pZ*([%\p{Sc}])$`)
+)
+
+// cutUnit splits text into a number and its percent or currency sign. An amount in parentheses is negative.
+func cutUnit(text []byte) (number []byte, unit string) {
+	if len(bytes.Trim(text, "0123456789-.,")) == 0 { // fast path for plain numbers
+		return text, ""
 	}
-	text := string(cell)
-	if n, err := strconv.ParseInt(text, 10, 64); err == nil && strconv.FormatInt(n, 10) == text {
-		return bins.ParticleInteger, uint64(n)
+	inner := minusForParentheses(string(text))
+	if found := signedAmount.FindStringSubmatch(inner); found != nil {
+		return []byte(found[1] + minusForParentheses(found[3])), found[2]
 	}
-	if decimalComma {
-		text = commaToPoint.Replace(text)
+	if found := trailingUnit.FindStringSubmatch(inner); found != nil {
+		return []byte(found[1]), found[2]
 	}
-	if f, err := strconv.ParseFloat(text, 64); err == nil && fraction.MatchString(text) && keepsDigits(text, f) {
-		return bins.ParticleFloat, math.Float64bits(f)
-	}
-	return bins.ParticleString, 0
+	return text, ""
 }
 
-var commaToPoint = strings.NewReplacer(",", ".", ".", ",")
+func minusForParentheses(text string) string {
+	if strings.HasPrefix(text, "(") && strings.HasSuffix(text, ")") {
+		return "-" + text[1:len(text)-1]
+	}
+	return text
+}
+
+// fitsFloat reports whether a 64-bit float preserves all the significant digits of a JSON number.
+func fitsFloat(text string) bool {
+	f, err := strconv.ParseFloat(text, 64)
+	return err == nil && keepsDigits(text, f)
+}
 
 // keepsDigits reports whether f, which was parsed from text, preserves all the significant digits of text.
 func keepsDigits(text string, f float64) bool {
@@ -87,28 +141,18 @@ func keepsDigits(text string, f float64) bool {
 		return strings.Trim(strings.Replace(mantissa, ".", "", 1), "-0")
 	}
 	want := digits(text)
-	return want == digits(strconv.FormatFloat(f, 'e', -1, 64)) || want == digits(strconv.FormatFloat(f, 'e', max(0, len(want)-1), 64))
+	shortest, full := strconv.FormatFloat(f, 'e', -1, 64), strconv.FormatFloat(f, 'e', max(0, len(want)-1), 64)
+	return want == digits(shortest) || want == digits(full)
 }
 
-// warnOfRounding warns if a bin's JSON value contains, at any depth, a number that loses digits when stored
-// as a float.
-func (m *mapper) warnOfRounding(r *row, bin string, value []byte) {
-	if value[0] != '"' && bytes.ContainsAny(value, ".eE") && losesDigits(value) {
-		m.warnings.add(r.line, warn.NumberRounded.With(bin))
-	}
-}
-
+// losesDigits reports whether a JSON value contains, at any depth, a fraction that a float cannot hold.
 func losesDigits(value []byte) bool {
-	rounded := func(number string) bool {
-		f, err := strconv.ParseFloat(number, 64)
-		return err == nil && strings.ContainsAny(number, ".eE") && !keepsDigits(number, f)
-	}
-	if value[0] != '[' && value[0] != '{' {
-		return rounded(string(value))
+	if value[0] == '"' || !bytes.ContainsAny(value, ".eE") {
+		return false
 	}
 	d := jsontext.NewDecoder(bytes.NewBuffer(value), lenient...)
 	for token, err := d.ReadToken(); err == nil; token, err = d.ReadToken() {
-		if token.Kind() == '0' && rounded(token.String()) {
+		if token.Kind() == '0' && strings.ContainsAny(token.String(), ".eE") && !fitsFloat(token.String()) {
 			return true
 		}
 	}

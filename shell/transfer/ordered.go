@@ -11,7 +11,6 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/toolapi"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // OrderedParts holds the parts of an ordered table's record other than its key and value.
@@ -91,7 +90,7 @@ func (m *mapper) orderedParts(r *row, parts *OrderedParts) error {
 				err = fmt.Errorf("partitions: %q is not a whole number", text)
 			}
 		case "version", "modifications", "written", "identity", "ephemeral":
-			m.warnings.add(0, warn.MetadataNotImported.With())
+			m.warnings.add(0, remark("versions, write times and owners are not imported"))
 		default:
 			c.used = false
 		}

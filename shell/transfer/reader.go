@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/arionkv/arion/internal/textfile"
@@ -23,7 +21,8 @@ type Reader interface {
 	// Line returns the line on which the last record read starts. For a binary file it returns the record's
 	// number.
 	Line() int64
-	// Warnings reports what has been omitted, changed or guessed so far.
+	// Warnings reports what has been omitted, changed or guessed so far. A warning without a code is a remark
+	// for the summary.
 	Warnings() []warn.Warning
 }
 
@@ -42,8 +41,7 @@ type Options struct {
 	// Padded removes the spaces around cells if the header has such spaces. This is always done when the
 	// delimiter is detected.
 	Padded bool
-	// Literal reads CSV cells without decoding escapes, and Escapes decodes the escapes that export writes. If
-	// neither is set, the choice is based on the file's content; see escapes.go.
+	// Escapes decodes backslash escapes in any CSV file, and Literal does not even under the header that implies them.
 	Literal, Escapes bool
 	// ColumnNames gives the column names for a file without a header. Header means that the file has a header,
 	// even if it looks like data. If both are set, ColumnNames replaces the file's header.
@@ -52,9 +50,6 @@ type Options struct {
 	// HeaderLine is the line number of the header, counted from 1, or 0 to detect it. A non-zero value implies
 	// Header.
 	HeaderLine int64
-	// StoredFields, if not nil, returns the field names of the documents already in the table. It is called to
-	// resolve an ambiguous header.
-	StoredFields func() []string
 	// Null, if not nil, is the text of an unquoted cell that represents NULL.
 	Null *string
 	// AlsoNull lists additional strings that represent NULL.
@@ -84,10 +79,13 @@ type Options struct {
 	Spread bool
 	// Document stores the whole row as the value, in the form of a JSON object.
 	Document bool
-	// Types specifies the types of a document's fields. Survey, if not nil, observes the cells whose type is
-	// not specified.
-	Types  Types
-	Survey *TypeSurvey
+	// Types specifies the types of a document's fields. Inferred holds those that a Survey has found.
+	Types    Types
+	Inferred Inferred
+	// Survey, if not nil, observes the rows.
+	Survey *Survey
+	// SortKeyTypes says for each column of the sort key how it is stored: as "text", "int" or "time".
+	SortKeyTypes []string
 	// KeyPrefix, if not empty, generates each row's hash key from this prefix and the row's number.
 	KeyPrefix string
 	// Ignore lists the columns to omit.
@@ -97,6 +95,8 @@ type Options struct {
 	// to records that have neither.
 	ExpiresColumn, TTLColumn string
 	TTL                      time.Duration
+	// NoTTL is true if the caller discards expiry times.
+	NoTTL bool
 	// Zone is the time zone for times that do not specify one. nil means UTC.
 	Zone *time.Location
 	// DateOrder is "dmy" or "mdy", for dates such as 01/02/2031.
@@ -113,8 +113,27 @@ type Options struct {
 	KeyType string
 	// Text lists the CSV columns whose cells are stored as strings even if they look like numbers.
 	Text []string
-	// DecimalComma makes the comma the decimal separator, so that 12,5 is a number and 12.5 is not.
-	DecimalComma bool
+	// DecimalComma and DecimalPoint give the decimal separator of the columns that do not show theirs.
+	DecimalComma, DecimalPoint bool
+}
+
+// UsualKey returns the name of the column in which export writes the key for the data model.
+func (o *Options) UsualKey() string {
+	if o.Model == setting.ModelRecords {
+		return "hash_key"
+	}
+	return "key"
+}
+
+// decimalFlag returns the decimal separator that a flag gives, or 0.
+func (o *Options) decimalFlag() byte {
+	switch {
+	case o.DecimalComma:
+		return ','
+	case o.DecimalPoint:
+		return '.'
+	}
+	return 0
 }
 
 // named reports whether the options specify how columns are mapped to records. If they do, the column names that
@@ -134,6 +153,8 @@ func (o *Options) check() error {
 		return errors.New("--generate_keys cannot be combined with a flag that names the key column")
 	case o.Literal && o.Escapes:
 		return errors.New("--escapes and --no_escapes cannot be combined")
+	case o.DecimalComma && o.DecimalPoint:
+		return errors.New("--decimal_comma and --decimal_point cannot be combined")
 	case o.Set != "" && o.SetColumn != "":
 		return errors.New("--set and --set_column cannot be combined")
 	case o.KeyType != "" && o.KeyType != "string" && o.KeyType != "int":
@@ -141,7 +162,7 @@ func (o *Options) check() error {
 	case o.DateOrder != "" && o.DateOrder != "dmy" && o.DateOrder != "mdy":
 		return fmt.Errorf("--date_order is %q; give dmy or mdy", o.DateOrder)
 	}
-	return nil
+	return o.checkSortKeyTypes()
 }
 
 // refuseCellFlags returns an error if the options include a flag that applies only to CSV files and workbooks.
@@ -276,25 +297,23 @@ func (t *textReader) fill() error {
 		}
 	}
 	t.any = t.any || !errors.Is(err, io.EOF)
-	if bad, ok := errors.AsType[*Malformed](err); ok {
-		if errors.Is(bad, errSuperseded) {
-			t.countedSince(countsNewestChanges)
-			t.warnings.skip(bad.Line, warn.SupersededChange.With())
-			return nil
-		}
-		t.noteColumnsIn(bad.Text)
+	if bad, ok := errors.AsType[*Malformed](err); ok && errors.Is(bad, errSuperseded) {
+		t.warnings.skip(bad.Line, remark("skipped, because %v", errSuperseded))
+		return nil
 	}
 	if err != nil {
 		return err
 	}
-	t.line, t.parsed = r.line, true
-	t.noteColumns(r)
+	t.line = r.line
+	if t.Survey != nil {
+		t.noteColumns(r)
+	}
 	if t.pending, err = t.records(t.pending, r); err == nil {
 		t.mapped++
 		return nil
 	}
 	if t.pending = nil; errors.Is(err, errAllSkipped) {
-		t.warnings.skip(r.line, warn.NullRow.With())
+		t.warnings.skip(r.line, remark("skipped, because all its values are NULL or empty"))
 		return nil
 	}
 	return malformed(r.line, r.text, err)
@@ -303,37 +322,24 @@ func (t *textReader) fill() error {
 // noteColumns marks each column named by a flag as seen if the row contains it. This is done before mapping,
 // which may fail before it reaches the column.
 func (t *textReader) noteColumns(r *row) {
-	for _, w := range t.given {
-		w.seen = w.seen || slices.ContainsFunc(r.cells, func(c cell) bool { return c.folded == w.folded }) || r.atPath(w.name) != nil
+	if !t.parsed {
+		t.parsed, t.Survey.options = true, t.Options
+		t.Survey.named = append(t.Survey.named, t.given...)
 	}
-}
-
-// noteColumnsIn is like noteColumns, for a row that could not be parsed. It treats a column as present if its
-// name occurs anywhere in text.
-func (t *textReader) noteColumnsIn(text string) {
 	for _, w := range t.given {
-		w.seen = w.seen || strings.Contains(fold(text), w.folded)
+		w.seen = w.seen || r.find(w.folded) != nil || (!w.topLevel && r.atPath(w.name) != nil)
 	}
 }
 
 func (t *textReader) Line() int64 { return t.line }
 
-func (t *textReader) Warnings() (all []warn.Warning) {
-	if t.text != nil && t.text.Guessed() > 0 {
-		all = append(all, warn.EncodingGuessed.With(t.text.Guessed()))
-	}
-	for _, n := range t.given {
-		if t.parsed && !n.seen {
-			all = append(all, warn.ColumnNotFound.With(n.name, n.flag))
-		}
-	}
-	return slices.Concat(all, t.warnings.list(), t.warningsOfPoints(), t.warningsOfCodes())
-}
+func (t *textReader) Warnings() []warn.Warning { return t.warnings.list() }
 
-// checkEncoding returns an error for a row that is not valid in the file's encoding.
-func checkEncoding(in *textfile.Reader, text []byte) error {
-	if err := in.Check(text); err != nil {
-		return fmt.Errorf("%w; --encoding names another encoding, or raw to keep the bytes of CSV", err)
+// checkEncoding returns a fatal error for text that is not valid in the file's encoding.
+func checkEncoding(in *textfile.Reader, text textfile.Piece) error {
+	if err := in.Check(text.Text); err != nil {
+		return fmt.Errorf("line %d: %w; name the file's encoding with --encoding, such as windows-1252, windows-1250 "+
+			"or utf-16le, or keep the bytes with --encoding raw", text.Line, err)
 	}
 	return nil
 }

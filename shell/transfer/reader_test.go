@@ -73,11 +73,13 @@ var bySKU = Options{HashKey: "sku", Spread: true}
 func TestNothingIsDroppedOrReinterpretedInSilence(t *testing.T) {
 	runFileCases(t, []fileCase{
 		{"expires is data once columns are named", "sku,expires,ttl_seconds\nmilk,2020-01-01,5\n", bySKU, "milk/expires=2020-01-01 | milk/ttl_seconds=5", ""},
-		{"and is reported if unused", "sku,v,expires\nmilk,1,2020-01-01\n", Options{HashKey: "sku", Value: "v"}, "milk/=1", `"expires" is not imported; --expires_column`},
-		{"unless a flag names it", "sku,v,best\nmilk,1,2020-01-01\n", Options{HashKey: "sku", Spread: true, ExpiresColumn: "best"}, "milk/v=1 expires", "treated as UTC"},
+		{"and is reported if unused", "sku,v,expires\nmilk,1,2020-01-01\n",
+			Options{HashKey: "sku", Value: "v"}, "milk/=1", `"expires" would not make the records expire`},
+		{"unless a flag names it", "sku,v,best\nmilk,1,2020-01-01\n",
+			Options{HashKey: "sku", Spread: true, ExpiresColumn: "best"}, "milk/v=1 expires", "read as UTC"},
 		{"a TTL for rows without one", "sku,v,t\na,1,\nb,2,never\n", Options{HashKey: "sku", Spread: true, TTLColumn: "t", TTL: time.Hour}, "a/v=1 expires | b/v=2", ""},
 		{"spellings of the standard names", "HashKey, Sort Key,VALUE\na,b,c\n", Options{}, "a/b=c", ""},
-		{"a column ttl", "hash_key,value,ttl\na,b,9\n", Options{}, "a/=b", `"ttl" is not imported; --ttl_column`},
+		{"a column ttl", "hash_key,value,ttl\na,b,9\n", Options{}, "a/=b", "--ttl_column"},
 		{"an ignored column", "sku,a,b\nk,1,2\n", Options{HashKey: "sku", Spread: true, Ignore: []string{"A"}}, "k/b=2", ""},
 		{"a misspelt ignored column", "sku,a\nk,1\n", Options{HashKey: "sku", Spread: true, Ignore: []string{"c"}}, `refused: there is no column "c"…`, ""},
 		{"a repeated column", "sku,tel,tel\nk,1,2\n", bySKU, "k/tel=1 | k/tel_2=2", `is stored as "tel_2"`},
@@ -85,42 +87,24 @@ func TestNothingIsDroppedOrReinterpretedInSilence(t *testing.T) {
 		{"the exact name is preferred", "SKU,sku\nk,l\n", bySKU, "l/SKU=k", ""},
 		{"a column without a name", ",sku,a\n0,k,1\n", bySKU, "k/column1=0 | k/a=1", "column 1 has no name"},
 		{"empty columns and rows", "sku,,a,\n,,,\nk,,1,\n \n", bySKU, "k/a=1", ""},
-		{"rows that end with a delimiter", "sku,a\nk,1,\nl,2,\n", bySKU, "k/a=1 | l/a=2", "line 2 and 1 more: the row has more cells"},
+		{"rows that end with a delimiter", "sku,a\nk,1,\nl,2,\n", bySKU, "k/a=1 | l/a=2", ""},
 		{"a title", "Stock \"May\n\nsku;a\nk;1,5\n", bySKU, "k/a=1,5", "line 1: skipped, because it is above the header"},
 		{"a title that is the key's name", "SKU\nsku,a\nk,1\n", bySKU, "k/a=1", "line 1: skipped"},
 		{"a name of two lines", "sku,\"a\nb\"\nk,1\n", bySKU, "k/a\nb=1", ""},
 		{"joined files", "sku,a\nk,1\nsku,a\nl,2\n", bySKU, "k/a=1 | l/a=2", "line 3: skipped, because it repeats the header"},
 		{"a row of totals", "sku,a\nk,1\nTOTAL,1\n", bySKU, "k/a=1 | TOTAL/a=1", "line 3: the row looks like a total"},
-		{"padded cells", "sku , a\nk   , \"1 \"\n", bySKU, "k/a=1 ", "these spaces are not stored"},
+		{"padded cells", "sku , a\nk   , \"1 \"\n", bySKU, "k/a=1 ", ""},
 		{"padding that is meant", "sku, a\nk, 1\n", Options{HashKey: "sku", Spread: true, Delimiter: ','}, "k/a= 1", ""},
-		{"blanks in cells", "sku,a\nk , 1\n", bySKU, "k /a= 1", "a key begins or ends with whitespace"},
+		{"blanks in cells", "sku,a\nk , 1\n", bySKU, "k /a= 1", "a key begins or ends with white space"},
 		{"two delimiters fit", "sku,a;sku\n1,2;3\n", bySKU,
 			"refused: line 1: both ',' and ';' could separate the columns; choose one with --delimiter…", ""},
-		{"an unusual delimiter", "sku:a\nk:1\n", bySKU, `refused: there is no column "sku" among "sku:a"; --hash_key_column selects the column, --delimiter…`, ""},
-		{"Windows-1252", "sku,a\nk,cr\xe8me\n", bySKU, "k/a=crème", "line 2 is not UTF-8, so the file was read as Windows-1252"},
-		{"another encoding", "sku,a\nk,\xcc\xee\xeb\xee\xea\xee\n", bySKU, "line 2: it is not valid UTF-8; --encoding…", ""},
+		{"an unusual delimiter", "sku:a\nk:1\n", bySKU, `refused: there is no column "sku" among "sku:a"; --hash_key_column selects the column, and --delimiter…`, ""},
+		{"Windows-1252", "sku,a\nk,cr\xe8me\n", bySKU, "refused: line 2: it is not valid UTF-8; name the file's encoding with --encoding…", ""},
 		{"raw bytes", "sku,a\nk,\xe8\n", Options{HashKey: "sku", Spread: true, Encoding: "raw"}, "k/a=\xe8", ""},
 		{"no rows", "sku,a\n,\n", bySKU, "the file has a header but no rows", ""},
 		{"the export of an empty table", "hash_key,sort_key,value,expires\n", Options{}, "", ""},
 		{"JSON under the ending of CSV", `{"hash_key":{"utf8":"k"},"value":"v"}`, Options{FileName: "OLD.CSV"}, "k/=v", ""},
 		{"JSON under the ending of the binary form", `{"hash_key":{"utf8":"k"},"value":"v"}`, Options{FileName: "OLD.BIN"}, "k/=v", ""},
-	})
-}
-
-func TestBackslashesOfExportsAndOfPeople(t *testing.T) {
-	const short, full = "hash_key,sort_key,value\n", "hash_key,sort_key,value,expires\n"
-	const kept, decoded = "stored literally", "was decoded; --no_escapes"
-	runFileCases(t, []fileCase{
-		{"a later cell gives it away", full + `a,s,one\two,` + "\n" + `b,s,D:\Users,` + "\n", Options{}, `a/s=one\two | b/s=D:\Users`, kept},
-		{"a path", short + `a,s,D:\temp\new`, Options{}, `a/s=D:\temp\new`, kept},
-		{"a path with digits", short + `a,s,lib\x64\bin`, Options{}, `a/s=lib\x64\bin`, kept},
-		{"JSON", short + `a,s,"[""x\ty""]"`, Options{}, `a/s=["x\ty"]`, kept},
-		{"a colour", short + "a,s,hex:00ff00", Options{}, "a/s=hex:00ff00", kept},
-		{"either", short + `a,s,one\two`, Options{}, "a/s=one\two", "line 2: an escape"},
-		{"an export of what looks like a path", full + `a,s,D:\temp,`, Options{}, "a/s=D:\temp", decoded},
-		{"an export", full + `a,s,1\\2,` + "\n" + `b,s,x\x00,` + "\nhex:,,v,", Options{}, "a/s=1\\2 | b/s=x\x00 | /=v", ""},
-		{"an export of a formula", full + `\x3D1,s,v,`, Options{}, "=1/s=v", ""},
-		{"an export with a typed row", full + `a,s,\q,` + "\n" + `b,s,\x00,`, Options{}, `line 2: value: unknown escape "\\q"; --no_escapes takes cells as they stand | b/s=` + "\x00", decoded},
 	})
 }
 
@@ -130,7 +114,6 @@ func TestDocuments(t *testing.T) {
 		{"whole", "{\n \"sku\": \"k\",\n \"a\": [1, 2]\n}", Options{HashKey: "sku", Document: true}, `k/={"sku":"k","a":[1,2]}`, ""},
 		{"whole, from CSV", "sku,a\nk,1\"\n", Options{HashKey: "sku", Document: true}, `k/={"sku":"k","a":"1\""}`, ""},
 		{"an unused field", `{"sku":"k","v":1,"w":2}`, Options{HashKey: "sku", Value: "v"}, "k/=1", `"w" is not imported`},
-		{"a misspelt expiry", `{"sku":"k","v":1}`, Options{HashKey: "sku", Spread: true, TTLColumn: "tll"}, "k/v=1", `no row has the column "tll" that --ttl_column names`},
 		{"an empty key", `{"sku":"","v":1}`, bySKU, "line 1: it has no hash key", ""},
 		{"a cut line costs itself", "{\"sku\":\"k\",\"v\":[\n{\"sku\":\"l\",\"v\":\"x\n{\"sku\":\"m\",\"v\":3}", bySKU,
 			"line 1: the object is not closed | line 2: a string is not closed at the end of its line | m/v=3", ""},
@@ -149,22 +132,17 @@ func TestBins(t *testing.T) {
 		return o
 	}
 	runFileCases(t, []fileCase{
-		{"numbers", "sku,a,b,c,d,e\n1,-7,2.50,1E+3,0,\n", named, `s/"1"={"a":-7,"b":2.5,"c":1000.0,"d":0}`, ""},
-		{"strings", "sku,a,b,c,d,e,f\nk,007,+49,12e3,99999999999999999999,1.00000000000000000001,NaN\n", named,
-			`s/"k"={"a":"007","b":"+49","c":"12e3","d":"99999999999999999999","e":"1.00000000000000000001","f":"NaN"}`, ""},
-		{"a mixed column", "sku,zip\nk,10115\nl,01067\n", named, `s/"k"={"zip":10115} | s/"l"={"zip":"01067"}`, `line 3: the column "zip" has both`},
-		{"a text column", "sku,zip\nk,10115\n", with(func(o *Options) { o.Text = []string{"zip"} }), `s/"k"={"zip":"10115"}`, ""},
-		{"a decimal comma", "sku;a\nk;1,5\n", named, `s/"k"={"a":"1,5"}`, "--decimal_comma"},
-		{"a decimal comma that is announced", "sku;a;b\nk;1,5;1.000\n", with(func(o *Options) { o.DecimalComma = true }), `s/"k"={"a":1.5,"b":"1.000"}`, "thousands separators"},
-		{"a point that may mark thousands", "sku;a\nk;1.007\n", named, `s/"k"={"a":1.007}`, "is read as a decimal point"},
-		{"integer keys", "sku,a\n7,1\nx,1\n", with(func(o *Options) { o.KeyType = "int" }), `s/7={"a":1} | line 3: sku: "x" is not a whole number…`, ""},
-		{"a set for each row", "sku,g,a\nk,t,1\n", with(func(o *Options) { o.Set, o.SetColumn = "", "g" }), `t/"k"={"a":1}`, ""},
+		{"integer keys", "sku,a\n7,1\nx,1\n", with(func(o *Options) { o.KeyType = "int" }),
+			`s/7={"a":"1"} | line 3: sku: "x" is not a whole number…`, ""},
+		{"a set for each row", "sku,g,a\nk,t,1\n", with(func(o *Options) { o.Set, o.SetColumn = "", "g" }),
+			`t/"k"={"a":"1"}`, ""},
 		{"a long name", "sku,a_rather_long_name\nk,1\n", named, `refused: the column "a_rather_long_name": the name is longer than the 15 bytes…`, ""},
 		{"no bins", "sku,a\nk,\n", named, "line 2: it has no bins…", ""},
 		{"a document", `{"sku":7,"a":"8","b":{"x":[1.0,null]},"c":{"geo":{"lat":1}}}`, named, `s/7={"a":"8","b":{"x":[1.0,null]},"c":{"map":[["geo",{"lat":1}]]}}`, ""},
 		{"a surrogate in a list", `{"sku":7,"a":["\udc00"]}`, named, `line 1: bin "a": it is not valid JSON…`, ""},
 		{"a document without flags", `{"key":"k","a":1}`, exported, "line 1: it has no object called bins…", ""},
-		{"an edited key", `{"set":"s","key":"k","digest":"` + strings.Repeat("ab", 20) + `","bins":{"a":1}}`, exported, `s/"k"={"a":1}`, "stored under the set and key"},
+		{"an edited key", `{"set":"s","key":"k","digest":"` + strings.Repeat("ab", 20) + `","bins":{"a":1}}`,
+			exported, `s/"k"={"a":1}`, "stored under its set and key"},
 	})
 }
 

@@ -3,8 +3,6 @@ package transfer
 import (
 	"errors"
 	"fmt"
-
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // errNoKey is the error for a row in which both keys are empty. An empty hash key with a non-empty sort key
@@ -37,7 +35,7 @@ func (m *mapper) keysOf(r *row) (record Record, err error) {
 	if record.HashKey, blank, err = m.readKey(r, m.key); err != nil {
 		return record, err
 	}
-	if m.SortKey != "" || m.sortKey != nil && r.cellNamed(m.sortKey.folded) != nil {
+	if m.SortKey != "" || (m.sortKey != nil && r.find(m.sortKey.folded) != nil) {
 		if record.SortKey, _, err = m.readKey(r, m.sortKey); err != nil {
 			return record, err
 		}
@@ -47,7 +45,6 @@ func (m *mapper) keysOf(r *row) (record Record, err error) {
 			return record, errNoKey
 		}
 		m.keylessAllowed = false
-		m.warnings.add(r.line, warn.EmptyKeys.With())
 	}
 	return record, nil
 }
@@ -82,11 +79,13 @@ func (m *mapper) spread(out []Record, r *row, record Record) (_ []Record, err er
 	return out, nil
 }
 
-// skipsNull reports whether c is null, which cannot be stored, and adds a warning if so.
+// skipsNull reports whether c is null, which cannot be stored, and says so in the summary.
 func (m *mapper) skipsNull(r *row, c *cell) bool {
 	if !r.isNull(c) {
 		return false
 	}
-	m.warnings.add(r.line, warn.NullField.With())
+	m.warnings.add(r.line, nullField)
 	return true
 }
+
+var nullField = remark("a field is null and is not stored")

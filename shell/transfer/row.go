@@ -17,8 +17,6 @@ type row struct {
 	text  []byte // the raw text from the file
 	cells []cell
 	json  bool
-	// escaped is true if the CSV cells use export's escapes.
-	escaped bool
 }
 
 // cell is a CSV cell without its quotes, or the encoded value of a JSON member.
@@ -37,31 +35,27 @@ type cell struct {
 	number bool
 	// quoted marks a CSV cell that was enclosed in quotes.
 	quoted bool
+	// explicit marks a cell that export has encoded as bytes. It is not missing even if its text is empty.
+	explicit bool
+}
+
+func (c *cell) isBlank() bool {
+	return len(c.text) == 0 || (!c.quoted && len(bytes.TrimSpace(c.text)) == 0)
 }
 
 // column holds the name and the state shared by all cells of one column.
 type column struct {
 	name   string
 	folded string // normalised name, used for matching
-	// These record what has been observed in the column, so that each warning is given only once.
-	unused, numbers, strings bool
-	// unnamed is true if the header has no name for the column. note is a pending warning about the column's
-	// name, which is cleared once it has been reported.
+	// unused and zoneless are true once the summary says that the column is not imported, or has no time zone.
+	unused, zoneless bool
+	// unnamed is true if the header has no name for the column. remark is a pending remark about the column's name.
 	unnamed bool
-	note    warn.Warning
+	remark  warn.Warning
 	// unit is the percent or currency sign seen on the column's numbers.
 	unit string
-	// doubtfulPoint is the line of the column's first ambiguous number, such as 1.234. decimalPoints is true if
-	// the column contains a number with an unambiguous decimal point, such as 1.5.
-	doubtfulPoint int64
-	decimalPoints bool
-	// timeNoted is true once a notice about the column's time format has been given. timeChecks counts the
-	// cells examined for that notice.
-	timeNoted  bool
-	timeChecks int64
-	// codes collects evidence that the column contains codes. It is nil unless the column's numbers are
-	// inferred with --decimal_comma.
-	codes *codeSigns
+	// typing says how the cells are converted. It is nil until mapper.typingOf is called.
+	typing *typing
 }
 
 func newColumn(name string) *column { return &column{name: name, folded: fold(name)} }
@@ -75,6 +69,9 @@ func fold(name string) string {
 	return cmp.Or(joinedNames[folded], folded)
 }
 
+// Fold returns the form in which column names are compared.
+func Fold(name string) string { return fold(name) }
+
 var joinedNames = map[string]string{"hashkey": "hash_key", "sortkey": "sort_key", "ttlseconds": "ttl_seconds"}
 
 func trimName(name string) string {
@@ -86,6 +83,10 @@ type wanted struct {
 	*column
 	flag string // the flag that selects this column
 	seen bool
+	// topLevel is true if the flag cannot name a path.
+	topLevel bool
+	// keyType is the value of --sort_key_type for this column, if any.
+	keyType string
 	// parts lists the columns of a key that is joined from several columns.
 	parts []*wanted
 }
@@ -116,6 +117,16 @@ func (r *row) take(w *wanted) (found *cell, err error) {
 		found.used, w.seen = true, true
 	}
 	return found, nil
+}
+
+// find returns the first cell whose folded column name equals folded, or nil.
+func (r *row) find(folded string) *cell {
+	for i := range r.cells {
+		if r.cells[i].folded == folded {
+			return &r.cells[i]
+		}
+	}
+	return nil
 }
 
 // need is like take, but returns an error if the column does not exist.
@@ -179,8 +190,6 @@ func (r *row) bytes(c *cell) (b []byte, err error) {
 		b, err = decodeBase64(c.text)
 	case r.json:
 		b, err = decodeJSON(c.text, byteColumns[c.folded])
-	case r.escaped && hasEscapes(c.text):
-		b, err = unescape(c.text)
 	case len(c.text) > maxCell:
 		err = errCellSize
 	default:

@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/arionkv/arion/shell/warn"
 )
 
 func TestHeaderWithoutACellForRowNames(t *testing.T) {
@@ -18,14 +16,14 @@ func TestHeaderWithoutACellForRowNames(t *testing.T) {
 	generated := Options{KeyPrefix: "p", Document: true}
 	advised := Options{HashKey: "k", Spread: true, Header: true, ColumnNames: []string{"k", "kg", "legs"}}
 	runFileCases(t, []fileCase{
-		{"commas", file, generated, documents, "row names"},
-		{"spaces", strings.ReplaceAll(file, ",", " "), generated, documents, "row names"},
-		{"tabs", strings.ReplaceAll(bare, ",", "\t"), generated, documents, "row names"},
-		{"as the key", file, Options{HashKey: "column1", Spread: true}, spread, "row names"},
-		{"another key", file, Options{HashKey: "kg", Value: "legs"}, "6/=4 | 2/=2", "row names"},
+		{"commas", file, generated, documents, "column 1 has no name"},
+		{"spaces", strings.ReplaceAll(file, ",", " "), generated, documents, "column 1 has no name"},
+		{"tabs", strings.ReplaceAll(bare, ",", "\t"), generated, documents, "column 1 has no name"},
+		{"as the key", file, Options{HashKey: "column1", Spread: true}, spread, "column 1 has no name"},
+		{"another key", file, Options{HashKey: "kg", Value: "legs"}, "6/=4 | 2/=2", "column 1 has no name"},
 		{"the advice", bare, advised, spread, ""},
 		{"the advice with spaces", strings.ReplaceAll(file, ",", " "), advised, spread, ""},
-		{"a last delimiter", "a\tb\n1\t2\t\n3\t4\t\n", generated, `p-000000001/={"a":"1","b":"2"}…`, "the extra cells are empty"},
+		{"a last delimiter", "a\tb\n1\t2\t\n3\t4\t\n", generated, `p-000000001/={"a":"1","b":"2"}…`, ""},
 	})
 }
 
@@ -33,14 +31,10 @@ func TestDoubtfulShortHeaderIsNotMoved(t *testing.T) {
 	for _, file := range []string{
 		"item,price\ntea,2,50\nrice,1,20\n",
 		"id\tname\n1\tAda\tnew\n2\tBob\told\n",
-		"shop\titem\nYork\ttea\tnew\nYork\trice\told\n",
 	} {
 		r, err := NewReader(CSV, strings.NewReader(file), Options{KeyPrefix: "p", Document: true})
 		require.NoError(t, err, file)
 		_, err = r.Next()
 		require.ErrorContains(t, err, "it has 3 cells, the header has 2", file)
-		const warning = "the rows have one more cell than the header; " +
-			"--header --column_names a,b,c names all columns in order"
-		require.Equal(t, []string{warning}, warn.Texts(r.Warnings()), file)
 	}
 }

@@ -2,12 +2,9 @@ package transfer
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
-
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // sheetRows reads the rows below the header of a sheet.
@@ -19,92 +16,49 @@ type sheetRows struct {
 	// ahead.
 	ahead []SheetRow
 	err   error
+	cells []cell
 	row   row
 }
 
-func newSheetRows(sheet Sheet, m *mapper) (r *sheetRows, err error) {
-	r = &sheetRows{sheet: sheet, m: m}
-	if r.header, err = r.findHeader(); r.header == nil || err != nil {
-		return r, err
-	}
-	if err := r.header.checkColumns(m); err != nil || !m.doubtsHeader(r.header) {
-		return r, err
-	}
-	if !r.peek(0) {
-		return r, nil
-	}
-	return r, m.checkHeaderAgainst(r.header, r.ahead[0].Cells)
-}
-
-// guessHeader guesses the header from an outline of the first rows, and consumes the rows up to and including
-// it. The sheet must not be empty.
-func (r *sheetRows) guessHeader() (*header, error) {
-	var o outline
-	for i, size := 0, 0; i < outlineRows && size <= maxHeader && r.peek(i); i++ {
-		next := r.ahead[i]
-		short := outlineRow{line: next.Number, width: maxColumns, afterGap: i > 0 && next.Number > o[i-1].line+1}
-		for _, text := range next.Cells {
-			short.cells = append(short.cells, shortCell(text))
-			size += len(text) + 1
-		}
-		o = append(o, short)
-	}
-	o = o.withoutMargin()
-	at, skipped := o.settle(r.m), o.skipWarning(r.m)
-	for r.ahead[0].Number < at {
-		r.m.warnings.skip(r.take().Number, skipped)
-	}
-	h := r.headerOf(r.take())
-	h.maybeSingle = true
-	if err := h.lacks(r.m); err != nil {
-		return nil, fmt.Errorf("%w; use --sheet to read another sheet", err)
-	}
-	return h, nil
-}
-
-func (r *sheetRows) headerOf(names SheetRow) *header {
-	h := headerOf(names.Cells, names.Number, r.m)
-	h.widen(r.m, r.m.lastNamedPlace())
-	return h
-}
-
-// findHeader reads up to the first row that contains the columns which the mapping requires.
-func (r *sheetRows) findHeader() (*header, error) {
+func newSheetRows(sheet Sheet, m *mapper) (*sheetRows, error) {
+	r := &sheetRows{sheet: sheet, m: m}
 	for r.peek(0) {
-		above, err := r.m.skipsToHeaderLine(r.ahead[0].Number)
+		skipped, err := m.skipsLine(r.ahead[0].Number)
 		if err != nil {
 			return nil, err
 		}
-		if !above {
-			break
+		if !skipped {
+			return r, r.readHeader()
 		}
 		r.take()
 	}
-	if r.m.guessesHeader() && r.peek(0) {
-		return r.guessHeader()
-	}
-	search := headerSearch{m: r.m}
-	for search.continues() && r.peek(0) {
-		h := r.headerOf(r.ahead[0])
-		if len(r.m.ColumnNames) > 0 {
-			given := headerOf(r.m.ColumnNames, h.line, r.m)
-			if r.m.isReplacedHeader(h, given) {
-				r.take()
-			}
-			return given, nil
-		}
-		r.take()
-		if search.accepts(h) {
-			return h, nil
-		}
-	}
-	if r.err != nil && !errors.Is(r.err, io.EOF) {
+	if !errors.Is(r.err, io.EOF) {
 		return nil, r.err
 	}
-	if search.closest == nil {
-		return nil, r.m.endWithoutHeader()
+	return r, m.endWithoutHeader()
+}
+
+// readHeader consumes the rows up to and including the header. The sheet must not be empty.
+func (r *sheetRows) readHeader() error {
+	var h head
+	widest := 0
+	for i, size := 0, 0; i < headRows && size <= maxHeader && r.peek(i); i++ {
+		next := headRow{line: r.ahead[i].Number, afterGap: i > 0 && r.ahead[i].Number > h[i-1].line+1}
+		for _, text := range r.ahead[i].Cells {
+			next.cells = append(next.cells, trimName(text))
+			size += len(text) + 1
+		}
+		h, widest = append(h, next), max(widest, len(next.cells))
 	}
-	return nil, fmt.Errorf("%w; use --sheet to read another sheet", search.closest.lacks(r.m))
+	for i := range h { // as if the sheet were saved as CSV
+		h[i].width = widest
+	}
+	header, consumed := r.m.settleHeader(h)
+	if consumed > 0 {
+		header.adoptExport(r.m, r.ahead[consumed-1].Cells)
+	}
+	r.header, r.ahead = header, r.ahead[consumed:]
+	return header.check(r.m)
 }
 
 // peek reads ahead until r.ahead[i] exists, and reports whether it does. It drops empty rows and trailing
@@ -132,40 +86,37 @@ func (r *sheetRows) take() SheetRow {
 
 func (r *sheetRows) atEnd() error {
 	// an export of an empty table consists of just its header, and is accepted
-	if r.header != nil && r.header.cellNamed(base64Column) == nil {
+	if r.header != nil && r.header.export == nil {
 		return ErrNoRows
 	}
 	return nil
 }
 
 func (r *sheetRows) next() (*row, error) {
-	isName := func(text string, c cell) bool { return trimName(text) == c.name }
+	isName := func(text, name string) bool { return trimName(text) == name }
 	for r.peek(0) {
 		next := r.take()
 		if !slices.EqualFunc(next.Cells, r.header.cells, isName) {
-			return r.fill(next), nil
+			return &r.row, r.fill(next)
 		}
-		r.m.warnings.skip(next.Number, warn.RepeatedHeader.With())
+		r.m.warnings.skip(next.Number, repeatedHeader)
 	}
 	return nil, r.err
 }
 
-// fill builds a row from a sheet row, pairing each cell with its column.
-func (r *sheetRows) fill(next SheetRow) *row {
+func (r *sheetRows) fill(next SheetRow) error {
 	r.row = row{line: next.Number, text: []byte(strings.Join(next.Cells, "\t")), cells: r.row.cells[:0]}
 	r.header.widen(r.m, len(next.Cells))
-	for i, c := range r.header.columns[:max(len(next.Cells), len(r.header.cells))] {
-		text, number := "", false
+	r.cells = r.cells[:0]
+	for i := range max(len(next.Cells), len(r.header.cells)) {
+		var c cell
 		if i < len(next.Cells) {
-			text, number = next.Cells[i], next.Numeric[i]
+			c = cell{text: []byte(next.Cells[i]), number: next.Numeric[i]}
 		}
-		switch {
-		case !r.m.admits(c, strings.TrimSpace(text) == ""):
-		case r.m.isNullText([]byte(text)):
-			r.row.cells = append(r.row.cells, cell{column: c, null: true})
-		default:
-			r.row.cells = append(r.row.cells, cell{column: c, text: []byte(text), number: number})
+		if r.m.isNullText(c.text) {
+			c = cell{null: true}
 		}
+		r.cells = append(r.cells, c)
 	}
-	return &r.row
+	return r.header.fill(r.m, &r.row, r.cells)
 }

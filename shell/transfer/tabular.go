@@ -5,12 +5,8 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
-	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/arionkv/arion/kv/setting"
 )
 
 // base64Column is the name of the last column of an exported workbook or Parquet file. These formats have the
@@ -116,36 +112,4 @@ func needsBase64(w RowWriter, b []byte) bool { return !isText(b) || !w.Keeps(b) 
 
 func isText(b []byte) bool {
 	return utf8.Valid(b) && !bytes.ContainsFunc(b, func(r rune) bool { return r < ' ' && r != '\t' && r != '\n' && r != '\r' })
-}
-
-// markBase64 marks as binary the cells that are listed in the row's base64_columns cell.
-func (m *mapper) markBase64(r *row) error {
-	if !m.format.HasFooter() || m.named() || m.Model == setting.ModelBins {
-		return nil
-	}
-	list := r.cellNamed(base64Column)
-	if list == nil {
-		return nil
-	}
-	list.used = true
-	names, err := r.word(list)
-	for name := range strings.FieldsSeq(names) {
-		c := r.cellNamed(name)
-		if c == nil || c.binary { // the column is ignored or listed twice
-			continue
-		}
-		if !r.json {
-			c.text = strconv.AppendQuote(nil, string(c.text))
-		}
-		c.binary = true
-	}
-	return err
-}
-
-// cellNamed returns the first cell whose folded column name equals folded, or nil.
-func (r *row) cellNamed(folded string) *cell {
-	if i := slices.IndexFunc(r.cells, func(c cell) bool { return c.folded == folded }); i >= 0 {
-		return &r.cells[i]
-	}
-	return nil
 }

@@ -1,20 +1,17 @@
 // Package transfer writes records to files and reads them back: JSON, CSV, workbooks, Parquet and a compact binary form.
 //
-// Reading a text file has three steps. Package textfile delivers its lines as UTF-8. A parser of CSV
-// (csvrows.go) or JSON (jsonrows.go) makes rows of named cells. A mapping for the table's model
-// (records.go, bins.go, ordered.go) makes records of each row. What a step leaves out or has to guess
-// becomes a warning, and a row that it cannot use becomes a *Malformed error.
+// An import is a pipeline:
 //
-// What the flags leave open is settled once and in this order: the encoding (package textfile), the delimiter
-// (csvoutline.go), the header (outline.go) and the names (names.go). The types (typesurvey.go) and the key need all
-// rows, so the caller settles them beforehand. These guesses are frozen; see CONTRIBUTING.md.
+//  1. Decode. Package textfile decompresses the input and converts it to UTF-8.
+//  2. Split into rows: csvrows.go, jsonrows.go, sheetrows.go, and libraries.go for Parquet.
+//  3. Decide the layout: the delimiter (delimiter.go), the header line (layout.go) and the columns (header.go). A
+//     mapper (mapper.go) then converts each row to records of the table's model.
+//  4. Check. A first pass over the input infers the types (survey.go) and checks the keys (keycheck.go). Whatever
+//     would be a guess becomes a refusal, and a row that cannot be used becomes a *Malformed error.
+//  5. Write. Package bulk reads the input again, with the types of the first pass.
 //
-// Workbooks and Parquet files yield the same rows through libraries that the program registers
-// (libraries.go), and the RDB files of Redis yield records directly (rdb.go).
-//
-// It also copies data from running Aerospike, Oxia and Redis servers (aerospike.go, oxia.go, redis.go) and defines
-// the JSON form of the change feed (changes.go). Flags, progress display and the storage of
-// checkpoints are left to package command.
+// Binary exports and the RDB files of Redis yield records directly (binary.go, rdb.go). The package also defines the
+// JSON form of the change feed (changes.go).
 package transfer
 
 import (
@@ -53,8 +50,8 @@ const (
 
 // The forms that can only be read.
 const (
-	Postgres Format = "postgres" // the text of PostgreSQL's COPY; see nulls.go
-	MySQL    Format = "mysql"    // the text of SELECT INTO OUTFILE; see nulls.go
+	Postgres Format = "postgres" // the text of PostgreSQL's COPY; see dumps.go
+	MySQL    Format = "mysql"    // the text of SELECT INTO OUTFILE; see dumps.go
 	DynamoDB Format = "dynamodb" // JSON with DynamoDB's type descriptors; see typedjson.go
 	MongoDB  Format = "mongodb"  // MongoDB's Extended JSON; see typedjson.go
 	RDB      Format = "rdb"

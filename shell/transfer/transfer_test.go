@@ -142,7 +142,7 @@ func FuzzReadersEnd(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		for format, head := range map[Format]string{JSONL: " ", CSV: "hash_key,value\n", Binary: "ARIONEXP\x01\x00"} {
-			r, err := NewReader(format, strings.NewReader(head+text), Options{Encoding: "utf-8"})
+			r, err := NewReader(format, strings.NewReader(head+text), Options{Encoding: "raw"})
 			require.NoError(t, err)
 			for n := 0; err == nil || errors.As(err, new(*Malformed)); n++ {
 				require.LessOrEqual(t, n, len(text), format)

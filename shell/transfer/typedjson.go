@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/warn"
 )
 
@@ -30,6 +30,9 @@ type typedJSON struct {
 const maxTypedRow = 2 * maxCell
 
 var errTypedRowSize = fmt.Errorf("it is larger than the limit of %d MiB for rows of DynamoDB and MongoDB", maxTypedRow>>20)
+
+// dollarName matches a member name that starts with $, as opposed to a value such as "$5".
+var dollarName = regexp.MustCompile(`"\$\w+"\s*:`)
 
 // makePlain converts the row that has just been read, if it has type wrappers.
 func (r *jsonRows) makePlain() error {
@@ -54,7 +57,7 @@ func (r *jsonRows) makePlain() error {
 			return t.convertItem(&r.row)
 		}
 	}
-	if !bytes.Contains(r.text, []byte(`"$`)) {
+	if !dollarName.Match(r.text) {
 		return nil
 	}
 	return t.convertDocument(&r.row)
@@ -92,12 +95,13 @@ func (t *typedJSON) itemOf(r *row) ([]byte, error) {
 			return nil, fmt.Errorf("the item %.200s was deleted, and import deletes nothing; delete it yourself", keys)
 		}
 		if t.m.Spread {
-			t.m.warnings.add(0, warn.AttributesNotRemoved.With())
+			t.m.warnings.add(0, warn.ExportOrder.New("with --spread, an incremental export would not remove the "+
+				"attributes that were deleted; use --document"))
 		}
 		return member("NewImage"), nil
 	}
 	if item := member("Item"); item != nil && len(r.cells) == 1 && (t.format == DynamoDB || isItem(item) || hasTypedKey(item, key.name)) {
-		t.warnOfFullExport()
+		t.checkFullExport()
 		return item, nil
 	}
 	return nil, nil
@@ -111,18 +115,14 @@ func hasTypedKey(item []byte, name string) bool {
 }
 
 func (t *typedJSON) convertItem(r *row) error {
-	m := t.m
-	t.warnOfEarlyExpiry(r, expiresInDynamoDB, warn.DynamoDBExpiry)
+	t.checkExpiry(r, expiresInDynamoDB, "DynamoDB expires an item only if an attribute with exactly that name has a "+
+		"Unix time at most five years in the past")
 	for _, c := range r.cells {
-		if !m.sortKey.matches(c.column) && !isExpiryName(c.folded) {
+		if !t.m.isExpiryOpen() || !isExpiryName(c.folded) || t.m.ignores(c.column) {
 			continue
 		}
-		switch kind, value := soleChild(c.text); {
-		case kind != "N":
-		case m.sortKey.matches(c.column):
-			m.warnings.add(0, warn.NumericSortKey.With())
-		case m.expires == nil && m.ttl == nil && m.Model != setting.ModelOrdered && looksLikeTime(strings.Trim(string(value), `"`)):
-			m.warnings.add(0, warn.PossibleTTLAttribute.With(c.name))
+		if kind, value := soleChild(c.text); kind == "N" && looksLikeTime(strings.Trim(string(value), `"`)) {
+			t.m.warnings.add(0, unusedExpiry(c.name))
 		}
 	}
 	return t.convert(r, func(*cell) bool { return true }, appendAttribute)
@@ -132,28 +132,19 @@ func isExpiryName(folded string) bool {
 	return strings.Contains(folded, "ttl") || strings.Contains(folded, "expir")
 }
 
-// convertDocument converts a row of MongoDB Extended JSON to plain JSON. Extended JSON is also valid JSON, and
-// an application may expect to read it back unchanged. If the row is stored as a whole document, it is therefore
-// converted only if --format requests that, or if a key or the expiry column has a type wrapper such as
-// {"$oid":…}.
+// convertDocument converts a row of MongoDB Extended JSON to plain JSON.
 func (t *typedJSON) convertDocument(r *row) error {
-	m := t.m
-	if t.format == "" && (m.takesAll() && !m.Document || hasWrapper(r, m.key) || hasWrapper(r, m.sortKey) || hasWrapper(r, m.expires)) {
+	if t.format == "" && slices.ContainsFunc(r.cells, func(c cell) bool { return isWrapper(c.text) }) {
 		t.format = MongoDB
 	}
-	if t.format == "" {
-		if slices.ContainsFunc(r.cells, func(c cell) bool { return isWrapper(c.text) }) {
-			m.warnings.add(r.line, warn.ExtendedJSON.With())
-		}
-		return nil
+	if t.format == MongoDB {
+		t.checkExpiry(r, expiresInMongoDB, "MongoDB expires a document only if a field with exactly that name has a $date")
 	}
-	t.warnOfEarlyExpiry(r, expiresInMongoDB, warn.MongoDBExpiry)
 	return t.convert(r, func(c *cell) bool { return bytes.Contains(c.text, []byte(`"$`)) }, appendExtended)
 }
 
-// warnOfEarlyExpiry warns if the source database would have ignored the value in the expiry column. It is
-// only a warning, because the user may want the value to apply.
-func (t *typedJSON) warnOfEarlyExpiry(r *row, expiresThere func(value []byte) bool, rule *warn.Message) {
+// checkExpiry refuses a value in the expiry column that the source database would have ignored under the given rule.
+func (t *typedJSON) checkExpiry(r *row, expiresThere func(value []byte) bool, rule string) {
 	c, _ := r.take(t.m.expires) // a repeated column is reported during mapping
 	if c == nil {
 		return
@@ -163,7 +154,7 @@ func (t *typedJSON) warnOfEarlyExpiry(r *row, expiresThere func(value []byte) bo
 		return
 	}
 	if c.name != t.m.expires.name || !expiresThere(c.text) {
-		t.m.warnings.add(r.line, rule.With())
+		t.m.warnings.add(r.line, warn.AmbiguousExpiry.New(rule+", but this record would expire in Arion"))
 	}
 }
 
@@ -178,16 +169,6 @@ func expiresInDynamoDB(value []byte) bool {
 func expiresInMongoDB(value []byte) bool {
 	kind, _ := soleChild(value)
 	return kind == "$date"
-}
-
-// hasWrapper reports whether the value of column w has a MongoDB type wrapper.
-func hasWrapper(r *row, w *wanted) bool {
-	c, _ := r.take(w) // a repeated column is reported during mapping
-	if c == nil {
-		return false
-	}
-	c.used = false
-	return isWrapper(c.text) || isCompoundID(c) && bytes.Contains(c.text, []byte(`"$`))
 }
 
 // convert replaces the text of some of the row's cells with plain JSON. The first callback selects the cells,

@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/arionkv/arion/client/typed"
 	"github.com/arionkv/arion/shell/warn"
 )
 
@@ -25,6 +28,11 @@ const (
 	typeJSON   cellType = "json"
 	typeList   cellType = "list"
 	typeTime   cellType = "time"
+	// typeEmpty is inferred for a column without values.
+	typeEmpty cellType = "empty"
+	// Bins have these types instead of typeNumber.
+	typeInteger cellType = "int"
+	typeFloat   cellType = "float"
 )
 
 // typeNames maps the type names accepted by --types to types. It includes the names used by SQL and pandas.
@@ -36,30 +44,33 @@ var typeNames = map[string]cellType{
 	"time": typeTime, "date": typeTime, "datetime": typeTime, "timestamp": typeTime,
 }
 
-// Types specifies the column types for importing rows as documents. With the zero value, every CSV cell is
-// text.
+// Types holds the column types that --types gives. The types of the other columns are inferred.
 type Types struct {
-	// Auto enables type inference for the columns that have no explicit type. Inferred holds the result.
-	Auto     bool
-	Inferred InferredTypes
-	allText  bool
-	names    []string
-	given    map[string]cellType // by folded name
+	allText bool // the other columns are text instead
+	names   []string
+	given   map[string]cellType // by folded name
 }
 
-// InferredTypes maps exact column names to their inferred types. Text columns are omitted.
-type InferredTypes map[string]cellType
+// Inferred is the result of a Survey, by exact column name. Resume files store it.
+type Inferred struct {
+	// Types omits text columns.
+	Types map[string]cellType `json:"types"`
+	// Commas says whether a column of numbers has a decimal comma.
+	Commas map[string]bool `json:"decimal_commas,omitempty"`
+	// List describes Types as COLUMN=TYPE items, in the order of the columns.
+	List []string `json:"type_list"`
+}
 
 // ParseTypes parses the items of --types. Each item is auto, text or COLUMN=TYPE.
 func ParseTypes(items []string) (Types, error) {
-	t := Types{given: map[string]cellType{}}
+	t, auto := Types{given: map[string]cellType{}}, false
 	for _, item := range items {
 		at := strings.LastIndexAny(item, "=:")
 		word := strings.ToLower(strings.TrimSpace(item[at+1:]))
 		name, kind := item[:max(at, 0)], typeNames[word]
 		switch {
 		case at < 0 && word == "auto":
-			t.Auto = true
+			auto = true
 		case at < 0 && kind == typeText:
 			t.allText = true
 		case name == "" || kind == "":
@@ -72,7 +83,7 @@ func ParseTypes(items []string) (Types, error) {
 			t.given[fold(name)] = kind
 		}
 	}
-	if t.Auto && t.allText {
+	if auto && t.allText {
 		return t, errors.New("--types has both auto and text; write COLUMN=text for a single column")
 	}
 	return t, nil
@@ -88,73 +99,89 @@ func typeItem(name string, kind cellType) string {
 	return item
 }
 
-// typesFlag returns a --types flag that contains the given items and infers the types of all other columns.
-func typesFlag(items ...string) string {
-	return "--types " + shellWord("auto,"+strings.Join(items, ","))
+// typesFlag returns the flag that gives one column a type.
+func typesFlag(name string, kind cellType) string {
+	return CommandLine([]string{"--types", typeItem(name, kind)})
 }
 
-// wordWith returns a shell-quoted value for --types. The value lists the types in t, followed by the given type
-// for the named column.
-func (t *Types) wordWith(name string, kind cellType) string {
-	var items []string
-	if t.Auto {
-		items = append(items, "auto")
-	}
-	for _, other := range t.names {
-		items = append(items, typeItem(other, t.given[fold(other)]))
-	}
-	return shellWord(strings.Join(append(items, typeItem(name, kind)), ","))
+// lineBreaks replaces line breaks and non-breaking spaces, which cannot be pasted into a command, with
+// spaces. The result still matches the same column name.
+var lineBreaks = strings.NewReplacer("\r\n", " ", "\n", " ", "\u00a0", " ")
+
+func isPrintable(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
-// appendField converts a cell to the JSON value of a document field, and appends it to out.
-func (m *mapper) appendField(out []byte, r *row, c *cell) ([]byte, error) {
-	if r.isNull(c) {
+// typing says how the cells of one column are converted.
+type typing struct {
+	kind     cellType // empty for a JSON field that keeps its type
+	decimal  byte     // 0 while a survey is to decide it
+	surveyed *surveyedColumn
+	member   []byte // the quoted name and a colon; nil if the name is not valid UTF-8
+}
+
+func (m *mapper) typingOf(r *row, c *cell) *typing {
+	if c.typing != nil {
+		return c.typing
+	}
+	t := &typing{kind: m.Types.given[c.folded], decimal: m.decimalFlag()}
+	if quoted, err := jsontext.AppendQuote(nil, c.name); err == nil {
+		t.member = append(quoted, ':')
+	}
+	asText := m.Types.allText || slices.ContainsFunc(m.textColumns, func(w *wanted) bool { return w.matches(c.column) })
+	inferred := t.kind == "" && !r.json && !asText
+	if m.Survey != nil && (inferred || t.kind == typeNumber || t.kind == typeTime) {
+		t.surveyed = m.Survey.column(c.column, t.kind)
+	}
+	if t.kind == "" && !r.json {
+		t.kind = cmp.Or(m.Inferred.Types[c.name], typeText)
+	}
+	switch comma, decided := m.Inferred.Commas[c.name]; {
+	case comma:
+		t.decimal = ','
+	case decided || (t.decimal == 0 && m.Survey == nil):
+		t.decimal = '.'
+	}
+	c.typing = t
+	return t
+}
+
+// appendField converts a cell to a member of a document, and appends it to out.
+func (m *mapper) appendField(out []byte, r *row, c *cell) (_ []byte, err error) {
+	t := m.typingOf(r, c)
+	if t.member == nil {
+		return nil, errors.New("the name is not valid UTF-8")
+	}
+	out = append(out, t.member...)
+	content := c.text
+	switch {
+	case r.isNull(c):
 		return append(out, "null"...), nil
-	}
-	kind := m.Types.given[c.folded]
-	if kind == "" {
-		m.noteTimes(r, c)
-	}
-	if r.json && kind == "" {
-		m.Survey.observe(m, r, c)
+	case t.kind == "":
 		return jsontext.AppendFormat(out, c.text, jsontext.PreserveRawStrings(true))
-	}
-	content, err := r.bytes(c)
-	if err != nil {
-		return nil, err
-	}
-	m.noteComma(content)
-	m.Survey.observeAny(m, r, c, kind)
-	if kind == "" {
-		m.Survey.observe(m, r, c)
-		kind = cmp.Or(m.Types.Inferred[c.name], typeText)
-		if kind == typeNumber {
-			m.noteCodes(r, c, content)
+	case r.json:
+		if content, err = r.bytes(c); err != nil {
+			return nil, err
 		}
 	}
-	return m.appendAs(out, r, c, kind, content)
-}
-
-// isNumber reports whether the file format itself marks c as a number.
-func (r *row) isNumber(c *cell) bool {
-	return c.number || (r.json && jsontext.Value(c.text).Kind() == '0')
-}
-
-// appendAs converts a cell's content to JSON of the given type, and appends it to out.
-func (m *mapper) appendAs(out []byte, r *row, c *cell, kind cellType, content []byte) ([]byte, error) {
-	if kind == typeText {
-		return jsontext.AppendQuote(out, content)
+	if t.kind != typeText {
+		return m.appendAs(out, r, c, bytes.TrimSpace(content))
 	}
-	content = bytes.TrimSpace(content)
-	switch {
+	if t.surveyed != nil {
+		t.surveyed.observe(m, r.line, c)
+	}
+	return jsontext.AppendQuote(out, content)
+}
+
+// appendAs converts a cell's trimmed content to JSON of its column's type, and appends it to out.
+func (m *mapper) appendAs(out []byte, r *row, c *cell, content []byte) ([]byte, error) {
+	switch kind := c.typing.kind; {
 	case kind == typeList:
 		return appendList(out, content)
-	case len(content) == 0:
+	case len(content) == 0 || isMissing(content):
 		return append(out, "null"...), nil
-	case kind == typeNumber && r.isNumber(c):
-		return append(out, content...), nil
 	case kind == typeNumber:
-		return m.appendNumber(out, r, c, string(content))
+		return m.appendNumber(out, r, c, content)
 	case kind == typeBool:
 		return appendBool(out, string(content))
 	case kind == typeTime:
@@ -163,70 +190,43 @@ func (m *mapper) appendAs(out []byte, r *row, c *cell, kind cellType, content []
 	return jsontext.AppendFormat(out, content, jsontext.PreserveRawStrings(true))
 }
 
-var (
-	// writtenNumber matches a human-formatted number, and captures its sign, integer part, fraction and
-	// exponent. Commas are thousands separators only if no other separator is used, because in 1 234,567 the
-	// comma is decimal.
-	writtenNumber = regexp.MustCompile(`^([-+\x{2212}]?)` +
-		`(\d*|[1-9]\d{0,2}(?:(?:,\d{3})+|(?:[ '\x{a0}\x{202f}\x{2019}]\d{3})+))(?:\.(\d*))?([eE][-+]?\d{1,3})?$`)
-	nonDigits = regexp.MustCompile(`\D`)
-	// commaThousands matches a number such as 1,234, whose comma could be either a thousands separator or a
-	// decimal comma.
-	commaThousands = regexp.MustCompile(`^\D?[1-9]\d{0,2},\d{3}$`)
-)
-
-// appendNumber converts a formatted number to a JSON number and appends it to out. It keeps all digits,
-// because queries compare and add numbers exactly.
-func (m *mapper) appendNumber(out []byte, r *row, c *cell, written string) ([]byte, error) {
-	text, unit := cutUnit(written)
-	switch {
-	case m.DecimalComma:
-		text = commaToPoint.Replace(text)
-	case strings.Contains(text, "."):
-		m.notePoint(r, c, text)
-	case strings.Contains(text, ",") && commaThousands.MatchString(text):
-		m.warnings.add(r.line, warn.AmbiguousComma.With(c.name))
+// appendNumber converts a formatted number to a JSON number and appends it to out.
+func (m *mapper) appendNumber(out []byte, r *row, c *cell, written []byte) ([]byte, error) {
+	if c.number || (r.json && jsontext.Value(c.text).Kind() == '0') { // the format marks it as a number
+		return append(out, written...), nil
 	}
-	if value := jsontext.Value(text); value.Kind() == '0' && value.IsValid() {
-		return append(out, text...), m.dropUnit(r, c, unit)
+	text, unit := written, ""
+	n, ok := parseNumber(text, cmp.Or(c.typing.decimal, '.'))
+	if !ok {
+		text, unit = cutUnit(written)
+		n, ok = parseNumber(text, cmp.Or(c.typing.decimal, '.'))
 	}
-	parts := writtenNumber.FindStringSubmatch(text)
-	if parts == nil || parts[2]+parts[3] == "" {
-		return nil, fmt.Errorf("%.60q is not a number%s", written, m.adviceOnNumber(r, c, text))
+	if c.typing.decimal == 0 {
+		n, ok = c.typing.surveyed.separators.observe(r.line, text, m.delimiter)
 	}
-	if parts[1] != "" && parts[1] != "+" {
-		out = append(out, '-')
+	if !ok {
+		return nil, fmt.Errorf("%.60q is not a number; --null names the text of missing values", written)
 	}
-	if len(parts[2]) > 1 && parts[2][0] == '0' {
-		m.warnings.add(r.line, warn.LeadingZeros.With(c.name))
+	if n.hasLeadingZero() {
+		m.warnings.add(r.line, warn.ValueChanged.Newf(
+			"a number in the column %.60q loses its leading zeros; the type text keeps them", c.name))
 	}
-	whole := strings.TrimLeft(nonDigits.ReplaceAllString(parts[2], ""), "0")
-	out = append(out, cmp.Or(whole, "0")...)
-	if parts[3] != "" {
-		out = append(out, "."+parts[3]...)
-	}
-	return append(out, parts[4]...), m.dropUnit(r, c, unit)
+	return n.appendJSON(out), m.dropUnit(c, unit)
 }
 
-// adviceOnNumber returns advice on a flag that would make a non-numeric cell acceptable, or "" if there is
-// none.
-func (m *mapper) adviceOnNumber(r *row, c *cell, text string) string {
-	hasDigits := strings.ContainsAny(text, decimalDigits)
+// dropUnit says in the summary that a number's unit is not stored. It returns an error if the column has already used
+// a different unit, because the stored numbers would be indistinguishable.
+func (m *mapper) dropUnit(c *cell, unit string) error {
 	switch {
-	case !hasDigits && r.couldBeNull(c) && m.hasNulls():
-		return "; --also_null names a further text of missing values"
-	case !hasDigits && r.couldBeNull(c):
-		return "; --null names the text of missing values"
-	case hasDigits && !m.DecimalComma && writtenNumber.MatchString(commaToPoint.Replace(text)):
-		return "; --decimal_comma reads 12,5"
+	case unit == "" || unit == c.unit:
+	case c.unit != "":
+		return fmt.Errorf("it has the sign %s, and earlier cells have %s", unit, c.unit)
+	default:
+		c.unit = unit
+		m.warnings.add(0, remark("the numbers in the column %.60q are stored without their %s", c.name, unit))
 	}
-	return ""
+	return nil
 }
-
-const decimalDigits = "0123456789"
-
-// couldBeNull reports whether --null could apply to c, which must be an unquoted cell and not JSON.
-func (r *row) couldBeNull(c *cell) bool { return !r.json && !c.quoted }
 
 func appendBool(out []byte, text string) ([]byte, error) {
 	switch strings.ToLower(text) {
@@ -264,38 +264,47 @@ func appendList(out, content []byte) (_ []byte, err error) {
 	return append(bytes.TrimSuffix(out, []byte(",")), ']'), nil
 }
 
-// sortableTime is the layout in which times are stored. It has a fixed width, so that the strings sort in
-// chronological order.
-const sortableTime = `"2006-01-02T15:04:05.000000000Z"`
-
-// lastSortableTime is the latest time that fits the sortableTime layout. The year 10000 would sort before 2000.
+// lastSortableTime is the latest time that typed.TimeKey can write. The year 10000 would sort before 2000.
 var lastSortableTime = time.Date(9999, time.December, 31, 23, 59, 59, 999_999_999, time.UTC)
 
-// secondsFraction matches the fractional seconds of a time of day.
-var secondsFraction = regexp.MustCompile(`:\d\d[.,](\d{1,9})`)
+var (
+	// secondsFraction matches the fractional seconds of a time of day.
+	secondsFraction = regexp.MustCompile(`:\d\d[.,](\d{1,9})`)
+	isoDate         = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
+	clientTime      = regexp.MustCompile(`T\d\d:\d\d:\d\d\.\d{9}Z$`)
+	dateOrders      = []string{"mdy", "dmy"}
+)
 
+// readExactTime parses a time that is data rather than an expiry, and so keeps fractions of a second.
+func (o *Options) readExactTime(text string) (t time.Time, zoned bool, err error) {
+	t, zoned, err = o.readTime(unixTimeOfField, text)
+	if err != nil || t.Nanosecond() != 0 || !strings.ContainsAny(text, ".,") {
+		return t, zoned, err
+	}
+	if found := secondsFraction.FindStringSubmatch(text); found != nil {
+		t = t.Add(time.Duration(atoi((found[1] + "00000000")[:9])))
+	}
+	return t, zoned, nil
+}
+
+// appendTime appends a time in the format of the client libraries, which sorts in chronological order.
 func (m *mapper) appendTime(out []byte, r *row, c *cell, text string) ([]byte, error) {
-	t, zoned, err := m.readTime(unixTimeOfField, text)
+	t, zoned, err := m.readExactTime(text)
 	if err != nil {
 		return nil, err
 	}
 	if t.IsZero() {
-		m.warnings.add(r.line, warn.InvalidTime.With(text, c.name))
+		m.warnings.add(r.line, warn.ValueChanged.Newf("%q in the column %.60q is no time, and becomes null", text, c.name))
 		return append(out, "null"...), nil
 	}
-	if !zoned && m.Zone == nil {
-		m.warnings.add(r.line, warn.NoTimeZone.With(c.name))
+	if c.typing.surveyed != nil {
+		c.typing.surveyed.observeTime(text)
 	}
-	if found := secondsFraction.FindStringSubmatch(text); found != nil { // parsing may have dropped the fraction
-		nanoseconds := atoi((found[1] + "00000000")[:9])
-		t = t.Truncate(time.Second).Add(time.Duration(nanoseconds))
-	}
-	if hour, err := time.Parse("2006010215", text); err == nil && 1900 <= hour.Year() && hour.Year() < 2100 {
-		m.warnings.add(r.line, warn.AmbiguousUnixTime.With(c.name))
-	}
+	m.noteZone(c, zoned)
 	if t.After(lastSortableTime) {
-		m.warnings.add(r.line, warn.TimeOutOfRange.With(c.name))
+		m.warnings.add(r.line, warn.ValueChanged.Newf(
+			"the time in the column %.60q is after the year 9999 in UTC, and is stored as the end of that year", c.name))
 		t = lastSortableTime
 	}
-	return t.UTC().AppendFormat(out, sortableTime), nil
+	return strconv.AppendQuote(out, typed.TimeKey(t)), nil
 }

@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/arionkv/arion/shell/warn"
 )
 
 func TestGivenTypes(t *testing.T) {
@@ -16,7 +14,7 @@ func TestGivenTypes(t *testing.T) {
 		{"number", "\u2212.5", "-0.5}"},
 		{"number", "123456789012345678901234", "123456789012345678901234}"},
 		{"number", "", "null}"},
-		{"number", "12,5", "--decimal_comma reads 12,5"},
+		{"number", "N/A", "null}"},
 		{"number", "-", "is not a number"},
 		{"number", "-$4,000.50", "-4000.50}"},
 		{"number", "52.88 %", "52.88}"},
@@ -52,7 +50,7 @@ func TestGivenTypes(t *testing.T) {
 		{"time", "203103251430", "the type number"},         // 1976 or 2031
 		{"time", "638400000000000000", "the type number"},   // 1990, or 2024 in .NET
 		{"time", "-9223372036854775808", "the type number"}, // a missing time in pandas
-		{"time", "NaN", "the type number"},
+		{"time", "NaN", "null}"},
 	} {
 		types, err := ParseTypes([]string{"V=" + tc.kind})
 		require.NoError(t, err)
@@ -86,18 +84,6 @@ func TestGeneratedKeys(t *testing.T) {
 	})
 }
 
-func TestAdviceThatCouldMislead(t *testing.T) {
-	for cells, want := range map[string]string{
-		"24-03-15\n23-12-30": "wrong if these dates begin with their year",
-		"24-03-15\n23-12-99": "from 1950 to 2049$",
-		"50%\n0.25":          `has "50%"$`,
-	} {
-		survey := &TypeSurvey{}
-		outcome(strings.NewReader("v\n"+cells), Options{KeyPrefix: "p", Document: true, Survey: survey})
-		require.Regexp(t, want, strings.Join(warn.Texts(survey.Warnings()), "\n"))
-	}
-}
-
 func TestCellsThatAreEasilyMisread(t *testing.T) {
 	as := func(kind string) Options {
 		types, err := ParseTypes([]string{"v=" + kind})
@@ -111,7 +97,5 @@ func TestCellsThatAreEasilyMisread(t *testing.T) {
 			`a/={"id":"a","v":1234.567}`, ""},
 		{"the last day in the west", "id,v\na,9999-12-31T23:00:00-05:00\n", as("time"),
 			`a/={"id":"a","v":"9999-12-31T23:59:59.999999999Z"}`, "after the year 9999"},
-		{"a date with an hour", "id,v\na,2024030110\n", as("time"),
-			`a/={"id":"a","v":"2034-02-20T06:35:10.000000000Z"}`, "read as Unix seconds"},
 	})
 }

@@ -37,24 +37,16 @@ func IsMistakenTime(text string) bool {
 	return looksLikeTime(text) && text != "1000000000" && text != "2000000000"
 }
 
-// IsVeryLong reports whether a TTL is a number large enough that it could also be a Unix time.
-func IsVeryLong(text string) bool {
-	n, err := strconv.ParseUint(text, 10, 64)
-	return err == nil && n >= firstUnixTime
-}
-
 // AdviceOnLongTTL explains how to write a very long TTL unambiguously.
 const AdviceOnLongTTL = "write a duration with its unit, as in 15000d"
 
 // ttlOf parses the text of a cell in the TTL column, and rejects values that look like timestamps.
-func (m *mapper) ttlOf(r *row, text string) (time.Duration, error) {
+func (m *mapper) ttlOf(text string) (time.Duration, error) {
 	ttl, err := ParseTTL(text)
 	switch {
 	case err == nil && ttl < firstUnixTime*time.Second:
 	case IsMistakenTime(text), m.TTLColumn != "" && looksLikeTime(text):
 		return 0, fmt.Errorf("%s looks like a time and not like a duration; give the column to --expires_column, or %s", text, AdviceOnLongTTL)
-	case err == nil && IsVeryLong(text):
-		m.warnings.add(r.line, warn.LongTTLInColumn.With())
 	}
 	return ttl, err
 }

@@ -6,15 +6,20 @@ import (
 	"github.com/arionkv/arion/shell/warn"
 )
 
-// maxWarnings is the maximum number of distinct warnings per file. A limit is needed because a file can have
-// any number of columns.
-const maxWarnings = 50
+// maxWarnings is the maximum number of distinct texts for each code. A limit is needed because a file can have any
+// number of columns and rows.
+const maxWarnings = 20
 
-// warnings collects a file's warnings. Identical warnings for several rows are counted and reported once.
+// remark returns a line for the summary of an import. It has no code, and never stops the import.
+func remark(format string, args ...any) warn.Warning {
+	return warn.Warning{Text: fmt.Sprintf(format, args...)}
+}
+
+// warnings collects a file's refusals, warnings and remarks. One that applies to several rows is reported once.
 type warnings struct {
 	all     []*warning
 	byText  map[warn.Warning]*warning
-	omitted bool
+	perCode map[string]int
 	skipped int64 // number of rows skipped
 }
 
@@ -28,17 +33,22 @@ func (w *warnings) add(line int64, text warn.Warning) {
 		known.count++
 		return
 	}
-	if w.omitted = len(w.all) == maxWarnings; w.omitted {
-		return
-	}
 	if w.byText == nil {
-		w.byText = map[warn.Warning]*warning{}
+		w.byText, w.perCode = map[warn.Warning]*warning{}, map[string]int{}
+	}
+	w.perCode[text.Code]++
+	if w.perCode[text.Code] > maxWarnings {
+		text = remark("further remarks and warnings are not shown")
+		if w.byText[text] != nil {
+			return
+		}
+		line = 0
 	}
 	w.byText[text] = &warning{text: text, count: 1, line: line}
 	w.all = append(w.all, w.byText[text])
 }
 
-// skip counts a skipped row and adds a warning with the reason.
+// skip counts a skipped row and adds the reason.
 func (w *warnings) skip(line int64, text warn.Warning) {
 	w.skipped++
 	w.add(line, text)
@@ -54,9 +64,6 @@ func (w *warnings) list() (texts []warn.Warning) {
 		default:
 			texts = append(texts, one.text.At(fmt.Sprintf("line %d and %d more", one.line, one.count-1)))
 		}
-	}
-	if w.omitted {
-		texts = append(texts, warn.MoreWarnings.With())
 	}
 	return texts
 }

@@ -18,45 +18,39 @@ import (
 	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
-	"github.com/arionkv/arion/shell/warn"
 )
 
-// importer imports files into a table of any model, one batch at a time. It reads the next batch only after
-// every record of the previous batch has been written or rejected, so a single record count describes its
-// progress.
+// importer checks files (importcheck.go), and imports them into a table of any model, one batch at a time. It reads
+// the next batch only after every record of the previous batch has been written or rejected, so a single record count
+// describes its progress.
 //
 // A record that cannot be parsed, or that the table will never accept, is appended to the rejects file. The
 // import then continues, but exits with status 1. Any other error stops the import and saves a resume file. A
 // resumed import repeats the whole failed batch, which is safe because each write replaces its record.
 type importer struct {
-	c            *cli.Run
-	model        setting.Model
-	table        *client.Table
-	target       importTarget
-	files        []string        // state.FilesDone is the index of the current file
-	in           transfer.Reader // reader of the current file
-	ended        bool            // the reader has no more records
-	unreadable   bool            // the reader has failed
-	file         *os.File        // nil when reading standard input
-	options      transfer.Options
-	format       transfer.Format // if empty, detected for each file
-	expiry       expiryRules
-	clockAhead   time.Duration // see clusterAhead
-	rejects      *os.File
-	pace         *cli.Pace
-	bar          *cli.Progress
-	state        importState
-	path         string // path of the resume file
-	rejectsPath  string
-	repeats      repeatCounter
-	census       keyCensus      // set only if the plan rejects rows because of their keys
-	warnings     []warn.Warning // warnings that do not come from the readers
-	fileWarnings []warn.Warning // warnings from the readers
-	notices      []warn.Warning // notices from the readers, which do not stop a strict import
-	causes       []string       // causes of the first few rejects
+	c           *cli.Run
+	model       setting.Model
+	table       *client.Table
+	target      importTarget
+	files       []string    // state.FilesDone is the index of the current file
+	in          *openedFile // reader of the current file
+	ended       bool        // the reader has no more records
+	unreadable  bool        // the reader has failed
+	options     transfer.Options
+	format      transfer.Format // if empty, detected for each file
+	expiry      expiryRules
+	clockAhead  time.Duration // see clusterAhead
+	rejects     *os.File
+	pace        *cli.Pace
+	bar         *cli.Progress
+	state       importState
+	path        string // path of the resume file
+	rejectsPath string
+	findings    findings
+	causes      []string // causes of the first few rejects
 
-	spooled map[string]string // maps the name of each pipe to its temporary copy
-	dry     bool              // dry run: write neither records nor rejects
+	pipes map[string]*pipe // by name
+	dry   bool             // dry run: write neither records nor rejects
 }
 
 // importState is the content of an import's resume file. The position is a record count, not a byte offset,
@@ -82,9 +76,6 @@ type importState struct {
 	Mapped  int64           `json:"mapped,omitempty"`
 	Skipped int64           `json:"skipped,omitempty"`
 	Layout  transfer.Layout `json:"layout,omitzero"`
-	// StoredFields lists the field names of documents already in the table. It is nil until header detection
-	// needs it.
-	StoredFields []string `json:"stored_fields,omitzero"`
 	// KeyPrefix is the prefix of the keys generated for the current file.
 	KeyPrefix string `json:"key_prefix,omitempty"`
 	// Plan is nil in resume files written by earlier releases.
@@ -93,7 +84,7 @@ type importState struct {
 
 // importFormat is the version of the resume file. It increases whenever the way of counting a file's records
 // changes.
-const importFormat = transfer.CountRevision
+const importFormat = 8
 
 func runImport(ctx context.Context, c *cli.Run) error {
 	return importFile(ctx, c, setting.ModelRecords)
@@ -137,7 +128,6 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	if m.expiry.table = t.Name(); model == setting.ModelRecords {
 		m.expiry.defaultTTL = time.Duration(settings.DefaultTTL) * time.Second
 	}
-	m.warnOfEarlierRecords(ctx)
 	if m.dry {
 		return m.preview(ctx)
 	}
@@ -154,7 +144,8 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	if lost := m.commitRejects(); lost != nil {
 		m.path, err = "", errors.Join(err, lost) // not resumable: a resumed run would skip the lost rejects
 	}
-	if m.warnings = append(m.warnings, hashes.warnings()...); m.unreadable && m.state.Records == 0 {
+	m.findings.add(hashes.warnings()...)
+	if m.unreadable && m.state.Records == 0 {
 		m.path = "" // nothing was imported, and resuming would fail in the same way
 	}
 	if err := walk.Checkpoint(m.path, m.state, m.state.Records, err); err != nil {
@@ -167,7 +158,7 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 		text += fmt.Sprintf(", %d already expired", s.Expired)
 	}
 	if s.Rejected > 0 {
-		text += fmt.Sprintf(", %d rejected: see %s", s.Rejected, m.rejectsPath)
+		text += fmt.Sprintf(", %d rejected: see %s", s.Rejected, render.SafeText(m.rejectsPath))
 	}
 	return m.finish(render.Summary{Text: text, Fields: []render.Field{
 		{Name: "written", Value: s.Written}, {Name: "expired", Value: s.Expired}, {Name: "rejected", Value: s.Rejected}}})
@@ -176,11 +167,8 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 func newImporter(c *cli.Run, model setting.Model, table string) *importer {
 	m := &importer{c: c, model: model, bar: c.Progress("records"), path: walk.ResumeFile(c, table)}
 	m.pace = new(c.Pace())
-	m.spooled, m.dry = map[string]string{}, isDryRun(c)
+	m.pipes, m.dry = map[string]*pipe{}, isDryRun(c)
 	m.state = importState{Format: importFormat, File: c.Text(0), Table: table, Scope: walk.Scope(c)}
-	if ttl := c.FlagText("ttl"); transfer.IsVeryLong(ttl) {
-		m.warnings = append(m.warnings, warn.LongTTL.With(ttl))
-	}
 	return m
 }
 
@@ -237,11 +225,11 @@ func (m *importer) show(read int) {
 }
 
 func (m *importer) partOfCurrent() (part float64, known bool) {
-	if rows, ok := m.in.(interface{ Part() float64 }); ok {
+	if rows, ok := m.in.Reader.(interface{ Part() float64 }); ok {
 		return min(1, rows.Part()), true
 	}
-	info, err := m.file.Stat() // fails for standard input
-	at, seekErr := m.file.Seek(0, io.SeekCurrent)
+	info, err := m.in.file.Stat() // fails for a pipe
+	at, seekErr := m.in.file.Seek(0, io.SeekCurrent)
 	if cmp.Or(err, seekErr) != nil || info.Size() == 0 {
 		return 0, false
 	}
@@ -254,29 +242,24 @@ func (m *importer) partOfCurrent() (part float64, known bool) {
 func (m *importer) read(size int) (batch *importBatch, read int, err error) {
 	batch = &importBatch{}
 	now := time.Now().Add(m.clockAhead) // take the time before reading, or a one-second TTL could appear expired
-	noTTL := m.c.FlagOn("no_ttl")
 	for ; read < size && batch.bytes < importBatchBytes; read++ {
 		r, err := m.in.Next()
-		if noTTL {
+		if m.options.NoTTL {
 			r.Expires, r.Hash = time.Time{}, nil
 		}
 		switch bad, malformed := errors.AsType[*transfer.Malformed](err); {
-		// a multi-file export may contain empty files
-		case errors.Is(err, io.EOF), errors.Is(err, transfer.ErrNoRows) && len(m.files) > 1:
+		case m.isEnd(err):
 			m.ended = true
 			return batch, read, nil
 		case malformed:
 			err = m.reject(bad, map[string]any{"text": bad.Text})
 		case err != nil:
 			m.unreadable, err = true, fmt.Errorf("%s: %w", m.current(), err)
-		case m.census.hasLaterDuplicate(r):
-			err = m.rejectRecord(r, m.in.Line(), errors.New("a later row also has "+describeKey(r)))
 		case hasExpired(r.Expires, now):
 			m.state.Expired++
 		default:
 			m.expiry.apply(&r)
 			batch.add(r, m.in.Line())
-			m.repeats.see(r, m.inCurrentFile, m.in.Line())
 		}
 		if err != nil {
 			return nil, 0, err

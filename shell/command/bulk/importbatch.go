@@ -2,13 +2,8 @@ package bulk
 
 import (
 	"encoding/binary"
-	"fmt"
-	"hash/maphash"
 
-	"github.com/arionkv/arion/internal/plural"
-	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/shell/transfer"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // importBatchBytes is the size at which a batch is cut off. It bounds the memory of an import with large
@@ -77,56 +72,4 @@ func appendIdentity(dst []byte, r transfer.Record) []byte {
 		return append(dst, r.Ordered.PartitionKey...)
 	}
 	return append(dst, r.SortKey...)
-}
-
-// repeatCounter counts the records whose key has already appeared in the input, which suggests that the wrong
-// key column was chosen. To bound memory, it keeps key hashes in a fixed-size table in which a collision
-// evicts the older key, so the count is a lower bound.
-type repeatCounter struct {
-	seed     maphash.Seed
-	pages    [repeatSlots / slotsPerPage]*[slotsPerPage]uint64 // allocated on first use, since most files are small
-	key      []byte
-	count    int64
-	first    string // the file and line of the first repeated key
-	firstKey string
-}
-
-const repeatSlots, slotsPerPage = 1 << 20, 1 << 10
-
-func (c *repeatCounter) see(r transfer.Record, inFile func(string) string, line int64) {
-	if c.key == nil {
-		c.seed = maphash.MakeSeed()
-	}
-	c.key = appendIdentity(c.key[:0], r)
-	hash := maphash.Bytes(c.seed, c.key)
-	page := &c.pages[hash%repeatSlots/slotsPerPage]
-	if *page == nil {
-		*page = new([slotsPerPage]uint64)
-	}
-	if slot := &(*page)[hash%slotsPerPage]; *slot != hash {
-		*slot = hash
-	} else if c.count++; c.count == 1 {
-		c.first = inFile(fmt.Sprintf("line %d", line))
-		c.firstKey = describeKey(r)
-	}
-}
-
-// describeKey formats the key of r for use in a message. Long keys are truncated.
-func describeKey(r transfer.Record) string {
-	switch {
-	case r.Bins != nil && len(r.Bins.Key) > 0:
-		return fmt.Sprintf("the key %.60s", bins.AppendJSON(nil, r.Bins.Key[0], r.Bins.Key[1:]))
-	case r.Bins != nil:
-		return fmt.Sprintf("the digest %x", r.Bins.Digest)
-	case len(r.SortKey) > 0:
-		return fmt.Sprintf("the hash key %.60q with the sort key %.60q", r.HashKey, r.SortKey)
-	}
-	return fmt.Sprintf("the key %.60q", r.HashKey)
-}
-
-func (c *repeatCounter) warnings() []warn.Warning {
-	if c.count == 0 {
-		return nil
-	}
-	return []warn.Warning{warn.DuplicateKey.With(c.firstKey, plural.Count(c.count, "record")).At(c.first)}
 }

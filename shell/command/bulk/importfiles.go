@@ -17,7 +17,6 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/transfer"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // This file finds the input files of an import, opens them in turn, and seeks to the position at which to
@@ -69,101 +68,39 @@ func (m *importer) open(ctx context.Context) (err error) {
 		m.path, m.rejectsPath = "", "stdin"+rejectsEnding
 	}
 	m.rejectsPath = cmp.Or(m.c.FlagText("rejects"), m.rejectsPath)
-	resume := m.c.FlagText("resume")
-	resumes := resume != "" && m.files[0] != cli.StdStream
-	if resumes {
-		if err := m.loadState(resume); err != nil {
-			return err
-		}
+	m.options.ItemTimes = &transfer.ItemTimes{}
+	if m.model == setting.ModelRecords { // this model truncates expiry times to whole seconds
+		m.options.TTLOffset = m.clockAhead + time.Second
 	}
-	if err := m.settlePlan(ctx); err != nil {
+	if resume := m.c.FlagText("resume"); resume != "" {
+		return m.resume(ctx, resume)
+	}
+	if err := m.check(ctx); err != nil {
 		return err
-	}
-	if m.c.IsStrict() && !m.dry {
-		if err := m.strictDryRun(ctx, resumes); err != nil {
-			return err
-		}
-	}
-	return m.beginPass(ctx, resumes)
-}
-
-// beginPass initialises the state for one pass over the input, and opens the first file that has not been
-// completed.
-func (m *importer) beginPass(ctx context.Context, resumes bool) error {
-	if m.state.Plan.WhyRejected != "" {
-		m.census = m.takeCensus(ctx, m.options, m.state.Records)
-	}
-	if m.options.Document && !m.c.Flags.Changed("types") && m.model == setting.ModelRecords {
-		m.options.Survey = &transfer.TypeSurvey{MaxCells: sampleRows}
-	}
-	m.options.ItemTimes = &transfer.ItemTimes{Survey: func() { m.survey(ctx, m.options, nil) }}
-	if resumes {
-		return m.skipDone()
 	}
 	return m.openCurrent()
 }
 
 func (m *importer) current() string { return m.files[m.state.FilesDone] }
 
-// inCurrentFile prefixes text with the name of the current file if the import has more than one file.
-func (m *importer) inCurrentFile(text string) string {
+// inFile prefixes text with the name of the file with the given index, if the import has more than one file.
+func (m *importer) inFile(i int, text string) string {
 	if len(m.files) == 1 {
 		return text
 	}
-	return m.current() + ": " + text
+	return m.files[i] + ": " + text
 }
 
-// openInput opens a file as m.file, or returns standard input.
-func (m *importer) openInput(path string) (in io.Reader, err error) {
-	in = m.c.Session.Stdin
-	switch {
-	case path != cli.StdStream:
-		if m.file, err = os.Open(path); err != nil {
-			return nil, cli.Usagef(err.Error())
-		}
-		in = m.file
-	case in == nil:
-		return nil, cli.Usagef("cannot import from standard input when it is the terminal or the script itself; specify a file, or run: arion " +
-			m.c.Verb + " - < FILE")
-	case m.c.Flags.Changed("resume"):
-		return nil, cli.Usagef("an import from standard input cannot be resumed; only imports from files can be resumed")
-	}
-	if isFileAt(in, m.rejectsPath) { // every reject would be read and rejected again until the disk is full
-		return nil, cli.Usagef("the rejects would be appended to the input file; choose a different file with --rejects")
-	}
-	return in, nil
-}
-
-func (m *importer) openCurrent() error {
-	path := m.current()
-	in, err := m.openInput(m.contentOf(path))
-	if err != nil {
-		return err
-	}
+func (m *importer) openCurrent() (err error) {
 	if m.state.Plan.GeneratesKeys && m.state.KeyPrefix == "" {
-		if m.state.KeyPrefix, err = keyPrefix(path); err != nil {
+		if m.state.KeyPrefix, err = keyPrefix(m.current()); err != nil {
 			return err
 		}
 	}
-	m.options.KeyPrefix = m.state.KeyPrefix
-	m.options.FileName = path
-	if m.model == setting.ModelRecords { // this model truncates expiry times to whole seconds
-		m.options.TTLOffset = m.clockAhead + time.Second
-	}
-	reader, err := transfer.NewReader(m.format, in, m.options)
-	if err != nil {
-		return cli.Usagef(path + ": " + err.Error())
-	}
-	m.in, m.ended = reader, false
-	return nil
-}
-
-// isFileAt reports whether r is the file at path, even if it was opened under a different name.
-func isFileAt(r io.Reader, path string) bool {
-	f, _ := r.(*os.File)
-	opened, openErr := f.Stat() // fails if f is nil
-	named, nameErr := os.Stat(path)
-	return openErr == nil && nameErr == nil && os.SameFile(opened, named)
+	o := m.state.Plan.applyTo(m.options)
+	o.KeyPrefix, m.ended = m.state.KeyPrefix, false
+	m.in, err = m.openReader(m.state.FilesDone, o, false)
+	return err
 }
 
 // advance opens the next file if the current file is exhausted, and reports whether there is more to read.
@@ -171,7 +108,7 @@ func (m *importer) advance() (more bool, err error) {
 	if !m.ended || m.state.FilesDone == len(m.files)-1 {
 		return !m.ended, nil
 	}
-	m.keepWarnings()
+	m.keepWarnings(&m.findings, m.state.FilesDone, m.in)
 	m.countCurrent()
 	m.closeCurrent()
 	m.state.FilesDone, m.state.Earlier = m.state.FilesDone+1, m.state.Records
@@ -182,44 +119,25 @@ func (m *importer) advance() (more bool, err error) {
 	return true, nil
 }
 
-// maxFileWarnings limits the number of warnings that are collected from the input files.
-const maxFileWarnings = 100
-
-// keepWarnings collects the warnings and notices of the current file's reader, skipping those already
-// reported for an earlier file.
-func (m *importer) keepWarnings() {
-	if m.in == nil {
-		return
+// resume continues an interrupted import. The input is not checked again, because the resume file has the plan.
+func (m *importer) resume(ctx context.Context, path string) error {
+	if m.files[0] == cli.StdStream {
+		return cli.Usagef("an import from standard input cannot be resumed; only imports from files can be resumed")
 	}
-	for _, w := range transfer.NoticesOf(m.in) {
-		if !slices.Contains(m.notices, w) && len(m.notices) < maxFileWarnings {
-			m.notices = append(m.notices, w)
+	if err := m.loadState(path); err != nil {
+		return err
+	}
+	m.state.Plan = cmp.Or(m.state.Plan, &importPlan{})
+	if m.state.Plan.ChangeLog || (m.state.Format < importFormat && m.options.HashKey != "") {
+		o := m.state.Plan.applyTo(m.options) // a pass finds the newest change of each item
+		for i := range m.files {
+			err := m.readFile(ctx, i, o, &findings{}, func(transfer.Reader, transfer.Record, error) error { return nil })
+			if err != nil {
+				return err
+			}
 		}
 	}
-	for _, w := range m.in.Warnings() {
-		known := slices.ContainsFunc(m.fileWarnings, func(kept warn.Warning) bool {
-			return kept == w || strings.HasSuffix(kept.Text, ": "+w.Text)
-		})
-		if len(m.files) > 1 {
-			w = w.At(m.current())
-		}
-		switch {
-		case known:
-		case len(m.fileWarnings) < maxFileWarnings:
-			m.fileWarnings = append(m.fileWarnings, w)
-		case len(m.fileWarnings) == maxFileWarnings:
-			m.fileWarnings = append(m.fileWarnings, warn.MoreWarnings.With())
-		}
-	}
-}
-
-func (m *importer) allWarnings() []warn.Warning {
-	m.keepWarnings()
-	all := slices.Concat(m.warnings, m.fileWarnings, m.expiry.warnings(), m.repeats.warnings(), m.notices)
-	for _, cause := range m.causes {
-		all = append(all, warn.RowRejected.New("rejected "+cause))
-	}
-	return all
+	return m.skipDone()
 }
 
 // loadState reads the resume file of an interrupted run.
@@ -249,27 +167,36 @@ func (m *importer) loadState(path string) error {
 // processed.
 func (m *importer) skipDone() error {
 	saved := m.state
-	otherKeys := saved.Plan.GeneratesKeys != (saved.KeyPrefix != "")
-	if otherKeys && saved.Format < importFormat && saved.Records > 0 {
-		return cli.Usagef(
-			"--resume: an earlier release started this import and chose different keys; finish the import with that release")
-	}
 	m.state.Format = importFormat
 	m.bar.Done, m.bar.Resumed = saved.Records, saved.Records
 	if err := m.openCurrent(); err != nil {
 		return err
 	}
+	if saved.Format < m.oldestEqualCount() {
+		return cli.Usagef("--resume: an earlier release started this import and counted the records of " + m.current() +
+			" differently; finish the import with that release, or omit --resume to write all records again")
+	}
 	for range saved.Records - saved.Earlier {
-		_, err := m.in.Next()
-		if saved.Format < transfer.OldestEqualCount(m.in) {
-			return cli.Usagef("--resume: an earlier release started this import and counted the records of " + m.current() +
-				" differently; finish the import with that release, or omit --resume to write all records again")
-		}
-		if err != nil && !errors.As(err, new(*transfer.Malformed)) {
+		if _, err := m.in.Next(); err != nil && !errors.As(err, new(*transfer.Malformed)) {
 			return cli.Usagef("--resume: " + m.current() + " is shorter than it was in the interrupted run")
 		}
 	}
 	return nil
+}
+
+// oldestEqualCount returns the oldest version of the resume file that counts the current file's records as this
+// release does.
+func (m *importer) oldestEqualCount() int {
+	o, layout := &m.options, transfer.ReportOf(m.in.Reader).Layout
+	switch {
+	case layout.HeaderLine > max(1, o.HeaderLine), m.model == setting.ModelBins && layout.Columns != nil:
+		return importFormat
+	case o.Document || o.Spread || o.HashKey+o.SortKey+o.Value != "" || m.state.Plan.GeneratesKeys:
+		return 7
+	case transfer.IsRDB(m.in.Reader):
+		return 3
+	}
+	return 2
 }
 
 // isRegular reports whether path exists and is a regular file, as opposed to a pipe or a device.
@@ -286,15 +213,14 @@ func removeTemporary(owner any) {
 }
 
 func (m *importer) closeCurrent() {
-	removeTemporary(m.in)
-	m.file.Close() // Close is safe on a nil file
-	m.in, m.file = nil, nil
+	m.in.close()
+	m.in = nil
 }
 
 func (m *importer) close() {
 	m.closeCurrent()
 	m.rejects.Close()
-	for _, path := range m.spooled {
-		_ = os.Remove(path) // a failure here loses no records
+	for _, p := range m.pipes {
+		p.close()
 	}
 }

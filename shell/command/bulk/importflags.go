@@ -21,6 +21,8 @@ func importFlags(f *pflag.FlagSet) {
 		"column, JSON field or path (such as user.id) that holds the hash key; a,b joins two columns; default hash_key")
 	f.String("sort_key_column", "",
 		"column that holds the sort key; default sort_key, or an empty sort key if that column is missing")
+	f.StringSlice("sort_key_type", nil,
+		"text, int or time for each column of the sort key; int and time are stored in a form that sorts by value")
 	valueColumnFlags(f)
 	f.Bool("spread", false, "store each remaining column as a separate record, with the column name as its sort key")
 	expiryColumnFlags(f)
@@ -34,7 +36,7 @@ func binsImportFlags(f *pflag.FlagSet) {
 	f.String("set", "", "set in which to store all records")
 	f.String("set_column", "", "column that holds each record's set name")
 	f.StringSlice("text_columns", nil, "csv: columns to import as strings even if their cells look like numbers")
-	f.Bool("decimal_comma", false, "csv: numbers use a decimal comma, as in 12,5")
+	decimalFlags(f)
 	expiryColumnFlags(f)
 	sharedImportFlags(f)
 }
@@ -60,9 +62,14 @@ func valueColumnFlags(f *pflag.FlagSet) {
 	f.String("value_column", "", "column that holds the value; default value")
 	f.Bool("document", false, "store the whole row as a JSON object in the value")
 	f.StringSlice("types", nil,
-		"with --document: auto, or COLUMN=TYPE where TYPE is text, number, bool, time, list or json")
-	f.Bool("decimal_comma", false, "with --types: numbers use a decimal comma, as in 12,5")
+		"with --document: COLUMN=TYPE with text, number, bool, time, list or json, or text for all; default: inferred")
+	decimalFlags(f)
 	f.Bool("generate_keys", false, "generate a unique key for each row, for files without a key column")
+}
+
+func decimalFlags(f *pflag.FlagSet) {
+	f.Bool("decimal_comma", false, "read 1,250 as a fraction and 1.200 as a whole number; default: decided by the column")
+	f.Bool("decimal_point", false, "read 1.200 as a fraction and 1,250 as a whole number; default: decided by the column")
 }
 
 func expiryColumnFlags(f *pflag.FlagSet) {
@@ -93,10 +100,9 @@ func sharedImportFlags(f *pflag.FlagSet) {
 	f.String("sheet", "", "xlsx: the sheet to import; default: the first")
 	f.String("delimiter", "", "csv: cell delimiter, such as ';' or tab; default: detected")
 	f.String("encoding", "",
-		"character encoding, such as windows-1251 or shift_jis, or raw for no conversion; default: detected")
-	f.Bool("no_escapes", false, "csv: do not decode escapes in cells; the default if column flags are given")
-	f.Bool("escapes", false,
-		"csv: decode the \\xHH and hex: escapes that export writes; the default for files written by export")
+		"character encoding, such as windows-1251 or shift_jis, or raw for no conversion; default: UTF-8")
+	f.Bool("no_escapes", false, "csv: keep backslashes even under the header hash_key,sort_key,value,expires")
+	f.Bool("escapes", false, "csv: decode escapes such as \\n, \\xHH and hex: in all cells")
 	f.Bool("dry_run", false, "check the file and show how its first records would be stored")
 	cli.StrictFlags(f)
 	f.IntP("max_batch_count", "b", 2000, "records per batch")
@@ -116,10 +122,11 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 		Spread: c.FlagOn("spread"), Document: c.FlagOn("document"),
 		ExpiresColumn: c.FlagText("expires_column"), TTLColumn: c.FlagText("ttl_column"), DateOrder: c.FlagText("date_order"),
 		Set: c.FlagText("set"), SetColumn: c.FlagText("set_column"), KeyType: c.FlagText("key_type"), DecimalComma: c.FlagOn("decimal_comma"),
-		ShortRows: c.FlagOn("allow_short_rows"),
+		ShortRows: c.FlagOn("allow_short_rows"), DecimalPoint: c.FlagOn("decimal_point"), NoTTL: c.FlagOn("no_ttl"),
 	}
-	o.Ignore, _ = c.Flags.GetStringSlice("ignore_columns") // pflag has already validated the flag
-	o.Text, _ = c.Flags.GetStringSlice("text_columns")     // nil if the command does not define the flag
+	o.SortKeyTypes, _ = c.Flags.GetStringSlice("sort_key_type") // nil if the command does not define the flag
+	o.Ignore, _ = c.Flags.GetStringSlice("ignore_columns")      // pflag has already validated the flag
+	o.Text, _ = c.Flags.GetStringSlice("text_columns")          // nil if the command does not define the flag
 	if o.ColumnNames, _ = c.Flags.GetStringSlice("column_names"); c.Flags.Changed("column_names") && len(o.ColumnNames) == 0 {
 		return o, cli.Usagef("--column_names is empty: give it a value or omit it")
 	}
@@ -178,8 +185,8 @@ func readTypes(c *cli.Run, o *transfer.Options) (none transfer.Types, _ error) {
 		return none, errors.New("--types is empty: give it a value or omit it")
 	case len(items) > 0 && !o.Document:
 		return none, errors.New("--types applies only to the fields of documents; add --document")
-	case len(items) == 0 && o.DecimalComma && o.Model != setting.ModelBins:
-		return none, errors.New("--decimal_comma needs --types, because otherwise all cells are imported as text")
+	case (o.DecimalComma || o.DecimalPoint) && !o.Document && o.Model != setting.ModelBins:
+		return none, errors.New("--decimal_comma and --decimal_point apply only to the fields of documents; add --document")
 	}
 	return transfer.ParseTypes(items)
 }

@@ -22,16 +22,16 @@ var previewColumns = map[setting.Model][]string{
 	setting.ModelBins:    {"line", "set", "key", "expires", "bins"},
 }
 
-// readDry reads all files as an import would, and prints up to the given number of records. It writes nothing to
+// readDry reads all files as an import would, and prints the first records. It writes nothing to
 // the table or the rejects file, so it cannot detect records that the server would reject.
-func (m *importer) readDry(ctx context.Context, shown int64) error {
+func (m *importer) readDry(ctx context.Context) error {
 	defer m.bar.End()
 	for more := true; more; {
 		batch, read, err := m.read(m.batchSize())
 		if err != nil {
 			return err
 		}
-		for i, r := range batch.records[:min(int64(len(batch.records)), max(0, shown-m.state.Written))] {
+		for i, r := range batch.records[:min(int64(len(batch.records)), max(0, previewRecords-m.state.Written))] {
 			if err := m.showRecord(r, batch.lines[i]); err != nil {
 				return err
 			}
@@ -42,13 +42,13 @@ func (m *importer) readDry(ctx context.Context, shown int64) error {
 			return cmp.Or(err, ctx.Err())
 		}
 	}
-	return m.c.CheckStrict(m.strictWarnings())
+	return nil
 }
 
 // preview performs the dry run of an import and prints its summary.
 func (m *importer) preview(ctx context.Context) error {
 	m.c.Columns(previewColumns[m.model]...)
-	if err := m.readDry(ctx, previewRecords); err != nil {
+	if err := m.readDry(ctx); err != nil {
 		return err
 	}
 	s := m.state

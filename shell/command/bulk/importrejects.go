@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/internal/durable"
-	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
 	"github.com/arionkv/arion/shell/warn"
@@ -47,7 +46,7 @@ func membersOf(r transfer.Record) (map[string]any, error) {
 //   - The user named the rejects file, and may be using it for several imports.
 func (m *importer) setOldRejectsAside() {
 	first := m.files[0]
-	collects := m.c.Flags.Changed("resume") || m.c.Flags.Changed("rejects") || first == cli.StdStream || !isRegular(first)
+	collects := m.c.Flags.Changed("resume") || m.c.Flags.Changed("rejects") || isPipe(first)
 	if collects || !isRegular(m.rejectsPath) || slices.Contains(m.files, m.rejectsPath) {
 		return
 	}
@@ -57,7 +56,7 @@ func (m *importer) setOldRejectsAside() {
 		err = durable.SyncName(previous)
 	}
 	if err != nil {
-		m.warnings = append(m.warnings, warn.OldRejectsRemain.New("the rejects of an earlier import remain: "+err.Error()))
+		m.findings.add(warn.Warning{Text: "the rejects of an earlier import remain: " + err.Error()})
 	}
 }
 
@@ -76,7 +75,7 @@ func (m *importer) reject(bad *transfer.Malformed, members map[string]any) (err 
 	m.state.Rejected++
 	m.bar.Add(0, 1)
 	if len(m.causes) == 0 || (m.dry && len(m.causes) < previewRecords) {
-		m.causes = append(m.causes, m.inCurrentFile(bad.Error()))
+		m.causes = append(m.causes, m.inFile(m.state.FilesDone, bad.Error()))
 	}
 	if m.dry {
 		return nil
@@ -86,7 +85,7 @@ func (m *importer) reject(bad *transfer.Malformed, members map[string]any) (err 
 			return fmt.Errorf("rejects: %w", err)
 		}
 	}
-	members["line"], members["error"] = bad.Line, m.inCurrentFile(bad.Error())
+	members["line"], members["error"] = bad.Line, m.inFile(m.state.FilesDone, bad.Error())
 	line, err := json.Marshal(members)
 	if err == nil {
 		_, err = m.rejects.Write(append(render.AppendSafeJSON(nil, line), '\n'))

@@ -1,13 +1,13 @@
 package bulk
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
+	"io"
 	"slices"
-	"strings"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/setting"
@@ -15,117 +15,173 @@ import (
 	"github.com/arionkv/arion/shell/warn"
 )
 
-// This file inspects the records that are already in an import's target table.
+// This file chooses a key if no flag names one, and compares the input with the records that the table already has.
 
 const (
-	// sampledDocuments is the number of documents that are read to find a table's field names. maxStoredFields
-	// limits the number of names saved in a resume file.
-	sampledDocuments, maxStoredFields = 20, 2000
+	// sampledDocuments is the number of documents that are read from the input to find an id, and from the table to
+	// find the types of its fields.
+	sampledDocuments = 200
 	// lookupsAtOnce is the number of concurrent lookups. It bounds the memory used by the returned values.
 	lookupsAtOnce = 100
 )
 
-// sample returns the first count values in the table. It returns no values and no error if the user may not
-// read the table.
-func (m *importer) sample(ctx context.Context, count int) (values [][]byte, err error) {
+// chooseKey sets the plan's key to the usual column or else to an id column, if the first documents have one.
+// Otherwise the keys are generated.
+func (m *importer) chooseKey(ctx context.Context) error {
+	candidates := append([]string{m.options.UsualKey()}, transfer.IDColumns...)
+	best, sampled := len(candidates), 0
+	o := m.options
+	o.KeyPrefix, o.Types = trialPrefix, transfer.Types{}
+	o.ItemTimes = nil
+	for i := 0; i < len(m.files) && sampled < sampledDocuments; i++ {
+		err := m.readFile(ctx, i, o, &findings{}, func(_ transfer.Reader, r transfer.Record, _ error) error {
+			var fields map[string]json.RawMessage
+			_ = json.Unmarshal(r.Value, &fields) // a rejected row has no fields
+			for name, value := range fields {
+				at := slices.Index(candidates, transfer.Fold(name))
+				if at == 0 || (at > 0 && string(value) != "null" && string(value) != `""`) {
+					best = min(best, at)
+				}
+			}
+			sampled++
+			if sampled == sampledDocuments {
+				return io.EOF
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	switch {
+	case best == len(candidates):
+		m.state.Plan.GeneratesKeys = true
+	case best > 0:
+		m.state.Plan.KeyColumn = candidates[best]
+	}
+	return nil
+}
+
+// sample calls visit with at most count of the table's values, and returns their number.
+func (m *importer) sample(ctx context.Context, count int, visit func(value []byte)) (seen int, err error) {
 	wantsMore := func(value []byte) bool {
-		values = append(values, value)
-		return len(values) < count
+		visit(value)
+		seen++
+		return seen < count
 	}
-	err = m.c.Brief(ctx, func(ctx context.Context) error { return m.scanValues(ctx, wantsMore) })
-	if mayNotRead(err) {
-		return values, nil
-	}
-	return values, err
-}
-
-func mayNotRead(err error) bool {
-	return errors.Is(err, client.ErrDenied) || errors.Is(err, client.ErrDisabled)
-}
-
-func (m *importer) scanValues(ctx context.Context, wantsMore func([]byte) bool) error {
-	if m.model == setting.ModelOrdered {
+	err = m.c.Brief(ctx, func(ctx context.Context) error {
+		if m.model != setting.ModelOrdered {
+			return scanRecords(ctx, m.table, client.ScanOptions{PageSize: count}, wantsMore)
+		}
 		for r, err := range m.table.Ordered().Scan(ctx, "", "") {
 			if err != nil || !wantsMore(r.Value) {
 				return err
 			}
 		}
 		return nil
-	}
-	return scanRecords(ctx, m.table, client.ScanOptions{PageSize: sampledDocuments}, wantsMore)
+	})
+	return seen, err
 }
 
-// fieldsOf returns the sorted field names of a JSON object, or nothing if value is not an object.
-func fieldsOf(value []byte) []string {
-	var document map[string]json.RawMessage
-	_ = json.Unmarshal(value, &document)
-	return slices.Sorted(maps.Keys(document))
+func mayNotRead(err error) bool {
+	return errors.Is(err, client.ErrDenied) || errors.Is(err, client.ErrDisabled)
 }
 
-// storedFields returns the field names of a sample of the table's documents. The result is saved in the
-// import's state, so that every pass over a file detects the same header, even after a resume.
-func (m *importer) storedFields(ctx context.Context) []string {
-	if m.state.StoredFields != nil {
-		return m.state.StoredFields
+// compareTypes shows the survey some of the table's documents.
+func (m *importer) compareTypes(ctx context.Context, survey *transfer.Survey) error {
+	if !m.options.Document || !survey.HasInferred() {
+		return nil
 	}
-	values, err := m.sample(ctx, sampledDocuments)
-	if err != nil {
-		m.warnings = append(m.warnings, warn.HeaderUnchecked.With(err.Error()))
+	_, err := m.sample(ctx, sampledDocuments, survey.Compare)
+	if mayNotRead(err) {
+		m.findings.add(warn.Warning{Text: "the table cannot be read, so the types of its documents were not compared"})
+		return nil
 	}
-	fields := []string{}
-	for _, value := range values {
-		fields = append(fields, fieldsOf(value)...)
-	}
-	slices.Sort(fields)
-	fields = slices.Compact(fields)
-	m.state.StoredFields = fields[:min(len(fields), maxStoredFields)]
-	return m.state.StoredFields
+	return err
 }
 
-// refreshesTable reports whether the import would update existing documents. That is the case if, for at least
-// one input row, the table already stores a similar document under the same key.
-func (m *importer) refreshesTable(ctx context.Context, o transfer.Options) (found bool, _ error) {
-	values, err := m.sample(ctx, 1)
-	if len(values) > 0 {
-		var rows []transfer.Record
-		m.survey(ctx, o, func(r transfer.Record, fault error) bool {
-			if fault == nil {
-				rows = append(rows, r)
+// checkStoredRecords refuses a key that the import has chosen, if some row lacks it or would replace a different
+// record. It also warns if a snapshot is merged with other records.
+func (m *importer) checkStoredRecords(ctx context.Context, pass *checkedRows) error {
+	column := m.state.Plan.KeyColumn
+	if column == "" && !pass.snapshot {
+		return nil
+	}
+	stored, err := m.sample(ctx, 1, func([]byte) {})
+	if column == "" {
+		if stored > 0 { // an error only suppresses the warning
+			m.findings.add(warn.TableNotEmpty.New("the table is not empty, and existing keys keep the fields that " +
+				"are not in the snapshot; copy_redis replaces whole keys"))
+		}
+		return nil
+	}
+	doubt := pass.lacksKey
+	if doubt == "" && stored > 0 && !pass.survey.HasChanges() {
+		doubt, err = m.findReplaced(ctx)
+	}
+	if mayNotRead(err) {
+		doubt, err = "the table cannot be read to see whether other records have these keys", nil
+	}
+	if doubt != "" {
+		m.findings.add(warn.GuessedKey.Newf("the column %s seems to be the key, but %s; %s %[1]s confirms the key, "+
+			"and --generate_keys adds all rows as new records", column, doubt, m.keyFlag()))
+	}
+	return err
+}
+
+// findReplaced describes the first row that would replace a different record. It returns "" if there is none.
+func (m *importer) findReplaced(ctx context.Context) (found string, _ error) {
+	o := m.state.Plan.applyTo(m.options)
+	for i := 0; i < len(m.files) && found == ""; i++ {
+		batch := &importBatch{}
+		flush := func() error {
+			at, err := m.firstReplacing(ctx, batch.records)
+			if at >= 0 {
+				found = m.inFile(i, fmt.Sprintf("line %d would replace a different record with the key %.60q",
+					batch.lines[at], batch.records[at].HashKey))
+				return io.EOF
 			}
-			fileEnds := fault != nil && !errors.As(fault, new(*transfer.Malformed))
-			if len(rows) == lookupsAtOnce || fileEnds {
-				found, err = m.hasStoredVersion(ctx, rows, o.HashKey)
-				rows = nil
+			batch = &importBatch{}
+			return err
+		}
+		err := m.readFile(ctx, i, o, &findings{}, func(in transfer.Reader, r transfer.Record, bad error) error {
+			if bad == nil {
+				batch.add(r, in.Line())
 			}
-			return !found && err == nil
+			if len(batch.records) < lookupsAtOnce && batch.bytes < importBatchBytes {
+				return nil
+			}
+			return flush()
 		})
-	}
-	if err != nil {
-		return false,
-			fmt.Errorf("cannot check whether the table already contains the file's ids, so specify %s %s or --generate_keys: %w",
-				m.keyFlag(), o.HashKey, err)
+		if err == nil && found == "" {
+			err = flush()
+		}
+		if err != nil && found == "" {
+			return "", err
+		}
 	}
 	return found, nil
 }
 
-func (m *importer) hasStoredVersion(ctx context.Context, rows []transfer.Record, keyColumn string) (bool, error) {
+// firstReplacing returns the index of the first record whose key has a different value in the table, or -1.
+func (m *importer) firstReplacing(ctx context.Context, records []transfer.Record) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, m.c.Session.Timeout)
 	defer cancel()
 	var lookups []func() ([]byte, error)
-	for _, r := range rows {
+	for _, r := range records {
 		lookups = append(lookups, m.lookUp(ctx, r))
 	}
 	for i, result := range lookups {
 		stored, err := result()
 		switch {
-		case errors.Is(err, client.ErrNotFound), isPermanentRejection(err), mayNotRead(err):
+		case errors.Is(err, client.ErrNotFound), isPermanentRejection(err):
 		case err != nil:
-			return false, err
-		case areAlike(fieldsOf(stored), fieldsOf(rows[i].Value), keyColumn):
-			return true, nil
+			return -1, err
+		case !bytes.Equal(stored, records[i].Value):
+			return i, nil
 		}
 	}
-	return false, nil
+	return -1, nil
 }
 
 // lookUp starts reading the stored value that r would replace, and returns a function that waits for the
@@ -139,35 +195,5 @@ func (m *importer) lookUp(ctx context.Context, r transfer.Record) (result func()
 	return func() ([]byte, error) {
 		stored, err := pending.Wait(ctx)
 		return stored.Value, err
-	}
-}
-
-// areAlike reports whether two documents look like versions of the same document. Each document is given as a
-// list of its field names. Unrelated documents may have the same id by chance, so the documents must have a
-// field in common besides the key column. The exception is a first document that consists only of the key
-// column.
-func areAlike(a, b []string, keyColumn string) bool {
-	return slices.ContainsFunc(a, func(name string) bool {
-		return slices.Contains(b, name) && (!strings.EqualFold(name, keyColumn) || len(a) == 1)
-	})
-}
-
-// warnOfEarlierRecords adds a warning if the table is not empty and the import may merge with or replace
-// existing records in a way that the user does not expect.
-func (m *importer) warnOfEarlierRecords(ctx context.Context) {
-	var effect warn.Warning
-	switch {
-	case m.c.Flags.Changed("resume"):
-		return
-	case transfer.IsRDB(m.in):
-		effect = warn.SnapshotMerges.With()
-	case m.state.Plan.KeyColumn != "":
-		effect = warn.TableNotEmpty.With(m.state.Plan.KeyColumn, m.keyFlag())
-	default:
-		return
-	}
-	values, _ := m.sample(ctx, 1) // an error only suppresses the warning
-	if len(values) > 0 {
-		m.warnings = append(m.warnings, effect)
 	}
 }

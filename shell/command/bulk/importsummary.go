@@ -16,13 +16,69 @@ import (
 // This file builds the summary of an import: the row counts, and the choices that the import made
 // automatically.
 
+// maxFindings limits the number of remarks, and of warnings with each code, since an import can have many files.
+const maxFindings = 30
+
+// findings collects the refusals and warnings of an import, and the remarks for its summary.
+type findings struct {
+	warnings []warn.Warning
+	remarks  []string
+	seen     map[warn.Warning]bool
+	perCode  map[string]int
+}
+
+// add adds warnings. One without a code is a remark.
+func (f *findings) add(all ...warn.Warning) {
+	for _, w := range all {
+		f.addAs(w, w)
+	}
+}
+
+// addAs adds shown, unless w has been added in any form.
+func (f *findings) addAs(w, shown warn.Warning) {
+	if f.seen[w] || f.perCode[w.Code] == maxFindings {
+		return
+	}
+	if f.seen == nil {
+		f.seen, f.perCode = map[warn.Warning]bool{}, map[string]int{}
+	}
+	f.seen[w] = true
+	f.perCode[w.Code]++
+	if w.Code == "" {
+		f.remarks = append(f.remarks, shown.Text)
+	} else {
+		f.warnings = append(f.warnings, shown)
+	}
+}
+
+// keepWarnings adds the warnings of the file with the given index, except those that an earlier file had too.
+func (m *importer) keepWarnings(to *findings, i int, in transfer.Reader) {
+	for _, w := range in.Warnings() {
+		to.addAs(w, warn.Warning{Code: w.Code, Text: m.inFile(i, w.Text)})
+	}
+}
+
+// allWarnings completes the findings at the end of an import, and returns its warnings.
+func (m *importer) allWarnings() []warn.Warning {
+	if m.in != nil {
+		m.keepWarnings(&m.findings, m.state.FilesDone, m.in)
+	}
+	for _, w := range m.expiry.warnings() { // these are the table's own rules, so they stop no import
+		m.findings.add(warn.Warning{Text: w.Text})
+	}
+	for _, cause := range m.causes {
+		m.findings.add(warn.RejectedRows.New("rejected " + cause))
+	}
+	return m.findings.warnings
+}
+
 // countCurrent adds the row counts and layout of the current file, which must have been read completely, to
 // m.state.
 func (m *importer) countCurrent() {
-	mapped, skipped := transfer.RowsOf(m.in)
-	m.state.Mapped += mapped
-	m.state.Skipped += skipped
-	layout := transfer.LayoutOf(m.in)
+	report := transfer.ReportOf(m.in.Reader)
+	m.state.Mapped += report.Mapped
+	m.state.Skipped += report.Skipped
+	layout := report.Layout
 	if m.state.FilesDone > 0 {
 		layout = layout.Common(m.state.Layout)
 	}
@@ -35,12 +91,14 @@ func (m *importer) finish(s render.Summary) error {
 	if m.state.Rejected > 0 {
 		m.c.Exit = cli.ExitFailed
 	}
-	m.addClosingWarnings()
+	if m.state.Written == 0 && m.state.Expired > 0 {
+		m.c.Exit = cli.ExitFailed
+		m.findings.add(warn.Warning{Text: "every record has already expired; an expiry time in the file takes " +
+			"precedence over --ttl, and --no_ttl ignores it"})
+	}
+	warnings := m.allWarnings()
 	if m.state.Plan.KeyColumn != "" {
 		s.Fields = append(s.Fields, render.Field{Name: "key_column", Value: m.state.Plan.KeyColumn})
-	}
-	if m.options.Types.Auto {
-		s.Fields = append(s.Fields, render.Field{Name: "types", Value: m.state.Plan.TypeList})
 	}
 	lines := m.summaryLines(s.Text)
 	s.Text = strings.Join(lines, "\n")
@@ -52,34 +110,7 @@ func (m *importer) finish(s render.Summary) error {
 	case !printer.People() && !printer.Quiet:
 		_, _ = fmt.Fprintln(printer.Err, s.Text)
 	}
-	return m.c.DoneWithWarnings(s, m.allWarnings())
-}
-
-func (m *importer) addClosingWarnings() {
-	if m.state.Written+m.state.Rejected+m.state.Expired == 0 {
-		text := "the file has no records"
-		if len(m.files) > 1 {
-			text = "the files have no records"
-		}
-		m.warnings = append(m.warnings, warn.EmptyFile.New(text))
-	}
-	m.warnings = append(m.warnings, m.planWarnings()...)
-}
-
-// planWarnings returns the warnings about types and keys that can only be determined after all rows have been
-// read.
-func (m *importer) planWarnings() (all []warn.Warning) {
-	if m.options.Survey != nil {
-		all = append(all, m.options.Survey.Hint()...)
-	}
-	plan := m.state.Plan
-	if plan.WhyGenerated != "" && m.state.Written > 0 {
-		all = append(all, warn.GeneratedKeys.With(plan.WhyGenerated))
-	}
-	if plan.WhyRejected != "" {
-		all = append(all, warn.ImperfectKey.With(plan.WhyRejected))
-	}
-	return all
+	return m.c.DoneWithWarnings(s, warnings)
 }
 
 // shownColumns is the number of column names in the summary. It is enough to see whether a data row was
@@ -102,8 +133,11 @@ func (m *importer) summaryLines(counts string) []string {
 	if plan.KeyColumn != "" {
 		parts = append(parts, "the key is the column "+plan.KeyColumn)
 	}
-	if len(plan.TypeList) > 0 {
-		parts = append(parts, "inferred types: "+render.SafeText(strings.Join(plan.TypeList, ", ")))
+	if plan.GeneratesKeys {
+		parts = append(parts, "the keys are generated")
+	}
+	if len(plan.List) > 0 {
+		parts = append(parts, "inferred types: "+render.SafeText(strings.Join(plan.List, ", ")))
 	}
 	lines := []string{strings.Join(parts, "; ")}
 	if layout.HeaderLine > 0 && len(layout.Columns) > 0 {
@@ -112,6 +146,9 @@ func (m *importer) summaryLines(counts string) []string {
 			names += ", …"
 		}
 		lines = append(lines, "columns: "+render.SafeText(names))
+	}
+	for _, text := range m.findings.remarks {
+		lines = append(lines, render.SafeText(text))
 	}
 	if flags := m.chosenFlags(); len(flags) > 0 {
 		lines = append(lines, "flags for these choices: "+render.SafeText(transfer.CommandLine(flags)))
@@ -132,6 +169,8 @@ func (m *importer) jsonFields() []render.Field {
 	addIf(layout.Delimiter != "", "delimiter", layout.Delimiter)
 	addIf(layout.HeaderLine > 0, "header_line", layout.HeaderLine)
 	addIf(layout.Columns != nil, "columns", layout.Columns)
+	addIf(m.options.Document || len(m.state.Plan.List) > 0, "types", m.state.Plan.List)
+	addIf(len(m.findings.remarks) > 0, "remarks", m.findings.remarks)
 	return append(fields, render.Field{Name: "flags", Value: m.chosenFlags()})
 }
 
@@ -141,11 +180,14 @@ func (m *importer) chosenFlags() []string {
 	plan, o := m.state.Plan, &m.options
 	words := append([]string{}, m.state.Layout.Flags(m.format, o)...)
 	switch {
-	case plan.WhyGenerated != "":
+	case !o.Document || o.HashKey != "" || m.c.FlagOn("generate_keys"):
+	case plan.GeneratesKeys:
 		words = append(words, "--generate_keys")
-	case !o.Document, plan.GeneratesKeys, m.state.Layout.RepeatsKey:
-	case o.KeyChosen, o.HashKey == "":
+	default:
 		words = append(words, m.keyFlag(), cmp.Or(plan.KeyColumn, o.UsualKey()))
+	}
+	if m.state.Layout.Columns == nil { // the files have different columns, and --types must name those of each
+		return words
 	}
 	return append(words, plan.TypeFlags...)
 }

@@ -44,11 +44,11 @@ func TestDecimalCommaLeavesNumericCellsAlone(t *testing.T) {
 	want := []string{`{"id":"k","v":1.125}`, `{"id":"k","v":12.5}`, `{"id":"k","v":2.125}`}
 	named, err := transfer.ParseTypes([]string{"v=number"})
 	require.NoError(t, err)
-	survey := &transfer.TypeSurvey{}
+	survey := &transfer.Survey{}
 	documents(t, file, transfer.Options{DecimalComma: true, Survey: survey})
-	inferred, _ := survey.Found()
-	for _, types := range []transfer.Types{named, {Inferred: inferred}} {
-		_, values := documents(t, file, transfer.Options{DecimalComma: true, Types: types})
+	inferred, _ := survey.Conclude()
+	for _, o := range []transfer.Options{{DecimalComma: true, Types: named}, {DecimalComma: true, Inferred: inferred}} {
+		_, values := documents(t, file, o)
 		require.Equal(t, want, values)
 	}
 }

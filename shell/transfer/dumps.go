@@ -6,9 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-
-	"github.com/arionkv/arion/internal/textfile"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // This file handles the ways in which databases represent NULL in text files, and implements the text format
@@ -46,16 +43,16 @@ func (m *mapper) skipsEmpty(r *row, c *cell) bool {
 }
 
 // cellOf returns cell i of the row that has just been split.
-func (r *csvRows) cellOf(c *column, row []byte, i int) cell {
+func (r *csvRows) cellOf(row []byte, i int) cell {
 	text := r.cell(row, i)
 	switch {
 	case !r.spans[i].quoted && r.m.isNullText(text):
-		return cell{column: c, null: true}
+		return cell{null: true}
 	// skip decoding an oversized cell, which will be rejected anyway
 	case r.backslashes && bytes.IndexByte(text, '\\') >= 0 && leastDecoded(text) <= 4*maxCell:
 		text = unescapeDump(text, r.m.format)
 	}
-	return cell{column: c, text: text, quoted: r.spans[i].quoted}
+	return cell{text: text, quoted: r.spans[i].quoted}
 }
 
 // escapedCell finds the end of a cell in a format where a backslash can escape the delimiter or the line
@@ -159,42 +156,4 @@ func leadingNumber(text []byte, base, most int) (value byte, digits int) {
 		value = value*byte(base) + byte(digit)
 	}
 	return value, digits
-}
-
-// warnOfPostgresText warns if the row that has just been split appears to contain a database's NULL marker or
-// escapes, but the file is not being read in that format.
-func (r *csvRows) warnOfPostgresText(whole textfile.Piece) {
-	if r.m.format == Postgres || r.m.Literal || r.escapes >= probablyEscaped {
-		return
-	}
-	for _, s := range r.spans {
-		switch text := whole.Text[s.from:s.to]; {
-		case s.quoted, r.m.isNullText(text):
-		case r.m.Null == nil && string(text) == "NULL": // as mysql --batch writes it
-			r.m.warnings.add(whole.Line, warn.NullAsText.With())
-			return
-		case r.backslashes:
-		case r.m.Null == nil && string(text) == postgresNull:
-			r.m.warnings.add(whole.Line, warn.EscapedNullAsText.With())
-			return
-		case r.delimiter == '\t' && r.escapes == literal && hasOnlyPostgresEscapes(text):
-			r.m.warnings.add(whole.Line, warn.PostgresEscapesKept.With())
-			return
-		}
-	}
-}
-
-// hasOnlyPostgresEscapes reports whether text contains backslashes and all of them form escapes that COPY
-// writes.
-func hasOnlyPostgresEscapes(text []byte) (found bool) {
-	for {
-		_, rest, escape := bytes.Cut(text, []byte(`\`))
-		if !escape {
-			return found
-		}
-		if len(rest) == 0 || rest[0] != '\\' && postgresEscapes[rest[0]] == 0 {
-			return false
-		}
-		found, text = true, rest[1:]
-	}
 }

@@ -1,0 +1,142 @@
+package transfer
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"hash/maphash"
+
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/warn"
+)
+
+// KeyCheck finds different records with the same key, and sort keys that would not sort by their values. It sorts the
+// keys of all records, in a temporary file if they do not fit in memory. It must be closed.
+type KeyCheck struct {
+	options Options
+	sorter  sorter
+	digest  maphash.Hash
+	entry   []byte
+}
+
+// keyCheckMemory is the size of the keys that a KeyCheck holds in memory.
+const keyCheckMemory = 32 << 20
+
+// longestCheckedKey is the length above which a key is represented by its beginning and its hash.
+const longestCheckedKey = 200
+
+// NewKeyCheck returns a check for the records that are read with the given options.
+func NewKeyCheck(o Options) *KeyCheck {
+	return &KeyCheck{options: o, sorter: sorter{limit: keyCheckMemory}}
+}
+
+// Close removes the temporary file.
+func (k *KeyCheck) Close() error { return k.sorter.close() }
+
+// A keyEntry describes one record. Entries sort by hash key, sort key, file and line:
+//
+//	length of the hash key u8 | hash key | sort key | 0 | 0 | file u32 | line u64 | digest of the value u64
+//
+// A zero byte in the sort key is followed by 0xff, so that the entries of one key are adjacent.
+type keyEntry []byte
+
+const keyEntryTail = 2 + 4 + 8 + 8
+
+func (e keyEntry) keys() []byte    { return e[:len(e)-keyEntryTail] }
+func (e keyEntry) hashKey() []byte { return e[1 : 1+int(e[0])] }
+func (e keyEntry) sortKey() []byte { return e.keys()[1+int(e[0]):] }
+func (e keyEntry) file() int       { return int(binary.BigEndian.Uint32(e[len(e)-20:])) }
+func (e keyEntry) line() int64     { return int64(binary.BigEndian.Uint64(e[len(e)-16:])) }
+func (e keyEntry) digest() []byte  { return e[len(e)-8:] }
+
+// Add records that r starts in the given line of the file with the given index.
+func (k *KeyCheck) Add(r Record, file int, line int64) error {
+	k.digest.Reset()
+	_, _ = k.digest.Write(r.Value) // never fails
+	maphash.WriteComparable(&k.digest, r.Expires.Unix())
+	if b := r.Bins; b != nil {
+		r.HashKey, r.SortKey = b.Digest, []byte(b.Set)
+		if len(b.Key) > 0 {
+			r.HashKey = bins.AppendJSON(nil, b.Key[0], b.Key[1:])
+		}
+		for _, bin := range b.Bins {
+			_, _ = fmt.Fprintf(&k.digest, "%q %d %d %s", bin.Name, bin.Particle, len(bin.Value), bin.Value)
+		}
+	}
+	hashKey := shortened(r.HashKey)
+	e := append(append(k.entry[:0], byte(len(hashKey))), hashKey...)
+	for _, b := range shortened(r.SortKey) {
+		e = append(e, b)
+		if b == 0 {
+			e = append(e, 0xff)
+		}
+	}
+	e = binary.BigEndian.AppendUint32(append(e, 0, 0), uint32(file))
+	k.entry = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(e, uint64(line)), k.digest.Sum64())
+	return k.sorter.add(k.entry)
+}
+
+func shortened(key []byte) []byte {
+	if len(key) <= longestCheckedKey {
+		return key
+	}
+	sum := sha256.Sum256(key)
+	return append(key[:longestCheckedKey:longestCheckedKey], sum[:]...)
+}
+
+// Conclude returns the refusals and remarks about all records. place describes a line of a file.
+func (k *KeyCheck) Conclude(place func(file int, line int64) string) (found []warn.Warning, err error) {
+	var previous keyEntry
+	var different, identical int64
+	var example string
+	order := newOrderCheck(&k.options)
+	err = k.sorter.each(func(entry []byte) {
+		switch e := keyEntry(entry); {
+		case previous == nil || !bytes.Equal(e.hashKey(), previous.hashKey()):
+		case !bytes.Equal(e.keys(), previous.keys()):
+			order.observe(previous.sortKey(), e.sortKey())
+		case bytes.Equal(e.digest(), previous.digest()):
+			identical++
+		default:
+			if different == 0 {
+				example = fmt.Sprintf("%s and %s are different, but both have %s",
+					place(previous.file(), previous.line()), place(e.file(), e.line()), k.describe(e))
+			}
+			different++
+		}
+		previous = append(previous[:0], entry...)
+	})
+	if different > 0 {
+		found = append(found, warn.DuplicateKey.Newf("%s, and %s would be lost in all; %s --accept %s keeps the last row",
+			example, plural.Count(different, "record"), k.adviceOnDuplicates(), warn.DuplicateKey.Name))
+	}
+	if identical > 0 {
+		found = append(found, remark("the input repeats %s exactly; each is stored once", plural.Count(identical, "record")))
+	}
+	return append(found, order.refusals()...), err
+}
+
+func (k *KeyCheck) describe(e keyEntry) string {
+	switch {
+	case k.options.Model == setting.ModelBins:
+		return fmt.Sprintf("the key %.60s", e.hashKey())
+	case len(e.sortKey()) > 0:
+		return fmt.Sprintf("the hash key %.60q with the sort key %.60q", e.hashKey(), e.sortKey())
+	}
+	return fmt.Sprintf("the key %.60q", e.hashKey())
+}
+
+func (k *KeyCheck) adviceOnDuplicates() string {
+	switch {
+	case k.options.Model == setting.ModelBins:
+		return "--key_column selects another key, and"
+	case k.options.Model == setting.ModelOrdered:
+		return "--key_column a,b or --generate_keys keeps all rows, and"
+	case k.options.Spread:
+		return "--hash_key_column a,b or --generate_keys keeps all rows, and"
+	}
+	return "--sort_key_column, --hash_key_column a,b or --generate_keys keeps all rows, and"
+}

@@ -1,0 +1,121 @@
+package transfer
+
+import (
+	"bytes"
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/warn"
+)
+
+// Sort keys are compared byte by byte, so 10 comes before 9, and 1/15/2032 before 12/1/2031. This file finds the
+// columns of a sort key whose values are numbers or times and would be stored out of order.
+
+// orderCheck receives the neighbouring sort keys of each hash key, in the order of their bytes.
+type orderCheck struct {
+	columns  []string
+	readings [][]*reading // for each column; none if its type is given
+}
+
+// A reading is one way to interpret the cells of a column. It is dropped at the first cell that it cannot parse.
+type reading struct {
+	keyType   string
+	parse     func(text string) (value [2]float64, ok bool)
+	inversion []string // the first two cells that are out of order
+}
+
+func newOrderCheck(o *Options) *orderCheck {
+	c := &orderCheck{}
+	if o.Model != setting.ModelRecords || o.Spread {
+		return c
+	}
+	c.columns = strings.Split(cmp.Or(o.SortKey, "sort_key"), ",")
+	c.readings = make([][]*reading, len(c.columns))
+	for i := len(o.SortKeyTypes); i < len(c.columns); i++ {
+		c.readings[i] = []*reading{{keyType: keyInt, parse: numericValue}, timeReading(*o, "2000-01-01 ")}
+		for _, order := range dateOrders {
+			if o.DateOrder == "" || o.DateOrder == order {
+				dated := *o
+				dated.DateOrder = order
+				c.readings[i] = append(c.readings[i], timeReading(dated, ""))
+			}
+		}
+	}
+	return c
+}
+
+func numericValue(text string) (value [2]float64, ok bool) {
+	n, ok := parseNumber([]byte(text), '.')
+	if !ok {
+		n, ok = parseNumber([]byte(text), ',')
+	}
+	value[0], _ = strconv.ParseFloat(string(n.appendJSON(nil)), 64) // an overflow yields infinity
+	return value, ok
+}
+
+// timeReading returns a reading for times. date is put before each cell, for times of day.
+func timeReading(o Options, date string) *reading {
+	o.CenturyStart = cmp.Or(o.CenturyStart, 1950)
+	return &reading{keyType: keyTime, parse: func(text string) ([2]float64, bool) {
+		t, _, err := o.readExactTime(date + text)
+		return [2]float64{float64(t.Unix()), float64(t.Nanosecond())}, err == nil && !t.IsZero()
+	}}
+}
+
+// localISOTime matches the times that sort correctly if they have the same length.
+var localISOTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d([T ][\d:.]+Z?)?$`)
+
+func (c *orderCheck) observe(lower, upper []byte) {
+	for i := range c.columns {
+		a, b := lower, upper
+		if i < len(c.columns)-1 {
+			a, lower = cutKeyPart(lower)
+			b, upper = cutKeyPart(upper)
+		}
+		if bytes.Equal(a, b) {
+			continue
+		}
+		if len(c.readings[i]) == 0 || len(a) == 0 || len(b) == 0 {
+			return
+		}
+		digits := countDigits(a) == len(a) && countDigits(b) == len(b)
+		inOrder := len(a) == len(b) && (digits || (localISOTime.Match(a) && localISOTime.Match(b)))
+		if !inOrder {
+			c.compare(i, string(a), string(b))
+		}
+		return
+	}
+}
+
+func (c *orderCheck) compare(column int, lower, upper string) {
+	c.readings[column] = slices.DeleteFunc(c.readings[column], func(r *reading) bool {
+		a, okA := r.parse(lower)
+		b, okB := r.parse(upper)
+		if r.inversion == nil && slices.Compare(a[:], b[:]) > 0 {
+			r.inversion = []string{lower, upper}
+		}
+		return !okA || !okB
+	})
+}
+
+func (c *orderCheck) refusals() []warn.Warning {
+	var example []string
+	types := slices.Repeat([]string{keyText}, len(c.columns))
+	for i, readings := range c.readings {
+		at := slices.IndexFunc(readings, func(r *reading) bool { return r.inversion != nil })
+		if at >= 0 {
+			types[i], example = readings[at].keyType, append([]string{c.columns[i]}, readings[at].inversion...)
+		}
+	}
+	if example == nil {
+		return nil
+	}
+	return []warn.Warning{warn.SortKeyOrder.Newf("the sort keys from the column %.60q would be out of order: as text, "+
+		"%.40q comes before %.40q; --sort_key_type %s stores whole numbers as IntKey and times as TimeKey write them, "+
+		"and --sort_key_type %s keeps the text", example[0], example[1], example[2],
+		strings.Join(types, ","), strings.Join(slices.Repeat([]string{keyText}, len(types)), ","))}
+}
