@@ -38,7 +38,7 @@ func BinVerbs() []cli.Verb {
 			ShowsRows: func(c *cli.Run) bool { return slices.Contains(c.Texts(0), "read") },
 
 			Flags: func(f *pflag.FlagSet) {
-				f.String("ttl", "", "time to live in seconds, or never; default: the table's setting")
+				f.String("ttl", "", "time to live in seconds, never, or keep; default: the table's setting")
 				generationFlag(f)
 			},
 		}, {
@@ -230,6 +230,8 @@ func runBinsOperate(ctx context.Context, c *cli.Run) error {
 	case "":
 	case "never":
 		w.TTL = -1
+	case "keep":
+		w.KeepTTL = true
 	default:
 		if w.TTL, err = parseTTL(c, "ttl", text); err != nil {
 			return err

@@ -53,6 +53,7 @@ func RecordVerbs() []cli.Verb {
 func setFlags(f *pflag.FlagSet) {
 	versionFlag(f)
 	ttlFlag(f)
+	f.Bool("keep_ttl", false, "keep the expiry of an existing record, even if it has none; requires --if_version")
 }
 
 func runSet(ctx context.Context, c *cli.Run) error {
@@ -61,7 +62,13 @@ func runSet(ctx context.Context, c *cli.Run) error {
 	if err := cmp.Or(c.DecodeArgs(&hashKey, &sortKey, &value), err); err != nil {
 		return err
 	}
+	if c.FlagOn("keep_ttl") && (!c.Flags.Changed("if_version") || c.Flags.Changed("ttl") || len(c.Args) > 3) {
+		return cli.Usagef("--keep_ttl requires --if_version, and cannot be combined with a TTL")
+	}
 	return c.OnTable(ctx, func(ctx context.Context, t *client.Table) error {
+		if c.FlagOn("keep_ttl") {
+			return writeIfVersion(ctx, c, t, hashKey, sortKey, client.ReplaceMutation(sortKey, value))
+		}
 		if c.Flags.Changed("if_version") {
 			return writeIfVersion(ctx, c, t, hashKey, sortKey, client.PutMutation(sortKey, value, ttl))
 		}
