@@ -312,6 +312,7 @@ func (s *Server) startLoop(deps Deps) (context.Context, *reconcile.Loop) {
 	s.loop.Go(func() { s.compareClocks(ctx) })
 	s.loop.Go(func() { s.stayInReach(ctx) })
 	s.loop.Go(func() { s.announce(ctx) })
+	s.loop.Go(func() { s.recordMetaEvents(ctx) })
 	s.backups = backups.New(backups.Options{
 		Group: s.group, Tracker: s.tracker, Caller: s.pool, Stores: s.stores, Dir: s.cfg.Node.Dir, Cluster: s.cfg.Node.Cluster,
 		Log: deps.Log.WithField("component", "backup"), Now: s.clock.Now, Tasks: s.tasks,

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/reconcile"
+	"github.com/arionkv/arion/ops"
 )
 
 // nodes records the events for commands about servers. Like shards, tables and settings, it ignores
@@ -23,6 +24,8 @@ func (d *describer) nodes(c catalog.Command) {
 	case *catalog.NoteAway:
 		if n := d.state.Node(c.NodeID); n != nil && c.UnixSec == 0 {
 			d.note(kindNode, n.RPCAddress, "is back after %s", d.absence(n))
+		} else if n != nil && c.UnixSec == 1 { // see api.Service.ReplaceNode
+			d.warn(kindNode, n.RPCAddress, "was replaced: its previous disk is declared lost")
 		} else if n != nil && n.AwaySinceUnixSec == 0 {
 			d.warn(kindNode, n.RPCAddress, "stopped answering")
 		}
@@ -62,7 +65,8 @@ func (d *describer) shards(c catalog.Command) {
 	case *catalog.PromoteReplica:
 		note(c.TableID, c.Shard, "the replica on "+d.state.AddressOf(d.holder(c.TableID, c.Shard, c.ReplicaID))+" has caught up")
 	case *catalog.RemoveReplica:
-		note(c.TableID, c.Shard, "removed the replica on "+d.state.AddressOf(d.holder(c.TableID, c.Shard, c.ReplicaID)))
+		table, node := d.table(c.TableID), d.state.AddressOf(d.holder(c.TableID, c.Shard, c.ReplicaID))
+		d.note(kindShard, table, ops.ReplicaRemovedFormat, fmt.Sprintf("%s.%d", table, c.Shard), node)
 	case *catalog.SplitShard:
 		note(c.TableID, c.Shard, "split started ("+cmp.Or(c.Why, "operator")+")")
 	case *catalog.CancelSplit:
@@ -110,7 +114,7 @@ func (d *describer) leaders(elections []catalog.LeaderEvent) {
 		}
 	}
 	for pair, shards := range moved {
-		d.note(kindLeader, pair[0], "took over from %s as leader of %s", pair[1], strings.Join(tablesFirst(shards), ", "))
+		d.note(kindLeader, pair[0], ops.LeadersMovedFormat, pair[1], strings.Join(tablesFirst(shards), ", "))
 	}
 }
 

@@ -11,8 +11,7 @@ import (
 const maxOfNode = 16
 
 // OfNode returns a command that adds the disk events reported by the replica server at addr to the timeline,
-// or nil if the timeline already contains them all. The events are attached to a no-op command that every
-// release can apply.
+// or nil if the timeline already contains them all.
 func OfNode(s *catalog.State, addr string, reported []*arion.NodeEvent) catalog.Command {
 	var news []catalog.Event
 	for _, r := range reported[:min(len(reported), maxOfNode)] {
@@ -21,6 +20,11 @@ func OfNode(s *catalog.State, addr string, reported []*arion.NodeEvent) catalog.
 			news = append(news, e)
 		}
 	}
+	return standalone(news)
+}
+
+// standalone attaches events to a no-op command that every release can apply. It returns nil if there are no events.
+func standalone(news []catalog.Event) catalog.Command {
 	if len(news) == 0 {
 		return nil
 	}
