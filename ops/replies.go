@@ -262,6 +262,12 @@ type Identity struct {
 	Checked bool   `json:"asked"` // whether access control is enabled
 	Node    bool   `json:"node"`  // the caller is a server of the cluster
 	User    string `json:"user"`
+	// Outdated means that the caller's password or token would no longer be accepted.
+	Outdated bool `json:"outdated,omitempty"`
+	// Rights has the caller's rights on each table that the request names, where "" is the cluster. RightsAnywhere is
+	// set along with it. Both hold names of rights, separated by commas.
+	Rights         []string `json:"rights,omitempty"`
+	RightsAnywhere string   `json:"rights_anywhere,omitempty"`
 }
 
 // Aligned formats rows as aligned columns, separated by at least two spaces.

@@ -32,9 +32,16 @@ func changeAccess(ctx context.Context, r request) (string, error) {
 	return "", r.ChangeAccess(ctx, change)
 }
 
-// whoami returns the encoded reply to metacmd.WhoAmI.
-func (s *Server) whoami(who *auth.Caller) string {
-	text, _ := metacmd.WhoAmI.Encode(ops.Identity{Checked: s.Guard.On(), Node: who.Node(), User: s.Guard.Name(who)}, false) // cannot fail
+// whoami returns the encoded reply to metacmd.WhoAmI, with the caller's rights on the given tables.
+func (s *Server) whoami(who *auth.Caller, tables []string) string {
+	id := ops.Identity{Checked: s.Guard.On(), Node: who.Node(), User: s.Guard.Name(who), Outdated: s.Guard.Outdated(who)}
+	for _, table := range tables {
+		id.Rights = append(id.Rights, s.Guard.RightsOn(who, table).String())
+	}
+	if len(tables) > 0 {
+		id.RightsAnywhere = s.Guard.RightsAnywhere(who).String()
+	}
+	text, _ := metacmd.WhoAmI.Encode(id, false) // cannot fail
 	return text
 }
 

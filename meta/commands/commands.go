@@ -73,7 +73,7 @@ func (s *Server) accept(req *rpc.Request) {
 		return
 	}
 	if q.Cmd == metacmd.WhoAmI.Name { // requires no rights
-		req.Reply(&base.String{V: s.whoami(req.Who())})
+		req.Reply(&base.String{V: s.whoami(req.Who(), q.Arguments)})
 		return
 	}
 	e, f := auth.Event{Remote: req.Remote, Call: audited(q), Table: strings.Join(tablesOf(q), ","), Want: Rights(q.Cmd)}, formOf(req)
