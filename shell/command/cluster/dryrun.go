@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
@@ -18,7 +19,7 @@ type dryRun struct{ *cli.Run }
 
 // A nodeCheck predicts whether a change to the named server would be rejected. The last parameter lists all
 // servers, including that one.
-type nodeCheck func(d dryRun, p *cli.Plan, named admin.Server, all []admin.Server) error
+type nodeCheck func(dryRun, context.Context, *admin.Admin, *cli.Plan, admin.Server, []admin.Server) error
 
 // node finds the server that a command refers to, and runs the given nodeCheck on it unless the check is nil. It
 // looks first for a server whose id equals the command's first argument, and then for a server whose advertised
@@ -47,7 +48,7 @@ func (d dryRun) node(ctx context.Context, a *admin.Admin, p *cli.Plan, addr stri
 	case then == nil:
 		return nil
 	}
-	return then(d, p, *named, all)
+	return then(d, ctx, a, p, *named, all)
 }
 
 // isRefused reports whether the command is node forget for a server that the cluster has rejected. Such a
@@ -60,16 +61,32 @@ func (d dryRun) isRefused(ctx context.Context, a *admin.Admin) bool {
 	return err == nil && slices.ContainsFunc(refusals, func(r ops.Refusal) bool { return r.Addr == d.Text(0) })
 }
 
-func (d dryRun) replace(p *cli.Plan, named admin.Server, all []admin.Server) error {
-	if !slices.ContainsFunc(all, func(s admin.Server) bool { return s.Addr == named.Addr && s.ID != named.ID && s.State == "replaced" }) {
-		return d.WouldFail(named.Addr+" is not waiting for a missing disk after a restart with an empty directory",
-			"run doctor to list the servers that started with an empty disk")
+// replace asks which servers are waiting for their disk. The meta leader answers by the test that it also applies to
+// the command.
+func (d dryRun) replace(
+	ctx context.Context, a *admin.Admin, p *cli.Plan, named admin.Server, all []admin.Server,
+) error {
+	notWaiting := d.WouldFail(named.Addr+" is not waiting for a missing disk after a restart with an empty directory",
+		"run doctor to list the servers that started with an empty disk")
+	lost := 0
+	for _, s := range all {
+		if s.Addr == named.Addr && s.ID != named.ID {
+			lost += s.Replicas
+		}
 	}
-	p.Unchecked = "whether the previous node has already been removed"
-	return nil
+	if lost == 0 {
+		return notWaiting
+	}
+	p.Radius = plural.Count(lost, "replica") + " to rebuild"
+	refusals, err := admin.Call(ctx, a, metacmd.NodeRefused)
+	waits := func(r ops.Refusal) bool { return r.Addr == named.Addr && r.What == "waits" }
+	if err == nil && !slices.ContainsFunc(refusals, waits) {
+		return notWaiting
+	}
+	return err
 }
 
-func (d dryRun) forget(p *cli.Plan, named admin.Server, _ []admin.Server) error {
+func (d dryRun) forget(_ context.Context, _ *admin.Admin, p *cli.Plan, named admin.Server, _ []admin.Server) error {
 	if named.Alive && named.State != "replaced" {
 		return d.WouldFail(named.Addr+" is alive", "drain the node and stop it first")
 	}

@@ -192,18 +192,32 @@ func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, check 
 		if asking {
 			p.Object = c.Text(0)
 		}
-		nodes, err := a.NodeReports(ctx, admin.Detail{})
-		if err != nil {
-			return p, err
-		}
-		for _, n := range nodes {
-			if n.Advertised() == node.Name && n.Err == nil {
-				p.Radius = fmt.Sprintf("%s, %d as leader", plural.Count(len(n.Replicas), "replica"), ops.Leaders(n.Replicas))
-			}
-		}
-		return p, nil
+		p.Radius, err = holdingsOf(ctx, a, node.Name)
+		return p, err
 	}
 	return c.ChangeFor(ctx, cli.JobWait, look, then)
+}
+
+// holdingsOf describes the replicas of a node: as the node reports them, or else as the catalog records them.
+func holdingsOf(ctx context.Context, a *admin.Admin, name string) (string, error) {
+	describe := func(replicas, leaders int) string {
+		return fmt.Sprintf("%s, %d as leader", plural.Count(replicas, "replica"), leaders)
+	}
+	nodes, err := a.NodeReports(ctx, admin.Detail{})
+	i := slices.IndexFunc(nodes, func(n *ops.Node) bool { return n.Advertised() == name })
+	if err != nil || i < 0 {
+		return "", err
+	}
+	if n := nodes[i]; n.Alive && n.Err == nil {
+		return describe(len(n.Replicas), ops.Leaders(n.Replicas)), nil
+	}
+	servers, _ := a.Servers(ctx) // the change is possible without this figure
+	for _, s := range servers {
+		if s.Addr == name && s.State != "replaced" {
+			return describe(s.Replicas, s.Leaders), nil
+		}
+	}
+	return "", nil
 }
 
 // runDrain takes a node out of service. The node stays out of service, even after the shell exits, until someone
