@@ -46,13 +46,13 @@ func (d *doctor) wipeRules() {
 		switch {
 		case u.swept > wipeRulesWarning:
 			warn(u.swept, "that are less than a day old, or that a duplication has not delivered",
-				"dup ls "+table+" shows a duplication that is paused or behind; resume it, or remove it with dup rm")
+				"dup ls "+table+"; resume a duplication that is paused or behind, or remove it with dup rm")
 		case u.pending > wipeRulesWarning && u.unfinalized:
 			warn(u.pending, "that a duplicated table cannot forget until the upgrade is finalized",
-				"upgrade all servers, and run cluster finalize")
+				"upgrade all servers; cluster finalize")
 		case u.pending > wipeRulesWarning:
 			warn(u.pending, "whose records have not been deleted yet",
-				"wait for the sweep that deletes them, which needs free disk space; node disk shows the disks")
+				"wait for the sweep that deletes them, which needs free disk space; node disk")
 		}
 	}
 }

@@ -7,7 +7,7 @@ func (d *doctor) archives() {
 			d.find(codeArchiveIdle, Warning, "table "+t.Name,
 				"its changes are not archived, because changes.keep is not set",
 				"changes.archive is "+t.IdleArchive,
-				"envs set changes.keep 86400 --table "+t.Name+", then backup create "+t.IdleArchive+" "+t.Name)
+				"envs set changes.keep 86400 --table "+t.Name+"; backup create "+t.IdleArchive+" "+t.Name)
 		}
 	}
 	for _, u := range d.now.Unprotected {

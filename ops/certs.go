@@ -29,7 +29,7 @@ func (d *doctor) certs() {
 			kind = codeCertificateExpired
 			severity, what = Critical, "its certificate has expired"
 		}
-		next := "arion cert node NAME, and copy the directory over the old one"
+		next := "arion cert node NAME; copy the directory over the old one"
 		if issuerEndsBy(s, "", end) {
 			next = replaceAuthority
 		}

@@ -86,7 +86,7 @@ func (d *doctor) failedDisk(n *Node, disk *Disk) {
 		}
 	}
 	d.find(codeDiskFailed, Critical, "node "+n.Addr, "disk "+disk.Tag+" has failed or is not mounted", evidence,
-		"mount it again, or node remove_disk "+n.Advertised()+" "+disk.Tag+" --give-up")
+		"mount it again; or: node remove_disk "+n.Advertised()+" "+disk.Tag+" --give-up")
 }
 
 // partlyFull reports whether a node has both a full disk and a disk with room for replicas. Its total free

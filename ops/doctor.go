@@ -197,7 +197,7 @@ func (d *doctor) metas() {
 	case all == 2 && len(dead) == 0:
 		d.find(codeTwoMetas, Warning, "cluster",
 			"there are only two meta servers, so the loss of either stops administration", alive,
-			"cluster add_meta ADDR, and start a third meta server at that address with meta.join = true")
+			"cluster add_meta ADDR; start a third meta server at that address with meta.join = true")
 	case 2*(len(dead)+1) >= all:
 		for i := first; i < len(d.found); i++ {
 			d.found[i].Evidence += ". " + alive + ", so the loss of one more meta server stops administration"
@@ -237,7 +237,7 @@ func (d *doctor) refusals() {
 		if ConcernsCertificate(r.Why) {
 			d.find(codeNodeWrongCertificate, Critical, "node "+r.Addr,
 				"it is refused, because it presents another server's certificate", r.Why,
-				"correct its tls.certs and restart it; arion cert show DIR shows the owner of a certificate")
+				"correct its tls.certs and restart it; to see the owner of a certificate: arion cert show DIR")
 			continue
 		}
 		if r.What == "waits" {
@@ -449,7 +449,7 @@ func (d *doctor) logSyncs() {
 		if slow.Count >= fewSlow && 100*slow.Count > slow.Of {
 			d.find(codeDiskSyncSlow, Warning, subject, "its disk syncs are slow, which delays every write",
 				fmt.Sprintf("syncs during the check: %s", slow),
-				"check the disk; arion bench --sync-dir measures its latency")
+				"check the disk; to measure its latency: arion bench --sync-dir DIRECTORY")
 		}
 	}
 	if len(silent) > 0 {
@@ -643,7 +643,7 @@ func (d *doctor) failed() {
 			d.find(codeAllReplicasFailed, Critical, "node "+n.Addr,
 				"the only replicas of these shards have failed: "+some(alone[why])+
 					"; the damaged data cannot be read", why,
-				"back up the readable data: export; then restore the table, see docs/operating/recovery.md")
+				"back up the readable data: export FILE --table TABLE; then restore the table, see docs/operating/recovery.md")
 		}
 		for _, why := range slices.Sorted(maps.Keys(all)) {
 			what := "some of its replicas have failed: " + some(all[why]) + "; no other replica can take over"

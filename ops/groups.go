@@ -21,12 +21,12 @@ func (d *doctor) consumerGroups() {
 			case of("lost") > 0:
 				d.find(codeGroupLostChanges, Warning, subject,
 					"the consumer group "+group+" has lost changes and cannot continue", facts,
-					fmt.Sprintf("group reset %s --to copy --table %s; or group delete %[1]s --table %[2]s", group, table))
+					fmt.Sprintf("group reset %s --to copy --table %s; or: group delete %[1]s --table %[2]s", group, table))
 				continue
 			case of("failing_workers") > 0:
 				d.find(codeGroupBlocked, Warning, subject,
 					"the consumer group "+group+" is blocked by a change that its workers fail to process",
-					facts, "group list --table "+table+" shows the change and the error")
+					facts, "to see the change and the error: group list --table "+table)
 			case of("stalled") > 0:
 				d.find(codeGroupStalled, Warning, subject,
 					"the consumer group "+group+" has workers, but is not advancing", facts,
@@ -38,13 +38,13 @@ func (d *doctor) consumerGroups() {
 				d.find(codeGroupPastRetention, Warning, subject,
 					"the consumer group "+group+" lags by more than changes.keep, and may have lost changes",
 					facts,
-					fmt.Sprintf("start its workers; if they report lost changes, group reset %s --to copy --table %s; or group "+
-						"delete %[1]s --table %[2]s", group, table))
+					fmt.Sprintf("start its workers; if they report lost changes: group reset %s --to copy --table %s; "+
+						"or: group delete %[1]s --table %[2]s", group, table))
 			case lag.Value > keep/2:
 				d.find(codeGroupLagging, Warning, subject,
 					"the consumer group "+group+" will lose changes unless it catches up", facts,
 					fmt.Sprintf(
-						"start more workers, or raise changes.keep; if the group is no longer needed, group delete %s --table %s",
+						"start more workers, or raise changes.keep; if the group is no longer needed: group delete %s --table %s",
 						group, table))
 			}
 		}
