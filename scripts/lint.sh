@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the linters on the code added since the first release: golangci-lint on new Go lines, ruff on new
-# Python files, and mypy on new Python files other than tests.
+# Python files, and mypy on new Python files other than tests. ESLint checks the JavaScript files added since 1.3.0.
 #
 #   lint.sh [COMMIT]      with a commit, lint only the Go packages that have changed since then
 set -euo pipefail
@@ -54,3 +54,6 @@ mapfile -t python < <(since A '*.py')
 mapfile -t source < <(since A '*.py' | grep -Ev '(^|/)(tests/|test_[^/]*$|fastapi_orders.py$)')
 if ((${#python[@]})); then scripts/tool.sh ruff check --no-cache --select E,F,W,I,B,UP --line-length 160 "${python[@]}"; fi
 if ((${#source[@]})); then scripts/tool.sh mypy --strict --follow-imports=silent --allow-untyped-calls --cache-dir=.build/mypy "${source[@]}"; fi
+
+mapfile -t javascript < <(since A '*.js' 7b290270; since A '*.mjs' 7b290270)
+if ((${#javascript[@]})); then scripts/tool.sh eslint --max-warnings 0 "${javascript[@]}"; fi

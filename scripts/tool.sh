@@ -9,7 +9,7 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 kubernetes=1.34.3
 declare -A versions=([golangci-lint]=2.12.2 [gotestsum]=1.13.0 [helm]=4.2.0 [minio]=2025.01.20.14.49.07 [ruff]=0.16.9 [mypy]=2.3.0
   [etcd]=3.4.16 [kube-apiserver]=$kubernetes [kubectl]=$kubernetes [coredns]=1.8.4
-  [docker-compose]=5.5.1 [actionlint]=1.7.12 [govulncheck]=1.11.0)
+  [docker-compose]=5.5.1 [actionlint]=1.7.12 [govulncheck]=1.11.0 [eslint]=10.17.0)
 declare -A go_packages=(
   [actionlint]=github.com/rhysd/actionlint/cmd/actionlint
   [golangci-lint]=github.com/golangci/golangci-lint/v2/cmd/golangci-lint
@@ -34,7 +34,10 @@ dir=$root/.build/tools/$name-$version
 # Prefer conda-forge's prebuilt binaries, because building a tool takes minutes (except for gotestsum and
 # govulncheck). Build with -trimpath, as make build does, to share the compiled standard library.
 install() {
-  if [[ $name != gotestsum && $name != govulncheck ]] && command -v micromamba >/dev/null; then
+  if [[ $name == eslint ]]; then
+    command -v npm >/dev/null || "$root/scripts/bootstrap.sh" npm
+    npm install --global --silent --ignore-scripts --prefix "$dir" "$name@$version"
+  elif [[ $name != gotestsum && $name != govulncheck ]] && command -v micromamba >/dev/null; then
     micromamba create --yes --quiet --prefix "$dir" --channel conda-forge "${conda_packages[$name]:-$name}=$version"
   elif [[ -n ${go_packages[$name]:-} ]]; then
     GOBIN=$dir/bin go install -trimpath "${go_packages[$name]}@v$version"
