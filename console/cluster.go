@@ -3,11 +3,10 @@ package console
 import (
 	"math"
 	"net/http"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/arionkv/arion/ops"
-	"github.com/arionkv/arion/shell/command"
 )
 
 // The answer of the call cluster. Numbers that are not known are null.
@@ -26,6 +25,9 @@ type clusterView struct {
 	MayChange string `json:"may_change"`
 	// User is who has logged in; empty where nobody is asked to.
 	User string `json:"user"`
+	// Rights are the user's rights on the cluster, and RightsAnywhere the rights on tables of some name.
+	Rights         *string `json:"rights,omitempty"`
+	RightsAnywhere *string `json:"rights_anywhere,omitempty"`
 }
 
 type findingView struct {
@@ -35,12 +37,6 @@ type findingView struct {
 	Evidence string     `json:"evidence"`
 	Next     []stepView `json:"next"`
 	Code     string     `json:"code"`
-}
-
-// stepView is a step to take: a command that the console runs, or words.
-type stepView struct {
-	Text    string `json:"text"`
-	Command bool   `json:"command"`
 }
 
 type metaView struct {
@@ -102,20 +98,25 @@ type tableView struct {
 	Overload   float64            `json:"overload_per_sec"`
 	CatchingUp int                `json:"catching_up"`
 
+	Rights   *string       `json:"rights,omitempty"`
 	KeyOrder string        `json:"key_order,omitempty"`
 	Troubles []troubleView `json:"troubles,omitempty"`
 }
 
 // troubleView says what a shard lacks, and what its repair waits for.
 type troubleView struct {
-	Shard int    `json:"shard"`
-	Text  string `json:"text"`
+	Shard      int    `json:"shard"`
+	Text       string `json:"text"`
+	CatchingUp bool   `json:"catching_up"`
 }
 
 func troubleViews(now *ops.Cluster, t *ops.Table) (all []troubleView) {
 	for _, p := range t.Places {
 		if text := now.TroubleOf(t, p.Index); text != "" {
-			all = append(all, troubleView{p.Index, text})
+			lags := slices.ContainsFunc(now.Progress, func(s ops.Progress) bool {
+				return s.Table == t.ID && int(s.Shard) == p.Index && len(s.Lags) > 0
+			})
+			all = append(all, troubleView{p.Index, text, lags})
 		}
 	}
 	return all
@@ -155,7 +156,11 @@ func (v *visitor) cluster(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	before, now := v.looks.take(r.Context(), asked)
-	answer(w, http.StatusOK, v.viewOf(before, now, r))
+	view := v.viewOf(before, now, r)
+	if v.named() && view.Known {
+		view.addRights(r.Context(), asked)
+	}
+	answer(w, http.StatusOK, view)
 }
 
 func (v *visitor) viewOf(before, now *ops.Cluster, r *http.Request) clusterView {
@@ -163,6 +168,11 @@ func (v *visitor) viewOf(before, now *ops.Cluster, r *http.Request) clusterView 
 	view.MayChange, view.User = textOf(v.mayChange(r)), v.proof.User
 	if v.proof.Token != "" {
 		view.User = "a token"
+	}
+	if now.Limited { // every client knows the meta servers, and the pages link to their consoles
+		for _, addr := range v.metas() {
+			view.Metas = append(view.Metas, metaView{Address: addr})
+		}
 	}
 	return view
 }
@@ -193,25 +203,6 @@ func viewOf(before, now *ops.Cluster) clusterView {
 		v.Drains = append(v.Drains, jobView{Name: j.Name(), State: j.State, Left: j.Left})
 	}
 	return v
-}
-
-// stepsOf splits the advice of a finding at semicolons and marks the steps that the console can
-// run. A command may follow a reason, as in "if they are lost: shard recover 2.2 --dry-run".
-func stepsOf(next string) (steps []stepView) {
-	for _, text := range strings.Split(next, "; ") {
-		if reason, last, ok := strings.Cut(text, ": "); ok && offered(last) {
-			steps = append(steps, stepView{Text: reason + ":"})
-			text = last
-		}
-		steps = append(steps, stepView{text, offered(text)})
-	}
-	return steps
-}
-
-// offered tells whether a text is a command that the console runs. A sentence that only begins with one is not.
-func offered(text string) bool {
-	verb := command.Name(strings.Fields(text))
-	return (looking[verb] || changing[verb]) && !strings.Contains(text, ", ")
 }
 
 func nodeViews(before, now *ops.Cluster) []nodeView {

@@ -17,19 +17,6 @@ import (
 	"github.com/arionkv/arion/test/fakekv"
 )
 
-func TestSteps(t *testing.T) {
-	for next, want := range map[string][]stepView{
-		"look at its log; node list -d": {{"look at its log", false}, {"node list -d", true}},
-		"bring the nodes back; if they are lost for good: shard recover 2.2 --dry-run": {
-			{"bring the nodes back", false}, {"if they are lost for good:", false}, {"shard recover 2.2 --dry-run", true},
-		},
-		"bring it back: arion meta rebuild --config FILE": {{"bring it back: arion meta rebuild --config FILE", false}},
-		"cluster metas, and wait for the new one":         {{"cluster metas, and wait for the new one", false}},
-	} {
-		require.Equal(t, want, stepsOf(next))
-	}
-}
-
 func TestClusterThatIsNotSeenWhole(t *testing.T) {
 	refuse := func(s *site, rpc, name string) { s.kv.Script(fakekv.Match{RPC: rpc}, 0, fakekv.Action{Error: name}) }
 	scenario(t, "a user with rights on single tables gets those", unsecured, func(t *testing.T, s *site) {

@@ -21,7 +21,11 @@ func (v *visitor) heat(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		var maps []*ops.Heat
 		if maps, err = asked.Heat(r.Context(), minutes, r.URL.Query().Get("table")); err == nil {
-			answer(w, http.StatusOK, map[string]any{"now": time.Now().Unix(), "maps": append([]*ops.Heat{}, maps...)})
+			events, _ := asked.Events(r.Context()) // the maps are useful without them
+			answer(w, http.StatusOK, map[string]any{
+				"now": time.Now().Unix(), "maps": append([]*ops.Heat{}, maps...),
+				"moved": ops.LastMoveMS(events, r.URL.Query().Get("table")) / 1000,
+			})
 			return
 		}
 	}

@@ -100,7 +100,8 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 	s.Table, s.Allow = req.Table, func(verb string) error { return v.mayRun(r, verb) }
 	s.Queued = commands[1:]
 	s.HideKeys = namingKeys[command.Name(parse.Texts(words))] && v.maySeeRecords(ctx) != nil
-	if req.Confirm == nil && command.Changes(parse.Texts(words)) {
+	showsDryRun := req.Text && slices.ContainsFunc(words, isDryRun) // there is nothing to confirm
+	if req.Confirm == nil && !showsDryRun && command.Changes(parse.Texts(words)) {
 		if p := planOf(ctx, s, words); p != nil {
 			answer(w, http.StatusOK, runAnswer{Table: s.Table, Plan: p})
 			return
@@ -123,10 +124,11 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 	}
 	s.Printer.MaxSorted = maxOutput
 	var ambiguities []warn.Warning
-	asksFirst := req.Text && req.At != nil && req.Confirm == nil // the Shell page; programs only get the warnings
+	confirmed := req.Confirm != nil
+	asksFirst := req.Text && req.At != nil && !confirmed // the Shell page; programs are refused
 	s.AcceptAmbiguous = func(warnings []warn.Warning) bool {
 		ambiguities = warnings
-		return !asksFirst
+		return confirmed
 	}
 	a := runAnswer{Exit: s.Run(ctx, words), Table: s.Table}
 	if asksFirst && len(ambiguities) > 0 {
@@ -188,6 +190,10 @@ func ambiguousPlan(words []parse.Word, warnings []string) *plan {
 	}
 }
 
+func isDryRun(w parse.Word) bool {
+	return !w.Literal && (w.Text == "--dry-run" || w.Text == "--dry_run")
+}
+
 // planOf runs the command with --dry-run and returns its plan, or nil if it produces none. The
 // session is made read-only as well, so nothing is changed even if the appended flag is parsed as
 // an argument.
@@ -195,11 +201,17 @@ func planOf(ctx context.Context, s *command.Session, words []parse.Word) *plan {
 	out := &output{}
 	s.Interactive, s.Enabled, s.Printer = true, false, &render.Printer{Out: out, Err: io.Discard, Format: render.JSON, Quiet: true}
 	s.Run(ctx, append(slices.Clone(words), parse.Word{Text: "--dry-run"}))
-	var p plan
+	var p struct {
+		plan
+		Removes string
+		Notes   []string
+	}
 	if json.Unmarshal(out.written, &p) != nil || p.Would == "" {
 		return nil
 	}
-	return &p
+	effects := append([]string{p.Radius, p.Removes}, p.Notes...)
+	p.Radius = strings.Join(slices.DeleteFunc(effects, func(text string) bool { return text == "" }), "; ")
+	return &p.plan
 }
 
 // complete gives what the last word of a line may become.
@@ -256,9 +268,14 @@ func (v *visitor) sessionFor(verb string) (_ *command.Session, release func(*com
 	return v.session(), v.release
 }
 
+// noInput makes the argument "-" fail. An empty input would silently store an empty value.
+type noInput struct{}
+
+func (noInput) Read([]byte) (int, error) { return 0, errors.New("the console has no standard input") }
+
 func (v *visitor) newSession(dialer client.Option) *command.Session {
 	return &command.Session{
-		Metas: v.metas(), Proof: v.proof, Timeout: command.DefaultTimeout, Stdin: strings.NewReader(""),
+		Metas: v.metas(), Proof: v.proof, Timeout: command.DefaultTimeout, Stdin: noInput{},
 		ClientOptions: []client.Option{dialer},
 	}
 }

@@ -240,14 +240,17 @@ func TestPastedTextRunsAsAtThePrompt(t *testing.T) {
 	}
 }
 
-func TestAmbiguousWriteAsksPeopleAndWarnsPrograms(t *testing.T) {
+func TestAmbiguousWriteNeedsConfirmation(t *testing.T) {
 	s := newSite(t, fakekv.Options{}, unsecured)
 	plans, _ := s.paste("set autocommit = 0\nset k s v", false)
 	require.Len(t, plans, 1)
 	require.Contains(t, plans[0].Radius, "is not SQL's SET")
 	require.Zero(t, s.kv.Len("temp"))
 
-	a := s.run("set autocommit = 0", nil)
+	require.NotEqual(t, command.ExitOK, s.run("set autocommit = 0", nil).Exit)
+	require.Zero(t, s.kv.Len("temp"))
+
+	a := s.run("set autocommit = 0", new(""))
 	require.Equal(t, command.ExitOK, a.Exit)
 	require.Len(t, a.Warnings, 1)
 	require.Len(t, a.WarningCodes, 1)

@@ -17,6 +17,8 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/command"
 )
 
@@ -37,9 +39,7 @@ type visitor struct {
 	mu     sync.Mutex
 	client *client.Client // made when first needed
 
-	// seen is the time of the last request, and proven that of the last attempt to verify the
-	// credentials. Both are guarded by logins.mu.
-	seen, proven time.Time
+	seen time.Time // of the last request; guarded by logins.mu
 }
 
 // opener connects to the cluster with the given credentials. It returns client.ErrDenied if the
@@ -48,7 +48,7 @@ type opener func(context.Context, command.Proof) (*client.Client, error)
 
 func (l *logins) newVisitor(proof command.Proof) *visitor {
 	return &visitor{metas: l.metas, open: l.open, proof: proof, looks: looks{turn: make(chan struct{}, 1)},
-		sessions: make(sessions, idleSessions), seen: time.Now(), proven: time.Now(), log: l.log, access: l.access}
+		sessions: make(sessions, idleSessions), seen: time.Now(), log: l.log, access: l.access}
 }
 
 // named reports whether the visitor has credentials.
@@ -97,11 +97,9 @@ func (v *visitor) close() error {
 }
 
 const (
-	cookie = "__Host-arion" // browsers take it over TLS only, and give it to this server alone
+	cookie = "__Host-arion" // browsers take it over TLS only, and give it to this host alone
 	// visitorLife is the idle time after which a login expires.
 	visitorLife = time.Hour
-	// proofLife is how long credentials are trusted before a request verifies them again.
-	proofLife = 30 * time.Second
 	// loginTimeout leaves time for the check of a password, before which others may wait for theirs.
 	loginTimeout = 15 * time.Second
 	// maxVisitors bounds the logins, and with them the connections, that a console keeps. Beyond it
@@ -140,7 +138,7 @@ func (l *logins) who(r *http.Request) (*visitor, error) {
 		}
 		return l.enter("", l.newVisitor(command.Proof{})), nil
 	}
-	if c, err := r.Cookie(cookie); err == nil {
+	if c, err := r.Cookie(cookieFor(r)); err == nil {
 		if v := l.find(c.Value); v != nil && l.stillValid(r.Context(), c.Value, v) {
 			return v, nil
 		}
@@ -183,30 +181,28 @@ func (l *logins) find(key string) *visitor {
 	return v
 }
 
-// stillValid verifies the visitor's credentials on a new connection, at most once per proofLife, so
-// that a changed password ends the login. Only an explicit rejection counts: users stay logged in
-// while the meta servers are unreachable.
+// stillValid asks a meta server whether the visitor's password or token is still accepted, and ends the login if it is
+// not. Only an explicit rejection counts: users stay logged in while the meta servers are unreachable.
 func (l *logins) stillValid(ctx context.Context, key string, v *visitor) bool {
-	l.mu.Lock()
-	due := time.Since(v.proven) > proofLife
-	if due {
-		v.proven = time.Now()
-	}
-	l.mu.Unlock()
-	if !due {
-		return true
-	}
-	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
-	defer cancel()
-	c, err := l.open(ctx, v.proof)
+	var who ops.Identity
+	cluster, err := v.ask(ctx)
 	if err == nil {
-		_ = c.Close()
+		who, err = admin.Call(ctx, cluster, metacmd.WhoAmI)
 	}
-	if errors.Is(err, client.ErrDenied) {
+	if who.Outdated || errors.Is(err, client.ErrDenied) { // a new connection is denied
 		l.leave(key)
 		return false
 	}
 	return true
+}
+
+// cookieFor returns the name of the cookie for a request's server. Browsers send a host's cookies to all its ports, so
+// servers on one host would otherwise overwrite each other's cookie.
+func cookieFor(r *http.Request) string {
+	if _, port, err := net.SplitHostPort(r.Host); err == nil {
+		return cookie + "-" + port
+	}
+	return cookie
 }
 
 // admit verifies the credentials by connecting with them and stores a new visitor under key.
@@ -280,7 +276,9 @@ func (l *logins) login(w http.ResponseWriter, r *http.Request) {
 		refuseLogin(w, err)
 		return
 	}
-	http.SetCookie(w, &http.Cookie{Name: cookie, Value: key, Path: "/", Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode})
+	http.SetCookie(w, &http.Cookie{
+		Name: cookieFor(r), Value: key, Path: "/", Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode,
+	})
 	answer(w, http.StatusOK, struct{}{})
 }
 
@@ -288,10 +286,10 @@ func (l *logins) login(w http.ResponseWriter, r *http.Request) {
 const maxLogin = 32 << 10
 
 func (l *logins) logout(w http.ResponseWriter, r *http.Request) {
-	if c, err := r.Cookie(cookie); err == nil {
+	if c, err := r.Cookie(cookieFor(r)); err == nil {
 		l.leave(c.Value)
 	}
-	http.SetCookie(w, &http.Cookie{Name: cookie, Path: "/", Secure: true, HttpOnly: true, MaxAge: -1})
+	http.SetCookie(w, &http.Cookie{Name: cookieFor(r), Path: "/", Secure: true, HttpOnly: true, MaxAge: -1})
 	answer(w, http.StatusOK, struct{}{})
 }
 

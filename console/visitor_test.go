@@ -89,15 +89,14 @@ func TestEndOfALogin(t *testing.T) {
 	})
 	scenario(t, "another password", secured, func(t *testing.T, s *site) {
 		ada := s.login()
-		s.password = "new"
-		time.Sleep(proofLife + 1)
+		require.True(t, s.admits(ada))
+		s.says(map[string]string{"whoami": `{"user":"ada","outdated":true}`})
 		require.False(t, s.admits(ada))
-		require.False(t, s.admits(ada), "nor until the next check is due")
+		require.Empty(t, s.logins.visitors)
 	})
 	scenario(t, "not by an outage, when the console is needed most", secured, func(t *testing.T, s *site) {
 		ada := s.login()
 		s.kv.Meta(0).Stop()
-		time.Sleep(proofLife + 1)
 		require.True(t, s.admits(ada))
 	})
 	scenario(t, "doing nothing", secured, func(t *testing.T, s *site) {
@@ -136,15 +135,12 @@ func TestHowLoginsAreKept(t *testing.T) {
 	basic := func(password string) string {
 		return "Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte("ada:"+password))
 	}
-	scenario(t, "a password is checked once in a while", secured, func(t *testing.T, s *site) {
-		for _, step := range []struct {
-			pause  time.Duration
-			checks int32
-		}{{0, 1}, {proofLife - time.Second, 1}, {2 * time.Second, 2}, {time.Second, 2}} {
-			time.Sleep(step.pause)
+	scenario(t, "a password is hashed only once", secured, func(t *testing.T, s *site) {
+		for range 3 {
 			require.True(t, s.admits(basic("right")))
-			require.Equal(t, step.checks, s.opened.Load())
+			time.Sleep(time.Minute)
 		}
+		require.EqualValues(t, 1, s.opened.Load())
 		require.False(t, s.admits(basic("wrong")))
 	})
 	scenario(t, "guesses evict nobody", secured, func(t *testing.T, s *site) {

@@ -2,9 +2,18 @@
 // its path arguments and a query.
 import {bytesOf, hex, textOf} from './format.js';
 
+// decoded leaves a segment as it is if it has a % that starts no escape, as in an address that was typed.
+function decoded(segment) {
+  try {
+    return decodeURIComponent(segment);
+  } catch {
+    return segment;
+  }
+}
+
 export function addressNow() {
   const [path, ...query] = location.hash.replace(/^#\/?/, '').split('?');
-  return {place: path.split('/').map(decodeURIComponent), query: new URLSearchParams(query.join('?'))};
+  return {place: path.split('/').map(decoded), query: new URLSearchParams(query.join('?'))};
 }
 
 // addressOf builds a URL fragment from path segments and a query, given as a list of [name, value] pairs.

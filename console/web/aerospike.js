@@ -37,11 +37,13 @@ function about([set, name], go, python) {
 
 const goPolicy = (generation, ttl) => `policy := aerospike.NewWritePolicy(${generation}, ${ttl})\npolicy.GenerationPolicy = aerospike.EXPECT_GEN_EQUAL\n`;
 
-export function open(table, node) {
+export function open({table, node, secured}) {
+  const login = mark => (secured ? `${mark} This cluster requires TLS and a login: see docs/guides/aerospike.md.\n` : '');
   const [, host, port] = node.match(/^\[?(.*?)\]?:(\w+)$/);
   return {
-    Go: `client, err := aerospike.NewClient(${json(host)}, ${port})\nnamespace := ${table}`,
-    Python: `client = aerospike.client({"hosts": [(${json(host)}, ${port})]}).connect()\nnamespace = ${table}`,
+    Go: `${login('//')}client, err := aerospike.NewClient(${json(host)}, ${port})\nnamespace := ${table}`,
+    Python: `import aerospike\n${login('#')}` +
+      `client = aerospike.client({"hosts": [(${json(host)}, ${port})]}).connect()\nnamespace = ${table}`,
   };
 }
 
@@ -52,8 +54,12 @@ export const del = (key, generation) => about(key, goPolicy(generation, 0) + '_,
 
 // put gives no code rather than code that writes something else.
 export function put(key, generation, edits, ttl) {
-  const policy = goPolicy(generation, ttl || 'aerospike.TTLDontExpire'), life = ttl || 'aerospike.TTL_NEVER_EXPIRE';
-  const condition = `meta={"gen": ${generation}, "ttl": ${life}}, policy={"gen": aerospike.POLICY_GEN_EQ}`;
+  // Like the shell, store the key with the record, which these clients do only on request.
+  const named = !nameOf(key[1]).digest, sendKey = named ? ', "key": aerospike.POLICY_KEY_SEND' : '';
+  const policy = goPolicy(generation, ttl === null ? 'aerospike.TTLDontUpdate' : ttl || 'aerospike.TTLDontExpire') +
+    (named ? 'policy.SendKey = true\n' : '');
+  const life = ttl === null ? 'aerospike.TTL_DONT_UPDATE' : ttl || 'aerospike.TTL_NEVER_EXPIRE';
+  const condition = `meta={"gen": ${generation}, "ttl": ${life}}, policy={"gen": aerospike.POLICY_GEN_EQ${sendKey}}`;
   if (!edits.length) return about(key, policy + 'err = client.Touch(policy, key)', `client.touch(key, ${life}, ${condition})`);
   try {
     const bins = edits.map(([name, value]) => `${json(name)}: ${value === null ? 'aerospike.null()' : literal(value, pythonForms)}`);

@@ -1,44 +1,47 @@
 // The first page: is the cluster well, and if not, what is to be done? Its lists of nodes and tables are also pages of their own.
 import {html, useState} from './lib/preact.js';
-import {run, usePoll} from './api.js';
+import {addressOf} from './address.js';
+import {run} from './api.js';
+import {usePoll} from './poll.js';
 import {Facts, Grid, Meter, change} from './parts.js';
 import {Latest} from './events.js';
 import {History} from './history.js';
 import {strainOf, Strains, Vitals} from './strain.js';
 import {Zones} from './zones.js';
+import {may, mayCreate, refusalOf} from './rights.js';
 import {bytes, clock, count, estimate, milliseconds, plural, shardName, stateInWords} from './format.js';
 
 const signs = {well: '✓', warning: '!', critical: '✕', note: 'i'};
 
-export function Cluster({cluster}) {
+export function Cluster({cluster, outdated}) {
   const {nodes, tables, findings, metas} = cluster;
   if (cluster.state === 'limited') return html`<${OwnTables} ...${cluster} />`;
   return html`
     <section class=${'verdict ' + cluster.state}>
-      <span class="sign" aria-hidden="true">${signs[cluster.state]}</span>
-      <h1 aria-live="polite">${cluster.summary}</h1>
+      <span class="sign" aria-hidden="true">${outdated ? '?' : signs[cluster.state]}</span>
+      <h1 aria-live="polite">${outdated && 'Last known state: '}${cluster.summary}</h1>
       <p class="quiet">As of ${clock(cluster.at)}</p>
     </section>
     ${findings.length > 0 && html`<${Findings} findings=${findings} />`}
     ${cluster.known && html`<${Vitals} nodes=${nodes} tables=${tables} /><${Totals} nodes=${nodes} tables=${tables} /><${History}><${Latest} /><//>`}
     <${Zones} zones=${cluster.zones} nodes=${nodes} />
     ${nodes.length > 0 && html`<section><h2>Nodes</h2><${Nodes} nodes=${nodes} findings=${findings} /></section>`}
-    ${cluster.known && html`<section><div class="heading"><h2>Tables</h2><${TableActions} /></div><${Tables} tables=${tables} /></section>
-    <section><h2>Jobs</h2><${Jobs} tables=${tables} /></section>`}
+    ${cluster.known && html`<section><div class="heading"><h2>Tables</h2><${TableActions} ...${cluster} /></div><${Tables} tables=${tables} /></section>
+    <section><h2>Jobs</h2><${Jobs} tables=${tables} refusal=${refusalOf(cluster, 'control')} /></section>`}
     <${Metas} metas=${metas} />`;
 }
 
-export function NodeList({cluster: {state, summary, nodes, zones, findings, metas}}) {
-  if (state === 'limited') return html`<h1>Nodes</h1><p>${summary}</p>`;
+export function NodeList({cluster: {nodes, zones, findings, metas}}) {
   const ofNodes = findings.filter(f => f.subject.startsWith('node '));
   return html`<h1>Nodes</h1><${Nodes} nodes=${nodes} findings=${findings} />
     ${ofNodes.length > 0 && html`<${Findings} findings=${ofNodes} />`}<${Zones} zones=${zones} nodes=${nodes} /><${Metas} metas=${metas} />`;
 }
 
 export const TableList = ({cluster}) => (cluster.state === 'limited' ? html`<${OwnTables} ...${cluster} />` :
-  html`<div class="heading"><h1>Tables</h1><${TableActions} /></div><${Tables} tables=${cluster.tables} />`);
+  html`<div class="heading"><h1>Tables</h1><${TableActions} ...${cluster} /></div><${Tables} tables=${cluster.tables} />`);
 
-const TableActions = () => html`<p><a href="#/create">Dropped tables</a> <a class="button" href="#/create">New table</a></p>`;
+const TableActions = cluster => mayCreate(cluster) &&
+  html`<p><a href="#/create">Dropped tables</a> <a class="button" href="#/create">New table</a></p>`;
 
 const Tables = ({tables}) => html`<${Grid} caption="Tables" search="name" fixed order="whole" empty="There are no tables yet." rows=${tables.map(t => ({...t, mark: strainOf(t).length > 0 ? 'troubled' : ''}))} columns=${[
   {name: 'name', label: 'Table', width: '18%', show: t => html`<a href=${'#/table/' + encodeURIComponent(t.name)}>${t.name}</a><${Strains} of=${{...t, catching_up: 0}} />`},
@@ -56,10 +59,12 @@ const Metas = ({metas}) => metas.length > 0 && html`<section><h2>Meta servers</h
   <${State} state=${m.error ? 'dead' : 'alive'} /> ${m.address} ${m.leads && html`<strong>(leader)</strong>`} <span class="quiet">${m.error}</span></li>`)}</ul></section>`;
 
 // OwnTables is the first page of a user with rights on single tables.
-const OwnTables = ({summary, tables}) => html`<h1>Your tables</h1><p>${summary}</p>
+const OwnTables = ({summary, tables, ...cluster}) => html`
+  <div class="heading"><h1>Your tables</h1><${TableActions} ...${cluster} /></div><p>${summary}</p>
   <${Grid} caption="Tables" search="name" empty="You have not been granted access to any table yet." rows=${tables} columns=${[
-    {name: 'name', label: 'Table', show: t => html`<a href=${'#/data/' + encodeURIComponent(t.name)}>${t.name}</a>`},
+    {name: 'name', label: 'Table', show: t => (may('read', t) ? html`<a href=${addressOf(['data', t.name])}>${t.name}</a>` : t.name)},
     {name: 'model', label: 'Model'},
+    {name: 'act', label: '', show: t => html`<a href=${addressOf(['table', t.name])}>Settings</a>`},
   ]} />`;
 
 const latencies = [
@@ -96,12 +101,16 @@ const capital = text => text[0].toUpperCase() + text.slice(1);
 // headlineOf joins "node A" and "it is not alive" into a sentence. Of the whole cluster, "it" may mean something else.
 const headlineOf = (subject, what) => capital(subject !== 'cluster' && what.startsWith('it ') ? subject + what.slice(2) : `${subject}: ${what}`);
 
+function Step({text, command, terminal}) {
+  if (command) return html`<a class="command" href=${addressOf(['shell', text])}>${text}</a>`;
+  return terminal ? html`<code class="command">${text}</code> <span class="quiet">(in a terminal)</span>` : text;
+}
+
 function Finding({severity, subject, what, evidence = '', next}) {
   return html`
     <h3><span class="sign" aria-hidden="true">${signs[severity]}</span><span class="unseen">${severity}: </span>${headlineOf(subject, what)}</h3>
     <p class="evidence">${evidence.replace(/^(the|its?|a) /, capital)}</p>
-    <p class="next"><span class="quiet">Next:</span> ${next.map((step, i) => html`${step.command ?
-      html`<a class="command" href=${'#/shell/' + encodeURIComponent(step.text)}>${step.text}</a>` : step.text}${i < next.length - 1 && !step.text.endsWith(':') ? '; ' : ' '}`)}</p>`;
+    <p class="next"><span class="quiet">Next:</span> ${next.map((step, i) => html`<${Step} ...${step} />${i < next.length - 1 && !step.text.endsWith(':') ? '; ' : ' '}`)}</p>`;
 }
 
 export const State = ({state}) => html`<span class=${'state ' + state}>${state}</span>`;
@@ -134,13 +143,13 @@ function Nodes({nodes, findings}) {
   ]} />`;
 }
 
-function Jobs({tables}) {
+function Jobs({tables, refusal}) {
   const {data, error, refresh} = usePoll(() => run(['job', 'list']), 10);
   if (!data) return html`<p class="quiet">${error || ' '}</p>`;
   if (data.rows.length === 0) return html`<p class="quiet">No jobs are running. Splits, compactions, backups and drains appear here.</p>`;
   return html`<ul class="jobs">${data.rows.map(j => html`<li key=${j.job}>
     <strong>${j.job.replace(/(?<=^split:).*/, shard => shardName(tables, shard))}</strong> ${stateInWords(j.state)} ${j.percent !== null && html`<progress max="100" value=${j.percent}></progress> ${j.percent} %`}
     ${j.left && html`<span class="quiet">left: ${j.left}</span>`}
-    ${!j.job.startsWith('compact:') && html`<button onClick=${() => change(['job', 'cancel', j.job]).then(refresh)}>Cancel</button>`}</li>`)}</ul>
+    ${!refusal && !j.job.startsWith('compact:') && html`<button onClick=${() => change(['job', 'cancel', '--literal', j.job]).then(refresh)}>Cancel</button>`}</li>`)}</ul>
     <p class="quiet">${plural(data.rows.length, 'job')}</p>`;
 }

@@ -1,7 +1,8 @@
 // The page for backups and duplications. It shows how much of each table would be lost if the cluster were
 // lost now.
 import {html} from './lib/preact.js';
-import {run, usePoll} from './api.js';
+import {run} from './api.js';
+import {usePoll} from './poll.js';
 import {Grid, Loading, Problem} from './parts.js';
 import {bytes, clock, day, duration, stateInWords} from './format.js';
 
@@ -13,7 +14,6 @@ export function Copies({cluster: {tables}}) {
   if (!data) return html`<h1>Backups and duplications</h1><${Loading} error=${error} />`;
   const {plans, duplications} = data;
   return html`<h1>Backups and duplications</h1>
-    <${Problem} text=${error} />
     <section><h2>If this cluster were lost now</h2>
       <${Grid} caption="What would be lost" search="name" empty="There are no tables yet." rows=${tables.map(t => lossOf(t, duplications.rows))} columns=${[
         {name: 'name', label: 'Table', show: t => html`<a href=${'#/table/' + encodeURIComponent(t.name)}>${t.name}</a>`},

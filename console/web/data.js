@@ -1,38 +1,42 @@
-// Browse the records of a table, look at one, and edit it.
+// The page for searching and browsing the records of a table.
 import {html, useEffect, useRef, useState} from './lib/preact.js';
 import {addressOf, keyFromText, keyToText, remember} from './address.js';
 import {run, runLine} from './api.js';
-import {agree, Loading, Problem, TableChoice, Tabs} from './parts.js';
-import {bytesOf, clock, day, estimate, hex, parseExactly, plural, rawOf, textOf} from './format.js';
+import {Code, SearchCode} from './code.js';
+import {Record} from './editor.js';
+import {Fields, Loading, Problem, TableChoice, Tabs} from './parts.js';
+import {estimate, plural} from './format.js';
 import {Documents, mostlyDocuments} from './documents.js';
 import {Groups, Sequence, Tree} from './listing.js';
 import {models} from './models.js';
+import {readableTables, refusalOf} from './rights.js';
+import {leaving} from './unsaved.js';
 
 const page = 50;
 
 export function Data({cluster, place: [name], query}) {
-  const table = cluster.tables.find(t => !name || t.name === name);
-  return html`<h1>Data ${table?.estimated_records > 0 && html`<small>records in ${table.name}: ${estimate(table.estimated_records, table.model)}</small>`}</h1>${table ? html`<${Records} key=${table.id} table=${table.name} model=${models[table.model]} keyOrder=${table.key_order} cluster=${cluster} query=${query} />` :
-    html`<p>Table not found. <a href="#/create">Create one</a></p>`}`;
+  const table = readableTables(cluster).find(t => !name || t.name === name);
+  if (!table) return html`<h1>Data</h1><p>Table not found, or not readable. <a href="#/tables">All tables</a></p>`;
+  const size = estimate(table.estimated_records, table.model);
+  return html`<h1>Data ${table.estimated_records > 0 && html`<small>records in ${table.name}: ${size}</small>`}</h1>
+    <${Records} key=${table.id} table=${table.name} model=${models[table.model]} keyOrder=${table.key_order}
+      refusal=${refusalOf(cluster, 'write', table)} cluster=${cluster} query=${query} />`;
 }
 
-// find gives a page more than was found before: from the cursor where the model has one, else by a longer scan.
-async function find(table, model, before) {
+// find returns count more records than were found before: from the cursor if the model has one, else by a longer scan.
+async function find(table, model, before, count = page) {
   const {filter, cursor, rows = []} = before;
-  const limit = cursor ? page : rows.length + page;
-  const line = model.lookup?.(filter) || `${model.scan(filter)} --limit ${limit}${cursor ? ' --cursor ' + cursor : ''}`;
+  const limit = cursor ? count : rows.length + count;
+  const lookup = model.lookup?.(filter), search = lookup || model.scan(filter);
+  const line = lookup || `${search} --limit ${limit}${cursor ? ' --cursor ' + cursor : ''}`;
   const result = await runLine(line, table).catch(e => {
     if (e.status !== 413 || model !== models.records) throw e;
     return runLine(line + ' --no_value', table);
   });
   const found = (result.rows ?? []).map(model.record);
-  return {filter, cursor: result.cursor, rows: cursor ? [...rows, ...found] : found, more: !(result.completed ?? found.length < limit)};
+  const more = !(result.completed ?? found.length < limit);
+  return {filter, search, cursor: result.cursor, rows: cursor ? [...rows, ...found] : found, more};
 }
-
-const Fields = ({labels, values, set, placeholder, choices, examples}) => labels.map((label, i) => choices?.[label] ? html`
-  <label>${label} <select value=${values[i]} onChange=${e => set(values.with(i, e.target.value))}>
-    ${[...choices[label]].map(([value, text]) => html`<option value=${value}>${text}</option>`)}</select></label>` : html`
-  <label class=${examples?.[label] && 'long'}>${label} <input placeholder=${examples?.[label] ?? placeholder} spellcheck="false" value=${values[i]} onInput=${e => set(values.with(i, e.target.value))} /></label>`);
 
 // In an address, a filter is named by its label, and each part of the open record's key is a parameter key.
 const parameterOf = label => label.toLowerCase().replaceAll(' ', '_');
@@ -62,7 +66,7 @@ function useIndexChoices(table, model, chosen) {
   return chosen && !choices.has(chosen) ? choices.set(chosen, chosen) : choices;
 }
 
-function Records({table, model, keyOrder, cluster, query}) {
+function Records({table, model, keyOrder, refusal, cluster, query}) {
   const [filter, setFilter] = useState(model.filters.map(label => query.get(parameterOf(label)) ?? ''));
   const [found, setFound] = useState(null);
   const [problem, setProblem] = useState('');
@@ -75,27 +79,36 @@ function Records({table, model, keyOrder, cluster, query}) {
   const inColumns = documents && layout === 'Columns';
   const List = byIndex ? Sequence : model.group ? Groups : Tree;
   const searches = useRef(0);
-  const search = before => {
+  const search = (before, count) => {
     const number = ++searches.current;
     const isLatest = () => number === searches.current; // a slow search may end after the one that replaced it
     setProblem('');
-    find(table, model, before).then(result => isLatest() && setFound(result), e => isLatest() && setProblem(e.message));
+    find(table, model, before, count).then(result => isLatest() && setFound(result), e => {
+      if (!isLatest()) return;
+      setProblem(e.message);
+      if (!before.rows) setFound(null); // the rows of another search must not appear under these filters
+    });
   };
   useEffect(() => search({filter}), []);
-  const choose = (r, searched = found?.filter ?? filter) => {
-    setChosen(r);
+  const open = (r, searched = found?.filter ?? filter) => {
+    setChosen(r && {...r}); // a new object makes the editor read the record again
     setDone(r?.key && model.get(r.key));
     remember(addressOf(['data', table], queryOf(model, searched, r)));
   };
-  const narrow = narrower => { setFilter(narrower); choose(null, narrower); search({filter: narrower}); };
-  const written = action => { narrow(filter); setDone(action); };
+  const choose = r => leaving(() => open(r));
+  const narrow = narrower => leaving(() => { setFilter(narrower); open(null, narrower); search({filter: narrower}); });
+  const written = action => {
+    open(null);
+    setDone(action);
+    search({filter: found.filter}, Math.ceil(found.rows.length / page) * page + (found.more ? 0 : page));
+  };
 
   return html`
     <form class="choices stacked" onSubmit=${e => { e.preventDefault(); narrow(filter); }}>
-      <${TableChoice} page="data" tables=${cluster.tables} name=${table} />
+      <${TableChoice} page="data" tables=${readableTables(cluster)} name=${table} />
       <${Fields} labels=${model.filters} values=${filter} set=${setFilter} choices=${choices} examples=${model.examples} placeholder="any" />
       <button class="main">Search</button>
-      <button type="button" disabled=${cluster.may_change} title=${cluster.may_change} onClick=${() => choose({})}>New record</button>
+      <button type="button" disabled=${refusal} title=${refusal} onClick=${() => choose({})}>New record</button>
     </form>
     <${Problem} text=${problem} />
     ${!found ? !problem && html`<${Loading} />` : html`<div class=${inColumns && !chosen && !done ? '' : 'split'}>
@@ -104,105 +117,13 @@ function Records({table, model, keyOrder, cluster, query}) {
         <${inColumns ? Documents : List} rows=${found.rows} model=${model} keyOrder=${keyOrder} chosen=${chosen} choose=${choose} narrow=${narrow} />
         ${found.more && html`<button onClick=${() => search(found)}>More</button> `}
         <span class="quiet">${found.rows.length ? plural(found.rows.length, 'record') : 'No records found.'}${found.more && (keyOrder === 'hierarchical' ? ' so far; keys with more slashes come later' : ' so far')}${byIndex && found.rows.length > 0 && `, in the order of ${byIndex}`}</span>
+        ${byIndex && html`<p class="quiet">Only records that are in the index ${byIndex} are listed. To include records
+          that lack its fields, choose no index.</p>`}
+        <${SearchCode} table=${table} line=${found.search} />
       </div>
       <div class="side">
-        ${chosen && html`<${Record} key=${chosen} table=${table} model=${model} chosen=${chosen} refusal=${cluster.may_change} written=${written} />`}
+        ${chosen && html`<${Record} key=${chosen} table=${table} model=${model} chosen=${chosen} refusal=${refusal} written=${written} />`}
         ${done && html`<${Code} action=${done} table=${table} model=${model} cluster=${cluster} />`}
         ${!chosen && !done && !inColumns && found.rows.length > 0 && html`<p class="hint">Select a record to view and edit it.</p>`}
       </div></div>`}`;
-}
-
-// Record shows one record as it is now, not as it was when it was listed.
-function Record({chosen, ...rest}) {
-  const [old, setOld] = useState(null);
-  const [problem, setProblem] = useState('');
-  useEffect(() => {
-    document.querySelector('.record').scrollIntoView({block: 'nearest'}); // on a phone it is above the list
-    if (!chosen.key) return;
-    runLine(rest.model.get(chosen.key).Shell, rest.table).then(got => {
-      if (!got.rows?.length) throw new Error('The record has been deleted, or has expired.');
-      const record = rest.model.record(got.rows[0]);
-      setOld({...record, name: chosen.name ?? record.name});
-    }).catch(e => setProblem(e.message));
-  }, []);
-  const unread = chosen.key && !old;
-  return html`<aside class="card record" aria-label="Record" aria-busy=${!!unread && !problem}>${unread ? html`<${Loading} error=${problem} />` : html`<${Editor} old=${old} ...${rest} />`}</aside>`;
-}
-
-function Editor({table, model, old, refusal, written}) {
-  const raw = old ? rawOf(old.value) : new Uint8Array();
-  const forms = model.forms.filter(f => !old || fits[f](raw));
-  const [form, setForm] = useState(old && forms.includes('json') ? 'json' : forms[0]);
-  const [edited, setEdited] = useState(null);
-  const [life, setLife] = useState(null);
-  const [typed, setTyped] = useState(model.keys.map(() => ''));
-  const [problem, setProblem] = useState('');
-  const left = () => (old?.expires ? String(Math.max(1, Math.round((new Date(old.expires) - Date.now()) / 1000))) : '');
-  const key = old ? old.key : typed.map(bytesOf), name = (old ? old.name : typed).join(' : ');
-
-  const write = (plan, action) => agree({...plan, detail: old && html`<p>The change is applied only if nobody else has changed the record since you opened it.</p>`}, async () => {
-    if ((await runLine(action.Shell, table)).ok) return true;
-    throw new Error(old ? 'Somebody else has changed the record since you opened it: open it again.' : 'A record with this key already exists: search for it to edit it.');
-  }).then(ok => ok && written(action));
-  const save = () => {
-    setProblem('');
-    try {
-      if (!/^\d*$/.test(life ?? '')) throw new Error('The TTL must be a whole number of seconds.');
-      const ttl = Number(life ?? left());
-      const radius = old && model.caution || (ttl ? `The record will expire after ${ttl} seconds.` : 'The record will have no TTL of its own.');
-      write({would: `${old ? 'replace the value of' : 'write a new record'} ${name}`, radius}, model.put(key, old, edited === null ? raw : read(edited, form), ttl));
-    } catch (e) {
-      setProblem(e.message);
-    }
-  };
-  const untouched = old && edited === null && life === null;
-
-  return html`
-    ${old ? html`<h2><code>${name}</code></h2>
-      <p class="quiet">${model.version} ${JSON.stringify(old.version)} · ${plural(raw.length, 'byte')}${old.written && ` · written ${day(old.written)}, ${clock(old.written)}`}${old.ephemeral && ' · deleted when its session ends'}</p>` :
-      html`<${Fields} labels=${model.keys} values=${typed} set=${setTyped} />`}
-    <${Tabs} label="Show the value as" names=${forms} chosen=${form} choose=${setForm} disabled=${old && edited !== null} />
-    <textarea aria-label="Value" rows="10" spellcheck="false" readOnly=${!!refusal} value=${edited ?? (old ? show(raw, form) : '')} onInput=${e => setEdited(e.target.value)}></textarea>
-    ${model.expires && html`<label>TTL in seconds <input inputmode="numeric" placeholder="none" readOnly=${!!refusal} value=${life ?? left()} onInput=${e => setLife(e.target.value)} /></label>`}
-    <${Problem} text=${problem} />
-    ${refusal ? html`<p class="quiet">${refusal}</p>` : html`<p class="buttons">
-      ${old && html`<button class="danger" onClick=${() => write({would: `delete ${name}`, radius: 'This cannot be undone.'}, model.del(key, old))}>Delete</button>
-        <button disabled=${untouched} onClick=${() => { setEdited(null); setLife(null); }}>Undo</button>`}
-      <button class="main" disabled=${untouched} onClick=${save}>Save</button></p>`}`;
-}
-
-// fits tells which forms give a value back unharmed. A text field turns CR into LF.
-const fits = {
-  text: raw => { try { return !/[\u0000-\u0008\u000b-\u001f]/.test(textOf(raw)); } catch { return false; } },
-  json: raw => { try { return typeof JSON.parse(textOf(raw)) === 'object'; } catch { return false; } },
-  hex: () => true,
-};
-
-// show writes a value in a form, and read takes it back.
-function show(raw, form) {
-  if (form === 'hex') return hex(raw).replace(/(.{48})/g, '$1\n');
-  return form === 'json' ? JSON.stringify(parseExactly(textOf(raw)), null, 2) : textOf(raw);
-}
-
-function read(text, form) {
-  if (form === 'text') return bytesOf(text);
-  if (form === 'json') {
-    if (!JSON.rawJSON) throw new Error('This browser would round large numbers in JSON: edit the value as text, or use a newer browser.');
-    return bytesOf(JSON.stringify(parseExactly(text)));
-  }
-  const digits = text.replace(/\s/g, '');
-  if (digits.length % 2 || /[^0-9a-f]/i.test(digits)) throw new Error('Hex values need two digits (0 to f) for each byte.');
-  return Uint8Array.from(digits.match(/../g) || [], d => parseInt(d, 16));
-}
-
-// Code is how a program does what the page has just done.
-function Code({action, table, model, cluster}) {
-  const [wanted, setLanguage] = useState('Shell');
-  const language = wanted in action ? wanted : 'Shell';
-  const name = JSON.stringify(table), metas = cluster.metas.map(m => `"${m.address}"`).join(', ');
-  const node = cluster.nodes.find(n => n.state === 'alive')?.address ?? 'HOST:PORT';
-  const opening = {Shell: `use ${name}`, ...model.open(name, metas, node)};
-  return html`<section class="card code">
-    <div class="heading"><h2>Equivalent code</h2><${Tabs} label="Language" names=${Object.keys(action)} chosen=${language} choose=${setLanguage} /></div>
-    <pre tabindex="0">${opening[language] + '\n' + action[language]}</pre></section>`;
 }

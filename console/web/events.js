@@ -1,8 +1,9 @@
 // The timeline: who failed, what moved and why, who changed what.
 import {html, useEffect, useState} from './lib/preact.js';
-import {run, usePoll} from './api.js';
+import {run, serverNow} from './api.js';
+import {usePoll} from './poll.js';
 import {addressOf} from './address.js';
-import {Loading, Problem, Tabs} from './parts.js';
+import {Loading, Tabs} from './parts.js';
 import {clock, day} from './format.js';
 
 const kinds = {All: '', Nodes: 'node', Disks: 'disk', Leaders: 'leader', Shards: 'shard', Tables: 'table', Settings: 'setting', Access: 'access'};
@@ -20,13 +21,12 @@ export function Events({cluster, place: [subject = ''], query}) {
       <input type="search" aria-label="Search events" placeholder="Node, table, user …" value=${wanted} onInput=${e => setWanted(e.target.value)} />
       <${Tabs} label="Kind of events" names=${Object.keys(kinds)} chosen=${kind} choose=${setKind} />
     </div>
-    <${Problem} text=${data && error} />
     <div class="card">${data ? html`<${Timeline} events=${data.rows.filter(fits)} />` : html`<${Loading} error=${error} />`}</div>`;
 }
 
 // Latest is a card of fixed height, so that new events move nothing below it.
 export function Latest({subject = ''}) {
-  const {data, error} = usePoll(() => run(['cluster', 'events', subject, '-n', 12]), 3);
+  const {data, error} = usePoll(() => run(['cluster', 'events', '-n', 12, '--literal', subject]), 3);
   return html`<div class="card">
     <div class="heading"><h3>Latest events</h3><a href=${'#/events/' + encodeURIComponent(subject)}>All events</a></div>
     <div class="window" tabindex="0" role="group" aria-label="Latest events">${data ? html`<${Timeline} events=${data.rows} />` : html`<${Loading} error=${error} />`}</div>
@@ -35,7 +35,7 @@ export function Latest({subject = ''}) {
 
 function Timeline({events}) {
   if (events.length === 0) return html`<p class="quiet">No events.</p>`;
-  const dayBefore = i => day(i === 0 ? Date.now() : events[i - 1].time);
+  const dayBefore = i => day(i === 0 ? serverNow() : events[i - 1].time);
   return html`<ol class="timeline">${events.map((e, i) => html`
     ${day(e.time) !== dayBefore(i) && html`<li class="day">${day(e.time)}</li>`}
     <li class=${e.level}><time datetime=${e.time}>${clock(e.time)}</time>

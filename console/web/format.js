@@ -72,6 +72,14 @@ export function readable(b) {
   return Array.from(rawOf(b), c => (c >= 0x20 && c < 0x7f ? String.fromCharCode(c) : '\\x' + c.toString(16).padStart(2, '0').toUpperCase())).join('');
 }
 
+// keyName is like readable, but no two keys look alike: a text is quoted if it has spaces that would go unnoticed, or
+// if it could be mistaken for an escape or for a quoted text.
+export function keyName(b) {
+  if (b.b64 !== undefined) return quote(rawOf(b)).slice(1, -1).replace(/^ | $|(?<= ) /g, '\\x20');
+  if (!/^[\s"]|\s$|\s\s|\\/.test(b.utf8)) return readable(b);
+  return `"${readable({utf8: b.utf8.replace(/["\\]/g, '\\$&')})}"`;
+}
+
 const longestPreview = 200;
 
 // preview shows the start of a value on one line. JSON loses its indentation, and is otherwise left as it was written.

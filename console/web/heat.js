@@ -1,9 +1,11 @@
 // The heat map: when and where requests came. Without a table each row is a table, with
 // one each row is a range of its keys.
 import {html, useEffect, useRef, useState} from './lib/preact.js';
-import {get, run, usePoll} from './api.js';
-import {Grid, Loading, Problem, TableChoice, Tabs} from './parts.js';
+import {get, run, serverNow} from './api.js';
+import {usePoll} from './poll.js';
+import {Grid, Loading, TableChoice, Tabs} from './parts.js';
 import {bytes, clock, count, plural, shardName, stateInWords} from './format.js';
+import {may} from './rights.js';
 import {Requests} from './slow.js';
 import {Gap, spans} from './history.js';
 
@@ -12,12 +14,13 @@ export function Heat({cluster, place: [table = '', shard = '']}) {
   const [kind, setKind] = useState('all');
   const away = cluster.nodes.filter(n => n.state !== 'alive').length;
   const {data, error} = usePoll(async () => {
-    const [{maps}, shards, events] = await Promise.all([get(`heat?minutes=${spans[span]}&table=${encodeURIComponent(table)}`), table && run(['shard', 'list', table]),
+    const [{maps, moved}, shards, events] = await Promise.all([
+      get('heat?' + new URLSearchParams({minutes: spans[span], table})), table && run(['shard', 'list', '--literal', table]),
       run(['cluster', 'events', '--count', 0]).catch(() => ({}))]);
-    return {maps, shards: shards.rows ?? [], events: events.rows ?? []};
+    return {maps, moved, shards: shards.rows ?? [], events: events.rows ?? []};
   }, 20, [span, away]);
   const zoomed = data?.shards.find(s => s.shard === shard);
-  const moved = data && lastMove(data.events, table), since = data && Math.max(completeSince(cluster.nodes, data.events), moved);
+  const moved = data?.moved, since = data && Math.max(completeSince(cluster.nodes, data.events), moved);
   const gap = gapOf(cluster.nodes, moved, spans[span]);
   const rows = data && rowsOf(data.maps, table, kind, zoomed, since);
   const choose = row => { location.hash = table ? linkTo(table, data.shards.find(s => overlap(s.slots, row.name))?.shard) : linkTo(row.name); };
@@ -28,11 +31,11 @@ export function Heat({cluster, place: [table = '', shard = '']}) {
       <${Tabs} label="Time range" names=${Object.keys(spans)} chosen=${span} choose=${setSpan} />
       <${Tabs} label="Requests" names=${['all', 'reads', 'writes']} chosen=${kind} choose=${setKind} />
     </div>
-    <${Problem} text=${data && error} />
     ${!rows ? html`<${Loading} error=${error} />` : html`
       <div class="card">${rows.list.length === 0 ? html`<p class="quiet">${gap ? 'No requests in the data that is still available.' : 'No requests in this period.'}</p>` :
         html`<p>${skewOf(rows, table)} ${table && html`<span class="quiet">Each row is a range of slots. Every hash key maps to one slot.</span>`}</p><${Map} ...${rows} choose=${!shard && choose} />`}<${Gap} why=${gap} /></div>
-      <${Parts} tables=${cluster.tables} table=${table} shard=${shard} shards=${zoomed ? [zoomed] : data.shards} />`}`;
+      ${may('control', cluster) && html`<${Parts} tables=${cluster.tables} table=${table} shard=${shard}
+        shards=${zoomed ? [zoomed] : data.shards} />`}`}`;
 }
 
 // gapOf says why the map is incomplete, if it is. Each node counts the requests that it serves in its
@@ -42,28 +45,15 @@ function gapOf(nodes, moved, minutes) {
   if (away.length) return `Incomplete: the requests that ${away.map(n => n.address).join(', ')} served are missing. The charts on the Cluster page include them.`;
   const newest = nodes.reduce((a, b) => (b.started > a.started ? b : a), {started: 0});
   const [since, why] = moved > newest.started ? [moved, 'a shard left the node that had counted its requests'] : [newest.started, `${newest.address} started counting`];
-  return since >= Date.now() / 1000 - 60 * minutes && `Incomplete before ${clock(since * 1000)}, when ${why}.`;
+  return since >= serverNow() / 1000 - 60 * minutes && `Incomplete before ${clock(since * 1000)}, when ${why}.`;
 }
 
 // completeSince gives the time in seconds from which the counts of all nodes are there: since the last one
 // stopped answering or restarted. If all started together, the minute in which they did is not skewed, and counts.
 function completeSince(nodes, events) {
-  const left = n => Date.parse(events.find(e => e.subject === n.name && e.event === 'stopped answering')?.time) / 1000 || Date.now() / 1000;
+  const left = n => Date.parse(events.find(e => e.subject === n.name && e.kind === 'node' && e.level === 'warning')?.time) / 1000 || serverNow() / 1000;
   const starts = nodes.filter(n => n.state === 'alive' && n.started).map(n => n.started);
   return Math.max(0, ...starts.map(at => (at > Math.min(...starts) + 60 ? at : at - at % 60)), ...nodes.filter(n => n.state !== 'alive').map(left));
-}
-
-// lastMove gives the time in seconds up to which counts have been deleted with a replica: when it last led its shard.
-// The events come newest first.
-function lastMove(events, table) {
-  const removed = new Set();
-  for (const e of events) {
-    const [, shard, node] = e.event.match(/^shard (.+): removed the replica on (\S+)/) ?? [];
-    if (shard && (!table || e.subject === table)) removed.add(`${shard} ${node}`);
-    const [, former, shards] = e.event.match(/^took over from (\S+) as leader of (.+)/) ?? [];
-    if (shards?.split(', ').some(s => removed.has(`${s} ${former}`))) return Date.parse(e.time) / 1000;
-  }
-  return 0;
 }
 
 const linkTo = (table, shard = '') => `#/heat/${encodeURIComponent(table)}/${shard}`;
@@ -211,7 +201,7 @@ function hatch(pen, width, height) {
 // Parts tells what is behind the heat: keys, clients, slow requests and shards.
 function Parts({tables, table, shard, shards}) {
   const {data, error} = usePoll(() => Promise.all(['hot_keys', 'hot_clients', 'slow_log'].map(async verb =>
-    (await run(table ? [verb, table] : [verb])).rows.filter(r => !shard || r.shard === shard).map((r, i) => ({...r, key: i + 1})))), 5);
+    (await run(table ? [verb, '--literal', table] : [verb])).rows.filter(r => !shard || r.shard === shard).map((r, i) => ({...r, key: i + 1})))), 5);
   if (!data) return html`<${Loading} error=${error} />`;
   const [keys, clients, slow] = data;
   const {replicas, troubles} = tables.find(t => t.name === table) ?? {};
@@ -233,12 +223,12 @@ const nameOf = (table, shard) => table + shard.slice(shard.lastIndexOf('.'));
 // Shards marks those with fewer than the wanted number of replicas. troubles says which replica is missing, and why.
 export const Shards = ({table, shards, wanted = 0, troubles = [], more = []}) => html`<${Grid} caption="Shards" rows=${shards.map(s => {
   const missing = Math.max(0, wanted - s.followers.length - (s.leader ? 1 : 0));
-  const trouble = troubles.find(t => s.shard.endsWith('.' + t.shard))?.text;
-  return {...s, missing, trouble, mark: !s.leader ? 'dead' : missing ? 'troubled' : ''};
+  const {text: trouble, catching_up: catchingUp} = troubles.find(t => s.shard.endsWith('.' + t.shard)) ?? {};
+  return {...s, missing, trouble, catchingUp, mark: !s.leader ? 'dead' : missing ? 'troubled' : ''};
 })} columns=${[
   {name: 'shard', label: 'Shard', show: s => html`<a href=${linkTo(table, s.shard)}>${nameOf(table, s.shard)}</a>`}, {name: 'slots', label: 'Slots', show: s => html`<code>${s.slots}</code>`},
   {name: 'bytes', label: 'Size', number: true, show: s => bytes(s.bytes)},
   {name: 'leader', label: 'Leader', wide: true, show: s => s.leader || html`<strong class="critical">none</strong>`},
-  {name: 'followers', label: 'Followers', wide: true, show: s => html`${s.followers.join(', ')} ${s.missing > 0 && html`<strong class="critical">${plural(s.missing, 'replica')} ${s.trouble?.includes('is catching up') ? 'not ready' : 'missing'}</strong>`}
+  {name: 'followers', label: 'Followers', wide: true, show: s => html`${s.followers.join(', ')} ${s.missing > 0 && html`<strong class="critical">${plural(s.missing, 'replica')} ${s.catchingUp ? 'not ready' : 'missing'}</strong>`}
     ${s.trouble && html`<span class="block trouble">${s.trouble}</span>`}`},
   {name: 'state', label: 'State', show: s => stateInWords(s.state)}, ...more]} />`;

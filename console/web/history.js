@@ -1,7 +1,8 @@
 // Charts of requests, latency, errors, CPU and disk usage over up to a day, for the cluster, a table or a
 // node.
 import {html, useEffect, useRef, useState} from './lib/preact.js';
-import {get, usePoll} from './api.js';
+import {get, serverNow} from './api.js';
+import {usePoll} from './poll.js';
 import {Loading, Problem, Tabs} from './parts.js';
 import {clock, compact, count, day, milliseconds} from './format.js';
 
@@ -31,7 +32,7 @@ export function History({table = '', node = '', children}) {
   const shown = table ? charts.slice(0, 2) : charts; // only these two are recorded per table
   return html`<section class="history">
     <div class="heading"><h2>History</h2><${Tabs} label="Time range" names=${Object.keys(spans)} chosen=${span} choose=${setSpan} /></div>
-    <${Problem} text=${error} />
+    <${Problem} text=${!data && error} />
     <div class="charts">${shown.map(chart => html`<div class="card" key=${chart.title}><h3>${!node && chart.ofAll || chart.title}</h3>
       <div class="window chart">${!data ? !error && html`<${Loading} />` :
         data.points.length ? html`<${Chart} chart=${chart} history=${data} />` : html`<p class="quiet">No data for this period.</p>`}</div></div>`)}
@@ -45,7 +46,7 @@ export function History({table = '', node = '', children}) {
 function Since({first, points: [oldest]}) {
   if (!oldest || oldest.time === first) return null;
   const date = day(oldest.time * 1000);
-  return html`<p class="since quiet">Data is available only since ${date === day(Date.now()) ? '' : date + ', '}${minute(oldest.time)}.
+  return html`<p class="since quiet">Data is available only since ${date === day(serverNow()) ? '' : date + ', '}${minute(oldest.time)}.
     The history is kept in memory, so it is lost if all replica servers are stopped at the same time.</p>`;
 }
 

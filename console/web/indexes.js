@@ -1,15 +1,16 @@
 // Lists, creates and drops the secondary indexes of a table with the records model.
 import {html, useState} from './lib/preact.js';
 import {addressOf} from './address.js';
-import {run, usePoll} from './api.js';
+import {run} from './api.js';
+import {usePoll} from './poll.js';
 import {bytes, count} from './format.js';
-import {change, Grid, Loading, Problem} from './parts.js';
+import {change, Grid, Loading} from './parts.js';
 
 export function Indexes({table, refusal}) {
-  const {data, error, refresh} = usePoll(() => run(['index', 'list', table]), 5);
+  const {data, error, refresh} = usePoll(() => run(['index', 'list'], table), 5);
   if (!data) return html`<${Loading} error=${error} />`;
-  const drop = x => change(['index', 'drop', table, x.index]).then(refresh);
-  return html`<${Problem} text=${error} />
+  const drop = x => change(['index', 'drop', '--literal', table, x.index]).then(refresh);
+  return html`
     <${Grid} caption="Indexes" empty="The table has no indexes." rows=${data.rows} columns=${[
       {name: 'index', label: 'Index', show: x => html`<a href=${addressOf(['data', table], [['index', x.index]])}>${x.index}</a>`},
       {name: 'paths', label: 'Fields', show: x => html`<code>${x.paths}</code>`},

@@ -1,9 +1,10 @@
 // Components that list search results: grouped by hash key or set, in index order, or as a tree of keys.
 // Their narrow callback starts a new search with different filters.
 import {html} from './lib/preact.js';
-import {duration, hex, plural, preview, readable} from './format.js';
+import {secondsUntil} from './api.js';
+import {duration, hex, keyName, plural, preview} from './format.js';
 
-export const lifeOf = r => (r.expires ? `${duration(Math.max(1, (new Date(r.expires) - Date.now()) / 1000))} left` : 'no TTL');
+export const lifeOf = r => (r.expires ? `${duration(secondsUntil(r.expires))} left` : 'no TTL');
 
 export const sameKey = (a, b) => !!b && a.every((part, i) => hex(part) === hex(b[i]));
 
@@ -19,10 +20,10 @@ const Folder = ({name, count, only, label, children}) => html`<li><details open>
 // Groups lists records grouped by the first part of their key.
 export function Groups({rows, model, narrow, ...rest}) {
   const groups = new Map();
-  for (const r of rows) groups.set(r.name[0], [...groups.get(r.name[0]) ?? [], r]);
-  return html`<ul class="records" aria-label="Records">${[...groups].map(([name, members]) => {
-    const filter = model.group(members[0]);
-    return html`<${Folder} key=${name} name=${name || '(empty)'} count=${members.length} label="Only this" only=${filter && (() => narrow(filter))}>
+  for (const r of rows) groups.set(hex(r.key[0]), [...groups.get(hex(r.key[0])) ?? [], r]);
+  return html`<ul class="records" aria-label="Records">${[...groups].map(([key, members]) => {
+    const filter = model.group(members[0]), [name] = members[0].name;
+    return html`<${Folder} key=${key} name=${name || '(empty)'} count=${members.length} label="Only this" only=${filter && (() => narrow(filter))}>
       ${members.map(r => html`<${Row} record=${r} name=${r.name[1]} life=${lifeOf(r)} ...${rest} />`)}<//>`;
   })}</ul>`;
 }
@@ -48,7 +49,7 @@ function Branch({rows, prefix, depth, ...rest}) {
   // With hierarchical key order, the range covers only a folder's direct children. With natural order, it
   // covers all descendants.
   const rangeOf = path => [path, keyOrder === 'natural' ? path.slice(0, -1) + '0' : path + '/', ''];
-  const nameOf = path => readable({utf8: path.slice(prefix.length)});
+  const nameOf = path => keyName({utf8: path.slice(prefix.length)});
   return [
     ...[...folders].map(([path, members]) => html`<${Folder} key=${path} name=${nameOf(path)} count=${members.length} label="List its keys" only=${() => narrow(rangeOf(path))}>
       <${Branch} ...${rest} rows=${members} prefix=${path} depth=${depth + 1} /><//>`),

@@ -2,6 +2,7 @@
 import {html, useState} from './lib/preact.js';
 import {login} from './api.js';
 import {Problem} from './parts.js';
+import {changeUser} from './session.js';
 
 export function Login({done}) {
   const [byToken, setByToken] = useState(false);
@@ -12,6 +13,7 @@ export function Login({done}) {
     setBusy(true);
     try {
       await login(Object.fromEntries(new FormData(e.target)));
+      changeUser();
       done();
     } catch (error) {
       setProblem(error.message);

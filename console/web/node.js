@@ -1,6 +1,7 @@
 // The page for one replica server, showing its state, load, disks and shards.
 import {html} from './lib/preact.js';
-import {run, usePoll} from './api.js';
+import {run, serverNow} from './api.js';
+import {usePoll} from './poll.js';
 import {Facts, Grid, Loading, Meter} from './parts.js';
 import {bytes, count, duration, milliseconds, shardName, stateInWords} from './format.js';
 import {Findings, State, subjectsOf} from './cluster.js';
@@ -11,7 +12,7 @@ export function Node({cluster, place: [address]}) {
   const node = cluster.nodes.find(n => n.name === address || n.address === address);
   if (!node) return html`<h1>${address}</h1><p>Node not found. <a href="#/nodes">All nodes</a></p>`;
   const findings = cluster.findings.filter(f => subjectsOf(node).includes(f.subject));
-  const about = [node.name !== node.address && node.address, node.zone && 'zone ' + node.zone, node.version, node.started && 'up for ' + duration(Date.now() / 1000 - node.started)];
+  const about = [node.name !== node.address && node.address, node.zone && 'zone ' + node.zone, node.version, node.started && 'up for ' + duration(serverNow() / 1000 - node.started)];
   return html`
     <h1>${node.name} <small><${State} state=${node.state} /> ${about.filter(Boolean).map(text => ' · ' + text)}</small></h1>
     ${findings.length > 0 && html`<${Findings} findings=${findings} />`}

@@ -96,7 +96,7 @@ components:
     Document: {description: A value as JSON.}
     ErrorCode:
       enum: [invalid, unauthenticated, forbidden, denied_by_table, no_resource, no_table, no_record, no_group, no_index, index_not_ready, not_updated, fenced, changes_lost, wrong_method, not_a_number,
-        precondition_failed, too_large, unsupported_encoding, wrong_server, throttled, internal, unavailable, outcome_unknown, no_space,
+        precondition_failed, too_large, unsupported_encoding, wrong_server, other_cluster, throttled, internal, unavailable, outcome_unknown, no_space,
         cancelled, not_supported, key_reused, results_lost, table_replaced, untimely, exists]
     Failure:
       type: object
@@ -282,7 +282,8 @@ components:
         subject: {type: string, description: "such as: node 10.0.0.1:34801"}
         what: {type: string}
         evidence: {type: string}
-        next: {type: array, items: {type: object, properties: {text: {type: string}, command: {type: boolean, description: run takes it as a line}}}}
+        next: {type: array, items: {type: object, properties: {text: {type: string}, command: {type: boolean, description: run takes it as a line},
+          terminal: {type: boolean, description: it is a command that needs a terminal}}}}
     NodeStatus:
       type: object
       properties:
@@ -333,7 +334,8 @@ components:
         troubles:
           type: array
           description: The shards that lack a leader or a replica, and what their repair waits for.
-          items: {type: object, properties: {shard: {type: integer}, text: {type: string}}}
+          items: {type: object, properties: {shard: {type: integer}, text: {type: string}, catching_up: {type: boolean}}}
+        rights: {type: string, description: "the user's rights on at least a part of it, separated by commas"}
         bytes: {type: integer, description: "of the largest replica of each shard"}
         estimated_records: {type: integer}
         backup:
@@ -404,6 +406,8 @@ components:
               left: {type: string}
         user: {type: string, description: "who has logged in; empty where nobody is asked to"}
         may_change: {type: string, description: "empty, or why the caller may only look"}
+        rights: {type: string, description: "the user's rights on the cluster, such as list,control; absent without logins"}
+        rights_anywhere: {type: string, description: "the user's rights on tables of some name"}
     History:
       type: object
       properties:
@@ -428,6 +432,7 @@ components:
       type: object
       properties:
         now: {type: integer, description: second since 1970 up to which the last column is counted}
+        moved: {type: integer, description: "second before which counts were deleted with a replica, or 0"}
         maps:
           type: array
           items:

@@ -38,6 +38,12 @@ export function Grid({caption, columns, rows, search, order, empty, fixed, live,
 export const Tabs = ({label, names, chosen, choose, disabled}) => html`<div class="tabs" role="group" aria-label=${label}>${names.map(name => html`
   <button type="button" key=${name} aria-pressed=${name === chosen} disabled=${disabled} onClick=${() => choose(name)}>${name}</button>`)}</div>`;
 
+// Fields shows an input, or a list of choices, for each label.
+export const Fields = ({labels, values, set, placeholder, choices, examples}) => labels.map((label, i) => choices?.[label] ? html`
+  <label>${label} <select value=${values[i]} onChange=${e => set(values.with(i, e.target.value))}>
+    ${[...choices[label]].map(([value, text]) => html`<option value=${value}>${text}</option>`)}</select></label>` : html`
+  <label class=${examples?.[label] && 'long'}>${label} <input placeholder=${examples?.[label] ?? placeholder} spellcheck="false" value=${values[i]} onInput=${e => set(values.with(i, e.target.value))} /></label>`);
+
 // TableChoice leads to the same page for another table.
 export const TableChoice = ({page, tables, name, children}) => html`<label>Table <select value=${name} onChange=${e => { location.hash = `#/${page}/${encodeURIComponent(e.target.value)}`; }}>
   ${children}${tables.map(t => html`<option key=${t.name} value=${t.name}>${t.name}</option>`)}</select></label>`;

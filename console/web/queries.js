@@ -1,7 +1,8 @@
 // The page that lists the most expensive kinds of query.
 import {html} from './lib/preact.js';
-import {run, usePoll} from './api.js';
-import {Grid, Loading, Problem} from './parts.js';
+import {run} from './api.js';
+import {usePoll} from './poll.js';
+import {Grid, Loading} from './parts.js';
 import {count, duration} from './format.js';
 
 const counted = (name, label) => ({name, label, number: true, show: r => count(r[name])});
@@ -23,7 +24,6 @@ export function Queries() {
   return html`<h1>Queries</h1>
     <p class="quiet">The estimated CPU time used by each kind of query since the nodes started.
       A query that examines far more records than it returns needs an index on the fields of its filter.</p>
-    <${Problem} text=${data && error} />
     ${data ? html`<${Grid} caption="Queries" search="filter" order="-cost_ms" empty="No queries have run yet."
       rows=${data.rows.map((r, i) => ({...r, key: i + 1}))} columns=${columns} />` : html`<${Loading} error=${error} />`}`;
 }

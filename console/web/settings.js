@@ -14,7 +14,7 @@ export function Settings({known, set, name, refusal, refresh}) {
   return html`<${Grid} caption="Settings" search="name" order="name" fixed first=${rows.filter(s => s.order < '2').length} rows=${rows} columns=${[
     {name: 'name', label: 'Setting', sort: s => s.order, show: s => html`<code>${s.name}</code><span class="quiet block">${withCode(s.meaning)}</span>`},
     {name: 'value', label: 'Value', wide: true, show: s => (refusal || s.input === 'fixed' ? html`<${Shown} setting=${s} />` :
-      html`<${Editor} key=${s.value} setting=${s} table=${name} refresh=${refresh} />`)},
+      html`<${Editor} setting=${s} table=${name} refresh=${refresh} />`)},
   ]} />`;
 }
 
@@ -25,14 +25,20 @@ const Shown = ({setting: {value, input, default: usual}}) => (value === undefine
 // setting.
 function Editor({setting, table, refresh}) {
   const {name, value = '', input, default: usual} = setting;
-  const [text, setText] = useState(value);
+  // While the user edits, the input keeps the value that it started with, whatever a poll reports.
+  const [edit, setEdit] = useState(null);
+  const {start, text} = edit ?? {start: value, text: value};
+  const setText = entered => setEdit(entered === value && start === value ? null : {start, text: entered});
   const Input = inputs[input] ?? Text;
   const save = async e => {
     e.preventDefault();
-    if (await change(text === '' ? ['envs', 'del', name] : ['envs', 'set', name, text], table)) refresh();
+    if (await change(text === '' ? ['envs', 'del', name] : ['envs', 'set', '--literal', name, text], table)) {
+      await refresh();
+      setEdit(null);
+    }
   };
   const hint = [Input === Text && setting.form, usual && Input !== Choice && `default: ${inWords(usual, input)}`].filter(Boolean).join('; ');
-  return html`<form class="value" onSubmit=${save}><${Input} setting=${setting} text=${value} set=${setText} />
+  return html`<form class="value" onSubmit=${save}><${Input} key=${start} setting=${setting} text=${start} set=${setText} />
     ${text !== value && html`<button class="main">Save …</button>`}${hint && html`<span class="quiet block form">${hint}</span>`}</form>`;
 }
 

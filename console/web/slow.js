@@ -1,14 +1,14 @@
 // The slow requests of all tables, as they come.
 import {html} from './lib/preact.js';
-import {run, usePoll} from './api.js';
-import {Grid, Loading, Problem} from './parts.js';
+import {run} from './api.js';
+import {usePoll} from './poll.js';
+import {Grid, Loading} from './parts.js';
 import {clock, count, milliseconds, shardName} from './format.js';
 
 export function Slow({cluster}) {
   const {data, error} = usePoll(() => run(['slow_log']), 3);
   return html`<h1>Slow requests</h1>
     <p class="quiet">Recent requests that took longer than their table's <code>replica.slow_query_threshold</code>. Each node keeps its own log, so requests served by a node that is down are missing.</p>
-    <${Problem} text=${data && error} />
     ${data ? html`<${Requests} rows=${data.rows} tables=${cluster.tables} />` : html`<${Loading} error=${error} />`}`;
 }
 

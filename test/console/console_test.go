@@ -22,9 +22,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth/acl"
-	"github.com/arionkv/arion/auth/cert"
-	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
@@ -37,9 +34,8 @@ import (
 	"github.com/arionkv/arion/test/memdisk"
 )
 
-// patience bounds the wait for something to show on a page. A page pauses five times as long as its last request
-// took, so a single one that runs into its timeout costs from half a minute to a minute.
-const patience = 2 * time.Minute
+// patience bounds the wait for something to show on a page. It allows for a request that runs into its timeout.
+const patience = time.Minute
 
 // stage is a cluster with a browser in front of its console.
 type stage struct {
@@ -50,6 +46,8 @@ type stage struct {
 	pages   string       // address of the console
 	axe     string       // the script
 	aborts  atomic.Int32 // see watchAborts
+	faults  *faults
+	certs   string // directory of the certificates, if the cluster has logins
 }
 
 var oneMeta = cluster.Options{Metas: 1, Replicas: 3}
@@ -68,7 +66,8 @@ func newStage(t *testing.T) *stage { return stageOf(t, oneMeta, "") }
 func serve(t *testing.T, o cluster.Options, authority string, options ...client.Option) *stage {
 	c := cluster.Start(t, o)
 	pages := console.New(c.Metas(), authority)
-	server := httptest.NewUnstartedServer(pages)
+	faults := &faults{console: pages}
+	server := httptest.NewUnstartedServer(faults)
 	if authority == "" {
 		server.Start()
 	} else {
@@ -78,7 +77,9 @@ func serve(t *testing.T, o cluster.Options, authority string, options ...client.
 		server.Close()
 		pages.Close()
 	})
-	return &stage{T: t, cluster: c, client: cluster.Connect(t, c.Metas(), options...), pages: server.URL + console.Path}
+	return &stage{
+		T: t, cluster: c, client: cluster.Connect(t, c.Metas(), options...), pages: server.URL + console.Path, faults: faults,
+	}
 }
 
 // stageOf is newStage for a cluster that may have an authority, whose file is given.
@@ -332,27 +333,10 @@ func TestDropTable(t *testing.T) {
 
 // Where everybody is asked who he is, a browser is, too, and what he may not is refused.
 func TestLogin(t *testing.T) {
-	certs := filepath.Join(t.TempDir(), "certs")
-	require.NoError(t, cert.Init(certs))
-	authority, err := cert.OpenAuthority(certs)
-	require.NoError(t, err)
-	issue := func(name string, node bool) string {
-		dir := filepath.Join(certs, name)
-		require.NoError(t, authority.Issue(dir, cert.Request{Name: name, Node: node, End: time.Now().AddDate(1, 0, 0)}))
-		return dir
-	}
-	s := stageOf(t, cluster.Options{Metas: 1, Replicas: 3, Change: func(name string, c *config.Config) { c.TLS.Certs = issue(name, true) }},
-		filepath.Join(certs, cert.AuthorityFile), client.WithCertificate(issue(cert.Root, false)))
+	s := securedStage(t)
 	s.table("users")
-	secret, err := secrets.HashPassword("secret")
-	require.NoError(t, err)
-	for _, c := range []acl.Change{
-		{Do: acl.DoGrant, User: "ada", Role: "viewer", Tables: "*"}, {Do: acl.DoPassword, User: "ada", Hash: secret},
-		{Do: acl.DoGrant, User: "bob", Role: "reader", Tables: "users"}, {Do: acl.DoPassword, User: "bob", Hash: secret},
-	} {
-		_, err := admin.New(s.client).RemoteCommand(t.Context(), s.cluster.Metas()[0], "access.change", c.Text())
-		require.NoError(t, err)
-	}
+	s.addUser("ada", "viewer", "*")
+	s.addUser("bob", "reader", "users")
 	s.open("")
 	s.shows("Password")
 	s.accessible()
@@ -366,15 +350,14 @@ func TestLogin(t *testing.T) {
 	s.shows("by root@127.0.0.1")
 	s.keep("logged-in")
 	s.open("data/users")
-	s.shows("denied")
+	s.shows("You do not have the rights for this page.")
 	s.open("shell/drop users")
 	s.do(chromedp.SendKeys(`//textarea[@aria-label="Command"]`, "\r"))
 	s.do(chromedp.SendKeys("dialog input", "users"))
 	s.press("Confirm")
 	s.shows("ERR_ACL_DENY")
 	s.open("")
-	s.press("Log out")
-	s.shows("Password")
+	s.logOut()
 
 	s.do(chromedp.SendKeys(`input[name=user]`, "bob"), chromedp.SendKeys(`input[name=password]`, "secret"))
 	s.press("Log in")

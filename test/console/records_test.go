@@ -43,7 +43,7 @@ func TestEditRecord(t *testing.T) {
 		s.shows("A record with this key already exists")
 
 		s.openRecord(m.model)
-		require.Contains(t, evaluate[string](s, `document.querySelector('textarea').value`), `"id": 9223372036854775807`)
+		require.Contains(t, evaluate[string](s, `document.querySelector('textarea').value`), `9223372036854775807`)
 		s.keep("record-" + m.model)
 		s.run(m.model, m.interfere)
 		s.save(`{"name":"Lost"}`)

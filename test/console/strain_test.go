@@ -80,16 +80,13 @@ func TestLostMinutesMakeNoHeadline(t *testing.T) {
 		return map[string]any{"table": table, "first": begin.Unix() / 60, "step": 1, "reads": [][]int{reads}, "writes": [][]int{make([]int, minutes)}}
 	}
 	maps := map[string]any{"maps": []any{heat("partial", 1000, 10), heat("hot", 0, 90)}}
-	event := func(subject, text string) map[string]any {
-		return map[string]any{"time": complete, "subject": subject, "event": text, "shard": ""} // the hot keys get the same rows
-	}
 	for name, c := range map[string]struct {
 		restarted int
-		events    []any
+		moved     int64
 	}{
 		"one-restarted": {restarted: 1},
 		"all-restarted": {restarted: 3},
-		"moved":         {events: []any{event("hot", "shard hot.0: removed the replica on a:1"), event("b:1", "took over from a:1 as leader of other.3, hot.0")}},
+		"moved":         {moved: complete.Unix()},
 	} {
 		view := s.view()
 		for i, node := range view["nodes"].([]any) {
@@ -100,7 +97,8 @@ func TestLostMinutesMakeNoHeadline(t *testing.T) {
 			node.(map[string]any)["started"] = started.Unix()
 		}
 		truthful := s.pages
-		s.pretend(map[string]any{"cluster": view, "heat": maps, "run": map[string]any{"result": map[string]any{"rows": append([]any{}, c.events...)}}})
+		maps["moved"] = c.moved
+		s.pretend(map[string]any{"cluster": view, "heat": maps, "run": map[string]any{"result": map[string]any{"rows": []any{}}}})
 		s.open("heat")
 		s.shows("hot received 90 % of the requests since")
 		s.shows("Incomplete before")

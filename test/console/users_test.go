@@ -1,0 +1,226 @@
+package console_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/auth/oidc/oidctest"
+	"github.com/arionkv/arion/auth/secrets"
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/console"
+	"github.com/arionkv/arion/test/cluster"
+)
+
+// securedStage is a stage with logins. Its client is root.
+func securedStage(t *testing.T) *stage {
+	certs := filepath.Join(t.TempDir(), "certs")
+	require.NoError(t, cert.Init(certs))
+	authority, err := cert.OpenAuthority(certs)
+	require.NoError(t, err)
+	issue := func(name string, node bool) string {
+		dir := filepath.Join(certs, name)
+		request := cert.Request{Name: name, Node: node, End: time.Now().AddDate(1, 0, 0)}
+		if node {
+			request.Hosts = []string{"127.0.0.1"}
+		}
+		require.NoError(t, authority.Issue(dir, request))
+		return dir
+	}
+	o := oneMeta
+	o.Change = func(name string, c *config.Config) { c.TLS.Certs = issue(name, true) }
+	s := stageOf(t, o, filepath.Join(certs, cert.AuthorityFile), client.WithCertificate(issue(cert.Root, false)))
+	s.certs = certs
+	return s
+}
+
+func (s *stage) changeAccess(changes ...acl.Change) {
+	s.Helper()
+	for _, c := range changes {
+		_, err := admin.New(s.client).RemoteCommand(s.Context(), s.cluster.Metas()[0], "access.change", c.Text())
+		require.NoError(s, err)
+	}
+}
+
+func (s *stage) setPassword(user, password string) {
+	s.Helper()
+	hash, err := secrets.HashPassword(password)
+	require.NoError(s, err)
+	s.changeAccess(acl.Change{Do: acl.DoPassword, User: user, Hash: hash})
+}
+
+// addUser adds a user with the password "secret".
+func (s *stage) addUser(name, role, tables string) {
+	s.Helper()
+	s.changeAccess(acl.Change{Do: acl.DoGrant, User: name, Role: role, Tables: tables})
+	s.setPassword(name, "secret")
+}
+
+func (s *stage) logIn(user string) {
+	s.Helper()
+	s.do(chromedp.SendKeys(`input[name=user]`, user), chromedp.SendKeys(`input[name=password]`, "secret"))
+	s.press("Log in")
+	s.shows("Log out")
+}
+
+func (s *stage) logOut() {
+	s.Helper()
+	s.press("Log out")
+	s.awaitLoginForm()
+}
+
+// awaitLoginForm tolerates that the document is reloaded meanwhile.
+func (s *stage) awaitLoginForm() {
+	s.Helper()
+	cluster.Eventually(s, patience, "the login form", func() error {
+		return chromedp.Do(s.browser, chromedp.Poll[chromedp.Void](
+			`!document.body.hidden && !!document.querySelector('input[name=user]')`,
+			chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(time.Second)))
+	})
+}
+
+func TestNothingSurvivesTheEndOfALogin(t *testing.T) {
+	s := securedStage(t)
+	s.table("payroll")
+	s.table("shop")
+	require.NoError(t, s.client.Table("payroll").Set(t.Context(), []byte("ceo"), []byte("salary"), []byte("a million")))
+	s.addUser("ada", "admin", "*")
+	s.addUser("bob", "writer", "shop")
+	for _, end := range []func(){
+		s.logOut,
+		func() { // in another tab
+			evaluate[bool](s, `fetch('../api/v1/logout', {method: 'POST'})
+				.then(() => new BroadcastChannel('login').postMessage('changed')), true`)
+			s.awaitLoginForm()
+		},
+		func() {
+			s.setPassword("ada", "another")
+			s.awaitLoginForm()
+		},
+	} {
+		s.open("shell/use payroll")
+		s.logIn("ada")
+		s.paste("; get ceo salary")
+		s.shows("a million")
+		evaluate[bool](s, "window.leftover = true")
+		end()
+		s.logIn("bob")
+		s.do(chromedp.Click(`//nav/a[.="Shell"]`))
+		s.shows("Tab completes")
+		require.NotContains(t, evaluate[string](s, "location.href + document.body.innerHTML"), "payroll")
+		require.False(t, evaluate[bool](s, "!!window.leftover"), "the document was kept, and any page's state with it")
+		s.logOut()
+	}
+}
+
+func TestChangedPasswordEndsTheLoginAtItsNextRequest(t *testing.T) {
+	s := securedStage(t)
+	s.table("shop")
+	s.addUser("ada", "writer", "shop")
+	s.addUser("bob", "writer", "shop")
+	pages := console.New(s.cluster.Metas(), filepath.Join(s.certs, cert.AuthorityFile))
+	defer pages.Close()
+	post := func(call, body string, cookies []*http.Cookie) *httptest.ResponseRecorder {
+		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, console.API+call, strings.NewReader(body))
+		for _, c := range cookies {
+			r.AddCookie(c)
+		}
+		pages.ServeHTTP(w, r)
+		return w
+	}
+	const write = `{"line": "set a b c", "table": "shop"}`
+	ada := post("login", `{"user": "ada", "password": "secret"}`, nil).Result().Cookies()
+	s.setPassword("bob", "another")
+	require.Equal(t, http.StatusOK, post("run", write, ada).Code)
+	s.setPassword("ada", "another")
+	require.Equal(t, http.StatusUnauthorized, post("run", write, ada).Code)
+}
+
+func TestServersOnOneHostKeepTheirOwnLogins(t *testing.T) {
+	s := securedStage(t)
+	s.addUser("ada", "viewer", "*")
+	second := httptest.NewTLSServer(s.faults)
+	defer second.Close()
+	first := s.pages
+	s.open("")
+	s.logIn("ada")
+	s.pages = second.URL + console.Path
+	s.open("")
+	s.logIn("ada")
+	s.logOut()
+	s.pages = first
+	s.open("")
+	s.shows("Log out")
+}
+
+func TestEachUserIsOfferedWhatWorks(t *testing.T) {
+	s := securedStage(t)
+	s.table("shop")
+	s.table("payroll")
+	for _, u := range []struct {
+		role, tables    string
+		pages           string
+		offered, absent []string
+	}{
+		{"owner", "shop", "Cluster Tables Data Changes Shell", []string{"Drop …", "Create index"}, []string{"Split"}},
+		{"reader", "shop", "Cluster Tables Data Changes Shell", []string{"Records"}, []string{"Drop …", "Create index"}},
+		{
+			"viewer", "*", "Cluster Nodes Tables Events Heat map Backups Shell",
+			[]string{"shop.0"}, []string{"Split", "Drop …", "Create index", "Changes"},
+		},
+		{
+			"operator", "*", "Cluster Nodes Tables Events Heat map Queries Slow requests Backups Shell",
+			[]string{"Split", "Create index"}, []string{"Drop …", "Changes"},
+		},
+	} {
+		s.addUser(u.role, u.role, u.tables)
+		s.open("")
+		s.logIn(u.role)
+		require.Equal(t, u.pages,
+			evaluate[string](s, `[...document.querySelectorAll('nav a')].map(a => a.firstChild.textContent).join(' ')`))
+		offered := evaluate[[]string](s, `[...document.querySelectorAll('nav a')].map(a => a.hash.slice(2))`)
+		for _, page := range append(offered, "create", "table/shop") {
+			s.open(page)
+			s.until(`document.querySelector('h1') && !document.body.innerText.includes('Loading …')`)
+			require.Empty(t, evaluate[[]string](s, `[...document.querySelectorAll('.problem')].map(e => e.innerText)`),
+				"%s on %s", u.role, page)
+		}
+		s.shows("default_ttl")
+		for _, text := range u.offered {
+			s.shows(text)
+		}
+		for _, text := range u.absent {
+			require.NotContains(t, s.text(), text, u.role)
+		}
+		s.accessible()
+		s.keep(u.role)
+		s.logOut()
+	}
+}
+
+func TestLoginWithAnOIDCToken(t *testing.T) {
+	s := securedStage(t)
+	s.table("users")
+	require.NoError(t, s.client.Table("users").Set(t.Context(), []byte("ada"), []byte("name"), []byte("Lovelace")))
+	provider := oidctest.Start(t)
+	s.changeAccess(acl.Change{Do: acl.DoProvider, OIDC: provider.Provider},
+		acl.Change{Do: acl.DoGrant, User: "group:dev", Role: "reader", Tables: "users"})
+	s.open("data/users")
+	s.press("Use a token")
+	s.replace(`input[name=token]`, provider.Token(map[string]any{"aud": "another"})+"\r")
+	s.shows("wrong user, password or token")
+	s.replace(`input[name=token]`, provider.Token(nil)+"\r")
+	s.shows("Lovelace")
+	s.changeAccess(acl.Change{Do: acl.DoProvider})
+	s.awaitLoginForm()
+}
