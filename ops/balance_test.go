@@ -21,7 +21,7 @@ func grown() *Cluster {
 func TestImbalanceIsNamedWithItsRemedy(t *testing.T) {
 	for level, next := range map[string]string{"steady": "cluster level lively", "lively": "resumes automatically"} {
 		d := &doctor{now: grown()}
-		d.now.Imbalance = ParseImbalance("2 replicas and 1 leaders would move; the meta level is " + level + "\nreplica 1.0 a -> c")
+		d.now.Imbalance = Imbalance{Replicas: 2, Leaders: 1, Level: level}
 		d.balance()
 		require.Len(t, d.found, 1)
 		require.Equal(t, Note, d.found[0].Severity)
@@ -32,12 +32,10 @@ func TestImbalanceIsNamedWithItsRemedy(t *testing.T) {
 }
 
 func TestImbalanceThatNoMoveMendsIsNoFinding(t *testing.T) {
-	for _, plan := range []string{"0 replicas and 0 leaders would move; the meta level is steady", "7 things", ""} {
-		d := &doctor{now: grown()}
-		d.now.Imbalance = ParseImbalance(plan)
-		d.balance()
-		require.Empty(t, d.found, plan)
-	}
+	d := &doctor{now: grown()}
+	d.now.Imbalance = Imbalance{Level: "steady"}
+	d.balance()
+	require.Empty(t, d.found)
 }
 
 func TestPlanIsAskedForOnlyIfNodesDiffer(t *testing.T) {

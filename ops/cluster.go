@@ -64,7 +64,6 @@ type Server struct {
 	Addr    string
 	Err     error  // why it does not tell about itself, or not all
 	Idle    string // of a meta server that answers: why it takes no part, as it says itself
-	Release string // of a meta server that answers, such as 0.2.0; that of a node is Node.Version
 	Metrics metrics.Set
 	// Unresolved is true of a meta server if Err is a failure to look up its host name.
 	Unresolved bool

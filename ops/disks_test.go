@@ -40,7 +40,10 @@ func TestDoctorNamesTheFeedsAndIndexesThatTakeTheSpace(t *testing.T) {
 
 func TestDoctorReportsSlotsThatNobodyServes(t *testing.T) {
 	c := healthy(t, time.Now())
-	c.Shards = Shards("header\n1.0 0000-7fff 4 0 n1 n2,n3 splits\n1.1 8000-ffff 4 0 n1 n2,n3 splits, but nobody serves slots c000-ffff: why\n")
+	for i, obstacle := range []string{"", "nobody serves slots c000-ffff: why"} {
+		condition := ShardCondition{Phase: ShardSplitting, Obstacle: obstacle}
+		c.Shards = append(c.Shards, Shard{Name: []string{"1.0", "1.1"}[i], State: condition.String(), Condition: condition})
+	}
 	found := Findings(c, c)
 	require.Len(t, found, 1)
 	require.Equal(t, []any{Critical, "shard temp.1", "nobody serves slots c000-ffff: why"}, []any{found[0].Severity, found[0].Subject, found[0].Evidence})

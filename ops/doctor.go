@@ -65,7 +65,6 @@ const (
 // must therefore ask whether the metric exists.
 func Findings(before, now *Cluster) []Finding {
 	d := &doctor{before: before, now: now}
-	d.mixedReleases()
 	d.cutLinks()
 	d.metas()
 	if now.Err != nil && !now.QuorumLost() {
@@ -171,10 +170,6 @@ func (d *doctor) metas() {
 				fmt.Sprintf("start it; if it refuses to "+
 					"start or its directory is lost: cluster remove_meta %s; when cluster metas shows it as removed, delete the "+
 					"directory, then: cluster add_meta %[1]s; then start it with meta.join = true", m.Addr))
-		case d.now.cutOffByRelease(m):
-			d.find(codeMetaIncompatible, Warning, "meta "+m.Addr,
-				"it is cut off from the meta group, because its release cannot replicate with "+
-					"the release of the other meta servers", "it runs "+m.Release, convertAdvice)
 		case m.Idle != "":
 			d.find(codeMetaIdle, Warning, "meta "+m.Addr, "it is running, but does not take part in the meta group",
 				m.Idle,

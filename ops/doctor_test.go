@@ -106,9 +106,13 @@ arion_replica_table_changes_cut_short{table="orders"} 1
 		{"silent node", func(c *Cluster) { c.Nodes[1].Err = silent },
 			[]string{"warning|node n2|it does not respond to status requests|no answer"}},
 		{"two nodes", func(c *Cluster) { c.Nodes = c.Nodes[:2] }, []string{"warning|cluster|there are too few nodes to survive the loss of one|2 replica servers"}},
-		{"drain", func(c *Cluster) { c.Drains = Drains("n2 relieved leaders=0 replicas=8 relieved") }, []string{
+		{"drain", func(c *Cluster) {
+			c.Drains = DrainList{{Addr: "n2", Replicas: 8, Progress: "relieved"}}.Jobs()
+		}, []string{
 			"note|node n2|it is out of service|drain:n2: relieved, left: 8 replicas"}},
-		{"stuck drain", func(c *Cluster) { c.Drains = Drains("n2 draining leaders=0 stuck=8 stuck") }, []string{"warning|node n2|it is out of service"}},
+		{"stuck drain", func(c *Cluster) {
+			c.Drains = DrainList{{Addr: "n2", Stuck: 8, Progress: "stuck"}}.Jobs()
+		}, []string{"warning|node n2|it is out of service"}},
 		{"disk room", func(c *Cluster) { c.Nodes[0].Free = 14 << 30 }, []string{"warning|node n1|the disk is filling up|14.0 of 100.0 GB free, 14 %"}},
 		{"no disk room", func(c *Cluster) { c.Nodes[0].Free = 4 << 30 }, []string{"critical|node n1|the disk is filling up"}},
 		{"writes refused", func(c *Cluster) { tell(c, 0, "arion_replica_disk_full 1\n") },

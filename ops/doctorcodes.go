@@ -129,8 +129,6 @@ var (
 		"A meta server does not respond.")
 	codeMetaIdle = newCode("meta-idle",
 		"A meta server is running, but does not take part in the meta group.")
-	codeMetaIncompatible = newCode("meta-incompatible",
-		"A meta server runs a release that cannot replicate with the other meta servers.")
 	codeMetaNamesUnresolved = newCode("meta-names-unresolved",
 		"This machine cannot resolve the names of the meta servers.")
 	codeMetaQuorumLost = newCode("meta-quorum-lost",
@@ -167,8 +165,6 @@ var (
 		"Redis scripts are failing because they exceed a limit.")
 	codeRedisTransactionLimit = newCode("redis-transaction-limit",
 		"Redis transactions are being rejected because they exceed a limit.")
-	codeReleasesIncompatible = newCode("releases-incompatible",
-		"The servers run releases that cannot replicate with each other.")
 	codeRepairDisabled = newCode("repair-disabled",
 		"The meta level disables repair.")
 	codeRepairNeedsSpace = newCode("repair-needs-space",

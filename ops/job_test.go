@@ -9,8 +9,9 @@ import (
 )
 
 func TestJobs(t *testing.T) {
+	splitting := Shard{Name: "1.0", State: "splits", Condition: ShardCondition{Phase: ShardSplitting}}
 	for text, job := range map[string]Job{
-		"split:1.0: splits":        Splits([]Shard{{Name: "1.1", State: "serves"}, {Name: "1.0", State: "splits"}})[0],
+		"split:1.0: splits":        Splits([]Shard{{Name: "1.1", State: "serves"}, splitting})[0],
 		"compact:t: running, 40 %": Compaction("t", 40),
 	} {
 		require.Equal(t, text, job.String())
@@ -18,20 +19,14 @@ func TestJobs(t *testing.T) {
 }
 
 func TestDrains(t *testing.T) {
-	jobs := Drains("n1:1  draining  leaders=2  replicas=8  copies=0  stuck=0  moving\nn2:1  relieved  leaders=0  replicas=0  copies=0  stuck=0  relieved\n" +
-		"n3:1  active  leaders=2  replicas=8  copies=0  stuck=0  active")
+	jobs := DrainList{
+		{Addr: "n1:1", State: "draining", Leaders: 2, Replicas: 8, Progress: "moving"},
+		{Addr: "n2:1", State: "relieved", Progress: "relieved"},
+		{Addr: "n3:1", State: "active", Leaders: 2, Replicas: 8, Progress: "active"},
+	}.Jobs()
 	require.Len(t, jobs, 2)
 	require.Equal(t, "drain:n1:1: moving, left: 2 leaders, 8 replicas", jobs[0].String())
 	require.Equal(t, "drain:n2:1: relieved", jobs[1].String())
-	for _, none := range []string{"", "no node is being drained", "n3:1 is draining"} {
-		require.Empty(t, Drains(none))
-	}
-}
-
-func TestRefusals(t *testing.T) {
-	require.Equal(t, RefusalList{{"n1:1", "refused, keeps 8 replicas", "the catalog is older: it ends earlier"}, {"n2:1", "waits", "it is empty"}},
-		Refusals("n1:1  refused, keeps 8 replicas: the catalog is older: it ends earlier\nn2:1  waits: it is empty"))
-	require.Empty(t, Refusals("no replica server is refused"))
 }
 
 func TestJobsOfBackups(t *testing.T) {
@@ -43,19 +38,6 @@ func TestJobsOfBackups(t *testing.T) {
 	require.Len(t, jobs, 2)
 	require.Equal(t, Unknown, jobs[0].Percent, "no size is known yet")
 	require.Equal(t, "backup:slow: running, 50 %, left: 3 of 4 shards; store is full", jobs[1].String())
-}
-
-// The console reads these inside a server, from servers of any release.
-func FuzzTextsOfMetaServers(f *testing.F) {
-	for _, text := range []string{"", "\n\n", "=", " : ", "h\n1.0 0000-ffff 4 1 - - serves", "h\nx 1-2 y z , , s", "a:1 draining leaders=2 moving"} {
-		f.Add(text)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		now := healthy(t, end)
-		now.Shards, now.Drains, now.Refusals = Shards(text), Drains(text), Refusals(text)
-		now.Tables[0].Places = PlacementsOf(&now.Tables[0], now.Shards)
-		require.NotEmpty(t, Summary(now, Findings(now, now)))
-	})
 }
 
 // The shell abandons a stuck restore and its table. Trouble that may pass must not count as that.

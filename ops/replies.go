@@ -10,8 +10,7 @@ import (
 )
 
 // This file defines the replies to the meta servers' listing commands, which package metacmd declares. Fields
-// may be added to a reply. The output of its Text method must not change, because scripts and clients of
-// earlier releases parse it.
+// may be added to a reply. The output of its Text method must not change, because scripts parse it.
 
 // NodeList is the reply to node.list.
 type NodeList []NodeEntry
@@ -107,8 +106,7 @@ type RepairStatus struct {
 type Repair struct {
 	Shard string `json:"shard"`
 	Text  string `json:"text"`
-	// Code classifies the problem. It is empty in the text form, and in replies from meta servers before
-	// release 1.2.
+	// Code classifies the problem. The text form omits it.
 	Code TroubleCode `json:"code,omitempty"`
 }
 

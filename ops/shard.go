@@ -74,32 +74,24 @@ func ShardOf(all []Shard, table, partition int32) int32 {
 // Slots are those of the shard, as people write them.
 func (s *Shard) Slots() string { return fmt.Sprintf("%04x-%04x", s.FirstSlot, s.LastSlot) }
 
-// condition returns Condition, or derives it from State for a program that has filled in only State.
-func (s *Shard) condition() ShardCondition {
-	if s.Condition.Phase == "" {
-		return parseCondition(s.State)
-	}
-	return s.Condition
-}
-
 // Splitting reports whether the shard is the parent of a wanted or running split, or a child that
 // does not serve yet.
 func (s *Shard) Splitting() bool {
-	phase := s.condition().Phase
+	phase := s.Condition.Phase
 	return phase == ShardAwaitsSplit || phase == ShardSplitting || phase == ShardStarting
 }
 
 // Leaderless reports whether no leader serves the shard. Leader may still name the last one known,
 // since clients are routed to it until there is a successor.
-func (s *Shard) Leaderless() bool { return s.condition().NoLeader }
+func (s *Shard) Leaderless() bool { return s.Condition.NoLeader }
 
 // Unserved says which slots a stuck split has left to nobody, and why; "" if there are none.
 func (s *Shard) Unserved() string {
-	if c := s.condition(); c.Phase == ShardSplitting {
-		return c.Obstacle
+	if s.Condition.Phase == ShardSplitting {
+		return s.Condition.Obstacle
 	}
 	return ""
 }
 
 // AwaitsSplit says that a split is wanted and has not begun, so that it can still be cancelled.
-func (s *Shard) AwaitsSplit() bool { return s.condition().Phase == ShardAwaitsSplit }
+func (s *Shard) AwaitsSplit() bool { return s.Condition.Phase == ShardAwaitsSplit }

@@ -8,42 +8,19 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-func TestShards(t *testing.T) {
-	text := "shard  slots      partitions  bytes  leader  followers  state\n" +
-		"1.0    0000-7fff  8           12     a:1     b:1,c:1    is to split, but a copy is under way\n" +
-		"1.2    8000-ffff  8           0      -       -          begins\n"
-	require.Equal(t, ShardList{
-		{Name: "1.0", LastSlot: 0x7fff, Partitions: 8, Bytes: 12, Leader: "a:1", Followers: []string{"b:1", "c:1"}, State: "is to split, but a copy is under way",
-			Condition: ShardCondition{Phase: ShardAwaitsSplit, Obstacle: "a copy is under way"}},
-		{Name: "1.2", FirstSlot: 0x8000, LastSlot: 0xffff, Partitions: 8, State: "begins", Condition: ShardCondition{Phase: ShardStarting}},
-	}, Shards(text))
-	require.Empty(t, Shards("no such table"))
-}
-
 // These are the states of shard.list. job wait goes on while a shard is splitting, and looks for a
 // cancellation only if the split had not begun.
 func TestStatesOfASplit(t *testing.T) {
-	for state, want := range map[string]struct{ splitting, awaits bool }{
-		"serves":                                {},
-		"no leader":                             {},
-		"is to split":                           {true, true},
-		"is to split, but a replica is missing": {true, true},
-		"splits":                                {true, false},
-		"begins":                                {true, false},
+	for state, want := range map[ShardPhase]struct{ splitting, awaits bool }{
+		ShardServing:     {},
+		ShardLeaderless:  {},
+		ShardAwaitsSplit: {true, true},
+		ShardSplitting:   {true, false},
+		ShardStarting:    {true, false},
 	} {
-		shard := Shards("header\n1.0 0000-00ff 1 0 - - " + state)[0]
+		shard := Shard{Condition: ShardCondition{Phase: state}}
 		require.Equal(t, want.splitting, shard.Splitting(), state)
 		require.Equal(t, want.awaits, shard.AwaitsSplit(), state)
-		require.Equal(t, want.splitting, (&Shard{State: state}).Splitting(), "a program may fill in only State: %s", state)
-	}
-}
-
-// A line with unreadable slots must not become a shard at slot 0, where proposals would find it.
-func TestUnreadableShardIsLeftOut(t *testing.T) {
-	for _, line := range []string{"1.0 all 8 0 - - serves", "1.0 0000-10000 8 0 - - serves", "1.0 0000-7fff 8 0 - -"} {
-		shards := Shards("header\n" + line + "\n1.1 0100-01ff 8 0 - - serves")
-		require.Len(t, shards, 1, line)
-		require.Equal(t, "0100-01ff", shards[0].Slots())
 	}
 }
 
@@ -70,19 +47,21 @@ func TestShardOfEveryPartition(t *testing.T) {
 // The meta servers go on naming the last leader of a shard that has lost its majority.
 func TestHealthOfAShardWhoseLeaderServesNoLonger(t *testing.T) {
 	for name, tc := range map[string]struct {
-		replicas int
-		row      string
-		health   [3]int
+		replicas  int
+		followers []string
+		noLeader  bool
+		health    [3]int
 	}{
-		"it serves":               {3, "b:1 serves", [3]int{0, 1, 1}},
-		"one of three is left":    {3, "b:1 no leader", [3]int{}},
-		"it was to split":         {3, "b:1 is to split, but it has no leader", [3]int{}},
-		"the count was lowered":   {1, "- no leader", [3]int{}},
-		"one follower is no help": {1, "b:1 no leader", [3]int{}},
-		"between two leaders":     {3, "b:1,c:1 no leader", [3]int{1, 1, 1}},
+		"it serves":               {3, []string{"b:1"}, false, [3]int{0, 1, 1}},
+		"one of three is left":    {3, []string{"b:1"}, true, [3]int{}},
+		"the count was lowered":   {1, nil, true, [3]int{}},
+		"one follower is no help": {1, []string{"b:1"}, true, [3]int{}},
+		"between two leaders":     {3, []string{"b:1", "c:1"}, true, [3]int{1, 1, 1}},
 	} {
 		table := Table{ID: 1, Replicas: tc.replicas}
-		table.Places = PlacementsOf(&table, Shards("header\n1.0 0000-ffff 4 0 a:1 "+tc.row))
+		shard := Shard{Name: "1.0", LastSlot: 0xffff, Partitions: 4, Leader: "a:1", Followers: tc.followers}
+		shard.Condition.NoLeader = tc.noLeader
+		table.Places = PlacementsOf(&table, []Shard{shard})
 		whole, writable, readable := Health(table.Places)
 		require.Equal(t, tc.health, [3]int{whole, writable, readable}, name)
 		require.Equal(t, Held{Leaders: 1}, HeldBy([]Table{table})["a:1"], name)
