@@ -1,5 +1,5 @@
 // The frame around the pages.
-import {html, render, useEffect, useState} from './lib/preact.js';
+import {html, render, useEffect, useRef, useState} from './lib/preact.js';
 import {get, logout} from './api.js';
 import {useOutdated, usePoll} from './poll.js';
 import {Login} from './login.js';
@@ -25,22 +25,23 @@ const mayList = cluster => may('list', cluster);
 const mayControl = cluster => may('control', cluster);
 const mayRead = cluster => may('read', cluster) || readableTables(cluster).length > 0;
 
-// A page with the member allowed is offered only to users who pass that test.
+// A page with the member allowed is offered only to users who pass that test. A page with forms stays open
+// while the meta servers are unreachable, so that no input is lost.
 const pages = {
   '': {title: 'Cluster', page: Cluster},
   nodes: {title: 'Nodes', page: NodeList, allowed: mayList},
   tables: {title: 'Tables', page: TableList},
   events: {title: 'Events', page: Events, allowed: mayList},
   heat: {title: 'Heat map', page: Heat, allowed: mayList},
-  data: {title: 'Data', page: Data, allowed: mayRead},
+  data: {title: 'Data', page: Data, allowed: mayRead, forms: true},
   changes: {title: 'Changes', page: Changes, allowed: mayRead},
   queries: {title: 'Queries', page: Queries, allowed: mayControl},
   slow: {title: 'Slow requests', page: Slow, allowed: mayControl},
   backups: {title: 'Backups', page: Copies, allowed: mayList},
   shell: {title: 'Shell', page: Shell},
-  table: {title: 'Table', page: Table, of: 'tables'},
+  table: {title: 'Table', page: Table, of: 'tables', forms: true},
   node: {title: 'Node', page: Node, of: 'nodes', allowed: mayList},
-  create: {title: 'New table', page: Create, of: 'tables', allowed: mayCreate},
+  create: {title: 'New table', page: Create, of: 'tables', allowed: mayCreate, forms: true},
 };
 
 const Denied = () => html`<h1>Not available</h1>
@@ -57,15 +58,19 @@ const logOut = () => logout().then(changeUser, error => agree({problem: `You are
 function App() {
   // Each visit loads its page anew: a page may have changed the address since the last one.
   const [{place: [name, ...rest], query, visit}, setAddress] = useState({...addressNow(), visit: 0});
-  const {data: cluster, error, status, refresh} = usePoll(readCluster, 3);
-  const outdated = useOutdated();
+  const {data: latest, error, status, refresh} = usePoll(readCluster, 3);
+  const chosen = pages[name] || pages[''];
+  const known = useRef({});
+  if (latest?.known) known.current = {cluster: latest, visit};
+  const staysOpen = chosen.forms && !latest?.known && known.current.visit === visit;
+  const cluster = staysOpen ? known.current.cluster : latest;
+  const outdated = useOutdated() || (staysOpen && 'the meta servers are not responding');
   useEffect(() => {
     const show = () => { setAddress(old => ({...addressNow(), visit: old.visit + 1})); scrollTo(0, 0); };
     const moved = ({oldURL}) => leaving(show, () => history.pushState(null, '', oldURL));
     addEventListener('hashchange', moved);
     return () => removeEventListener('hashchange', moved);
   }, []);
-  const chosen = pages[name] || pages[''];
   const state = error || (outdated && !document.hidden) ? 'critical' : cluster && cluster.state !== 'limited' ? cluster.state : '';
   useEffect(() => {
     document.title = `${state && state !== 'well' ? '⚠ ' : ''}${rest[0] || chosen.title} · Arion`;

@@ -154,6 +154,9 @@ func TestUnsavedEditsSurvive(t *testing.T) {
 	s.replace(setting, "12")
 	s.run("users", "envs set default_ttl 99 changes.keep 77")
 	s.until(`document.querySelector('input[aria-label="changes.keep"]').value === '77'`)
+	s.cluster.Stop(s.cluster.MetaNames()[0])
+	s.shows("Not up to date")
+	s.awaitPolls()
 	require.Equal(t, "12", evaluate[string](s, `document.querySelector('`+setting+`').value`))
 }
 
