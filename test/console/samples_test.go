@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/test/cluster"
 )
 
 const (
@@ -93,6 +94,7 @@ func (s *stage) runSamples(language string, samples []string) string {
 }
 
 func (s *stage) checkSamples() {
+	cluster.DependOnCheckout()
 	s.table("users")
 	s.open("")
 	table := s.client.Table("users")

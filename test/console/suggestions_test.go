@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/johannesboyne/gofakes3"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
@@ -57,6 +59,17 @@ func (s *stage) follow(line, name string) {
 	require.NotContains(s, strings.ToLower(s.text()), "error")
 }
 
+// awaitFinding waits until the console reports a finding.
+func (s *stage) awaitFinding(code string) {
+	s.Helper()
+	s.cluster.Eventually(code+" is reported", func() error {
+		if view := s.call("GET", "cluster", ""); !strings.Contains(view, `"code":"`+code+`"`) {
+			return fmt.Errorf("the console reports %s", view)
+		}
+		return nil
+	})
+}
+
 // awaitNoFinding waits until the console no longer reports a finding.
 func (s *stage) awaitNoFinding(code string) {
 	s.Helper()
@@ -69,7 +82,9 @@ func (s *stage) awaitNoFinding(code string) {
 }
 
 func TestReplaceALostDiskAsSuggested(t *testing.T) {
-	s := newStage(t)
+	o := oneMeta
+	o.Change = func(_ string, c *config.Config) { c.Meta.ReplaceAfter = time.Hour }
+	s := stageOf(t, o, "")
 	s.table("users")
 	lost := s.cluster.Replicas()[0]
 	addr := s.cluster.Addr(lost)
@@ -84,8 +99,7 @@ func TestReplaceALostDiskAsSuggested(t *testing.T) {
 	require.NoError(t, os.RemoveAll(s.cluster.Dir(lost)))
 	require.NoError(t, os.MkdirAll(s.cluster.Dir(lost), 0o700))
 	s.cluster.Restart(lost)
-	s.open("")
-	s.shows("empty directory")
+	s.awaitFinding("node-empty")
 	s.follow("node replace "+addr, addr)
 	s.open("events")
 	s.shows(addr + " was replaced")
@@ -102,8 +116,7 @@ func TestSuggestionsResolveTheirFindings(t *testing.T) {
 		{"cluster level freezed", "cluster level steady", "steady", "repair-disabled"},
 	} {
 		s.terminal(c.cause)
-		s.suggests("a", c.suggestion)
-		require.Contains(t, s.call("GET", "cluster", ""), c.code)
+		s.awaitFinding(c.code)
 		s.follow(c.suggestion, c.name)
 		s.awaitNoFinding(c.code)
 	}
