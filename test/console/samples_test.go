@@ -76,7 +76,7 @@ func (s *stage) runSamples(language string, samples []string) string {
 		require.NoError(s, os.WriteFile(filepath.Join(dir, "main.go"), []byte(goProgram(samples)), 0o600))
 		cmd = exec.CommandContext(s.Context(), "go", "run", "-trimpath", filepath.Join(dir, "main.go"), dir)
 	case "Python":
-		cmd = exec.CommandContext(s.Context(), "python3", "-B", "-c", strings.Join(samples, "\n"))
+		cmd = exec.CommandContext(s.Context(), "/usr/bin/python3", "-B", "-c", strings.Join(samples, "\n"))
 	case "Node":
 		cmd = exec.CommandContext(s.Context(), "node", "--input-type=module", "-e", "{"+strings.Join(samples, "}\n{")+"}")
 	case "curl":

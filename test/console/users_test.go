@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -83,7 +84,9 @@ func (s *stage) logOut() {
 func (s *stage) awaitLoginForm() {
 	s.Helper()
 	cluster.Eventually(s, patience, "the login form", func() error {
-		return chromedp.Do(s.browser, chromedp.Poll[chromedp.Void](
+		ctx, cancel := context.WithTimeout(s.browser, 5*time.Second) // a poll of the discarded document never ends
+		defer cancel()
+		return chromedp.Do(ctx, chromedp.Poll[chromedp.Void](
 			`!document.body.hidden && !!document.querySelector('input[name=user]')`,
 			chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(time.Second)))
 	})

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
@@ -17,9 +16,8 @@ import (
 // command.
 type dryRun struct{ *cli.Run }
 
-// A nodeCheck predicts whether a change to the named server would be rejected. The last parameter lists all
-// servers, including that one.
-type nodeCheck func(dryRun, context.Context, *admin.Admin, *cli.Plan, admin.Server, []admin.Server) error
+// A nodeCheck predicts whether a change to the named server would be rejected.
+type nodeCheck func(dryRun, context.Context, *admin.Admin, *cli.Plan, admin.Server) error
 
 // node finds the server that a command refers to, and runs the given nodeCheck on it unless the check is nil. It
 // looks first for a server whose id equals the command's first argument, and then for a server whose advertised
@@ -48,7 +46,7 @@ func (d dryRun) node(ctx context.Context, a *admin.Admin, p *cli.Plan, addr stri
 	case then == nil:
 		return nil
 	}
-	return then(d, ctx, a, p, *named, all)
+	return then(d, ctx, a, p, *named)
 }
 
 // isRefused reports whether the command is node forget for a server that the cluster has rejected. Such a
@@ -63,30 +61,19 @@ func (d dryRun) isRefused(ctx context.Context, a *admin.Admin) bool {
 
 // replace asks which servers are waiting for their disk. The meta leader answers by the test that it also applies to
 // the command.
-func (d dryRun) replace(
-	ctx context.Context, a *admin.Admin, p *cli.Plan, named admin.Server, all []admin.Server,
-) error {
-	notWaiting := d.WouldFail(named.Addr+" is not waiting for a missing disk after a restart with an empty directory",
-		"run doctor to list the servers that started with an empty disk")
-	lost := 0
-	for _, s := range all {
-		if s.Addr == named.Addr && s.ID != named.ID {
-			lost += s.Replicas
-		}
-	}
-	if lost == 0 {
-		return notWaiting
-	}
-	p.Radius = plural.Count(lost, "replica") + " to rebuild"
+func (d dryRun) replace(ctx context.Context, a *admin.Admin, _ *cli.Plan, named admin.Server) error {
 	refusals, err := admin.Call(ctx, a, metacmd.NodeRefused)
-	waits := func(r ops.Refusal) bool { return r.Addr == named.Addr && r.What == "waits" }
-	if err == nil && !slices.ContainsFunc(refusals, waits) {
-		return notWaiting
+	if slices.ContainsFunc(refusals, func(r ops.Refusal) bool { return r.Addr == named.Addr && r.What == "waits" }) {
+		return nil
 	}
-	return err
+	if err != nil && named.Replicas == 0 { // a node that waits is given no replicas
+		return err
+	}
+	return d.WouldFail(named.Addr+" is not waiting for a missing disk after a restart with an empty directory",
+		"run doctor to list the servers that started with an empty disk")
 }
 
-func (d dryRun) forget(_ context.Context, _ *admin.Admin, p *cli.Plan, named admin.Server, _ []admin.Server) error {
+func (d dryRun) forget(_ context.Context, _ *admin.Admin, p *cli.Plan, named admin.Server) error {
 	if named.Alive && named.State != "replaced" {
 		return d.WouldFail(named.Addr+" is alive", "drain the node and stop it first")
 	}
