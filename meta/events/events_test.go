@@ -172,7 +172,8 @@ func TestRoutineIsNotInTheTimeline(t *testing.T) {
 	s := stateAfter(t, &catalog.NoteAway{NodeID: 1, UnixSec: 5})
 	progress := &catalog.ChangePlan{Name: "p", Now: "x"}
 	for _, c := range []catalog.Command{
-		progress, &catalog.NoteAway{NodeID: 1, UnixSec: 7}, &catalog.CreateTable{Name: "t", PartitionCount: 128, ReplicaCount: 2, SuccessIfExist: true},
+		progress, &catalog.NoteAway{NodeID: 1, UnixSec: 7},
+		&catalog.CreateTable{Name: "t", PartitionCount: 128, ReplicaCount: 2, SuccessIfExist: true},
 	} {
 		require.Empty(t, eventsOf(t, s, c), "%T", c)
 	}

@@ -108,7 +108,9 @@ func (s *stage) checkSamples() {
 		return fmt.Sprintf("{version: JSON.rawJSON('%d'), ttl: 3600}", r.Version)
 	}
 	for language, printing := range printValue {
-		created, edited, deleted := language+" created", language+" edited", language+" deleted"
+		created := language + " created"
+		edited := language + " edited"
+		deleted := language + " deleted"
 		separator := map[bool]string{true: " ", false: "\n"}[language == "curl"]
 		out := s.runSamples(language, []string{
 			s.sample(language, fmt.Sprintf("put(key(%q), null, value, 3600)", created)),

@@ -98,7 +98,8 @@ func TestLostMinutesMakeNoHeadline(t *testing.T) {
 		}
 		truthful := s.pages
 		maps["moved"] = c.moved
-		s.pretend(map[string]any{"cluster": view, "heat": maps, "run": map[string]any{"result": map[string]any{"rows": []any{}}}})
+		noRows := map[string]any{"result": map[string]any{"rows": []any{}}}
+		s.pretend(map[string]any{"cluster": view, "heat": maps, "run": noRows})
 		s.open("heat")
 		s.shows("hot received 90 % of the requests since")
 		s.shows("Incomplete before")
