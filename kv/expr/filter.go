@@ -194,7 +194,7 @@ func (f *Filter) Shape() string {
 
 func (n *node) appendText(dst []byte, nested, masked bool) []byte {
 	name := opNames[n.op]
-	if n.negated && n.op == opEqual {
+	if n.negated && n.op == opEqual && !n.differsFromNull() { // "!= null" would parse as "is not null"
 		name = "!="
 	} else if n.negated {
 		dst = append(dst, "not "...)

@@ -18,6 +18,8 @@ import "slices"
 //	        | ( "begins_with" | "ends_with" | "contains" ) "(" subject "," operand ")"
 //	subject = path | ( "size" | "nocase" ) "(" path ")"
 //	operand = value | path that starts with "$"
+//
+// "a != null" means "a is not null", except under "not" and for a path with [*].
 func ParseFilter(text string, args ...any) (*Filter, error) {
 	p := newParser(text, args)
 	return p.filter()
@@ -57,6 +59,8 @@ func (p *parser) term(depth int) (n node) {
 	for p.keyword("not") {
 		negated = !negated
 	}
+	outer := p.negated
+	p.negated = outer != negated
 	called := slices.Index(opNames[:opBetween], p.called())
 	switch {
 	case p.peek() == '(' && depth == MaxTerms:
@@ -69,7 +73,7 @@ func (p *parser) term(depth int) (n node) {
 	default:
 		n = p.comparison(p.subject())
 	}
-	n.negated = n.negated != negated
+	p.negated, n.negated = outer, n.negated != negated
 	return n
 }
 
@@ -102,7 +106,12 @@ var comparisons = []struct {
 func (p *parser) comparison(left path) node {
 	for _, c := range comparisons {
 		if p.symbol(c.symbol) {
-			return p.against(node{op: c.op, negated: c.negated, path: left})
+			start := p.pos
+			n := p.against(node{op: c.op, negated: c.negated, path: left})
+			if n.differsFromNull() && !p.negated { // under "not", this reading would select more records
+				return p.orMissing(start, n)
+			}
+			return n
 		}
 	}
 	if p.keyword("is") {

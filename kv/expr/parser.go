@@ -22,6 +22,7 @@ type parser struct {
 	tally tally
 	err   error
 
+	negated        bool // inside an odd number of "not"
 	quotedNames    bool // see ParseSQLFilter
 	parameterSteps StepSet
 }

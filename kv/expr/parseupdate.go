@@ -17,7 +17,7 @@ import (
 //	       | path "=" path ( "+" | "-" ) value
 //	       | path "=" "if_not_exists" "(" path "," value ")"
 //
-// A leading "set" may be omitted.
+// A leading "set" may be omitted. The distinct positions of one "remove" refer to the array before that clause.
 func ParseUpdate(text string, args ...any) (*Update, error) {
 	p := newParser(text, args)
 	return p.update()
@@ -25,16 +25,29 @@ func ParseUpdate(text string, args ...any) (*Update, error) {
 
 func (p *parser) update() (*Update, error) {
 	var actions []action
-	clause := verbSet
-	for more := true; p.clause(&clause) || more; more = p.symbol(",") {
+	clause, removals := verbSet, 0 // removals counts the latest consecutive paths of one "remove" clause
+	for more := true; ; more = p.symbol(",") {
+		if p.clause(&clause) {
+			orderRemovals(actions[len(actions)-removals:])
+			removals = 0
+		} else if !more {
+			break
+		}
 		start := p.pos
 		if len(actions) == MaxTerms {
 			p.failAt(start, "an update can have at most %d actions", MaxTerms)
 		}
 		a := p.action(clause)
 		p.checkAt(start, a.check())
+		if a.verb == verbRemove {
+			removals++
+		} else {
+			orderRemovals(actions[len(actions)-removals:])
+			removals = 0
+		}
 		actions = append(actions, a)
 	}
+	orderRemovals(actions[len(actions)-removals:])
 	if err := p.finish(`a comma, "set", "remove", "append", "add" or the end`); err != nil {
 		return nil, err
 	}
@@ -43,6 +56,24 @@ func (p *parser) update() (*Update, error) {
 		return nil, err
 	}
 	return &Update{actions: actions, encoded: slices.Clip(encoded), asWritten: asWritten}, nil
+}
+
+// orderRemovals puts higher array positions first if one removal would shift the position of another. It leaves a
+// list that repeats a path unchanged, because "remove l[0], l[0]" can only mean one removal after the other.
+func orderRemovals(removals []action) {
+	if !(&Update{actions: removals}).ShiftedRemoval() {
+		return
+	}
+	descending := func(a, b action) int {
+		return slices.CompareFunc(b.path.steps, a.path.steps, func(x, y step) int {
+			return cmp.Or(cmp.Compare(x.index, y.index), strings.Compare(x.name, y.name))
+		})
+	}
+	sorted := slices.SortedFunc(slices.Values(removals), descending)
+	distinct := slices.CompactFunc(sorted, func(a, b action) bool { return a.path.equal(&b.path) })
+	if len(distinct) == len(removals) {
+		copy(removals, distinct)
+	}
 }
 
 // clause consumes a keyword that starts a clause and stores its verb in v. It reports whether it found one.

@@ -62,13 +62,26 @@ func (p *parser) isNull(left path) node {
 		return p.test(start, opNull, left)
 	}
 	n := p.test(start, opEqual, left, jsonConstant([]byte(words[kindNull])))
-	if left.wildcards() == 0 {
-		missing := p.test(start, opExists, left)
-		missing.negated = true
-		n = node{op: opOr, parts: []node{missing, n}}
-	}
 	n.negated = negated
-	return n
+	if left.wildcards() > 0 {
+		return n
+	}
+	return p.orMissing(start, n)
+}
+
+// orMissing turns a test for equality with null into one that also counts a missing field as null.
+func (p *parser) orMissing(offset int, n node) node {
+	missing := p.test(offset, opExists, n.path)
+	either := node{op: opOr, negated: n.negated}
+	missing.negated, n.negated = true, false
+	either.parts = []node{missing, n}
+	return either
+}
+
+// differsFromNull reports whether n is the negation of "a = null", for a path without [*].
+func (n *node) differsFromNull() bool {
+	return n.negated && n.op == opEqual && n.path.wildcards() == 0 &&
+		len(n.constants) == 1 && n.constants[0].kind == kindNull
 }
 
 // like parses a LIKE pattern, which may only have % at its start and end.

@@ -1,5 +1,10 @@
 package expr
 
+import (
+	"fmt"
+	"slices"
+)
+
 // Term describes one test of a filter, for tools that check filters for likely mistakes.
 type Term struct {
 	// Path is the canonical path of the tested field, without any function.
@@ -11,9 +16,10 @@ type Term struct {
 	// Comparisons lists the test's comparisons of the field with strings. It is empty if a function is applied
 	// to the field.
 	Comparisons []Comparison
-	// Operands holds the JSON of the test's non-null values. It is only set if the field must have the same
-	// type as those values to match.
-	Operands [][]byte
+	// Presence is true if the test only asks whether the field exists.
+	Presence bool
+	// Suitable is the text of a filter. In a row that matches it, the test has a value of a suitable type.
+	Suitable string
 }
 
 // Comparison is an operator (=, <, <=, > or >=) and its right-hand string operand.
@@ -37,7 +43,7 @@ func (n *node) appendTerms(terms []Term, negated bool) []Term {
 	}
 	term := Term{
 		Path: string(n.path.appendPlace(nil)), Negated: negated, IfMissing: negated != (n.op == opNull),
-		Comparisons: n.comparisons(), Operands: n.typedOperands(),
+		Comparisons: n.comparisons(), Presence: n.testsPresence(), Suitable: n.suitableText(),
 	}
 	terms = append(terms, term)
 	if n.other != nil {
@@ -63,19 +69,125 @@ func (n *node) comparisons() (all []Comparison) {
 	return all
 }
 
-func (n *node) typedOperands() (all [][]byte) {
-	if n.op == opContains || n.path.function != noFunction {
-		return nil
+func (n *node) testsPresence() bool { return n.op == opExists || n.op.testsNull() }
+
+func (n *node) suitableText() string {
+	subject := n.path.appendText(nil)
+	switch {
+	case n.other != nil:
+		return fmt.Sprintf("(%s >= %s or %[1]s < %[2]s)", subject, n.other.appendWithRoot(nil))
+	case len(n.constants) > 0 && n.constants[0].kind == kindText:
+		return fmt.Sprintf(`%s >= ""`, subject)
+	case n.op == opContains: // no test tells whether a value is an array
+		return fmt.Sprintf("%s in ()", subject)
+	case len(n.constants) == 0 || n.constants[0].kind == kindNull:
+		return fmt.Sprintf("exists(%s)", subject)
+	case n.constants[0].kind == kindNumber:
+		return fmt.Sprintf("(%s >= 0 or %[1]s < 0)", subject)
 	}
-	for _, c := range n.constants {
-		switch {
-		case c.kind == kindText:
-			all = append(all, Value{v: c.value}.JSON())
-		case c.kind != kindNull:
-			all = append(all, c.source)
+	return fmt.Sprintf("%s in (true, false)", subject)
+}
+
+// Outcome is the result of one test in one row.
+type Outcome struct {
+	// Term is the position of the test in Filter.Terms.
+	Term int
+	// Holds is the result, with all negations applied.
+	Holds bool
+	// Missing is true if the row lacks the field. OtherType is true if the field has a type that the test cannot
+	// compare with any of its operands.
+	Missing, OtherType bool
+}
+
+// MatchWith is like Match, but uses the result of the callback in place of each test's Outcome.Holds.
+func (f *Filter) MatchWith(r Row, result func(Outcome) bool) bool {
+	e := examiner{row: r, result: result}
+	if isJSON(r.Value, MaxNesting) {
+		e.doc = r.Value
+	}
+	return f == nil || e.holds(&f.top, false)
+}
+
+type examiner struct {
+	matcher
+	row    Row
+	doc    []byte
+	terms  int // the number of terms visited so far
+	result func(Outcome) bool
+}
+
+// holds visits every test, so that the count of terms stays in step with Filter.Terms.
+func (e *examiner) holds(n *node, negated bool) bool {
+	negated = negated != n.negated
+	if !n.op.joins() {
+		o := e.examine(n)
+		o.Holds = e.test(n, &e.row, e.doc) != negated
+		return e.result(o)
+	}
+	held := 0
+	for i := range n.parts {
+		if e.holds(&n.parts[i], negated) {
+			held++
 		}
 	}
-	return all
+	if oneSuffices := (n.op == opOr) != negated; oneSuffices {
+		return held > 0
+	}
+	return held == len(n.parts)
+}
+
+func (e *examiner) examine(n *node) Outcome {
+	o := Outcome{Term: e.terms, Missing: true}
+	e.terms++
+	operands := n.constants
+	if n.other != nil {
+		e.terms++
+		other := n.otherPath().read(&e.row, e.doc, nil)
+		if other.kind == kindMissing {
+			return Outcome{Term: o.Term + 1, Missing: true}
+		}
+		operands = []constant{{value: other}}
+	}
+	isUnsuitable := func(v value) bool {
+		o.Missing = o.Missing && v.kind == kindMissing
+		o.OtherType = !o.Missing && !n.suits(v, operands)
+		return o.Missing || o.OtherType
+	}
+	if n.path.wildcards() == 0 {
+		isUnsuitable(n.path.read(&e.row, e.doc, nil))
+	} else if n.path.each(e.doc, nil, isUnsuitable) && e.hasEmptyArray(&n.path) {
+		return Outcome{Term: o.Term}
+	}
+	return o
+}
+
+// hasEmptyArray reports whether one of the arrays that p passes through with [*] is empty.
+func (e *examiner) hasEmptyArray(p *path) bool {
+	hasElements := func(start, limit int) bool {
+		_, more := firstElement(e.doc[:limit], start)
+		return more || at(e.doc, start) != '['
+	}
+	for i, s := range p.steps {
+		if s.index == anyIndex && !eachStart(e.doc, skipSpace(e.doc, 0), p.steps[:i], hasElements) {
+			return true
+		}
+	}
+	return false
+}
+
+// suits reports whether the test can compare v with one of the operands. Any value can be compared with null.
+func (n *node) suits(v value, operands []constant) bool {
+	if n.op == opContains && v.kind == kindArray {
+		return true
+	}
+	isBoolean := func(v value) bool { return v.as(kindTrue).kind == kindTrue || v.as(kindFalse).kind == kindFalse }
+	return len(operands) == 0 || slices.ContainsFunc(operands, func(c constant) bool {
+		if n.op == opContains && c.kind != kindText {
+			return false
+		}
+		isNull := c.kind == kindNull && n.other == nil
+		return isNull || c.as(v.kind).kind == v.as(c.kind).kind || (isBoolean(c.value) && isBoolean(v))
+	})
 }
 
 // Targets returns the canonical text of each path that the update changes.

@@ -25,7 +25,7 @@ func TestApply(t *testing.T) {
 		{`{ }`, `set a.b = [1], c += 2 append 3 to a.b, {} to d`, `{"a":{"b":[1,3]},"c":2,"d":[{}] }`},
 		{`{"a":null,"b":null,"c":null}`, `a.x = 1, b -= 1, append 1 to c`, `{"a":{"x":1},"b":-1,"c":[1]}`},
 		{`{"a":1, "b":2, "c":3}`, `remove a, c, d, b.x`, `{"b":2}`},
-		{`{"a":[1,2,3]}`, `remove a[0], a[1] set a[9] = 4`, `{"a":[2,4]}`},
+		{`{"a":[1,2,3]}`, `remove a[0], a[1] set a[9] = 4`, `{"a":[3,4]}`},
 		{`[1]`, `remove $value[0]`, `[]`},
 		{`{"a":0.1,"b":9223372036854775807,"c":1e2}`, `a += 0.2, b += 1, c -= 100.05`, `{"a":0.3,"b":9223372036854775808,"c":-0.05}`},
 		{`{}`, `z -= 0, y += 1e2, n = n - 0.50, add -= 1`, `{"z":0,"y":100,"n":-0.5,"add":-1}`},
@@ -93,7 +93,7 @@ func TestParametersAreCountedAsTheParserTakesThem(t *testing.T) {
 
 func TestShiftedRemovalsAreNoticed(t *testing.T) {
 	for text, want := range map[string]bool{
-		`remove l[1], l[2]`: true, `remove l[0] set l[0].a = 1`: true,
+		`remove l[1], l[2]`: false, `remove l[1] remove l[2]`: true, `remove l[0] set l[0].a = 1`: true,
 		`remove l[2], l[1]`: false, `remove l[1], m[2], l`: false, `l[1] = 1 remove l[2]`: false,
 	} {
 		require.Equal(t, want, updateOf(t, text).ShiftedRemoval(), text)
