@@ -71,8 +71,19 @@ func Line(text string) ([][]Word, error) { return Expand(text, nil) }
 //
 // After an error no commands are returned, so that no part of a faulty line is run.
 func Expand(text string, variables map[string]string) ([][]Word, error) {
+	return (&scanner{text: text, variables: variables}).commands()
+}
+
+// Abridge returns a text after which further lines are read in the same way as after the given text. The result is
+// short if the text ends in a quote, a continued line or a statement. A caller that adds one line at a time to a long
+// command can therefore find the command's end without parsing its earlier lines again.
+func Abridge(text string, variables map[string]string) string {
 	s := scanner{text: text, variables: variables}
-	var commands [][]Word
+	_, _ = s.commands() // only the final state matters
+	return cmp.Or(s.abridged, text)
+}
+
+func (s *scanner) commands() (commands [][]Word, _ error) {
 	for {
 		words, err := s.command()
 		if err != nil {
@@ -85,6 +96,11 @@ func Expand(text string, variables map[string]string) ([][]Word, error) {
 			return commands, nil
 		}
 		s.at++ // the semicolon or the end of a line
+		if ChangeLead(Texts(words)) > 0 && s.text[s.at-1] == ';' {
+			if err := s.refuseFlagAsComment(); err != nil {
+				return nil, err
+			}
+		}
 	}
 }
 
@@ -96,6 +112,10 @@ type scanner struct {
 	variables map[string]string
 	// ordinaryUntil is the end of a text that resembles JSON but is read as words. It is not examined again.
 	ordinaryUntil int
+	// open is the quote or backslash that was open at the end of the text.
+	open string
+	// abridged is the result of Abridge, if the text ends in a state that a shorter text can express.
+	abridged string
 }
 
 func (s *scanner) atVariable() bool {
@@ -126,6 +146,10 @@ func (s *scanner) command() ([]Word, error) {
 		}
 		word, err := s.argument(words)
 		if err != nil {
+			// Further words are read differently after the first few, which may begin a statement.
+			if strings.ContainsAny(s.open, `"'`) || (s.open != "" && len(words) >= longestLead) {
+				s.abridged = strings.Repeat("x ", longestLead) + s.open
+			}
 			return nil, err
 		}
 		words = append(words, word)
@@ -175,9 +199,26 @@ func (s *scanner) word() (Word, error) {
 			protected = true
 		}
 		var err error
+		opening := s.text[s.at : s.at+1]
+		if opening == `\` && len(out) > 0 {
+			opening = `x\`
+		}
 		if out, err = s.special(out); err != nil {
+			s.noteOpen(opening, err)
 			return Word{}, err
 		}
+	}
+}
+
+// noteOpen records the text that opens the state in which the scanner has stopped, if err means that it needs another
+// line.
+func (s *scanner) noteOpen(opening string, err error) {
+	if !errors.Is(err, ErrIncomplete) {
+		return
+	}
+	s.open = opening
+	if opening == `"` && s.at < len(s.text) { // the scanner has stopped at a final backslash
+		s.open += `\`
 	}
 }
 

@@ -1,6 +1,7 @@
 package parse
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -66,10 +67,12 @@ var (
 )
 
 // switches lists the flags of a statement that take no value. The empty name stands for "--".
-var switches = []string{
-	"", "quiet", "hex", "b64", "escape_all", "raw", "bytes", "trace", "help", "literal",
-	"yes", "dry_run", "as_written", "strict", "create", "show",
-}
+var switches = append([]string{
+	"", "quiet", "hex", "b64", "escape_all", "raw", "bytes", "trace", "help", "literal", "create", "show",
+}, changeSwitches...)
+
+// changeSwitches lists the switches that decide whether an update or delete runs.
+var changeSwitches = []string{"yes", "dry_run", "as_written", "strict"}
 
 // takesValue reports whether the given flag of an SQL-style statement takes the next word as its value.
 func takesValue(flag string) bool {
@@ -109,6 +112,7 @@ type statementReader struct {
 	last     string // the most recently read piece of the statement
 	verbatim bool   // that piece was not enclosed in quotes
 	valueDue bool   // the next word is the value of a flag
+	err      error  // a mistake between the words
 }
 
 func (r *statementReader) readAll() ([]Word, error) {
@@ -116,11 +120,47 @@ func (r *statementReader) readAll() ([]Word, error) {
 	for r.skipToWord() {
 		word, err := r.read()
 		if err != nil {
+			if r.open != "" {
+				r.abridged = r.abridge() + r.open
+			}
 			return nil, err
 		}
 		r.words = append(r.words, word)
 	}
-	return r.words, nil
+	if r.at == len(r.text) && r.verbatim && !r.valueDue {
+		r.abridged = r.abridge()
+	}
+	return r.words, r.err
+}
+
+// abridge returns a short statement that continues on the same lines as the words read so far.
+func (r *statementReader) abridge() string {
+	text := "select x"
+	if r.follows("from") {
+		text = "delete from x"
+	} else if r.follows("set") {
+		text = "update x set x"
+	}
+	if slices.ContainsFunc(Texts(r.words), anyWhere.MatchString) {
+		text += " where x"
+	}
+	if openLine.MatchString(r.last) || (r.isChange() && lastWhere.MatchString(r.last)) {
+		text += ","
+	}
+	return text
+}
+
+// flagComment matches a comment that consists of one word, which may be the name of a flag.
+var flagComment = regexp.MustCompile(`^[ \t]*--[ \t]+([\w-]+)[ \t\r;]*(\n|$)`)
+
+// refuseFlagAsComment returns an error if the text continues with a comment such as "-- dry-run".
+func (s *scanner) refuseFlagAsComment() error {
+	match := flagComment.FindStringSubmatch(s.text[s.at:])
+	if match == nil || !slices.Contains(changeSwitches, strings.ReplaceAll(match[1], "-", "_")) {
+		return nil
+	}
+	return &SyntaxError{At: s.at, Text: fmt.Sprintf("this is a comment, but looks like the flag --%s; "+
+		"remove the space, or begin the comment with #", match[1])}
 }
 
 // skipToWord skips spaces, comments and line breaks within a statement. It reports whether another word
@@ -129,6 +169,9 @@ func (r *statementReader) skipToWord() bool {
 	for atLineStart := false; ; atLineStart = true {
 		r.skipBlanks()
 		if !r.valueDue && (atLineStart || !r.dashesEndFlags()) {
+			if r.isChange() {
+				r.err = cmp.Or(r.err, r.refuseFlagAsComment())
+			}
 			r.at += len(sqlComment.FindString(r.text[r.at:]))
 		}
 		rest, atLineEnd := strings.CutPrefix(r.text[r.at:], "\n")
@@ -158,7 +201,7 @@ func (r *statementReader) dashesEndFlags() bool {
 func (r *statementReader) read() (word Word, err error) {
 	rest := r.text[r.at:]
 	if r.valueDue || flagStart.MatchString(rest) {
-		word, err = r.word()
+		word, err = r.plainWord()
 		r.valueDue = !r.valueDue && takesValue(word.Text)
 		return word, err
 	}
@@ -166,9 +209,21 @@ func (r *statementReader) read() (word Word, err error) {
 	if r.verbatim {
 		word, err = r.statement()
 	} else {
-		word, err = r.word()
+		word, err = r.plainWord()
 	}
 	r.last = word.Text
+	return word, err
+}
+
+// plainWord reads a word by the shell's ordinary rules. An abridged statement has such a word as the value of a flag.
+func (r *statementReader) plainWord() (Word, error) {
+	word, err := r.word()
+	switch {
+	case strings.ContainsAny(r.open, `"'`):
+		r.open = " --x=" + r.open
+	case r.open != "": // the next line decides what kind of word this is
+		r.open = ""
+	}
 	return word, err
 }
 
@@ -206,15 +261,32 @@ func (s *scanner) statement() (Word, error) {
 			quote = c
 		}
 		if s.at+length > len(s.text) {
+			s.open = openPiece(out, quote) + `\`
 			return Word{}, ErrIncomplete
 		}
 		out = append(out, s.text[s.at:s.at+length]...)
 		s.at += length
 	}
 	if quote != 0 {
+		s.open = openPiece(out, quote)
 		return Word{}, ErrIncomplete
 	}
 	return Word{Text: string(out), Literal: true}, nil
+}
+
+// openPiece abridges an unfinished piece of statement text. quote is the open quote, or 0.
+func openPiece(piece []byte, quote byte) string {
+	text := " x"
+	if anyWhere.Match(piece) {
+		text += " where x"
+	}
+	switch {
+	case quote != 0:
+		return text + " " + string(quote)
+	case openLine.Match(piece):
+		return text + ", "
+	}
+	return text + " "
 }
 
 // statementVariable expands ${name} in a statement. It ensures that the value remains a single string, number

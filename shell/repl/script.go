@@ -201,65 +201,67 @@ func (l *lines) commands() (text string, commands [][]parse.Word, err error) {
 	if err != nil || len(text) < 20 && textfile.IsFence([]byte(text)) {
 		return "", nil, err
 	}
+	// The end of the command is found in an abridged text, so that a long command is not parsed again for each line.
+	all, tail := []byte(text), text
 	for {
-		commands, err = parse.Expand(text, l.options.Variables)
+		commands, err = parse.Expand(tail, l.options.Variables)
 		incomplete := errors.Is(err, parse.ErrIncomplete)
-		if !incomplete && !l.goesOn(text, commands) {
-			return text, commands, err
+		if !incomplete && !l.goesOn(tail, commands) {
+			if tail == string(all) {
+				return tail, commands, err
+			}
+			tail = string(all)
+			continue
 		}
+		var more string
 		if errors.Is(err, parse.ErrOpenJSON) {
-			text, err = l.continuedJSON(text)
+			more, err = l.continuedJSON(len(all))
 		} else {
-			text, err = l.continued(text, incomplete && !strings.HasSuffix(text, `\`))
+			more, err = l.continued(len(all), incomplete && !strings.HasSuffix(tail, `\`))
 		}
+		all = textfile.Append(all, []byte(more), maxLine+1)
 		if err != nil {
-			return text, nil, err
+			return string(all), nil, err
 		}
+		tail = parse.Abridge(tail, l.options.Variables) + more
 	}
 }
 
-// continued adds lines to an incomplete command, up to the first that can complete it.
-func (l *lines) continued(text string, quoted bool) (string, error) {
-	all := []byte(text)
-	for {
-		joint := "\n"
-		if quoted && l.end == "\r" && !bytes.HasSuffix(all, []byte(`\`)) { // a part of a quoted value
-			joint = l.end
-		}
-		more, err := l.next()
-		if errors.Is(err, io.EOF) {
-			return string(all), &parse.SyntaxError{At: len(all), Text: "the script ends inside a quote or a continued line"}
-		}
-		if err != nil {
-			return text, err
-		}
-		if len(all)+len(more) > maxLine {
-			l.broken = true
-			return text, errTooLong
-		}
-		all = append(textfile.Append(all, []byte(joint), maxLine+1), more...)
-		if !quoted || strings.ContainsAny(more, `"'\`) {
-			return string(all), nil
-		}
+// continued returns the next line of an incomplete command that has the given length, with a line break before it.
+func (l *lines) continued(length int, quoted bool) (string, error) {
+	joint := "\n"
+	if quoted && l.end == "\r" { // a part of a quoted value
+		joint = l.end
 	}
+	more, err := l.next()
+	switch {
+	case errors.Is(err, io.EOF):
+		return "", &parse.SyntaxError{At: length, Text: "the script ends inside a quote or a continued line"}
+	case err != nil:
+		return "", err
+	case length+len(more) > maxLine:
+		l.broken = true
+		return "", errTooLong
+	}
+	return joint + more, nil
 }
 
-// continuedJSON adds lines to an open JSON value, up to the first that closes a bracket of text or is no JSON.
-// It leaves a command unread, since a script that keeps going must run it.
-func (l *lines) continuedJSON(text string) (string, error) {
-	all := []byte(text)
+// continuedJSON returns the next lines of an open JSON value, up to the first that closes an earlier bracket or is no
+// JSON. It leaves a command unread, since a script that keeps going must run it.
+func (l *lines) continuedJSON(length int) (string, error) {
+	var all []byte
 	for depth := 0; ; {
 		line, err := l.peek(0)
 		if errors.Is(err, io.EOF) || beginsCommand(string(line.Text)) {
-			return string(all), &parse.SyntaxError{At: len(all), Text: parse.ErrOpenJSON.Error()}
+			return string(all), &parse.SyntaxError{At: length + len(all), Text: parse.ErrOpenJSON.Error()}
 		}
 		more, err := l.next()
 		if err != nil {
-			return text, err
+			return "", err
 		}
-		if len(all)+len(more) > maxLine {
+		if length+len(all)+len(more) > maxLine {
 			l.broken = true
-			return text, errTooLong
+			return "", errTooLong
 		}
 		all = append(append(all, '\n'), more...)
 		change, isJSON := parse.Nesting(more)
