@@ -32,7 +32,8 @@ func TestClusterDiesUnderAVerb(t *testing.T) {
 		{"copy_data -a copy", ""},
 		{"clear_data -f --yes", ""},
 		{"table list", ""}, {"table create x", ""}, {"node list -d", ""}, {"doctor", ""}, {"table stat -i 10", ""}, {"data_size", ""},
-		{"watch 10ms get h1 s -n 3", ""}, {"remote_command server-info", ""}, {"multi_del_range h1 '' ''", ""},
+		{"watch 10ms get h1 s -n 3", ""}, {"remote_command server-info", ""},
+		{"multi_del_range h1 '' '' --yes", ""},
 	} {
 		t.Run(strings.Fields(tc.line)[0]+strings.Fields(tc.line + " x")[1], simulated(func(t *testing.T, st *stage) {
 			st.session.Timeout = 400 * time.Millisecond

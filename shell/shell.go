@@ -152,7 +152,7 @@ func RunWords(ctx context.Context, o Options, words []string) int {
 	if err := login(s); err != nil {
 		return s.Complain(err.Error(), "")
 	}
-	s.Stdin = os.Stdin
+	s.Stdin, s.CommandLine = os.Stdin, true
 	ctx, stop := interruptible(ctx)
 	defer stop()
 	s.More = func(string) (string, error) { return "", io.EOF }

@@ -6,22 +6,23 @@ import (
 	"fmt"
 	"os"
 	"runtime/debug"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/cmd/arion/bench"
+	"github.com/arionkv/arion/shell"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/profile"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // errViolations makes a verifying run fail when it found something wrong.
 var errViolations = errors.New("verification failed: reads did not match the writes; see above")
 
 // newBench returns `arion bench`. The report goes to standard output and the progress lines to
-// standard error, so that the JSON form can be piped. It reads no profile: load goes only to a
-// cluster that a flag or ARION_META names, or to the default address of the onebox.
+// standard error, so that the JSON form can be piped.
 func newBench() *cobra.Command {
 	o := bench.Defaults()
 	var metas, format string
@@ -35,7 +36,7 @@ func newBench() *cobra.Command {
 			"  arion bench --meta 127.0.0.1:34601 --table temp --workload ycsb-a --rate 10000 --in-flight 1000",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := fromRoot(cmd, "meta", "cluster-id", "table", "cert", "output", "quiet"); err != nil {
+			if err := fromRoot(cmd, "ctx", "meta", "cluster-id", "table", "cert", "output", "quiet"); err != nil {
 				return err
 			}
 			var err error
@@ -61,6 +62,7 @@ func newBench() *cobra.Command {
 	f.StringVar(&o.Table, "table", os.Getenv(envOf("table")), "table to use (required)")
 	f.StringVar(&o.Cert, "cert", os.Getenv(envOf("cert")), certHelp)
 	f.String("cluster-id", "", clusterIDHelp)
+	f.String("ctx", "", ctxHelp)
 	f.StringVar(&o.Workload, "workload", o.Workload, "workload to run; see the list above")
 	f.IntVar(&o.Records, "records", o.Records, "number of records in the key space; load writes each one once")
 	f.IntVar(&o.SortKeys, "sort-keys", o.SortKeys, "records per hash key")
@@ -87,11 +89,11 @@ func newBench() *cobra.Command {
 }
 
 // fromRoot copies the named flags from the root command, so that `arion --meta X bench` means the
-// same as `arion bench --meta X`. The subcommand's own flag wins. It rejects --ctx and --user,
-// which would otherwise be ignored silently, and warns if it ignores the current profile.
+// same as `arion bench --meta X`. The subcommand's own flag wins. It rejects --user,
+// which would otherwise be ignored silently, and then applies the selected profile.
 func fromRoot(cmd *cobra.Command, names ...string) error {
-	if root := cmd.Root().Flags(); root.Changed("ctx") || root.Changed("user") {
-		return usageError{fmt.Errorf("%s does not support --ctx or --user: use --meta and --cert", cmd.Name())}
+	if cmd.Root().Flags().Changed("user") {
+		return usageError{fmt.Errorf("%s does not support --user: use --cert", cmd.Name())}
 	}
 	for _, name := range names {
 		given := cmd.Root().Flags().Lookup(name)
@@ -102,20 +104,31 @@ func fromRoot(cmd *cobra.Command, names ...string) error {
 			return usageError{err}
 		}
 	}
-	if name := currentProfile(); name != "" && !cmd.Flags().Changed("meta") && os.Getenv(envOf("meta")) == "" {
-		cmd.PrintErrln("warning:", warn.ProfileIgnored.Newf("%s ignores the profile %q, and connects to %s; "+
-			"choose the cluster with --meta", cmd.Name(), name, defaultMeta))
+	if err := applyProfile(cmd.Flags()); err != nil {
+		return usageError{err}
 	}
 	return nil
 }
 
-// currentProfile returns the name of the profile that the shell would use, or "" if there is none.
-func currentProfile() string {
-	if name := os.Getenv(envOf("ctx")); name != "" {
-		return name
+// applyProfile sets the flags that say how to reach the cluster from the profile that the shell would use, unless the
+// command line or the environment gives them. The table must always be named.
+func applyProfile(flags *pflag.FlagSet) error {
+	s := shellFlags{sets: []*pflag.FlagSet{flags}, ctx: flags.Lookup("ctx").Value.String()}
+	p, err := s.chosen(&shell.Options{Profiles: profile.Default(), Origins: cli.Origins{}})
+	if p == nil || err != nil {
+		return err
 	}
-	_, used, _ := profile.Default().List() // an unreadable file only suppresses a warning
-	return used
+	err = flags.Set("meta", strings.Join(p.Metas, ","))
+	if s.given("cert") == byNobody {
+		err = cmp.Or(err, flags.Set("cert", p.Cert))
+	}
+	if flags.Lookup("cert").Value.String() == "" {
+		err = cmp.Or(err, p.Check())
+	}
+	if s.given("cluster-id") == byNobody && p.ClusterID != 0 {
+		err = cmp.Or(err, flags.Set("cluster-id", strconv.FormatInt(p.ClusterID, 10)))
+	}
+	return err
 }
 
 // clusterIDOf returns the id in the command's --cluster-id, or else in the environment, or else 0.

@@ -1,9 +1,9 @@
 package main
 
 import (
-	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 )
 
@@ -38,24 +38,22 @@ func TestBenchNeverFallsBackToPlainText(t *testing.T) {
 	expect(t, "bench --table t", statusFailed, "gone")
 }
 
-func TestBenchWarnsThatItIgnoresTheProfile(t *testing.T) {
+func TestBenchAndFollowUseTheSelectedProfile(t *testing.T) {
 	isolate(t)
-	// A missing --table ends the command before anything is dialled.
-	warns := func(line string) bool {
-		status, printed := runLine(t, line)
-		require.Equal(t, statusUsage, status, printed)
-		return strings.Contains(printed, `ignores the profile "prod"`)
+	metaOf := func(cmd *cobra.Command, args ...string) string {
+		require.NoError(t, cmd.ParseFlags(args))
+		require.NoError(t, applyProfile(cmd.Flags()))
+		return cmd.Flag("meta").Value.String()
 	}
 	expect(t, "ctx add prod a:1", 0, "")
-	require.False(t, warns("bench"))
-	t.Setenv("ARION_CTX", "prod")
-	require.True(t, warns("bench"))
-	t.Setenv("ARION_CTX", "")
+	expect(t, "ctx add trial b:1", 0, "")
+	require.Equal(t, defaultMeta, metaOf(newBench()))
 	expect(t, "ctx use prod", 0, "")
-	require.True(t, warns("bench"))
-	require.True(t, warns("follow"))
-	require.False(t, warns("bench --meta b:1"))
-	require.False(t, warns("--meta b:1 bench"))
-	t.Setenv("ARION_META", "b:1")
-	require.False(t, warns("bench"))
+	for _, create := range []func() *cobra.Command{newBench, newFollow} {
+		require.Equal(t, "a:1", metaOf(create()))
+		require.Equal(t, "b:1", metaOf(create(), "--ctx", "trial"))
+		require.Equal(t, "c:1", metaOf(create(), "--meta", "c:1"))
+	}
+	t.Setenv("ARION_META", "d:1")
+	require.Equal(t, "d:1", metaOf(newBench()))
 }

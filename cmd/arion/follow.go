@@ -50,7 +50,7 @@ func newFollow() *cobra.Command {
 			"  arion follow --meta 127.0.0.1:34601 --table users --dir /var/lib/users",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := fromRoot(cmd, "meta", "cluster-id", "table", "cert"); err != nil {
+			if err := fromRoot(cmd, "ctx", "meta", "cluster-id", "table", "cert"); err != nil {
 				return err
 			}
 			switch {
@@ -79,6 +79,7 @@ func newFollow() *cobra.Command {
 	f.SortFlags = false
 	f.StringVar(&metas, "meta", cmp.Or(os.Getenv(envOf("meta")), defaultMeta), "comma-separated meta servers (host:port)")
 	f.String("cluster-id", "", clusterIDHelp)
+	f.String("ctx", "", ctxHelp)
 	f.StringVar(&o.table, "table", "", "table to follow (required)")
 	f.StringVar(&o.dir, "dir", "", "directory for the copy (required)")
 	f.StringVar(&cert, "cert", os.Getenv(envOf("cert")), strings.Replace(certHelp, "--user", "--account", 1))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/warn"
 )
 
@@ -39,7 +40,7 @@ type watchedValue struct {
 }
 
 func (w watchedValue) Set(text string) error {
-	warning := warn.FlagRepeated.With("--" + w.name)
+	warning := cli.Repeated("--" + w.name)
 	if first, given := w.by.values[w.name]; given && first != text && !slices.Contains(w.by.warnings, warning) {
 		w.by.warnings = append(w.by.warnings, warning)
 	}

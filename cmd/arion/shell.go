@@ -38,7 +38,7 @@ type shellFlags struct {
 func (s *shellFlags) add(f *pflag.FlagSet) {
 	s.sets = append(s.sets, f)
 	f.SortFlags = false
-	f.StringVar(&s.ctx, "ctx", "", "saved cluster profile to use (see ctx add); default: the one selected with ctx use")
+	f.StringVar(&s.ctx, "ctx", "", ctxHelp)
 	f.StringVar(&s.metas, "meta", defaultMeta, "comma-separated meta servers (host:port)")
 	f.StringVar(&s.clusterID, "cluster-id", "", clusterIDHelp)
 	f.StringVar(&s.cert, "cert", "", certHelp)
@@ -57,6 +57,8 @@ func (s *shellFlags) add(f *pflag.FlagSet) {
 	f.BoolVar(&s.raw, "raw", false, "print keys and values unescaped (not allowed on a terminal)")
 	s.noteOverrides(f)
 }
+
+const ctxHelp = "saved cluster profile to use (see ctx add); default: the one selected with ctx use"
 
 const certHelp = "certificate `directory` created by arion cert client, or the file ca.crt when using --user"
 
@@ -249,7 +251,7 @@ unknown, 130 interrupted.`,
 	f.StringArrayVar(&variables, "var", nil, "define ${name} for use in a script, as name=value; repeatable")
 	f.BoolVar(&keepGoing, "keep-going", false, "continue after errors; the first error determines the exit status")
 	f.StringVar(&encoding, "encoding", "",
-		"script encoding, such as windows-1251, or raw for no conversion; default: auto-detect")
+		"script encoding, such as windows-1251, or raw for no conversion; default: UTF-8, or the byte order mark")
 	s.noteOverrides(f)
 	cmd.MarkFlagsMutuallyExclusive("execute", "file")
 	return cmd

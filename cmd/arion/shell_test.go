@@ -63,7 +63,7 @@ func TestRepeatedFlagsOfTheProgram(t *testing.T) {
 	o, err := parsedFlags(t, "--table a --table b --timeout 500 --meta a:1 --meta a:1").options()
 	require.NoError(t, err)
 	require.Equal(t, "b 500ms", fmt.Sprint(o.Table, " ", o.Timeout))
-	require.Equal(t, []warn.Warning{warn.FlagRepeated.With("--table")}, o.Warnings)
+	require.Equal(t, []warn.Warning{cli.Repeated("--table")}, o.Warnings)
 	expect(t, "-o csv shell -o json -e version", 0, "--output is given more than once")
 	expect(t, "shell -e no_such_command -e version", statusUsage, "no_such_command")
 }

@@ -14,23 +14,31 @@ import (
 
 // Any word can be a key or a value, so unquoted JSON, a trailing comment or SQL's SET can form a valid
 // command that writes the wrong records. Because the user may also have intended exactly that command, the
-// shell does not reinterpret it. Instead it prints a warning and, at the prompt, asks for confirmation.
-// Quoting a word makes it unambiguous.
+// shell does not reinterpret it, but refuses it or asks the user. Quoting a word makes it unambiguous.
 
-// checkAmbiguity prints a warning for each ambiguous argument. It returns a Refusal if the command changes data
-// and the user, when asked through Session.AcceptAmbiguous, chooses not to run the command.
+// checkAmbiguity returns a Refusal if a command that changes data has an ambiguous argument, unless the user accepts it
+// with a flag or through Session.AcceptAmbiguous. Other commands only print a warning.
 func (c *Run) checkAmbiguity(v *Verb) error {
-	warnings := c.ambiguities(v)
-	c.PrintWarnings(warnings...)
-	s := c.Session
+	warnings, s := c.ambiguities(v), c.Session
 	asks := s.AcceptAmbiguous != nil && s.ScriptLine == nil && !s.Yes // a script can also be run from the prompt
-	if len(warnings) == 0 || !v.changesData() || !asks || c.FlagOn("dry_run") {
+	switch {
+	case len(warnings) == 0 || c.Accepts(warn.AmbiguousArgument) || c.FlagOn("as_written"):
 		return nil
-	}
-	if s.AcceptAmbiguous(warnings) {
+	case !v.changesData() || (asks && c.FlagOn("dry_run")):
+		c.PrintWarnings(warnings...)
 		return nil
+	case asks:
+		s.PrintWarnings(warnings...)
+		if s.AcceptAmbiguous(warnings) {
+			return nil
+		}
 	}
-	return &Refusal{Code: "NOT_CONFIRMED", What: c.Verb + ": not confirmed, nothing was sent"}
+	refusal := c.refusal(warnings[0], warnings)
+	refusal.Try = "correct the command, or put the words in quotes if they are keys and values"
+	if s.CommandLine && s.ScriptLine == nil {
+		refusal.Try = "correct the command, or put " + parse.LiteralMarker + " before the words if they are keys and values"
+	}
+	return refusal
 }
 
 func (c *Run) ambiguities(v *Verb) []warn.Warning {
@@ -45,7 +53,7 @@ func (c *Run) ambiguities(v *Verb) []warn.Warning {
 	// quoted.
 	hasQuotes := c.Session.Interactive || c.Session.ScriptLine != nil
 	var warnings []warn.Warning
-	if hasQuotes {
+	if hasQuotes || v.Writes {
 		warnings = append(warnings, trailingComment(words, c.Flags.ArgsLenAtDash(), v.Min))
 	}
 	if v.Writes {
@@ -55,7 +63,7 @@ func (c *Run) ambiguities(v *Verb) []warn.Warning {
 		warnings = append(warnings, openJSON(slices.Concat(words, c.flagWords("set_value"))))
 	}
 	if c.Verb == "set" {
-		warnings = append(warnings, sqlSet(words))
+		warnings = append(warnings, sqlSet(words), expiryOption(words))
 	}
 	return slices.DeleteFunc(warnings, warn.Warning.IsZero)
 }
@@ -74,19 +82,23 @@ func isBare(w parse.Word) bool { return !w.Literal }
 func trailingComment(words []parse.Word, dash, required int) warn.Warning {
 	if dash >= max(required, 1) && slices.ContainsFunc(words[dash:], isBare) {
 		if first := words[dash].Text; first == "-" || !strings.HasPrefix(first, "-") {
-			return warn.DashComment.With()
+			return notAComment("--")
 		}
 	}
 	for i := required; i < len(words)-1; i++ {
 		closed := slices.ContainsFunc(words[i+1:], func(w parse.Word) bool { return strings.HasSuffix(w.Text, "*/") })
 		switch w := words[i]; {
 		case isBare(w) && w.Text == "//":
-			return warn.SlashComment.With()
+			return notAComment("//")
 		case isBare(w) && strings.HasPrefix(w.Text, "/*") && closed:
-			return warn.BlockComment.With()
+			return notAComment("/*")
 		}
 	}
 	return warn.Warning{}
+}
+
+func notAComment(marker string) warn.Warning {
+	return warn.AmbiguousArgument.Newf("the words after %s are arguments; a comment begins with #", marker)
 }
 
 // opensBracket reports whether w is an unquoted word that starts with a bracket and does not close it.
@@ -110,7 +122,8 @@ func splitJSON(words []parse.Word) warn.Warning {
 	if first < 0 || !slices.ContainsFunc(words[first+1:], closesBracket) {
 		return warn.Warning{}
 	}
-	return warn.SplitJSON.With(Quoted(words[first].Text))
+	return warn.AmbiguousArgument.New(
+		"the words in brackets are separate arguments; put a JSON value in single quotes")
 }
 
 // openJSON returns a warning if an argument looks like the first line of an unquoted multi-line JSON value,
@@ -124,7 +137,8 @@ func openJSON(words []parse.Word) warn.Warning {
 	if err := json.NewDecoder(strings.NewReader(text)).Decode(new(any)); !errors.Is(err, io.ErrUnexpectedEOF) {
 		return warn.Warning{}
 	}
-	return warn.UnclosedJSON.With(Quoted(text))
+	return warn.AmbiguousArgument.New(
+		"the unclosed bracket is a whole argument; put JSON that has several lines in single quotes")
 }
 
 // sqlAssignment matches the arguments of a set command that was written like SQL's SET statement. The word "to"
@@ -144,5 +158,14 @@ func sqlSet(words []parse.Word) warn.Warning {
 	if !sqlAssignment.MatchString(strings.Join(masked, " ")) {
 		return warn.Warning{}
 	}
-	return warn.SQLSet.With()
+	return warn.AmbiguousArgument.New("set writes a record, and is not SQL's SET")
+}
+
+// expiryOption returns a warning for Redis's "set KEY VALUE EX 60", which would store the word EX.
+func expiryOption(words []parse.Word) warn.Warning {
+	if len(words) != 4 || !isBare(words[2]) || !slices.Contains([]string{"ex", "px"}, strings.ToLower(words[2].Text)) {
+		return warn.Warning{}
+	}
+	return warn.AmbiguousArgument.Newf("%s would be the value, because set takes two keys and has no such option; "+
+		"write set <hash_key> <sort_key> <value> 60s", words[2].Text)
 }

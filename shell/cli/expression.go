@@ -39,6 +39,8 @@ func ParameterFlags(f *pflag.FlagSet) {
 type Parameters struct {
 	left []any
 	run  *Run
+	// mistakes are the refusals that the expressions have caused so far.
+	mistakes []warn.Warning
 }
 
 // Parameters reads the flags added by ParameterFlags. Prefixes such as file: are not interpreted in --arg, so
@@ -74,15 +76,16 @@ func (p *Parameters) SQLFilter(place, text string) (*expr.Filter, error) {
 
 // Update parses the actions of an update.
 func (p *Parameters) Update(place, text string) (*expr.Update, error) {
-	return parseExpression(p, place, writtenExpression{text: text}, expr.ParseUpdate)
+	return p.checkShifts(parseExpression(p, place, writtenExpression{text: text}, expr.ParseUpdate))
 }
 
-// WarnOfShifts prints a warning if u refers to an array index that an earlier removal in the same update has
-// shifted.
-func (p *Parameters) WarnOfShifts(u *expr.Update) {
-	if u.ShiftedRemoval() {
-		p.run.PrintWarnings(warn.ShiftedPositions.With())
+// checkShifts records a mistake if u uses an array position that an earlier removal has shifted.
+func (p *Parameters) checkShifts(u *expr.Update, err error) (*expr.Update, error) {
+	if err == nil && u.ShiftedRemoval() {
+		p.mistakes = append(p.mistakes, warn.ShiftedPositions.New("actions run in order, so removing an element "+
+			"shifts the positions after it; list all removals last, in one remove clause"))
 	}
+	return u, err
 }
 
 // SyntaxAdvice is the advice for an expression that cannot be parsed.
@@ -103,6 +106,7 @@ func parseExpression[T any](
 ) (*T, error) {
 	p.run.expressions = append(p.run.expressions, written)
 	text := written.text
+	p.mistakes = append(p.mistakes, quotingMistakes(text, p.run.Session.Variables)...)
 	if text == "" { // for example, an unset variable
 		return nil, Usagef(place + " is empty; give it an expression")
 	}
@@ -117,17 +121,17 @@ func parseExpression[T any](
 	return parsed, nil
 }
 
-// Done returns a usage error if there are more values than placeholders. It also warns about single quotes; see
-// Run.CheckQuotes.
+// Done returns a usage error if there are more values than placeholders. It returns a Refusal if an
+// expression is ambiguous.
 func (p *Parameters) Done() error {
 	if len(p.left) > 0 {
 		return Usagef(fmt.Sprintf("too many values for the ? placeholders (%d extra); write an unquoted ? for each --arg",
 			len(p.left)))
 	}
-	if p.run.Flags.Lookup("as_written") == nil {
-		p.run.CheckQuotes()
+	if asWritten, err := p.run.isAsWritten(); asWritten || err != nil {
+		return err
 	}
-	return nil
+	return p.run.refuse(p.mistakes...)
 }
 
 // Where parses the flags added by WhereFlags. It returns nil if --where was not given. The filter's String

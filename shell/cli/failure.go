@@ -75,6 +75,7 @@ func failureOf(err error, verb string) render.Failure {
 	var typed *client.Error
 	var refused *admin.Error
 	var usage *UsageError
+	var unknown unknownCommandError
 	var syntax *parse.SyntaxError
 	var no *Refusal
 	var remote *admin.Refusal
@@ -96,8 +97,8 @@ func failureOf(err error, verb string) render.Failure {
 		return rest.advise(failureOf(rest.Err, verb))
 	case errors.As(err, &operation):
 		return failureOfOperation(operation, verb)
-	case errors.As(err, &usage) && strings.HasPrefix(usage.Text, "there is no command"):
-		return render.Failure{What: usage.Text, Code: "USAGE", Try: usage.Try, Exit: ExitUsage}
+	case errors.As(err, &unknown):
+		return render.Failure{What: unknown.Text, Code: "USAGE", Try: unknown.Try, Exit: ExitUsage}
 	case errors.As(err, &usage):
 		return render.Failure{What: verb + ": " + usage.Text, Code: "USAGE", Try: usage.Try, Exit: ExitUsage}
 	case errors.As(err, &column):

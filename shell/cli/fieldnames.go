@@ -55,12 +55,16 @@ func (s *Session) sampleFields(table string) []string {
 	}
 	defer func() { _ = conn.Close() }()
 	page, _ := conn.Table(table).Query(ctx, client.Query{Scan: true, Limit: sampledRecords})
+	var rows []expr.Row
+	for _, r := range page.Records {
+		rows = append(rows, expr.Row{Value: r.Value})
+	}
 	// Omit paths with a bracketed name: they contain quotes, and completion does not work inside quotes.
-	return slices.DeleteFunc(pathsIn(page.Records), func(path string) bool { return strings.Contains(path, `"`) })
+	return slices.DeleteFunc(pathsIn(rows...), func(path string) bool { return strings.Contains(path, `"`) })
 }
 
 // pathsIn returns the sorted field paths that occur in records.
-func pathsIn(records []client.Match) []string {
+func pathsIn(records ...expr.Row) []string {
 	paths := map[string]bool{"$hash_key": true, "$sort_key": true}
 	for i := range records {
 		var document any

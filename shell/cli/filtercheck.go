@@ -5,12 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/spf13/pflag"
 
@@ -19,27 +18,24 @@ import (
 	"github.com/arionkv/arion/shell/warn"
 )
 
-// Tables have no schema, so the servers cannot detect a mistake such as a misspelt field in a filter. The
-// shell looks for likely mistakes by comparing the filter with a sample of the records.
-
-// checkedRecords is the number of records that are sampled to collect field names.
-const checkedRecords = 100
+// Tables have no schema, so the servers cannot reject a filter that misspells a field or compares it with a value of
+// another type. Under a negation, such a test is true for every record. Before a change, the shell therefore queries
+// for a record that only such a test would select.
 
 // AsWrittenFlag adds --as_written, which disables Run.CheckChange, and the flags for strict mode.
 func AsWrittenFlag(f *pflag.FlagSet) {
-	f.Bool("as_written", false, "skip checking the fields and times in --where against the stored records")
+	f.Bool("as_written", false, "run the expressions as they are written, without checking them for mistakes")
 	StrictFlags(f)
 }
 
-// asWrittenVariable is the environment variable equivalent to --as_written, for scripts that must also run
-// with older shells that lack the flag. Strict mode ignores it, so that a leftover variable cannot disable
-// the checks.
+// asWrittenVariable is the environment variable equivalent to --as_written. Strict mode ignores it, so that a leftover
+// variable cannot disable the checks.
 const asWrittenVariable = "ARION_AS_WRITTEN"
 
-func (c *Run) takesFilterAsWritten() (bool, error) {
+func (c *Run) isAsWritten() (bool, error) {
 	text := os.Getenv(asWrittenVariable)
 	isConsole := c.Session.Allow != nil // the console's environment is the server's, not the user's
-	if text == "" || c.Flags.Changed("as_written") || isConsole || c.IsStrict() {
+	if text == "" || c.Flags.Lookup("as_written") == nil || c.Flags.Changed("as_written") || isConsole || c.IsStrict() {
 		return c.FlagOn("as_written"), nil
 	}
 	on, err := strconv.ParseBool(text)
@@ -49,263 +45,206 @@ func (c *Run) takesFilterAsWritten() (bool, error) {
 	return on, nil
 }
 
-// doubt is a likely mistake in a filter.
-type doubt struct {
-	cause warn.Warning
-	fix   string
-	stops bool // serious enough to block an update or delete
-}
-
-// filterCheck looks for likely mistakes in the filter of a query on the current table.
+// filterCheck looks for mistakes in a query on the current table.
 type filterCheck struct {
 	c       *Run
 	query   client.Query
-	changes bool
-	doubts  []doubt
-	err     error // error of the first failed read
-	// known lists the field paths in the sample, which is read only once. It is empty if the sample contains no
-	// records.
-	known   []string
-	sampled bool
+	where   *expr.Filter
+	terms   []expr.Term
+	updated []string // the paths that an update changes
+	// brief limits each search to one short page. It is for reads, which must not become much slower.
+	brief bool
+	found []warn.Warning
+	err   error // of the first failed read
+}
+
+func (c *Run) newFilterCheck(q client.Query) *filterCheck {
+	where, _ := expr.ParseFilter(q.Where) // fails only for an empty filter, and a nil filter has no terms
+	return &filterCheck{c: c, query: q, where: where, terms: where.Terms()}
 }
 
 func (c *Run) continuesListing() bool { return c.Position != "" || c.Flags.Changed("cursor") }
 
-// CheckRead prints warnings about likely mistakes in the filter of a read-only query. It detects a time whose
-// format differs from the format of the stored times, and a name such as $hash_key written without the $.
+// CheckRead prints a warning if a short search shows that a time in the filter selects the wrong records.
 func (c *Run) CheckRead(ctx context.Context, q client.Query) {
 	if c.continuesListing() { // the warnings were printed with the first page
 		return
 	}
-	check := filterCheck{c: c, query: q}
-	check.missingDollars(ctx, check.terms())
-	check.times(ctx)
-	c.PrintWarnings(check.warnings()...)
+	f := c.newFilterCheck(q)
+	f.brief = true
+	f.checkTimes(ctx)
+	c.PrintWarnings(f.found...)
 }
 
-// CheckChange is like CheckRead, but for a delete, or for an update of the paths in updated. It also warns
-// about negated tests on fields or types that no sampled record has, and about syntax that has a different
-// meaning in SQL. It returns a Refusal if the filter clearly selects unintended records or, in strict mode,
-// if there is any warning.
+// CheckRange returns a Refusal if a time in the bounds of a range delete selects the wrong records. The query expresses
+// the bounds as a filter.
+func (c *Run) CheckRange(ctx context.Context, q client.Query) error {
+	f := c.newFilterCheck(q)
+	f.checkTimes(ctx)
+	// A range delete needs neither the right to read nor a server that can run queries.
+	if errors.Is(f.err, client.ErrDenied) || errors.Is(f.err, client.ErrNotSupported) {
+		return nil
+	}
+	return cmp.Or(f.err, c.refuse(f.found...))
+}
+
+// CheckChange checks a delete, or an update of the paths in updated. It returns a Refusal if the command would change
+// records or fields that the user has probably not meant or, in strict mode, if there is any warning.
 func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string) error {
-	if asWritten, err := c.takesFilterAsWritten(); asWritten || err != nil {
+	if asWritten, err := c.isAsWritten(); asWritten || err != nil {
 		return cmp.Or(err, c.CheckStrict(nil))
 	}
-	check := filterCheck{c: c, query: q, changes: true}
-	check.negatedFields(ctx, updated)
-	check.missingDollars(ctx, slices.DeleteFunc(check.terms(), func(t expr.Term) bool {
-		return t.IfMissing || sets(updated, t.Path) // negatedFields has already checked the IfMissing terms
-	}))
-	check.qualifiedTargets(ctx, updated)
-	check.negatedTypes(ctx, updated)
-	check.times(ctx)
-	check.timelessBounds(ctx)
-	check.misspeltFields(ctx, updated)
-	check.singleQuotes()
-	check.fieldsAsTexts(ctx)
-	check.nullComparisons(ctx)
-	for _, d := range check.doubts {
-		if d.stops {
-			return &Refusal{
-				Code: "NOT_CONFIRMED", What: c.Verb + ": the filter seems to have a mistake, so nothing was changed",
-				Cause: d.cause.Text, Try: d.fix + ", or add --as_written if the filter is right",
-			}
+	f := c.newFilterCheck(q)
+	f.updated = updated
+	f.checkNegations(ctx)
+	f.checkTimes(ctx)
+	f.checkTimelessBounds(ctx)
+	f.checkQuotedNames(ctx)
+	f.checkTargets(ctx)
+	if errors.Is(f.err, client.ErrNotSupported) {
+		return &Refusal{
+			Code: "NOT_CONFIRMED", What: c.Verb + ": this server cannot check the filter, so nothing was changed",
+			Cause: f.err.Error(), Try: "add --as_written if the filter is right",
 		}
 	}
-	if check.err != nil && c.IsStrict() && isTransient(check.err) {
-		return check.err // keep the exit status, so that a script can see that it may retry
+	if f.err != nil {
+		return c.BlameModel(ctx, ModelRecords, f.err)
 	}
-	warnings := check.warnings()
-	if check.err != nil && !errors.Is(check.err, client.ErrTableNotFound) {
-		warnings = append(warnings, warn.FilterUnchecked.With(check.err.Error()))
-	}
-	if err := c.CheckStrict(warnings); err != nil {
+	if err := c.CheckStrict(f.found); err != nil {
 		return err
 	}
-	c.doubts = check.doubts
-	c.PrintWarnings(warnings...)
+	c.PrintWarnings(f.found...)
 	return nil
 }
 
-func isTransient(err error) bool {
-	return slices.Contains([]int{ExitUnreachable, ExitBusy, ExitInterrupted}, failureOf(err, "").Exit)
-}
-
-func (f *filterCheck) terms() []expr.Term {
-	where, _ := expr.ParseFilter(f.query.Where) // fails only for an empty filter, and a nil filter has no terms
-	return where.Terms()
-}
-
-func (f *filterCheck) note(d doubt) {
-	if !slices.Contains(f.doubts, d) {
-		f.doubts = append(f.doubts, d)
-	}
-}
-
-func (f *filterCheck) warnings() (all []warn.Warning) {
-	for _, d := range f.doubts {
-		all = append(all, d.cause.WithAdvice(d.fix))
-	}
-	return all
-}
-
-// search returns up to limit records in the query's key range that match where. The search has a short time
-// limit, so it may miss matching records.
-func (f *filterCheck) search(ctx context.Context, where string, limit int) []client.Match {
-	return f.searchPage(ctx, where, limit).Records
-}
-
-func (f *filterCheck) searchPage(ctx context.Context, where string, limit int) (page client.QueryPage) {
-	if f.err != nil {
-		return page
-	}
-	f.err = f.c.Brief(ctx, func(ctx context.Context) error {
-		t, err := f.c.Session.CurrentTable(ctx)
-		if err != nil {
-			return err
+// records returns the records that match q. It stores an error in f.err.
+func (f *filterCheck) records(ctx context.Context, q client.Query) iter.Seq[expr.Row] {
+	return func(yield func(expr.Row) bool) {
+		var t *client.Table
+		if f.err == nil {
+			t, f.err = f.c.Session.CurrentTable(ctx)
 		}
-		page, err = t.Query(ctx, client.Query{
-			HashKey: f.query.HashKey, SortKeyPrefix: f.query.SortKeyPrefix,
-			Where: where, Scan: true, Limit: limit, Patience: f.c.Session.Timeout / 10,
-		})
-		return err
-	})
-	return page
-}
-
-// knownPaths returns the field paths that occur in a sample of the records.
-func (f *filterCheck) knownPaths(ctx context.Context) []string {
-	if !f.sampled {
-		f.sampled = true
-		if sample := f.search(ctx, "", checkedRecords); len(sample) > 0 {
-			f.known = pathsIn(sample)
+		// The first page is small, because most searches end at their first record.
+		q.Limit = sampledRecords
+		q.Scan, q.Patience = true, f.c.Session.Timeout/10
+		for f.err == nil {
+			var page client.QueryPage
+			page, f.err = t.Query(ctx, q)
+			for _, r := range page.Records {
+				if !yield(expr.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value}) {
+					return
+				}
+			}
+			if page.Cursor == "" || f.brief {
+				return
+			}
+			q.Cursor, q.Limit = page.Cursor, 0
 		}
 	}
-	return f.known
 }
 
-// valuesAt returns the decoded values at path in a sample of the records that match where.
-func (f *filterCheck) valuesAt(ctx context.Context, path, where string) (values []any) {
-	parsed, _ := expr.ParsePaths(path) // the path comes from a parsed filter, so it is valid
-	var document expr.Document
-	for _, r := range f.search(ctx, where, sampledRecords) {
-		document.Reset(expr.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value})
-		document.Each(parsed, 0, func(v expr.Value) bool {
-			values = append(values, decoded(v.JSON()))
-			return true
-		})
+// within returns a query for the records that match where, among those that the command's flags allow.
+func (f *filterCheck) within(where string) client.Query {
+	q := f.query
+	return client.Query{
+		HashKey: q.HashKey, SortKeyPrefix: q.SortKeyPrefix, SortKeyFrom: q.SortKeyFrom, SortKeyBelow: q.SortKeyBelow,
+		Index: q.Index, Where: where,
 	}
-	return values
 }
 
-// negatedFields looks for conditions that are true only because no record has the tested field. For example, a
-// != comparison on a misspelt field name matches every record.
-func (f *filterCheck) negatedFields(ctx context.Context, updated []string) {
-	terms := slices.DeleteFunc(f.terms(), func(t expr.Term) bool { return !t.IfMissing })
-	if len(terms) == 0 {
+// selected returns the records that the command selects. The hint is a filter that spares the servers from sending the
+// records in which the caller is not interested. It is omitted if it would exceed the limits of an expression.
+func (f *filterCheck) selected(ctx context.Context, hint string) iter.Seq[expr.Row] {
+	where := f.query.Where
+	if narrower, err := expr.ParseFilter("(" + where + ") and (" + hint + ")"); err == nil {
+		where = narrower.String()
+	}
+	return f.records(ctx, f.within(where))
+}
+
+// anyRecord reports whether a record of the table matches where. It begins with the records that the command's flags
+// allow, and searches no others if the user has no right to read them.
+func (f *filterCheck) anyRecord(ctx context.Context, where string) bool {
+	q := client.Query{HashKey: f.query.HashKey, Where: where, NoValue: true}
+	for range f.records(ctx, q) {
+		return true
+	}
+	if q.HashKey == nil || f.err != nil {
+		return false
+	}
+	q.HashKey = nil
+	for range f.records(ctx, q) {
+		return true
+	}
+	if errors.Is(f.err, client.ErrDenied) {
+		f.err = nil
+	}
+	return false
+}
+
+// checkNegations looks for a record that the filter selects only because a field is missing or has another type.
+func (f *filterCheck) checkNegations(ctx context.Context) {
+	doubtful := make([]bool, len(f.terms))
+	var unsuitable []string
+	for i, term := range f.terms {
+		isKey := term.Path == "$hash_key" || term.Path == "$sort_key"
+		if !term.IfMissing || isKey || overlaps(f.updated, term.Path) {
+			continue
+		}
+		// A test such as "is null" asks for the records that lack the field, unless all records do.
+		if term.Presence && f.anyRecord(ctx, "exists("+term.Path+")") {
+			continue
+		}
+		doubtful[i] = true
+		unsuitable = append(unsuitable, "not "+term.Suitable)
+	}
+	if len(unsuitable) == 0 {
 		return
 	}
-	known := f.knownPaths(ctx)
-	for _, term := range terms {
-		if len(known) == 0 || slices.Contains(known, term.Path) {
-			continue
-		}
-		if found := f.search(ctx, "exists("+term.Path+")", 1); len(found) > 0 {
-			continue
-		}
-		d := doubt{
-			cause: warn.MissingField.With(term.Path),
-			fix:   "check its spelling and case",
-		}
-		if meant, evident := likelyIntendedField(term.Path, f.c.Session.Table, known); meant != "" {
-			d.fix = "write " + meant
-			deletes := len(updated) == 0
-			d.stops = !sets(updated, term.Path) && (evident || (deletes && f.suitsOperands(ctx, meant, term)))
-		}
-		f.note(d)
-	}
-}
-
-// missingDollars looks for an output column name such as hash_key that is used without its $. A filter treats
-// such a name as a field of the value.
-func (f *filterCheck) missingDollars(ctx context.Context, terms []expr.Term) {
-	for _, term := range terms {
-		at := slices.IndexFunc(recordColumns, func(column string) bool { return letters(column) == letters(term.Path) })
-		if at < 0 || strings.HasPrefix(term.Path, "$") {
-			continue
-		}
-		if len(f.search(ctx, "exists("+term.Path+")", 1)) == 0 && len(f.search(ctx, "", 1)) > 0 {
-			column := recordColumns[at]
-			f.note(doubt{
-				cause: warn.MissingDollar.With(term.Path),
-				fix:   fmt.Sprintf("write $%s for the record's %s", column, strings.ReplaceAll(column, "_", " ")),
-			})
+	waived := func(o expr.Outcome) bool { return o.Missing && f.c.Accepts(warn.MissingField) }
+	for r := range f.selected(ctx, strings.Join(unsuitable, " or ")) {
+		var cause expr.Outcome
+		isMeant := f.where.MatchWith(r, func(o expr.Outcome) bool {
+			isGap := o.Missing || o.OtherType
+			if o.Holds && isGap && doubtful[o.Term] && !waived(o) {
+				cause = o
+				return false
+			}
+			return o.Holds
+		})
+		if !isMeant {
+			f.found = append(f.found, f.explainGap(r, cause))
+			return
 		}
 	}
 }
 
-// qualifiedTargets looks for an update target that is qualified with the table name, as in SQL's "set
-// orders.total = 5". That would add an object named orders and leave the field total unchanged.
-func (f *filterCheck) qualifiedTargets(ctx context.Context, updated []string) {
-	table := f.c.Session.Table
-	for _, path := range updated {
-		field, qualified := strings.CutPrefix(path, table+".")
-		if !qualified || len(f.search(ctx, "exists("+table+")", 1)) > 0 {
-			continue
-		}
-		if len(f.search(ctx, "exists($value."+field+")", 1)) > 0 {
-			f.note(doubt{cause: warn.QualifiedField.With(path), fix: "write " + field + " without the table"})
-		}
+func (f *filterCheck) explainGap(r expr.Row, o expr.Outcome) warn.Warning {
+	term := f.terms[o.Term]
+	selects := "the filter selects " + nameOf(r) + " only because "
+	if o.OtherType {
+		return warn.TypeMismatch.New(selects + "its " + term.Path + " has another type").WithAdvice(
+			"check the quotes around the value, use [*] for an array, or exclude such records with: and " + term.Suitable)
 	}
+	w := warn.MissingField.New(selects + "it has no field " + term.Path)
+	if meant := similarPath(term.Path, f.c.Session.Table, pathsIn(r)); meant != "" {
+		return w.WithAdvice("did you mean " + meant + "?")
+	}
+	if term.Presence {
+		return w.WithAdvice("no record has that field, so check its spelling")
+	}
+	return w.WithAdvice(fmt.Sprintf("exclude such records with: and exists(%s), or include them with: or %[1]s is null",
+		term.Path))
 }
 
-// sets reports whether updating the given paths can create field, either directly or by setting one of its
-// parents.
-func sets(updated []string, field string) bool {
-	return slices.ContainsFunc(updated, func(path string) bool {
-		return field == path || strings.HasPrefix(field, path+".") || strings.HasPrefix(field, path+"[")
-	})
+func nameOf(r expr.Row) string {
+	return "the record " + Quoted(string(r.HashKey)) + " : " + Quoted(string(r.SortKey))
 }
 
-var (
-	arrayPosition = regexp.MustCompile(`\[\d+\]`)
-	punctuation   = regexp.MustCompile(`^\$value[.\[]|[^\pL\pN]`)
-)
-
-// letters returns path in lower case with all punctuation removed.
-func letters(path string) string { return strings.ToLower(punctuation.ReplaceAllString(path, "")) }
-
-// shortestTypo is the minimum length at which a one-letter difference between two names is treated as a
-// likely typo.
-const shortestTypo = 5
-
-// likelyIntendedField guesses which known field path the user meant when typing an unknown path. It returns ""
-// if no known path is similar. The boolean is true if the typed path and the guess consist of the same letters.
-// Otherwise the guess is uncertain, because names that differ in one letter, such as "shipped" and "shipper",
-// may be different fields.
-func likelyIntendedField(path, table string, known []string) (meant string, evident bool) {
-	path = arrayPosition.ReplaceAllString(path, "[*]")
-	if slices.Contains(known, path) { // the field exists, but the sampled arrays are shorter
-		return "", false
+// overlaps reports whether one of the paths is the given field, a parent of it, or a part of it.
+func overlaps(paths []string, field string) bool {
+	contains := func(outer, inner string) bool {
+		return strings.HasPrefix(inner+".", outer+".") || strings.HasPrefix(inner, outer+"[")
 	}
-	if at := strings.IndexAny(path, ".["); at > 0 && !slices.Contains(known, path[:at]) {
-		isAlias := at == 1 // as in SQL's "from orders o"
-		if isAlias || path[:at] == "value" || path[:at] == table {
-			path = path[at:]
-		}
-	}
-	typed, near := letters(path), ""
-	for _, candidate := range known {
-		name := letters(candidate)
-		if name == typed {
-			return candidate, true
-		}
-		numbered := strings.ContainsAny(name+typed, "0123456789")
-		long := utf8.RuneCountInString(name) >= shortestTypo
-		if long && !numbered && candidate != "$value" && EditDistance(name, typed) == 1 {
-			near = candidate
-		}
-	}
-	sorted := func(name string) []rune { return slices.Sorted(slices.Values([]rune(name))) }
-	return near, slices.Equal(sorted(letters(near)), sorted(typed))
+	return slices.ContainsFunc(paths, func(path string) bool { return contains(path, field) || contains(field, path) })
 }

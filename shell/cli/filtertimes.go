@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -17,10 +18,6 @@ import (
 
 var (
 	isoTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d(?:([T ])\d\d:\d\d(:\d\d)?(?:\.(\d{1,9}))?(Z|[+-]\d\d(?::?\d\d)?)?)?$`)
-	isoDate = regexp.MustCompile(`^\d{4}-\d\d-\d\d`)
-	// anyDate also matches 3/2/24, 20240302, 2 Mar 2024 and March 2, 2024.
-	anyDate = regexp.MustCompile(`^(\d{1,4}[-/.]\d\d?[-/.]\d{1,4}|(19|20)\d{6}|` +
-		`\d\d?[-. ]+\pL{3,9}[-., ]+\d{2,4}|\pL{3,9}\.? \d\d?,? \d{4})([T ]\d\d?:\d\d|$)`)
 	// roughBound matches bounds that are not full dates but are reasonable for a time field: a year, a month,
 	// or a string such as ~ that sorts before or after all times.
 	roughBound = regexp.MustCompile(`^(\d{4}(-[01]?$|-\d\d|[^-/.\d])|(\d{1,4}|0+|9+|\pL|[zZ]+|[^\pL\pN]*)$)`)
@@ -58,140 +55,130 @@ func parseSpelledTime(text string) (t spelledTime, ok bool) {
 	return t, err == nil
 }
 
-// respell rewrites a comparison with a time so that it uses the format and time zone of t, which is a stored
-// time. Times are compared as strings, so the formats must agree. The boolean is false if the comparison cannot
-// be rewritten.
-func (t spelledTime) respell(written expr.Comparison) (right expr.Comparison, ok bool) {
-	bound, ok := parseSpelledTime(written.Text)
-	if !ok {
-		return right, false
-	}
-	if bound.zone != "" { // a bound without a zone is interpreted in the records' zone
-		bound.Time = bound.In(t.Location())
-	} else {
-		// the text was already parsed successfully above
-		bound.Time, _ = time.ParseInLocation(bound.layout, written.Text, t.Location())
-	}
-	right = expr.Comparison{Operator: written.Operator, Text: bound.Format(t.layout)}
-	// the stored times have lower precision than the bound
-	if cut, _ := parseSpelledTime(right.Text); !cut.Equal(bound.Time) {
-		right.Operator = map[string]string{"<": "<=", "<=": "<=", ">": ">", ">=": ">"}[written.Operator]
-	}
-	return right, right.Operator != ""
+// IsTime reports whether text is an ISO 8601 date or time.
+func IsTime(text string) bool {
+	_, ok := parseSpelledTime(text)
+	return ok
 }
 
-// times looks for times in the filter whose format differs from the format of the stored times.
-func (f *filterCheck) times(ctx context.Context) {
-	for _, term := range f.terms() {
-		dates := slices.DeleteFunc(term.Comparisons, func(c expr.Comparison) bool { return !anyDate.MatchString(c.Text) })
-		if len(dates) == 0 {
-			continue
-		}
-		if stored, ok := f.storedSpelling(ctx, term.Path); ok {
-			for _, written := range dates {
-				f.checkTime(ctx, term, written, stored)
-			}
-		}
+// boundFor returns the instant that a bound denotes for the stored time t. A bound without a zone is in t's zone.
+func (t spelledTime) boundFor(text string) (time.Time, bool) {
+	bound, ok := parseSpelledTime(text)
+	if ok && bound.zone == "" {
+		bound.Time, _ = time.ParseInLocation(bound.layout, text, t.Location()) // the text has been parsed above
 	}
+	return bound.In(t.Location()), ok
 }
 
-// timelessBounds looks for bounds that are not times, such as "now" or "30d", on a field that contains times.
-func (f *filterCheck) timelessBounds(ctx context.Context) {
-	isNoTime := func(text string) bool { return !isoDate.MatchString(text) }
-	for _, term := range f.terms() {
-		for _, bound := range term.Comparisons {
-			if bound.Operator == "=" || anyDate.MatchString(bound.Text) || roughBound.MatchString(bound.Text) {
-				continue
-			}
-			stored := f.textsAt(ctx, term.Path)
-			if len(stored) == 0 || slices.ContainsFunc(stored, isNoTime) {
-				continue
-			}
-			// Block the change only if the filter matches a stored time. The bound may be meant for other strings
-			// in the same field, such as keys of another kind.
-			selectsTime := fmt.Sprintf(`(%s) and %s and begins_with(%s, %q)`,
-				f.query.Where, testOf(term.Path, bound, term.Negated), term.Path, stored[0][:len("2031-")])
-			f.note(doubt{
-				cause: warn.NotATime.With(bound.Text, stored[0]),
-				fix:   "write it in the same format",
-				stops: len(f.search(ctx, selectsTime, 1)) > 0,
-			})
+// passes evaluates a term for a stored string, and compares instants where both sides are times.
+func passes(stored string, term expr.Term) bool {
+	t, isTime := parseSpelledTime(stored)
+	holds := func(c expr.Comparison) bool {
+		order := strings.Compare(stored, c.Text)
+		if bound, ok := t.boundFor(c.Text); ok && isTime {
+			order = t.Compare(bound)
 		}
+		return strings.Contains(c.Operator, [...]string{"<", "=", ">"}[order+1])
 	}
+	if term.Comparisons[0].Operator == "=" {
+		return slices.ContainsFunc(term.Comparisons, holds)
+	}
+	return !slices.ContainsFunc(term.Comparisons, func(c expr.Comparison) bool { return !holds(c) })
 }
 
-// textsAt returns a sample of the non-empty string values at path.
-func (f *filterCheck) textsAt(ctx context.Context, path string) (texts []string) {
-	for _, value := range f.valuesAt(ctx, path, "exists("+path+") and size("+path+") > 0") {
-		if text, ok := value.(string); ok {
-			texts = append(texts, text)
-		}
+// textsAt returns the strings at a path of the row.
+func textsAt(r expr.Row, path string) (texts []string) {
+	if path == "$value" {
+		return []string{string(r.Value)}
 	}
+	parsed, _ := expr.ParsePaths(path) // the path comes from a parsed filter, so it is valid
+	var document expr.Document
+	document.Reset(r)
+	document.Each(parsed, 0, func(v expr.Value) bool {
+		var text *string
+		if json.Unmarshal(v.JSON(), &text) == nil && text != nil {
+			texts = append(texts, *text)
+		}
+		return true
+	})
 	return texts
 }
 
-// storedSpelling returns one of the times stored at path. It returns false unless all sampled times have the
-// same format and zone.
-func (f *filterCheck) storedSpelling(ctx context.Context, path string) (spelledTime, bool) {
-	var times []spelledTime
-	for _, text := range f.textsAt(ctx, path) {
-		if t, ok := parseSpelledTime(text); ok {
-			times = append(times, t)
+// zoneSpan exceeds the difference between any two time zones. Further from a bound, texts and instants have the same
+// order.
+const zoneSpan = 27 * time.Hour
+
+// checkTimes looks for a record that the filter would treat differently if it compared instants.
+func (f *filterCheck) checkTimes(ctx context.Context) {
+	for i, term := range f.terms {
+		for _, c := range term.Comparisons {
+			bound, isTime := parseSpelledTime(c.Text)
+			// A date sorts just before the times of its day.
+			isExact := bound.layout == time.DateOnly && (c.Operator == "<" || c.Operator == ">=")
+			if isTime && !isExact && !f.checkTimesNear(ctx, i, bound) {
+				return
+			}
 		}
 	}
-	times = slices.CompactFunc(times, func(a, b spelledTime) bool { return a.layout == b.layout && a.zone == b.zone })
-	if len(times) != 1 {
-		return spelledTime{}, false
-	}
-	return times[0], true
 }
 
-func (f *filterCheck) checkTime(ctx context.Context, term expr.Term, written expr.Comparison, stored spelledTime) {
-	right, ok := stored.respell(written)
-	// A prefix, such as a date without a time of day, sorts just before the first time that starts with it.
-	cutsBelow := written.Operator == "<" || written.Operator == ">="
-	if right == written || (cutsBelow && strings.HasPrefix(right.Text, written.Text)) {
-		return
+// checkTimesNear examines the stored times near a bound of the term with the given position. It returns false if the
+// filter treats one of them wrongly.
+func (f *filterCheck) checkTimesNear(ctx context.Context, position int, bound spelledTime) bool {
+	term, written := f.terms[position], bound.Format(bound.layout)
+	near := fmt.Sprintf(`%s between %q and "%s~"`, term.Path,
+		bound.Add(-zoneSpan).Format(time.DateOnly), bound.Add(zoneSpan).Format(time.DateOnly))
+	q := f.within(near)
+	q.Index = "" // an index need not suit this filter
+	for r := range f.records(ctx, q) {
+		stored := textsAt(r, term.Path)
+		holds := slices.ContainsFunc(stored, func(text string) bool { return passes(text, term) }) != term.Negated
+		isMeant := f.where.MatchWith(r, func(o expr.Outcome) bool {
+			if o.Term == position {
+				return holds
+			}
+			return o.Holds
+		})
+		at := slices.IndexFunc(stored, IsTime)
+		if at < 0 || isMeant == f.where.Match(r) {
+			continue
+		}
+		t, _ := parseSpelledTime(stored[at])
+		instant, _ := t.boundFor(written)
+		advice := "write the bound in that format"
+		if same, _ := t.boundFor(instant.Format(t.layout)); same.Equal(instant) {
+			advice = fmt.Sprintf("write %q", instant.Format(t.layout))
+		}
+		f.found = append(f.found, warn.TimeFormat.Newf("times are compared as strings, so %q gives the wrong result "+
+			"for the stored %q", written, stored[at]).WithAdvice(advice))
+		return false
 	}
-	d := doubt{
-		cause: warn.TimeFormat.With(written.Text, stored.Format(stored.layout)),
-		fix:   "write it in the same format",
-	}
-	// a wrong equality test can only match too few records
-	mayStop := f.changes && (written.Operator != "=" || term.Negated)
-	switch {
-	case ok:
-		d.fix = "write " + testOf(term.Path, right, term.Negated)
-		d.stops = mayStop && f.selectsWrongly(ctx, term, written, right)
-	// not an ISO date, so it sorts at an arbitrary position among the stored times
-	case !isoDate.MatchString(written.Text):
-		d.stops = mayStop
-	}
-	f.note(d)
+	return true
 }
 
-// selectsWrongly searches for a record that matches the filter only because a time in the filter has the wrong
-// format, and reports whether it found one. It takes the comparison as the user wrote it, and the corrected
-// comparison.
-//
-// If the two times differ only after the seconds, a record counts as a wrong match only if its time equals the
-// corrected time. Any other wrong match is then off by less than a second, which is acceptable for a script that
-// deletes old records.
-func (f *filterCheck) selectsWrongly(ctx context.Context, term expr.Term, written, right expr.Comparison) bool {
-	tests := []string{
-		"(" + f.query.Where + ")", testOf(term.Path, written, term.Negated), testOf(term.Path, right, !term.Negated),
+// checkTimelessBounds looks for a stored time that is selected through a bound such as "now" or "3/2/2024".
+func (f *filterCheck) checkTimelessBounds(ctx context.Context) {
+	for i, term := range f.terms {
+		at := slices.IndexFunc(term.Comparisons, func(c expr.Comparison) bool {
+			return c.Operator != "=" && !roughBound.MatchString(c.Text)
+		})
+		if at < 0 {
+			continue
+		}
+		bound := term.Comparisons[at].Text
+		for r := range f.selected(ctx, term.Path+` between "1000-" and "9999."`) {
+			stored := textsAt(r, term.Path)
+			first := slices.IndexFunc(stored, IsTime)
+			if first < 0 || f.where.MatchWith(r, func(o expr.Outcome) bool { return o.Holds && o.Term != i }) {
+				continue
+			}
+			// The field may hold words, such as "never", beside its times.
+			equal, err := expr.ParseFilter(term.Path+" = ?", bound)
+			if err != nil || !f.anyRecord(ctx, equal.String()) {
+				f.found = append(f.found, warn.TimeFormat.Newf(
+					"%q is not a time like the stored %q; write it in that format", bound, stored[first]))
+			}
+			break
+		}
 	}
-	const seconds = len(time.DateTime)
-	if len(right.Text) >= seconds && strings.HasPrefix(written.Text, right.Text[:seconds]) {
-		tests = append(tests, testOf(term.Path, expr.Comparison{Operator: "=", Text: right.Text}, false))
-	}
-	return len(f.search(ctx, strings.Join(tests, " and "), 1)) > 0
-}
-
-func testOf(path string, c expr.Comparison, negated bool) string {
-	test := fmt.Sprintf("%s %s %q", path, c.Operator, c.Text)
-	if negated {
-		return "not " + test
-	}
-	return test
 }

@@ -49,6 +49,8 @@ func addCommonFlags(flags *pflag.FlagSet, v *Verb) {
 	if v.AnyReplica {
 		flags.String("max_age", "", "let the nearest replica serve the read if its data is at most this old, such as 5s")
 	}
+	flags.StringArray("accept", nil, "continue despite the refusal or warning with this code; repeatable")
+	flags.Lookup("accept").Annotations = map[string][]string{commonMark: nil}
 	for _, f := range commonFlags {
 		if flags.Lookup(f.name) != nil {
 			continue

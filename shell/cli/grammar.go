@@ -75,7 +75,7 @@ type givenFlag struct {
 // parseFlags parses args into flags, and returns warnings about repeated or overridden flags. If there is an
 // error, the flags that precede it are still set.
 func parseFlags(flags *pflag.FlagSet, args []string, deletes bool) (warnings []warn.Warning, err error) {
-	warnings, missingValue := checkMissingValues(flags, args)
+	missingValue := checkMissingValues(flags, args)
 	var given []givenFlag
 	err = flags.ParseAll(args, func(f *pflag.Flag, arg string) error {
 		typed := f.Name
@@ -102,7 +102,7 @@ func parseFlags(flags *pflag.FlagSet, args []string, deletes bool) (warnings []w
 	}
 	for _, pair := range outranked {
 		if flags.Changed(pair[0]) && flags.Changed(pair[1]) {
-			warnings = append(warnings, warn.FlagOutranked.With(pair[1], pair[0]))
+			warnings = append(warnings, warn.FlagIgnored.Newf("--%s has no effect beside --%s", pair[1], pair[0]))
 		}
 	}
 	return warnings, cmp.Or(missingValue, err)
@@ -135,15 +135,20 @@ func (g *givenFlag) merge(deletes bool) (warning warn.Warning, err error) {
 	switch _, collects := g.Value.(pflag.SliceValue); {
 	case collects || len(texts) == 1:
 	case g.Name == "columns" && repeatsItem(texts):
-		warning = warn.FlagRepeated.With("--" + g.typed)
+		warning = Repeated("--" + g.typed)
 	case slices.Contains(listFlags, g.Name):
 		g.args = []string{strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), ",")}
 	case g.Value.Type() == "string" && isOperand:
 		return warning, fmt.Errorf("--%s is given more than once, but takes only one value", g.typed)
 	default:
-		warning = warn.FlagRepeated.With("--" + g.typed)
+		warning = Repeated("--" + g.typed)
 	}
 	return warning, nil
+}
+
+// Repeated returns the warning for a flag or setting whose last value overrides an earlier one.
+func Repeated(name string) warn.Warning {
+	return warn.FlagRepeated.New(name + " is given more than once, and only the last value is used")
 }
 
 // widens reports whether keeping only the last value of a repeated filter flag could select more records than
@@ -234,7 +239,7 @@ func (c *Run) adoptTable(v *Verb) {
 func (c *Run) NamesTable(named string) {
 	table := c.TableInUse()
 	if _, given := commonFlag(c.Flags, "table"); given && named != table && !strings.HasPrefix(named, table+".") {
-		c.PrintWarnings(warn.TableFlagOverridden.With(Quoted(named)))
+		c.PrintWarnings(warn.FlagIgnored.New("--table has no effect, because the command names " + Quoted(named)))
 	}
 }
 

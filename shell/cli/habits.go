@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/shell/parse"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // This file handles SQL statements that users type out of habit and that start like a shell command.
@@ -54,18 +53,6 @@ func adviseOnHabit(words []string) string {
 		}
 	}
 	return ""
-}
-
-// warnOfExpiryOption warns about Redis's "set KEY VALUE EX 60", which is a valid command that stores the word EX.
-func (c *Run) warnOfExpiryOption() {
-	if c.Verb != "set" || len(c.Args) != 4 {
-		return
-	}
-	word := parse.WordOf(c.Args[2])
-	if isBare(word) && (strings.EqualFold(word.Text, "ex") || strings.EqualFold(word.Text, "px")) {
-		c.PrintWarnings(warn.ExpiryOptionAsValue.Newf("%s is stored as the value, because set takes two keys and has "+
-			"no such option; write set <hash_key> <sort_key> <value> 60s", word.Text))
-	}
 }
 
 // HintAtTable prints a hint if the first argument, which was used as a hash key, is also the name of a table.

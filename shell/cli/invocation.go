@@ -46,10 +46,7 @@ type Invocation struct {
 	rest *rest
 	// previewed is true after a dry run. incomplete is true if a listing stopped at a limit.
 	previewed, incomplete bool
-	// warned records the printed warnings for CheckStrict. doubts lists likely mistakes in the filter, which
-	// the confirmation prompt repeats.
-	warned warningLog
-	doubts []doubt
+	warned                warningLog // the printed warnings, for CheckStrict
 	// expressions holds the text of the expressions that the command has parsed, for the filter checks.
 	expressions []writtenExpression
 }
@@ -231,12 +228,22 @@ func (c *Run) Optional(n int, fallback string) string {
 func (c *Run) Bytes(n int) ([]byte, error) { return c.Decode(c.Args[n]) }
 
 // Decode converts an argument to bytes, expanding forms such as hex: and file:. It rejects file: in
-// a remote session, where it would expose the server's files.
+// a remote session, where it would expose the server's files, and on the command line, where quotes cannot mark it
+// as data.
 func (c *Run) Decode(arg string) ([]byte, error) {
 	if c.Session.Allow != nil && strings.HasPrefix(arg, "file:") {
 		return nil, Usagef("the file: prefix is not allowed here, because it would read a file on the server; enter the bytes " +
 			"directly, or quote the argument to use it literally")
 	}
+	if c.Session.CommandLine && c.Session.ScriptLine == nil && strings.HasPrefix(arg, "file:") {
+		return nil, Usagef("a key or value on the command line cannot start with file:, because it may be data; to " +
+			"read the file, write - and redirect the input with < PATH; to use the text, put " + parse.LiteralMarker +
+			" before it")
+	}
+	return c.decode(arg)
+}
+
+func (c *Run) decode(arg string) ([]byte, error) {
 	b, err := parse.Bytes(arg, c.Session.Stdin)
 	if err != nil {
 		return nil, &UsageError{Text: err.Error(), Try: "quote the argument to use it literally"}
@@ -295,7 +302,11 @@ func (c *Run) FlagBytes(name string) ([]byte, error) {
 	if !c.Flags.Changed(name) {
 		return nil, nil
 	}
-	return c.Decode(c.Flags.Lookup(name).Value.String())
+	arg := c.Flags.Lookup(name).Value.String()
+	if name == "cursor" && c.Session.Allow == nil { // no cursor starts with file:
+		return c.decode(arg)
+	}
+	return c.Decode(arg)
 }
 
 // FlagText returns the value of a flag as text, or "" if the verb has no such flag.

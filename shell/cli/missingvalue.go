@@ -3,12 +3,9 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
-
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // In "--arg $UNSET --limit=1" or "--table $UNSET --ctx=trial", the parser would take the second flag as the
@@ -45,39 +42,18 @@ func MissingValue(taker *pflag.Flag, word string) error {
 	return fmt.Errorf("--%s requires a value, but is followed by the flag %s; to pass a flag as the value, write --%[1]s=%[2]s", taker.Name, next)
 }
 
-// checkMissingValues detects a flag whose value is missing, so that the parser would consume the next flag as
-// the value. This is normally an error. However, scripts sometimes pass data that looks like a flag. The result
-// is therefore only a warning if the consumed flag is harmless to lose (see isHarmlessToLose), or if the verb
-// has no --dry-run flag.
-func checkMissingValues(flags *pflag.FlagSet, args []string) (warnings []warn.Warning, _ error) {
+// checkMissingValues returns an error if the parser would consume a flag as the value of the preceding flag.
+func checkMissingValues(flags *pflag.FlagSet, args []string) error {
 	for i := 0; i+1 < len(args) && args[i] != "--"; i++ {
 		taker := AwaitsValue(flags, args[i])
 		if taker == nil {
 			continue
 		}
 		i++
-		lost := FlagIn(flags, args[i])
-		switch {
-		case lost == nil, taker.Name == "sort" && len(args[i]) == 2: // --sort -n names a column
-		case flags.Lookup("dry_run") == nil, isHarmlessToLose(lost, args[i]):
-			next, _, _ := strings.Cut(args[i], "=")
-			warnings = append(warnings, warn.FlagAsValue.With(taker.Name, next))
-		default:
-			return nil, MissingValue(taker, args[i])
+		namesColumn := taker.Name == "sort" && len(args[i]) == 2 // as in --sort -n
+		if FlagIn(flags, args[i]) != nil && !namesColumn {
+			return MissingValue(taker, args[i])
 		}
 	}
-	return warnings, nil
-}
-
-// isHarmlessToLose reports whether it is safe for the parser to consume flag f as the value of the preceding
-// flag. It is safe if the command cannot change more data as a result. This applies to:
-//
-//   - Flags that confirm a change, such as --yes.
-//   - The flags that all verbs share, except --table.
-//   - A one-letter flag that needs a value, such as -v in "--suffix -v". The value of -v would be left over as a
-//     stray argument.
-func isHarmlessToLose(f *pflag.Flag, word string) bool {
-	isCommon := slices.ContainsFunc(commonFlags, func(common sharedFlag) bool { return common.name == f.Name })
-	leavesValue := len(word) == 2 && f.NoOptDefVal == "" && word != "-h"
-	return slices.Contains(consentFlags, f.Name) || (isCommon && f.Name != "table") || leavesValue
+	return nil
 }

@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"github.com/arionkv/arion/shell/render"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // Output redirects a session's results from Printer.Out to a file or a pager. If both are set, the file is used.
@@ -76,7 +75,7 @@ func (s *Session) page(h *heldResult) {
 		return
 	}
 	if err := s.Output.Pager(bytes.NewReader(h.result.Bytes())); err != nil {
-		defer s.PrintWarnings(warn.PagerFailed.New("the pager failed: " + err.Error()))
+		defer s.Note("the pager failed: " + err.Error())
 		h.release()
 	}
 	h.result.Reset()

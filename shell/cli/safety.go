@@ -112,11 +112,6 @@ func noteLines(notes []string) string {
 // Callers must test the boolean rather than the error, because a dry run returns false and nil.
 func (c *Run) Proceed(p Plan) (bool, error) {
 	s := c.Session
-	if !c.FlagOn("dry_run") || s.Allow != nil { // the web console builds its confirmation prompt from a dry run
-		for _, d := range c.doubts {
-			p.Radius = strings.TrimPrefix(p.Radius+"; the filter may be wrong, because "+d.cause.Text, "; ")
-		}
-	}
 	switch {
 	case c.FlagOn("dry_run"):
 		c.previewed = true

@@ -36,6 +36,8 @@ type Session struct {
 	Version string
 	// ClientOptions are extra options for every connection, such as a dialer.
 	ClientOptions []client.Option
+	// CommandLine is true if the system shell has split the command into words, and has removed their quotes.
+	CommandLine bool
 	// Interactive is true at the prompt, where administrative changes are rejected until Enabled is set.
 	Interactive bool
 	Enabled     bool
@@ -231,8 +233,13 @@ func unknownVerb(words []string) error {
 	if len(Under(words[0])) > 0 && len(words) > 1 {
 		what = "there is no command " + Quoted(words[0]+" "+words[1])
 	}
-	return &UsageError{Text: what, Try: Suggestion(words)}
+	return unknownCommandError{&UsageError{Text: what, Try: Suggestion(words)}}
 }
+
+// unknownCommandError is a usage error that belongs to no verb.
+type unknownCommandError struct{ *UsageError }
+
+func (e unknownCommandError) Unwrap() error { return e.UsageError }
 
 // Connect returns the session's client. It opens the client on first use, so that help and usage errors need
 // no network access.

@@ -13,14 +13,9 @@ import (
 // A verb collects its refusals and warnings before its first write. A refusal stops the command in every mode, and a
 // warning stops it only in strict mode. --accept overrides both.
 
-// StrictFlags adds the flags of a verb that calls Run.CheckStrict.
+// StrictFlags adds the flags of a verb that calls Run.CheckStrict. Every verb has --accept.
 func StrictFlags(f *pflag.FlagSet) {
 	f.Bool("strict", false, "change nothing if there is a warning; default: ARION_STRICT, or the profile")
-	acceptFlag(f)
-}
-
-func acceptFlag(f *pflag.FlagSet) {
-	f.StringArray("accept", nil, "continue despite the refusal or warning with this code; repeatable")
 }
 
 // checkAccept validates the values of --accept. An unknown code is not an error, because a later release may no longer
@@ -82,6 +77,16 @@ func (c *Run) CheckStrict(pending []warn.Warning) error {
 		refusal.Try += "; --strict=false accepts all warnings"
 	}
 	return refusal
+}
+
+// refuse returns a Refusal unless --accept names the code of each mistake. Unlike CheckStrict, it ignores strict mode.
+func (c *Run) refuse(mistakes ...warn.Warning) error {
+	accepted := c.FlagList("accept")
+	stopping := slices.DeleteFunc(mistakes, func(w warn.Warning) bool { return slices.Contains(accepted, w.Code) })
+	if len(stopping) == 0 {
+		return nil
+	}
+	return c.refusal(stopping[0], stopping)
 }
 
 // refusal returns the error for a command that the given warnings have stopped. It shows the text of cause.

@@ -13,7 +13,7 @@ import (
 // DoneWithWarnings is like Done, but also reports warnings, for example about skipped data or guesses. In
 // JSON output the warnings and their codes are members of the result.
 func (c *Run) DoneWithWarnings(s render.Summary, warnings []warn.Warning) error {
-	if f := c.Session.Printer.Format; len(warnings) > 0 && (f == render.JSON || f == render.JSONL && c.Result == nil) {
+	if len(warnings) > 0 && c.summaryIsJSON() {
 		s.Fields = append(s.Fields, render.Field{Name: "warnings", Value: warn.Texts(warnings)},
 			render.Field{Name: "warning_codes", Value: warn.CodesOf(warnings)})
 		return c.Done(s)
@@ -42,13 +42,34 @@ func (s *Session) PrintWarnings(warnings ...warn.Warning) {
 }
 
 // Note writes a harmless remark to standard error. A note has no code, and never stops a command.
-func (c *Run) Note(text string) {
+func (s *Session) Note(text string) {
 	line := []byte("note: " + render.SafeText(text))
-	if c.Session.Printer.Format == render.JSONL {
+	if s.Printer.Format == render.JSONL {
 		line, _ = json.Marshal(map[string]string{"note": text}) // cannot fail
 		line = render.AppendSafeJSON(nil, line)
 	}
-	_, _ = fmt.Fprintf(c.Session.Printer.Err, "%s\n", line)
+	_, _ = fmt.Fprintf(s.Printer.Err, "%s\n", line)
+}
+
+// Note calls Session.Note.
+func (c *Run) Note(text string) { c.Session.Note(text) }
+
+// DoneWithNotes is like Done, but also prints notes. In JSON output they are the member "notes" of the result.
+func (c *Run) DoneWithNotes(s render.Summary, notes []string) error {
+	if len(notes) > 0 && c.summaryIsJSON() {
+		s.Fields = append(s.Fields, render.Field{Name: "notes", Value: notes})
+		return c.Done(s)
+	}
+	err := c.Done(s)
+	for _, note := range notes {
+		c.Note(note)
+	}
+	return err
+}
+
+func (c *Run) summaryIsJSON() bool {
+	f := c.Session.Printer.Format
+	return f == render.JSON || (f == render.JSONL && c.Result == nil)
 }
 
 // warningLog records warnings. It is safe for concurrent use.

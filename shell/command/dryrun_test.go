@@ -91,7 +91,7 @@ func TestNoFlagTakesDryRunAsItsValue(t *testing.T) {
 			remove + "-qo --dry-run -o table --arg x":       "--output requires a value",
 			"copy_redis 127.0.0.1:1 --match --compare_only": "--match requires a value",
 		})
-		for _, value := range []string{"--arg=--dry-run", "--arg '--dry-run'", "--arg --other", "--arg --yes", "--arg -hi"} {
+		for _, value := range []string{"--arg=--dry-run", "--arg '--dry-run'", "--arg --other", "--arg -hi"} {
 			assert.Contains(t, s.ok(remove+value+" --dry-run"), "dry run: would delete", value)
 		}
 		for _, value := range []string{"--arg=--dry-run", "--arg '--dry-run'"} {

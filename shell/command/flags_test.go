@@ -73,8 +73,10 @@ func TestTimeoutOfTheFirstCommandDoesNotLast(t *testing.T) {
 func TestPrecedenceOfByteForms(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok("set k s v")
-		require.Equal(t, "b64:dg==\nwarning: --hex has no effect when combined with --b64 [flag-outranked]", s.ok("get k s --b64 --hex"))
-		require.Equal(t, `"\x76"`+"\nwarning: --b64 has no effect when combined with --escape_all [flag-outranked]", s.ok("get k s --escape-all --b64"))
+		require.Equal(t, "b64:dg==\nwarning: --hex has no effect beside --b64 [flag-ignored]",
+			s.ok("get k s --b64 --hex"))
+		require.Equal(t, `"\x76"`+"\nwarning: --b64 has no effect beside --escape_all [flag-ignored]",
+			s.ok("get k s --escape-all --b64"))
 		s.ok("escape_all true")
 		require.Equal(t, "hex:76", s.ok("get k s --hex"))
 	})

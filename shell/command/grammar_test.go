@@ -115,7 +115,7 @@ func TestNothingTypedIsDropped(t *testing.T) {
 		require.Equal(t, "600 60 2", s.cells("value", "envs get t"))
 		require.Contains(t, s.ok("table create t -e default_ttl=1m"), "already exists, and is ready")
 		require.Contains(t, s.ends(ExitFailed, "table create t -e default_ttl=5 --dry-run"), `default_ttl="60" instead of "5"`)
-		require.Contains(t, s.ok("envs del misspelt default_ttl"), "is treated as a setting")
+		require.Contains(t, s.ends(ExitUsage, "envs del misspelt default_ttl"), "neither a table nor a setting")
 
 		s.ok("multi_set d a 1 b json c 3")
 		for _, check := range []string{"a -t bytes_equal -o 1 -o json", "a -o json -t bytes_equal -o 1", "b -t bytes_equal -o json -o json", "a -t exist -o json"} {
@@ -151,16 +151,16 @@ func TestValueThatIsOverriddenGetsAWarning(t *testing.T) {
 			"envs set business.info a business.info b":                 "business.info is given more than once",
 			"create u --model bins -e storage.model=ordered --dry-run": "storage.model is given more than once",
 			"create u --ikv id -e ikv.primary_key=other --dry-run":     "--ikv has no effect",
-			"batch_set a b 1 a b 2":                                    "only one of its values is kept",
-			"table list -j -o csv":                                     "--output has no effect when combined with --json",
-			"scan --hex --b64":                                         "--hex has no effect when combined with --b64",
-			"full_scan -t 900 --timeout 2s":                            "no effect when combined with --timeout_ms",
+			"table list -j -o csv":                                     "--output has no effect beside --json",
+			"scan --hex --b64":                                         "--hex has no effect beside --b64",
+			"full_scan -t 900 --timeout 2s":                            "no effect beside --timeout_ms",
 			"envs get temp --table other":                              "--table has no effect",
 			"envs set temp audit none --table other":                   "--table has no effect",
 			"table list -p te":                                         "no effect without --match_type",
 		} {
 			assert.Contains(t, s.ok(line), want, line)
 		}
+		s.rejects(map[string]string{"batch_set a b 1 a b 2": "given twice"})
 		require.InDelta(t, 86400, s.object("ttl k s")["ttl_seconds"], 1)
 		require.Contains(t, s.ok("envs get"), "business.info = b")
 		require.NotContains(t, s.ok("scan --prefix s --prefix s -n 5 --limit 5"), "warning")
@@ -194,14 +194,15 @@ func TestClusterSettingsTakeUnits(t *testing.T) {
 	}
 }
 
-func TestEveryTTLTakesUnitsAndDoubtsADate(t *testing.T) {
+func TestEveryTTLTakesUnitsAndRefusesADate(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		for _, line := range []string{
 			"set k s 1", "set k s 1 --ttl", "multi_set k s 1 --ttl", "batch_set k s 1 --ttl", "incr k s 0 --ttl", "expire k s", "compare_exchange k s 1 1 --ttl",
 			"check_and_set k -c s -t exist -s s -v 1 --ttl", "check_and_mutate k -c s -t exist set s 1", "transaction set k s 1", "transaction expire k s",
 		} {
-			require.Contains(t, s.ok(line+" 1500000000"), "looks like the date 2017-07-14", line)
-			require.Contains(t, s.ok(line+" 20270131"), "looks like the date 2027-01-31, but means 234 days", line)
+			require.Contains(t, s.ends(ExitUsage, line+" 1500000000"), "looks like the date 2017-07-14", line)
+			require.Contains(t, s.ends(ExitUsage, line+" 20270131"), "2027-01-31, but would mean 234 days", line)
+			s.ok(line + " 20270131s")
 			require.NotContains(t, s.ok(line+" 20736000"), "warning", line)
 			require.NotContains(t, s.ok(line+" 1d"), "warning", line)
 			require.InDelta(t, 86400, s.object("ttl k s")["ttl_seconds"], 1, line)

@@ -24,8 +24,8 @@ func TestHabitsFromOtherToolsGetAHint(t *testing.T) {
 		})
 		require.NotContains(t, s.ends(ExitUsage, "select * from temp, other where n > 5"), "output_file")
 
-		require.Contains(t, s.ok("set k v EX 60"), "EX is stored as the value")
-		require.Equal(t, "EX", s.ok("get k v -o raw"))
+		require.Contains(t, s.ends(ExitRefused, "set k v EX 60"), "EX would be the value")
+		require.Zero(t, s.kv.Len("temp"))
 		for _, line := range []string{`set k v "EX" 60`, "set k v EX", "set k EX v 60", "set k v extra 60"} {
 			assert.NotContains(t, s.ok(line), "warning", line)
 		}

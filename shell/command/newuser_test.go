@@ -11,14 +11,14 @@ import (
 	"github.com/arionkv/arion/auth/secrets"
 )
 
-func TestSlipsInAGrantAreWarnedOf(t *testing.T) {
+func TestSlipsInAGrantGetANote(t *testing.T) {
 	t.Setenv(passwordEnv, "correct horse")
 	for line, want := range map[string]string{
 		"grant shop writer temp":          "",
 		"grant shop writer later":         "",
 		"grant anonymous reader":          "",
 		"grant group:sre operator":        "",
-		"grant olga operator":             "warning: the user olga is new [new-user]\n",
+		"grant olga operator":             "note: the user olga is new\n",
 		"grant shpo writer 'shop*'":       "if you meant shop, undo this with: user drop shpo",
 		"token create shpo":               "if you meant shop",
 		"user from shpo 10.0.0.1":         "if you meant shop",
@@ -32,7 +32,7 @@ func TestSlipsInAGrantAreWarnedOf(t *testing.T) {
 			s.ok(line)
 			require.Len(t, s.asked("access.change"), 1)
 			require.Contains(t, s.errs.String(), want)
-			require.Equal(t, want != "", strings.Contains(s.errs.String(), "warning"))
+			require.Equal(t, want != "", strings.Contains(s.errs.String(), "note"))
 		})
 	}
 }

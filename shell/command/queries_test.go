@@ -338,13 +338,14 @@ func TestCursorStaysWithAPatternTooLongForAnExpression(t *testing.T) {
 	})
 }
 
-func TestIndexThatCannotMatchAnswersWithAWarning(t *testing.T) {
+func TestNamedIndexSaysThatItReturnsOnlyItsOwnRecords(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.orders()
+		s.Printer.Quiet = false
 		const query = "query --index by_status --where "
-		require.Contains(t, s.ok(query+"'not exists(status)'"), "only records with status")
-		require.Contains(t, s.ok(query+"'not exists(status)' --count"), "only records with status")
-		require.NotContains(t, s.ok(query+"'not exists(note)'"), "warning")
+		require.Contains(t, s.ok(query+"'not exists(status)'"), "only its own records")
+		require.Contains(t, s.ok(query+"'not exists(note)' --count"), "only its own records")
+		require.NotContains(t, s.ok("query --scan --where 'exists(status)'"), "only its own records")
 	})
 }
 

@@ -22,21 +22,22 @@ func TestCompactionThatExpiresRecordsSaysSo(t *testing.T) {
 		require.Empty(t, s.errs.String(), "without a default_ttl there is nothing to say or ask")
 		<-started
 
+		const expiring = "compact start --keep_permanent=false"
 		s.ok("envs set default_ttl 8")
-		require.Contains(t, s.object("compact start --dry-run")["removes"], permanentRecordsExpire)
-		require.Contains(t, s.ends(ExitRefused, "compact start"), permanentRecordsExpire)
+		require.Contains(t, s.object(expiring + " --dry-run")["removes"], permanentRecordsExpire)
+		require.Contains(t, s.ends(ExitRefused, expiring), permanentRecordsExpire)
 		s.Interactive, s.Enabled = true, true
 		s.types("no")
-		s.ends(ExitRefused, "compact start")
+		s.ends(ExitRefused, expiring)
 		s.Interactive = false
 
-		s.ok("compact start --keep_permanent -c 2")
+		s.ok("compact start -c 2")
 		require.Empty(t, started)
 		require.Equal(t, fmt.Sprint("default_ttl,8 manual_compact.max_concurrent_running_count,2 manual_compact.once.bottommost_level_compaction,force ",
 			"manual_compact.once.default_ttl,0@0 manual_compact.once.trigger_time,", time.Now().Unix()), s.cells("key,value", "envs get"))
 
 		s.Ask = nil // a script
-		s.ok("compact start")
+		s.ok(expiring)
 		require.Contains(t, s.errs.String(), "warning: "+permanentRecordsExpire)
 		require.Len(t, started, 1)
 	})

@@ -97,15 +97,15 @@ func TestHabitsFromSQLGetAdvice(t *testing.T) {
 		})
 		s.Printer.Quiet = false
 		require.Contains(t, s.ok("create table movies"), `"movies" is ready`)
-		require.Contains(t, s.ok("create table"), "warning")
+		require.Contains(t, s.ends(ExitUsage, "create table"), "name is missing")
 		require.Contains(t, s.ok("count movies"), "count_data --table movies")
 		require.Contains(t, s.ok("scan movies"), "scan --table movies")
 		require.NotContains(t, s.ok("scan nobody"), "--table")
-		require.Contains(t, s.ok("index create movies i Director desc"), "both directions")
+		require.Contains(t, s.ends(ExitUsage, "index create movies i Director desc"), "both directions")
 		s.ok(`set k s '{"l":[1,2,3,4,5,6,7]}'`)
-		require.Contains(t, s.ok("update k s --remove 'l[1], l[2]'"), "highest position first")
-		require.Contains(t, s.ok("transaction update k s 'remove l[1], l[2]'"), "highest position first")
-		require.NotContains(t, s.ok("update k s --remove 'l[2], l[1]'"), "warning")
+		s.ok("update k s --remove 'l[1], l[2]'")
+		s.ok("transaction update k s 'remove l[1], l[2]'")
+		require.JSONEq(t, `{"l":[1,6,7]}`, s.ok("get k s -o raw -q"))
 	})
 }
 

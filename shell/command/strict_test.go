@@ -35,38 +35,13 @@ func TestEveryImportAndChangeByFilterCanBeStrict(t *testing.T) {
 func TestStrictChangeStopsAtAnyWarning(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		for _, verb := range []string{"delete", "clear_data", "update --set 'n = 2'"} {
-			for where, cause := range map[string]string{
-				`'archived != true'`:         "field archived",
-				`'n != "none"'`:              "a text value in n",
-				`'n = 1 or hash_key = "u1"'`: "$hash_key",
-				`'$value["it''s"] is null'`:  "no sampled record",
-				`'at < "2031-03-03 00:00"'`:  "compared as strings",
-				`'status != ?' --arg -q`:     "takes -q as its value",
-			} {
-				s.ok(`set u1 s '{"n":1,"status":"paid","at":"2031-03-01T00:00:00Z"}'`)
-				line := verb + " --strict --yes --where " + strings.ReplaceAll(where, "''", `'\''`)
-				s.stopsStrictly(line+" --dry-run --accept 'another warning'", cause)
-				flags := s.stopsStrictly(line, cause)
-				require.Contains(t, s.ok(line+flags), cause, "an accepted warning is still printed")
-				require.NotContains(t, s.ok("scan -o raw"), `"n":1`, line)
-			}
+			s.ok(`set u1 s '{"n":1}'`)
+			line := verb + " --strict --yes --where 'n = 1' --hex --b64"
+			s.stopsStrictly(line+" --dry-run --accept flag-repeated", "no effect")
+			flags := s.stopsStrictly(line, "no effect")
+			require.Contains(t, s.ok(line+flags), "no effect", "an accepted warning is still printed")
+			require.NotContains(t, s.ok("scan -o raw"), `"n":1`, line)
 		}
-		const typo = `update --strict --where 'staus != "paid"' --set 'n = 3'`
-		s.stopsStrictly(typo, "write status")
-		s.ends(ExitUsage, typo+" --accept ''")
-		require.NotContains(t, s.ok(typo+" --as_written"), "warning")
-		require.NotContains(t, s.ok(`delete --strict --yes --where 'status != "open"'`), "warning")
-		require.Zero(t, s.kv.Len("temp"))
-	})
-}
-
-func TestTableBeforeAnUpdatedFieldIsDoubted(t *testing.T) {
-	simulate(t, func(t *testing.T, s *testShell) {
-		s.ok(`set u1 s {"n":1}`)
-		const line = "update temp set temp.n = 2 where n = 1 --strict"
-		s.stopsStrictly(line, "write n without the table")
-		s.ok("update temp set temp.other = 2 where n = 1 --strict")
-		s.ok(line) // now that the record has such an object
 	})
 }
 
@@ -82,32 +57,19 @@ func TestStrictChangeReportsAnOutageAsSuch(t *testing.T) {
 func TestSourcesOfStrictMode(t *testing.T) {
 	t.Setenv("ARION_AS_WRITTEN", "1") // which must not disable it
 	simulate(t, func(t *testing.T, s *testShell) {
-		const line = "update --where 'archived != true' --set 'n = 1'"
+		const line = "update --where 'n != 1' --set 'n = 1' --limit 1 --limit 2"
 		s.ok("set u1 s '{}'")
 		s.ok("ctx add careful " + meta0 + " --default_table temp --default_strict")
 		s.ok(line)
 		s.ok("cc careful")
 		require.Contains(t, s.ok("config show --origin -o csv"), "strict,true,profile careful")
-		s.stopsStrictly(line, "archived")
+		s.stopsStrictly(line, "more than once")
 		s.ok(line + " --strict=false")
 		s.Strict = new(false)
 		s.ok(line)
 		s.Strict = new(true)
 		s.ok("cc " + meta0)
-		s.stopsStrictly(line+" --table temp", "archived")
-	})
-}
-
-func TestConfirmationShowsTheDoubt(t *testing.T) {
-	simulate(t, func(t *testing.T, s *testShell) {
-		s.ok(`set u1 s '{"n":1}'`)
-		s.Interactive, s.Enabled = true, true
-		s.types()
-		for _, verb := range []string{"delete", "clear_data"} {
-			out := s.ends(ExitRefused, verb+" --where 'archived != true'")
-			require.Regexp(t, "This will delete .*may be wrong, because no sampled record has the field archived", out)
-			require.NotContains(t, s.ends(ExitRefused, verb+" --where 'n != 2'"), "may be wrong")
-		}
+		s.stopsStrictly(line+" --table temp", "more than once")
 	})
 }
 

@@ -46,25 +46,13 @@ func TestEveryExpressionIsCheckedForEscapesInSingleQuotes(t *testing.T) {
 			`count_data --where "dir = QUOTED"`,
 			`export x.jsonl --overwrite --where "dir = QUOTED"`,
 		} {
-			with := func(text string) string { return s.ok(strings.ReplaceAll(line, "QUOTED", text)) }
-			assert.Equal(t, 1, strings.Count(with(`'C:\\temp'`), warning), line)
-			assert.NotContains(t, with(`'C:\\\\temp'`), warning, line)
-			assert.NotContains(t, with(`\"a\\tb\"`), warning, line)
+			with := func(text string) string { return strings.ReplaceAll(line, "QUOTED", text) }
+			assert.Contains(t, s.ends(ExitRefused, with(`'C:\\temp'`)), warning)
+			s.ok(with(`'C:\\temp'`) + " --accept control-escape")
+			s.ok(with(`'C:\\\\temp'`))
+			s.ok(with(`\"a\\tb\"`))
 		}
 		require.NotContains(t, s.ok(`update h 1 --set "dir = 'C:\\temp'" --as_written`), "warning")
-	})
-}
-
-func TestAssigningAWordThatNamesAFieldDoesNotStopStrictMode(t *testing.T) {
-	simulate(t, func(t *testing.T, s *testShell) {
-		s.ok(`set h 1 {"id":1,"channel":"sms","email":"a@b.c","total":5,"price":6}`)
-		for _, change := range []string{`channel = "email"`, `fresh = "email"`} {
-			s.ok("update temp set " + change + " where id = 1 --strict")
-		}
-		require.Contains(t, s.ok("get h 1 -o raw"), `"channel":"email"`)
-		for _, change := range []string{`total = "price"`, `total = "email"`, `copy = "price"`, `"email" = "channel"`} {
-			s.stopsStrictly("update temp set "+change+" where id = 1 --strict", "[field-as-string]")
-		}
 	})
 }
 

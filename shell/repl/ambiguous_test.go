@@ -3,7 +3,6 @@ package repl
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,23 +13,23 @@ import (
 
 const twoRecords = "multi_set h 1 one 2 two"
 
-func TestAmbiguousWriteWarnsAScriptAndAsksAPerson(t *testing.T) {
+func TestAmbiguousWriteStopsAScriptAndAsksAPerson(t *testing.T) {
 	for line, warning := range map[string]string{
-		`multi_set h 1 { "id": 1 } 2 { "id": 2 }`: "not as one JSON value",
-		`multi_set h 1 [1, 2, 3]`:                 "not as one JSON value",
-		`multi_set h 1 [ "a" ]`:                   "not as one JSON value",
-		`multi_set h 1 { id: 1, x: [] y: }`:       "not as one JSON value",
-		`batch_set h 1 [1, 2, 3, 4]`:              "not as one JSON value",
-		`multi_del h [1, 2, 1 ]`:                  "not as one JSON value",
-		`set h 1 {`:                               "an unclosed bracket",
-		`set h 1 [1,`:                             "an unclosed bracket",
-		`check_and_set h -c 1 -t exist -s 1 -v {`: "an unclosed bracket",
-		`multi_del h 1 -- keep 2`:                 "after -- are treated as arguments",
-		`transaction del h 1 -- del h 2`:          "after -- are treated as arguments",
-		`batch_del h 1 -- "not" h`:                "after -- are treated as arguments",
-		`multi_set h 1 v -- new value`:            "after -- are treated as arguments",
-		`multi_del h 1 // keep 2`:                 "after // are treated as arguments",
-		`multi_del h 1 /* keep 2 */`:              "after /* are treated as arguments",
+		`multi_set h 1 { "id": 1 } 2 { "id": 2 }`: "separate arguments",
+		`multi_set h 1 [1, 2, 3]`:                 "separate arguments",
+		`multi_set h 1 [ "a" ]`:                   "separate arguments",
+		`multi_set h 1 { id: 1, x: [] y: }`:       "separate arguments",
+		`batch_set h 1 [1, 2, 3, 4]`:              "separate arguments",
+		`multi_del h [1, 2, 1 ]`:                  "separate arguments",
+		`set h 1 {`:                               "unclosed bracket",
+		`set h 1 [1,`:                             "unclosed bracket",
+		`check_and_set h -c 1 -t exist -s 1 -v {`: "unclosed bracket",
+		`multi_del h 1 -- keep 2`:                 "after -- are arguments",
+		`transaction del h 1 -- del h 2`:          "after -- are arguments",
+		`batch_del h 1 -- "not" h`:                "after -- are arguments",
+		`multi_set h 1 v -- new value`:            "after -- are arguments",
+		`multi_del h 1 // keep 2`:                 "after // are arguments",
+		`multi_del h 1 /* keep 2 */`:              "after /* are arguments",
 		`set autocommit = 0;`:                     "SQL's SET",
 		`SET @n := 1`:                             "SQL's SET",
 		`SET search_path TO public`:               "SQL's SET",
@@ -40,13 +39,13 @@ func TestAmbiguousWriteWarnsAScriptAndAsksAPerson(t *testing.T) {
 		`SET CONSTRAINTS ALL DEFERRED`:            "SQL's SET",
 		`set time zone 'UTC'`:                     "SQL's SET",
 	} {
-		var ofScript string
 		atPrompt(t, "script "+line, func(t *testing.T, y *typist) {
+			y.types(twoRecords)
+			before := y.stored()
 			y.s.Interactive, y.s.AcceptAmbiguous = false, nil
-			require.Equal(t, command.ExitOK, y.runsFile(twoRecords+"\n"+line), y.shown.String())
+			require.Equal(t, command.ExitRefused, y.runsFile(line), y.shown.String())
 			require.Contains(t, y.shown.String(), warning)
-			require.Equal(t, 1, strings.Count(y.shown.String(), "warning:"), y.shown.String())
-			ofScript = y.stored()
+			require.Equal(t, before, y.stored())
 		})
 		atPrompt(t, "prompt "+line, func(t *testing.T, y *typist) {
 			y.types(twoRecords)
@@ -54,8 +53,7 @@ func TestAmbiguousWriteWarnsAScriptAndAsksAPerson(t *testing.T) {
 			y.types(line+";set next s v", "", line, "n", line, "y^C")
 			require.Equal(t, before, y.stored())
 			y.types(line, "y")
-			require.Equal(t, ofScript, y.stored())
-			require.NotEqual(t, before, ofScript)
+			require.NotEqual(t, before, y.stored())
 		})
 	}
 }
@@ -76,13 +74,13 @@ func TestUnambiguousWriteRunsWithoutAQuestion(t *testing.T) {
 	})
 }
 
-func TestSourcedScriptOnlyGetsTheWarning(t *testing.T) {
+func TestSourcedScriptIsNotAsked(t *testing.T) {
 	atPrompt(t, "source", func(t *testing.T, y *typist) {
 		script := filepath.Join(t.TempDir(), "script")
 		require.NoError(t, os.WriteFile(script, []byte("set a s {\nset b s later\n"), 0o600))
 		y.types("source '" + script + "'")
-		require.Contains(t, y.shown.String(), "warning: an unclosed bracket")
-		require.Equal(t, "{ later", y.value("a")+" "+y.value("b"))
+		require.Contains(t, y.shown.String(), "[ambiguous-argument]")
+		require.Zero(t, y.kv.Len("temp"))
 	})
 }
 
@@ -107,7 +105,7 @@ func TestKeysWithSpacesAreNoAssignment(t *testing.T) {
 func TestAmbiguousReadOnlyWarns(t *testing.T) {
 	atPrompt(t, "a comment", func(t *testing.T, y *typist) {
 		y.types(twoRecords, "multi_get h 1 -- not 2")
-		require.Contains(t, y.shown.String(), "after -- are treated as arguments")
+		require.Contains(t, y.shown.String(), "after -- are arguments")
 		require.Contains(t, y.shown.String(), "two")
 	})
 }

@@ -39,9 +39,9 @@ func TestJSONOverSeveralLines(t *testing.T) {
 	})
 	atPrompt(t, "a bracket alone is a value", func(t *testing.T, y *typist) {
 		y.types("set a s {", "y")
-		require.Contains(t, y.shown.String(), "warning: an unclosed bracket")
+		require.Contains(t, y.shown.String(), "warning: the unclosed bracket")
 		y.s.AcceptAmbiguous = nil
-		require.Zero(t, y.runsFile("set b s [\n\nset c s {\n\"set\" d s }\n"))
+		require.Zero(t, y.runsFile("set b s '['\n\nset c s '{'\n\"set\" d s }\n"))
 		require.Equal(t, "{[{}", y.value("a")+y.value("b")+y.value("c")+y.value("d"))
 	})
 	atPrompt(t, "never closed", func(t *testing.T, y *typist) {

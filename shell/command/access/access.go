@@ -17,7 +17,6 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // UserVerbs returns the commands that manage users, their credentials and their roles.
@@ -123,13 +122,13 @@ func RoleVerbs() []cli.Verb {
 func changeAccess(ctx context.Context, c *cli.Run, p cli.Plan, change acl.Change, apply func(*admin.Admin) (render.Summary, error)) error {
 	return c.Change(ctx, p.Fixed, func(_ context.Context, a *admin.Admin) error {
 		// Ignore the callback's context, which could expire while the user is typing a password.
-		var warnings []warn.Warning
-		_ = c.Brief(ctx, func(ctx context.Context) error { warnings = changeWarnings(ctx, a, change); return nil })
+		var notes []string
+		_ = c.Brief(ctx, func(ctx context.Context) error { notes = changeNotes(ctx, a, change); return nil })
 		summary, err := apply(a)
 		if err != nil {
 			return err
 		}
-		return c.DoneWithWarnings(summary, warnings)
+		return c.DoneWithNotes(summary, notes)
 	})
 }
 
@@ -158,18 +157,16 @@ func runGrant(do, word string) func(context.Context, *cli.Run) error {
 			if err != nil {
 				return err
 			}
-			if onAll { // with --table, earlier releases granted the role on all tables, so revoke that grant
-				c.PrintWarnings(warn.AllTables.New(
-					"the role was granted on all tables, so it is revoked on all tables, not only on " +
-						cli.Quoted(c.TableInUse())))
-			} else {
-				g.Tables = c.TableInUse()
+			if onAll {
+				return cli.Usagef("the role is granted on all tables, so it cannot be revoked only on " +
+					cli.Quoted(c.TableInUse()) + "; omit --table to revoke it on all tables")
 			}
+			g.Tables = c.TableInUse()
 		case c.Flags.Changed("table"):
 			g.Tables = c.TableInUse()
 		case do == acl.DoGrant && c.TableIsFromProgramFlag():
-			c.PrintWarnings(warn.AllTables.New(
-				"the grant is on all tables despite --table; to restrict it, name a table after the role"))
+			return cli.Usagef("--table before the command does not restrict a grant; " +
+				"name the table after the role, or write '*' for all tables")
 		}
 		if g.Part == "" && c.Flags.Changed("part") {
 			return cli.Usagef("--part is empty; omit the flag to cover whole tables")

@@ -85,7 +85,7 @@ func listGroups(ctx context.Context, c *cli.Run) error {
 			shares = append(shares, fmt.Sprintf("%s %d%%", w.Name, 100*w.Slots/key.SlotCount))
 		}
 		for _, failure := range g.Failures() {
-			warnings = append(warnings, warn.GroupFailure.New(g.Name+": "+failure))
+			warnings = append(warnings, warn.GroupState.New(g.Name+": "+failure))
 		}
 		if advice, ok := adviceByState[g.State()]; ok {
 			warnings = append(warnings, warn.GroupState.New(g.Name+": "+advice))
@@ -116,10 +116,10 @@ func createGroup(ctx context.Context, c *cli.Run) error {
 	}
 	plan := cli.Plan{Act: "create the consumer group " + cli.Quoted(c.Text(0)) + ", unless it exists"}
 	return carryOut(ctx, c, plan, func(ctx context.Context, t *client.Table) error {
-		groups, _ := t.Groups(ctx) // only needed for the warning; CreateGroup reports any error
+		groups, _ := t.Groups(ctx) // only needed for the note; CreateGroup reports any error
 		if slices.ContainsFunc(groups, func(g client.GroupStatus) bool { return g.Name == c.Text(0) }) {
-			c.PrintWarnings(warn.GroupExists.New("the group " + cli.Quoted(c.Text(0)) +
-				" already exists and keeps its position; use group reset to change the position"))
+			c.Note("the group " + cli.Quoted(c.Text(0)) +
+				" already exists and keeps its position; use group reset to change the position")
 		}
 		if c.Flags.Changed("owner") {
 			return t.CreateGroupFor(ctx, c.Text(0), c.FlagText("owner"), start)

@@ -16,7 +16,6 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // A text command consists of a name and string arguments, and its reply is a string that contains a message,
@@ -101,7 +100,7 @@ func otherAddress(ctx context.Context, a *admin.Admin, typed string, failure err
 // session's client refuses to use because the server appears to belong to another cluster. One example is a
 // server that has lost its catalog.
 func askOtherCluster(ctx context.Context, c *cli.Run, addr, command string, args []string) (string, error) {
-	c.PrintWarnings(warn.OtherCluster.New(addr + " belongs to another cluster"))
+	c.Note(addr + " belongs to another cluster")
 	other, err := c.Session.Open(ctx, []string{addr}, c.Session.Proof)
 	if err != nil {
 		return "", err

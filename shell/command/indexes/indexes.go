@@ -18,7 +18,6 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/tables"
 	"github.com/arionkv/arion/shell/render"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // Verbs returns the commands that create, list, drop and verify indexes.
@@ -85,7 +84,7 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return &cli.UsageError{Text: err.Error(), Try: "usage: " + cli.Usage(c.Verb)}
 	}
-	if err := checkDirectionWords(c, x.Paths); err != nil {
+	if err := checkDirectionWords(x.Paths); err != nil {
 		return err
 	}
 	title := titleOf(table, x.Name)
@@ -117,20 +116,14 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 }
 
 // checkDirectionWords detects the SQL keywords "asc" and "desc" in an index's list of field paths, where they
-// are probably a mistake. Both words are also valid field names, so it returns an error only at the prompt. In a
-// script, it prints a warning.
-func checkDirectionWords(c *cli.Run, paths []string) error {
+// are probably a mistake.
+func checkDirectionWords(paths []string) error {
 	for _, path := range paths[1:] {
 		if !strings.EqualFold(path, "asc") && !strings.EqualFold(path, "desc") {
 			continue
 		}
-		doubt := path +
-			" is treated as a field name, because every index supports both directions; omit it, or write $value." + path +
-			" if you mean a field with that name"
-		if c.Session.Interactive {
-			return cli.Usagef(doubt)
-		}
-		c.PrintWarnings(warn.DirectionAsField.New(doubt))
+		return cli.Usagef(path + " would be a field name, because every index supports both directions; omit it, or " +
+			"write $value." + path + " if you mean a field with that name")
 	}
 	return nil
 }
@@ -151,13 +144,13 @@ func runList(ctx context.Context, c *cli.Run) error {
 		ctx, cancel := context.WithTimeout(ctx, patience.For(ctx, c.Session.Timeout, admin.ProbeTimeout))
 		defer cancel()
 		c.Columns("index", "paths", "prefix", "state", "percent", "bytes", "reads")
-		var warnings []warn.Warning
+		var notes []string
 		for _, x := range all {
 			state, percent := "ready", any(100)
 			if j, err := a.Job(ctx, admin.JobIndex, admin.IndexJob(table, x.Name).Object); err != nil {
 				state, percent = "unknown", nil
-				warnings = []warn.Warning{
-					warn.IndexProgressUnknown.New("cannot get the build progress from a shard: " + err.Error()),
+				notes = []string{
+					"cannot get the build progress from a shard: " + err.Error(),
 				}
 			} else if j != nil {
 				state, percent = j.State, cli.PercentCell(j.Percent)
@@ -166,11 +159,11 @@ func runList(ctx context.Context, c *cli.Run) error {
 				used.sizes[x.Name], used.reads[x.Name])
 		}
 		if used.buildsWait {
-			warnings = append(warnings, warn.IndexNeedsSpace.New(
+			notes = append(notes,
 				"the build is waiting for disk space, because a replica has less than twice "+
-					"replica.disk_low_water free; run node disk to see the disks"))
+					"replica.disk_low_water free; run node disk to see the disks")
 		}
-		return c.DoneWithWarnings(render.Summary{Text: plural.Count(c.Shown(len(all)), "index")}, warnings)
+		return c.DoneWithNotes(render.Summary{Text: plural.Count(c.Shown(len(all)), "index")}, notes)
 	})
 }
 

@@ -1,9 +1,7 @@
 package records
 
 import (
-	"context"
 	"slices"
-	"strings"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/expr"
@@ -50,24 +48,5 @@ func warnOfAbsent(c *cli.Run, sources []string) {
 	for _, source := range sources {
 		c.PrintWarnings(warn.FieldWithoutValues.New("no row has a value for " + source +
 			`; check its spelling and case, and write a name with dots as $value["a.b"]`))
-	}
-}
-
-// warnOfUselessIndex prints a warning if the index named in a query cannot contain any record that matches
-// the filter, which explains an empty result.
-func warnOfUselessIndex(ctx context.Context, c *cli.Run, r *request) {
-	where, err := expr.ParseFilter(r.Where, r.Args...)
-	// skip the settings lookup for most queries
-	if err != nil || r.Index == "" || !strings.Contains(where.String(), "not") {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
-	defer cancel()
-	values, _ := c.Session.SettingsOf(ctx, r.table) // on error, no warning is printed
-	for _, x := range values.RecordIndexes {
-		if x.Name == r.Index && where.NeedsMissing(x.Fields.Paths) {
-			c.PrintWarnings(warn.IndexExcludesMatches.Newf("index %s has only records with %s, which the filter excludes; "+
-				"use --scan instead of --index", x.Name, x.Fields.Paths.Strings()[0]))
-		}
 	}
 }

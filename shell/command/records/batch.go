@@ -13,7 +13,6 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // BatchVerbs returns the commands that operate on records with different hash keys. The client sends a batch
@@ -106,7 +105,7 @@ func runBatchSet(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	ttl, err := parseTTL(c, "--ttl", c.FlagText("ttl"))
+	ttl, err := cli.TTL("--ttl", c.FlagText("ttl"))
 	if err != nil {
 		return err
 	}
@@ -115,8 +114,7 @@ func runBatchSet(ctx context.Context, c *cli.Run) error {
 	for i := 0; i < len(words); i += 3 {
 		record := [2]string{string(words[i]), string(words[i+1])}
 		if first, given := values[record]; given && !bytes.Equal(first, words[i+2]) {
-			c.PrintWarnings(warn.RecordRepeated.Newf(
-				"the record %s : %s is given more than once; only one of its values is kept",
+			return cli.Usagef(fmt.Sprintf("the record %s : %s is given twice, with different values",
 				cli.Quoted(record[0]), cli.Quoted(record[1])))
 		}
 		values[record] = words[i+2]

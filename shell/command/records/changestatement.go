@@ -84,7 +84,6 @@ func readExpressions(c *cli.Run, clause map[string]string) (actions *expr.Update
 		if err != nil {
 			return nil, nil, err
 		}
-		p.WarnOfShifts(actions)
 	}
 	if text, ok := clause["where"]; ok {
 		where, err = p.SQLFilter("where", text)

@@ -143,6 +143,7 @@ func changeWhere(ctx context.Context, c *cli.Run, where string, ch change) error
 	if err := c.CheckChange(ctx, q, ch.targets); err != nil {
 		return err
 	}
+	noteNamedIndex(c)
 	if allowed, err := ch.approve(c, t, q); !allowed {
 		return c.BlameModel(ctx, cli.ModelRecords, err)
 	}
@@ -159,6 +160,9 @@ func changeWhere(ctx context.Context, c *cli.Run, where string, ch change) error
 	bar.End()
 	if err != nil && result.Matched == 0 {
 		return c.BlameModel(ctx, cli.ModelRecords, err)
+	}
+	if err == nil && result.Matched == 0 {
+		c.ExplainNoMatch(ctx, q)
 	}
 	return ch.report(c, result, err)
 }

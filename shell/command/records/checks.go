@@ -133,7 +133,7 @@ func runCheckAndSet(ctx context.Context, c *cli.Run) error {
 func putFlags(c *cli.Run) (client.Put, error) {
 	sortKey, keyErr := c.FlagBytes("set_sort_key")
 	value, valueErr := c.FlagBytes("set_value")
-	ttl, ttlErr := parseTTL(c, "--set_value_ttl_seconds", c.FlagText("set_value_ttl_seconds"))
+	ttl, ttlErr := cli.TTL("--set_value_ttl_seconds", c.FlagText("set_value_ttl_seconds"))
 	return client.Put{SortKey: sortKey, Value: value, TTL: ttl}, cmp.Or(c.Need("set_sort_key", "set_value"), keyErr, valueErr, ttlErr)
 }
 
@@ -199,7 +199,7 @@ func parseMutation(c *cli.Run, args []string) (m client.Mutation, used int, err 
 		if err != nil || len(args) == 3 || !isTTL(args[3]) {
 			return client.PutMutation(sortKey, value, 0), 3, err
 		}
-		ttl, err := parseTTL(c, "ttl", parse.Text(args[3]))
+		ttl, err := cli.TTL("ttl", parse.Text(args[3]))
 		return client.PutMutation(sortKey, value, ttl), 4, err
 	}
 	return m, 0, cli.Usagef(form)

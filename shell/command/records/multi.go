@@ -18,7 +18,7 @@ import (
 )
 
 // MultiVerbs returns the commands that operate on several records with the same hash key. Such records are
-// stored in one partition, so each command is a single request and its writes are atomic.
+// stored in one partition, so their writes are atomic.
 func MultiVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -85,7 +85,7 @@ func runMultiSet(ctx context.Context, c *cli.Run) error {
 }
 
 func limitFlag(f *pflag.FlagSet) {
-	f.Int("limit", 0, "maximum number of records; 0 = the server's limit")
+	f.Int("limit", 0, "maximum number of records; 0 = no limit")
 }
 
 func runMultiGet(ctx context.Context, c *cli.Run) error {
@@ -93,24 +93,29 @@ func runMultiGet(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	return onHashKey(ctx, c, func(ctx context.Context, t *client.Table, hashKey []byte) error {
-		var got client.Records
-		options := client.MultiGetOptions{MaxCount: c.FlagInt("limit")}
-		if len(sortKeys) > 0 {
-			got, err = t.MultiGet(ctx, hashKey, sortKeys, options)
-		} else {
-			got, err = t.MultiGetRange(ctx, hashKey, client.RangeOptions{MultiGetOptions: options})
-		}
-		if err != nil {
+	hashKey, err := c.Bytes(0)
+	if err != nil {
+		return err
+	}
+	if len(sortKeys) == 0 {
+		return showRange(ctx, c, walk.Selection{HashKey: hashKey, Within: &client.Range{}})
+	}
+	got, err := readSortKeys(ctx, c, hashKey, sortKeys)
+	if err != nil {
+		return err
+	}
+	show := openRecords(c, false)
+	for _, record := range got.Records {
+		if err := show(client.Row{HashKey: hashKey, SortKey: record.SortKey, Value: record.Value}); err != nil {
 			return err
 		}
-		return showRecords(c, hashKey, got, false)
-	})
+	}
+	return c.Answered(fetched(c, len(got.Records), "record", "key-value pairs", got.Complete))
 }
 
 func multiGetRangeFlags(f *pflag.FlagSet) {
 	rangeFlags(f)
-	f.IntP("max_count", "n", 0, "maximum number of records; 0 = the server's limit")
+	f.IntP("max_count", "n", 0, "maximum number of records; 0 = no limit")
 	f.BoolP("no_value", "i", false, "read keys only")
 	f.BoolP("reverse", "r", false, "take records from the end of the range")
 	cli.WhereFlags(f)
@@ -126,44 +131,37 @@ func rangeFlags(f *pflag.FlagSet) {
 	walk.SortKeyFlags(f)
 }
 
-// runMultiGetRange reads a range in a single request. With --reverse, a limit selects records from the end of
-// the range, but they are still listed in ascending order.
 func runMultiGetRange(ctx context.Context, c *cli.Run) error {
 	selected, err := walk.RangeSelection(c)
 	if err != nil {
 		return err
 	}
-	if selected.HasWhere() {
-		return showFilteredRange(ctx, c, selected)
+	selected.NoValue = c.FlagOn("no_value")
+	c.CheckRead(ctx, selected.Query())
+	return showRange(ctx, c, selected)
+}
+
+func showRange(ctx context.Context, c *cli.Run, selected walk.Selection) error {
+	n, complete, err := readRange(ctx, c, selected, openRecords(c, selected.NoValue))
+	if err != nil {
+		return err
 	}
-	options := client.RangeOptions{
-		Range: *selected.Within,
-		MultiGetOptions: client.MultiGetOptions{
-			MaxCount: c.FlagInt("max_count"), NoValue: c.FlagOn("no_value"),
-		},
-		Reverse: c.FlagOn("reverse"),
-	}
-	return c.OnTable(ctx, func(ctx context.Context, t *client.Table) error {
-		got, err := t.MultiGetRange(ctx, selected.HashKey, options)
-		if err != nil {
-			return err
-		}
-		return showRecords(c, selected.HashKey, got, options.NoValue)
-	})
+	return c.Answered(fetched(c, n, "record", "key-value pairs", complete))
 }
 
 func runMultiGetSortKeys(ctx context.Context, c *cli.Run) error {
-	return onHashKey(ctx, c, func(ctx context.Context, t *client.Table, hashKey []byte) error {
-		got, err := t.GetSortKeys(ctx, hashKey, client.MultiGetOptions{MaxCount: c.FlagInt("limit")})
-		if err != nil {
-			return err
-		}
-		c.Open(render.Columns("sort_key"), cli.OneValue)
-		for _, sortKey := range got.SortKeys {
-			c.Row(render.Bytes(sortKey))
-		}
-		return c.Answered(fetched(c, len(got.SortKeys), "sort key", "sort keys", got.Complete))
-	})
+	hashKey, err := c.Bytes(0)
+	if err != nil {
+		return err
+	}
+	selected := walk.Selection{HashKey: hashKey, Within: &client.Range{}}
+	selected.NoValue = true
+	out := c.Open(render.Columns("sort_key"), cli.OneValue)
+	n, complete, err := readRange(ctx, c, selected, func(r client.Row) error { return out.Row(render.Bytes(r.SortKey)) })
+	if err != nil {
+		return err
+	}
+	return c.Answered(fetched(c, n, "sort key", "sort keys", complete))
 }
 
 // runMultiDel deletes several records of one hash key. It reports the number of sort keys given, whether or
@@ -213,24 +211,12 @@ func runSortKeyCount(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// showRecords prints the result of a multi-get.
-func showRecords(c *cli.Run, hashKey []byte, got client.Records, noValue bool) error {
-	show := openRecords(c, noValue)
-	for _, record := range got.Records {
-		if err := show(client.Row{HashKey: hashKey, SortKey: record.SortKey, Value: record.Value}); err != nil {
-			return err
-		}
-	}
-	return c.Answered(fetched(c, len(got.Records), "record", "key-value pairs", got.Complete))
-}
-
-// fetched returns the summary of a multi-get. The result is incomplete if it was truncated by a count or size
-// limit. That is not an error, and there is no cursor; the user can read the remaining records with scan.
+// fetched returns the summary of a multi-get. The result is incomplete if --limit has truncated it.
 func fetched(c *cli.Run, n int, noun, pegasusNoun string, complete bool) render.Summary {
 	n = c.Shown(n)
 	plain, ending := plural.Count(n, noun), "fetch completed."
 	if !complete {
-		plain, ending = plain+"; a limit was reached, so use scan to read the rest", "fetch not completed."
+		plain, ending = plain+"; the limit was reached", "fetch not completed."
 	}
 	return cli.SummaryWith(c.Wording(plain, fmt.Sprintf("%d %s got, %s", n, pegasusNoun, ending)), "completed", complete)
 }

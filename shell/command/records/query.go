@@ -34,7 +34,7 @@ func QueryVerbs() []cli.Verb {
 
 func queryFlags(f *pflag.FlagSet) {
 	cli.WhereFlags(f)
-	f.String("index", "", "index to use; results follow its order; default: the best index for the filter")
+	f.String("index", "", "read only the records of this index, in its order; default: the best index for the filter")
 	f.Bool("scan", false, "scan the whole table if no index is suitable")
 	f.String("hash_key", "", "only this hash key; needs no index, and reads only one shard")
 	f.String("prefix", "", "only sort keys that start with this prefix")
@@ -75,9 +75,6 @@ func onRequest(read func(*cli.Run) (*request, error), answer answerFunc) func(co
 			return err
 		}
 		err = answer(ctx, c, t, r)
-		if err == nil {
-			warnOfUselessIndex(ctx, c, r)
-		}
 		if e, ok := errors.AsType[*client.Error](err); ok && errors.Is(e, client.ErrTooLarge) {
 			return r.tooLarge(c, cmp.Or(e.Cause, err))
 		}
@@ -98,6 +95,12 @@ func (r *request) tooLarge(c *cli.Run, cause error) error {
 }
 
 func showRequest(ctx context.Context, c *cli.Run, t *client.Table, r *request) error {
+	if len(r.OrderBy) == 0 {
+		if err := c.RefuseSortedPart(); err != nil {
+			return err
+		}
+	}
+	noteNamedIndex(c)
 	c.CheckRead(ctx, r.Query)
 	switch {
 	case r.grouped():
@@ -106,6 +109,13 @@ func showRequest(ctx context.Context, c *cli.Run, t *client.Table, r *request) e
 		return countQuery(ctx, c, t, r.Query)
 	}
 	return showQuery(ctx, c, t, r)
+}
+
+// noteNamedIndex reminds the user that --index can exclude records that match the filter.
+func noteNamedIndex(c *cli.Run) {
+	if index := c.FlagText("index"); index != "" && c.Position == "" && !c.Session.Printer.Quiet {
+		c.Note("the index " + index + " returns only its own records, which have its first field and its prefix")
+	}
 }
 
 func readRequest(c *cli.Run) (*request, error) {
@@ -178,8 +188,9 @@ func countQuery(ctx context.Context, c *cli.Run, t *client.Table, q client.Query
 	return p.Done()
 }
 
-// queryPage is the maximum number of records per request.
-const queryPage = 1000
+// queryPage is the maximum number of records per request. A sorted query uses sortedPage, because without an index the
+// servers read every match again for each page. They also limit the size of a page.
+const queryPage, sortedPage = 1000, 100_000
 
 // showQuery prints pages of results until the results end, --limit is reached or the screen is full. Cursors
 // exist only at page boundaries, so it never requests more records than it will show.
@@ -190,6 +201,9 @@ func showQuery(ctx context.Context, c *cli.Run, t *client.Table, r *request) err
 		return err
 	}
 	limit, size := q.Limit, queryPage
+	if len(q.OrderBy) > 0 {
+		size = sortedPage
+	}
 	if pager := c.Session.Printer.Pager; pager != nil && c.Session.Printer.View.Sort == "" {
 		size = min(size, pager.Lines()-1)
 	}
@@ -198,7 +212,7 @@ func showQuery(ctx context.Context, c *cli.Run, t *client.Table, r *request) err
 	absent := r.checkablePaths()
 	for shown, examined := 0, int64(0); ; q.Cursor = page.Cursor {
 		if q.Limit = size; limit > 0 {
-			q.Limit = min(size, limit-shown)
+			q.Limit = min(size, limit-c.Shown(shown))
 		}
 		page, err = readPage(ctx, c, t, q)
 		for i := 0; i < len(page.Records) && err == nil; i++ {
@@ -212,7 +226,7 @@ func showQuery(ctx context.Context, c *cli.Run, t *client.Table, r *request) err
 		}
 		shown, examined = shown+len(page.Records), examined+page.Examined
 		absent = absentFrom(&page, absent)
-		if page.Cursor == "" || limit > 0 && shown == limit || c.PageFull(shown) {
+		if page.Cursor == "" || (limit > 0 && c.Shown(shown) == limit) || c.PageFull(shown) {
 			if shown > 0 {
 				warnOfAbsent(c, absent)
 			} else {

@@ -62,6 +62,7 @@ func hashScanFlags(f *pflag.FlagSet) {
 func multiDelRangeFlags(f *pflag.FlagSet) {
 	rangeFlags(f)
 	cli.DryRunFlag(f)
+	f.Bool("yes", false, "confirm a range without bounds, which deletes all records of the hash key")
 	f.Bool("no_count", false, "do not count the records, so that a range of any size is deleted in one step")
 }
 
@@ -128,7 +129,8 @@ func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.
 		if err := rows(row); err != nil {
 			return err
 		}
-		if shown++; shown == limit || c.PageFull(shown) {
+		shown++
+		if (limit > 0 && c.Shown(shown) == limit) || c.PageFull(shown) {
 			return errEnough
 		}
 		return nil
@@ -144,6 +146,9 @@ func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.
 	}
 	if shown == 0 {
 		c.HintAtTable(ctx, "scan")
+	}
+	if shown == 0 && c.Flags.Changed("where") {
+		c.ExplainNoMatch(ctx, selected.Query())
 	}
 	shown = c.Shown(shown)
 	summary := cli.SummaryWith(c.Wording(plural.Count(shown, "record"), fmt.Sprintf("%d key-value pairs got.", shown)), "completed", complete)
@@ -312,6 +317,9 @@ func runMultiDelRange(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
+	if err := checkDeletedRange(ctx, c, selected); err != nil {
+		return err
+	}
 	if c.FlagOn("dry_run") {
 		n := 0
 		keys := t.Scan(selected.HashKey, *selected.Within, client.ScanOptions{NoValue: true})
@@ -331,6 +339,21 @@ func runMultiDelRange(ctx context.Context, c *cli.Run) error {
 		return cli.AfterRecords(n, err)
 	}
 	return c.Done(cli.SummaryWith(c.Wording(plural.Count(n, "record")+" deleted", fmt.Sprintf("OK, %d sort keys deleted.", n)), "deleted", n))
+}
+
+// checkDeletedRange refuses a range whose bounds are both empty, as from unset variables, or are times in a format that
+// would select the wrong records.
+func checkDeletedRange(ctx context.Context, c *cli.Run, selected walk.Selection) error {
+	r := selected.Within
+	isWhole := len(r.Start) == 0 && len(r.Stop) == 0 && r.Filter.Type == client.NoFilter
+	if isWhole && !c.FlagOn("yes") && !c.Session.Yes && !c.FlagOn("dry_run") {
+		return &cli.Refusal{
+			Code: "NOT_CONFIRMED", What: c.Verb + ": the range has no bounds, so nothing was changed",
+			Cause: "it would delete all records of the hash key " + cli.Quoted(string(selected.HashKey)),
+			Try:   "give a start or a stop key, or repeat the command with --yes",
+		}
+	}
+	return c.CheckRange(ctx, selected.Query())
 }
 
 // previewDelete prints the result of a dry run of a range deletion.

@@ -3,6 +3,7 @@ package records
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -148,7 +149,8 @@ func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) er
 	if !matched {
 		c.ExplainNoMatch(ctx, r.Query)
 	}
-	warnings := r.elementFilterWarnings()
+	r.noteUnfilteredElements(c)
+	var warnings []warn.Warning
 	for _, aggregate := range r.Aggregates {
 		if n := skipped[aggregate]; n > 0 {
 			warnings = append(warnings,
@@ -161,9 +163,9 @@ func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) er
 	return c.DoneWithWarnings(s, warnings)
 }
 
-// elementFilterWarnings returns a warning if the filter tests elements of the same array that an aggregate reads.
+// noteUnfilteredElements prints a note if the filter tests elements of the same array that an aggregate reads.
 // The user probably expects the filter to select elements, but it selects whole records.
-func (r *request) elementFilterWarnings() (warnings []warn.Warning) {
+func (r *request) noteUnfilteredElements(c *cli.Run) {
 	where, _ := expr.ParseFilter(r.Where) // only an empty filter fails here, and a nil filter has no terms
 	for _, aggregate := range r.Aggregates {
 		argument, err := expr.ParsePaths(argumentOf(aggregate))
@@ -173,14 +175,13 @@ func (r *request) elementFilterWarnings() (warnings []warn.Warning) {
 		for _, term := range where.Terms() {
 			tested, _ := expr.ParsePaths(term.Path) // already validated as part of the filter
 			if expr.SharedDepth(argument, 0, tested, 0) > 0 && !slices.Contains(r.GroupBy, term.Path) {
-				warnings = append(warnings, warn.UnfilteredElements.Newf(
+				c.Note(fmt.Sprintf(
 					"the filter selects whole records, so %s also includes array elements "+
 						"that do not match it; group by %s to separate them", aggregate, term.Path))
 				break
 			}
 		}
 	}
-	return warnings
 }
 
 func explainRequest(ctx context.Context, c *cli.Run, t *client.Table, r *request) error {

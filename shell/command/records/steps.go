@@ -183,7 +183,7 @@ func parseStepMutation(c *cli.Run, name string, sortKey []byte, args []string) (
 	case "del":
 		return client.DeleteMutation(sortKey), nil
 	case "expire":
-		ttl, err := parseTTL(c, "ttl_in_seconds", parse.Text(args[0]))
+		ttl, err := cli.TTL("ttl_in_seconds", parse.Text(args[0]))
 		return client.ExpireMutation(sortKey, ttl), err
 	case "incr":
 		by, err := strconv.ParseInt(parse.Text(args[0]), 10, 64)
@@ -197,6 +197,6 @@ func parseStepMutation(c *cli.Run, name string, sortKey []byte, args []string) (
 	if err != nil || len(args) == 1 {
 		return client.PutMutation(sortKey, value, 0), err
 	}
-	ttl, err := parseTTL(c, "ttl_in_seconds", parse.Text(args[1]))
+	ttl, err := cli.TTL("ttl_in_seconds", parse.Text(args[1]))
 	return client.PutMutation(sortKey, value, ttl), err
 }

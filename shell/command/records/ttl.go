@@ -7,7 +7,6 @@ import (
 
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/parse"
-	"github.com/arionkv/arion/shell/transfer"
 )
 
 func ttlFlag(f *pflag.FlagSet) { f.String("ttl", "", "time to live, such as 3600, 12h or 7d") }
@@ -18,20 +17,12 @@ func ttlOf(c *cli.Run, n int) (time.Duration, error) {
 	case flagged && n < len(c.Args):
 		return 0, cli.Usagef("give the TTL either as the last argument or with --ttl, not both")
 	case flagged:
-		return parseTTL(c, "--ttl", c.FlagText("ttl"))
+		return cli.TTL("--ttl", c.FlagText("ttl"))
 	}
-	return parseTTL(c, "ttl_in_seconds", c.Optional(n, "0"))
+	return cli.TTL("ttl_in_seconds", c.Optional(n, "0"))
 }
 
-// parseTTL is like cli.Seconds, but warns if the number looks like an absolute expiry time rather than a
-// duration.
-func parseTTL(c *cli.Run, name, text string) (time.Duration, error) {
-	ttl, err := cli.Seconds(name, text)
-	if err == nil {
-		c.PrintWarnings(transfer.DoubtsOnTTL(text)...)
-	}
-	return ttl, err
-}
+func parseTTL(_ *cli.Run, name, text string) (time.Duration, error) { return cli.TTL(name, text) }
 
 // isTTL reports whether arg is an optional TTL rather than the name of the next step. Every TTL starts with a
 // digit, and no step name does.

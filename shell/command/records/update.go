@@ -87,7 +87,6 @@ func readUpdate(c *cli.Run) (actions *expr.Update, filters map[string]string, _ 
 	if err != nil {
 		return nil, nil, err
 	}
-	p.WarnOfShifts(actions)
 	return actions, filters, p.Done()
 }
 
@@ -107,9 +106,6 @@ func runUpdate(ctx context.Context, c *cli.Run) error {
 	err = c.RefuseFlags("needs --where", "dry_run", "index", "hash_key", "prefix", "limit", "rate", "cursor")
 	if err != nil {
 		return err
-	}
-	if !c.FlagOn("as_written") {
-		c.CheckQuotes()
 	}
 	u := client.Update{Set: actions.String(), If: filters["if"], Create: c.FlagOn("create"), Return: c.FlagOn("show")}
 	if u.Return { // validate first: a usage error must mean that nothing was sent

@@ -91,9 +91,8 @@ func runDouble(ctx context.Context, c *cli.Run, table string) error {
 func CompactVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "compact start [table]", Short: "compact a table in the background; records without an expiry get the " +
-				"default_ttl, unless --keep_permanent is given",
-			Example: "compact start temp --dry-run\ncompact start temp --keep_permanent --wait --dry-run",
+			Use: "compact start [table]", Short: "compact a table in the background, to reclaim space",
+			Example: "compact start temp --dry-run\ncompact start temp --wait --dry-run",
 			Aliases: []string{"manual_compaction start"}, Max: 1, Flags: compactFlags, Run: onTable(runCompact), Changes: true,
 			Related: []string{"compact status"},
 		}, {
@@ -111,8 +110,8 @@ func compactFlags(f *pflag.FlagSet) {
 		"maximum number of shards to compact concurrently on each node; 0 = no limit")
 	f.BoolP("bottommost_level_compaction", "b", false,
 		"also rewrite the bottommost level; this is done unless -b=false is given")
-	f.Bool("keep_permanent", false,
-		"only reclaim space: do not apply the table's default_ttl to records without an expiry")
+	f.Bool("keep_permanent", true,
+		"only reclaim space; with --keep_permanent=false, records without an expiry get the table's default_ttl")
 	f.BoolP("wait", "w", false, "wait until the compaction has finished, and show progress")
 }
 
@@ -130,8 +129,7 @@ func runCompact(ctx context.Context, c *cli.Run, table string) error {
 		settings, _ = setting.Parse(t.Envs) // settings that fail to parse are not in effect
 		plan = cli.Plan{Act: "compact table " + cli.Quoted(table), Radius: Radius(ctx, a, t) + "; this causes heavy disk I/O"}
 		if !c.FlagOn("keep_permanent") && givesDefaultTTL(&settings) {
-			plan.Object, plan.Removes = table, permanentRecordsExpire(settings.DefaultTTL)+
-				"; use --keep_permanent to prevent this"
+			plan.Object, plan.Removes = table, permanentRecordsExpire(settings.DefaultTTL)
 		}
 		return plan
 	})

@@ -15,8 +15,6 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
-	"github.com/arionkv/arion/shell/transfer"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // EnvVerbs returns the commands that show and change a table's settings, which Pegasus calls envs.
@@ -103,7 +101,6 @@ func runSetEnvs(ctx context.Context, c *cli.Run) error {
 	for i := 0; i < len(c.Args); i += 2 {
 		addEnv(c, envs, c.Text(i), c.Text(i+1))
 	}
-	c.PrintWarnings(transfer.DoubtsOnTTL(envs[setting.DefaultTTLName])...)
 	if err := checkEnvs(envs); err != nil {
 		return err
 	}
@@ -129,12 +126,9 @@ func switchedOff(envs map[string]string) func(key string) bool {
 }
 
 // settingsToDelete determines the table and the settings from the arguments of "envs del". Unknown settings can
-// be deleted too, so if there is a current table, the first argument could be either a table or a setting. By
-// default it is treated as a setting.
-//
-// If the first argument is also the name of a table, an interactive user must choose the table with --table. A
-// script must do the same if deleting the settings from the current table would do permanent damage. If the
-// current table is only a default and has none of the settings, the named table is used instead.
+// be deleted too, so if there is a current table, the first argument could be either a table or a setting. It is a
+// table if the current table is only a default and has none of the settings. It is a setting if the current table has
+// it, or if it has a dot and names no table. All other cases are refused.
 func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []string, _ error) {
 	table, keys = c.TableInUse(), c.Texts(0)
 	first := keys[0]
@@ -153,39 +147,21 @@ func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []str
 		envs[t.Name] = t.Envs
 	}
 	_, isTable := envs[first]
-	given := c.Flags.Changed("table") || c.TableIsFromProgramFlag()
 	hasAny := slices.ContainsFunc(keys, func(key string) bool { return envs[table][key] != "" })
 	switch {
-	case envs[table][first] != "":
+	case envs[table][first] != "", !isTable && strings.Contains(first, "."):
+		return table, keys, nil
 	case isTable && !hasAny && c.TableIsDefault():
 		return first, keys[1:], nil
-	case isTable && ((c.Session.Interactive && !given) || causesPermanentLoss(envs[table], keys)):
+	case isTable:
 		command := "envs del " + strings.Join(cli.Mapped(keys[1:], cli.AsWord), " ") + " --table "
 		return "", nil, &cli.UsageError{
 			Text: fmt.Sprintf("the argument %q is ambiguous: it names a table, but the current table is %q", first, table),
 			Try:  command + cli.AsWord(first) + ", or " + command + cli.AsWord(table),
 		}
-	case isTable:
-		c.PrintWarnings(warn.NameAsSetting.Newf(
-			"%q is treated as a setting of table %q; to change the table %[1]q, use --table %[3]s", first, table,
-			cli.AsWord(first)))
-	default:
-		c.PrintWarnings(warn.NameAsSetting.Newf("%q is treated as a setting of table %q, which has no such setting", first,
-			table))
 	}
-	return table, keys, nil
-}
-
-// causesPermanentLoss reports whether deleting the named settings from envs would cause a loss that restoring
-// the settings cannot undo. That is the case if the deletion removes records, or disables a change feed, an
-// index or a protection.
-func causesPermanentLoss(envs map[string]string, keys []string) bool {
-	named := func(key string) bool { return slices.Contains(keys, key) }
-	// even if it does not parse: it may come from a later release
-	if named(setting.RecordIndexesName) && envs[setting.RecordIndexesName] != "" {
-		return true
-	}
-	return len(disabledFeatures(envs, named))+len(endedIndexes(envs, nil, named)) > 0 || removedBy(envs, nil, named) != ""
+	return "", nil, cli.Usagef(fmt.Sprintf("%q is neither a table nor a setting of table %q; check its spelling",
+		first, table))
 }
 
 func runDelEnvs(ctx context.Context, c *cli.Run) error {

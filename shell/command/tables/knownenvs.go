@@ -10,7 +10,6 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 func runKnownEnvs(_ context.Context, c *cli.Run) error {
@@ -48,6 +47,9 @@ func unknownEnv(name string) error {
 // checkEnvs validates table settings before they are sent. It also normalises durations in envs; see
 // duration.InSetting.
 func checkEnvs(envs map[string]string) error {
+	if err := cli.CheckTTL(setting.DefaultTTLName, envs[setting.DefaultTTLName]); err != nil {
+		return err
+	}
 	for _, name := range slices.Sorted(maps.Keys(envs)) {
 		if setting.Find(name) == nil {
 			return unknownEnv(name)
@@ -63,7 +65,7 @@ func checkEnvs(envs map[string]string) error {
 // addEnv sets envs[name] to value, and warns if that overrides a different value given earlier.
 func addEnv(c *cli.Run, envs map[string]string, name, value string) {
 	if first, given := envs[name]; given && first != value {
-		c.PrintWarnings(warn.FlagRepeated.With(name))
+		c.PrintWarnings(cli.Repeated(name))
 	}
 	envs[name] = value
 }

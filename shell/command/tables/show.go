@@ -21,7 +21,7 @@ import (
 // timeout is used.
 const factTimeout = time.Second
 
-// showTable describes a table. Output formats that scripts read by position include only the basic properties
+// showTable describes a table. CSV and raw output, which scripts read by position, include only the basic properties
 // from the catalog.
 func showTable(ctx context.Context, c *cli.Run, a *admin.Admin, name string) error {
 	t, err := a.GetTable(ctx, name)
@@ -40,7 +40,7 @@ func showTable(ctx context.Context, c *cli.Run, a *admin.Admin, name string) err
 	p.Add("envs", len(t.Envs))
 	p.Add("created", cli.OptionalTime(t.Created))
 	p.Add("model", t.Model())
-	if c.MayAddColumns() {
+	if c.MayAddColumns() || c.Session.Printer.People() {
 		shards, size := shardsOf(ctx, c, a, t)
 		p.Add("shards", shards)
 		p.Add("size_bytes", size)

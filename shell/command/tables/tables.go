@@ -18,7 +18,6 @@ import (
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
-	"github.com/arionkv/arion/shell/transfer"
 	"github.com/arionkv/arion/shell/warn"
 )
 
@@ -233,11 +232,7 @@ func createFlags(f *pflag.FlagSet) {
 // --fail_if_exist is given, so that setup scripts can be rerun.
 func runCreate(ctx context.Context, c *cli.Run) error {
 	if strings.EqualFold(c.Called+" "+c.Text(0), "create table") {
-		if c.Session.Interactive {
-			return cli.Usagef("the table name is missing; use create table <name>")
-		}
-		c.PrintWarnings(warn.TableNamedTable.New(
-			`the new table is named "table"; to choose another name, use create table <name>`))
+		return cli.Usagef("the table name is missing; use create table <name>")
 	}
 	envs, err := parseEnvs(c)
 	if err != nil {
@@ -329,7 +324,6 @@ func parseEnvs(c *cli.Run) (map[string]string, error) {
 			return nil, cli.Usagef(fmt.Sprintf("--envs contains %q, which is not key=value", pair))
 		}
 	}
-	c.PrintWarnings(transfer.DoubtsOnTTL(envs[setting.DefaultTTLName])...)
 	return envs, checkEnvs(envs)
 }
 
@@ -346,7 +340,7 @@ func runDrop(ctx context.Context, c *cli.Run) error {
 		return cli.Usagef(fmt.Sprintf("--reserve_seconds must be between 0 and %d", uint32(math.MaxUint32)))
 	}
 	options := admin.DropOptions{Reserve: time.Duration(reserve) * time.Second, FailIfMissing: true}
-	var warnings []warn.Warning
+	var notes []string
 	recallBy := cli.AsWord(c.Text(0))
 	look := cli.TablePlan(c.Text(0), func(ctx context.Context, a *admin.Admin, t admin.Table) cli.Plan {
 		options.ID = t.ID         // pin the id, in case the name is reused during the confirmation
@@ -357,10 +351,10 @@ func runDrop(ctx context.Context, c *cli.Run) error {
 		if reserve > 0 {
 			left = "it can be recalled for " + options.Reserve.String()
 		}
-		warnings = append(dropWarnings(t), purgeWarnings(ctx, a)...)
+		notes = append(dropNotes(t), purgeNotes(ctx, a)...)
 		return cli.Plan{
 			Act: "drop table " + cli.Quoted(t.Name), Radius: Radius(ctx, a, t) + "; " + left, Object: t.Name,
-			Notes: warn.Texts(warnings),
+			Notes: notes,
 		}
 	})
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
@@ -371,7 +365,7 @@ func runDrop(ctx context.Context, c *cli.Run) error {
 			_, _ = fmt.Fprintln(p.Err, "table recall "+recallBy+" brings it back")
 		}
 		text := c.Wording("table "+cli.Quoted(c.Text(0))+" is dropped", fmt.Sprintf("drop table %s succeed", cli.Quoted(c.Text(0))))
-		return c.DoneWithWarnings(render.Summary{Text: text}, warnings)
+		return c.DoneWithNotes(render.Summary{Text: text}, notes)
 	})
 }
 
@@ -382,8 +376,8 @@ func runRecall(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	warnings := recallWarnings(visibleTables(ctx, c), id)
-	plan := cli.Plan{Act: fmt.Sprintf("recall table %d", id), Notes: warn.Texts(warnings)}
+	notes := recallNotes(visibleTables(ctx, c), id)
+	plan := cli.Plan{Act: fmt.Sprintf("recall table %d", id), Notes: notes}
 	if allowed, err := c.Proceed(plan); !allowed {
 		return err
 	}
@@ -393,15 +387,17 @@ func runRecall(ctx context.Context, c *cli.Run) error {
 			return err
 		}
 		if err := a.WaitServing(ctx, t.Name); err != nil {
-			c.PrintWarnings(warnings...)
+			for _, note := range notes {
+				c.Note(note)
+			}
 			return &cli.Refusal{Code: "UNFINISHED", What: "table " + cli.Quoted(t.Name) +
 				" was recalled, but its availability could not be confirmed", Cause: err.Error(),
 				Try: "run doctor to see what the table is waiting for", Exit: cli.ExitHalfDone(err)}
 		}
-		return c.DoneWithWarnings(render.Summary{
+		return c.DoneWithNotes(render.Summary{
 			Text:   c.Wording("table "+cli.Quoted(t.Name)+" is back", fmt.Sprintf("recall table %d succeed, it is %s", id, cli.Quoted(t.Name))),
 			Fields: []render.Field{{Name: "table", Value: t.Name}},
-		}, warnings)
+		}, notes)
 	})
 }
 
@@ -455,9 +451,9 @@ func runRename(ctx context.Context, c *cli.Run) error {
 		return fmt.Errorf("%s: %w", cli.Quoted(c.Text(1)), admin.ErrTableExists)
 	}
 	act := fmt.Sprintf("rename table %s to %s", cli.Quoted(c.Text(0)), cli.Quoted(c.Text(1)))
-	warnings := renameWarnings(visibleTables(ctx, c), c.Text(0), c.Text(1))
+	notes := renameNotes(visibleTables(ctx, c), c.Text(0), c.Text(1))
 	plan := cli.Plan{Act: act, Radius: "running Pegasus clients keep using the table under its old name until they " +
-		"restart", Object: c.Text(0), Notes: warn.Texts(warnings)}
+		"restart", Object: c.Text(0), Notes: notes}
 	if allowed, err := c.Proceed(plan); !allowed {
 		return err
 	}
@@ -470,6 +466,6 @@ func runRename(ctx context.Context, c *cli.Run) error {
 		}
 		from, to := cli.Quoted(c.Text(0)), cli.Quoted(c.Text(1))
 		text := c.Wording("table "+from+" is now called "+to, fmt.Sprintf("rename table %s to %s succeed", from, to))
-		return c.DoneWithWarnings(render.Summary{Text: text}, warnings)
+		return c.DoneWithNotes(render.Summary{Text: text}, notes)
 	})
 }

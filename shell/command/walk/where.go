@@ -2,6 +2,7 @@ package walk
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/halving"
@@ -64,9 +65,38 @@ func (s *Selection) Delete(ctx context.Context, c *cli.Run, t *client.Table, row
 	return result.Skipped, err
 }
 
-// Query returns the selection's hash key and expression as a query, for cli.Run.CheckRead and CheckChange.
+var keyTests = map[client.FilterType]string{
+	client.MatchPrefix: "begins_with(%s, ?)", client.MatchAnywhere: "contains(%s, ?)",
+	client.MatchPostfix: "ends_with(%s, ?)",
+}
+
+// Query returns the selection as a query, for the checks of package cli.
 func (s *Selection) Query() client.Query {
-	return client.Query{HashKey: s.HashKey, Where: s.where.String()}
+	where := s.where
+	require := func(test string, operand []byte) {
+		filter, err := expr.ParseFilter(test, operand)
+		if err == nil {
+			filter, err = expr.And(where, filter)
+		}
+		if err == nil { // past the limits of an expression, the checks examine more records than are selected
+			where = filter
+		}
+	}
+	if where != nil && len(s.HashKeys.Pattern) > 0 {
+		require(fmt.Sprintf(keyTests[s.HashKeys.Type], "$hash_key"), s.HashKeys.Pattern)
+	}
+	if r := s.Within; r != nil && (cli.IsTime(string(r.Start)) || cli.IsTime(string(r.Stop))) {
+		if len(r.Start) > 0 {
+			require(map[bool]string{false: "$sort_key >= ?", true: "$sort_key > ?"}[r.StartExclusive], r.Start)
+		}
+		if len(r.Stop) > 0 {
+			require(map[bool]string{false: "$sort_key < ?", true: "$sort_key <= ?"}[r.StopInclusive], r.Stop)
+		}
+	}
+	if where != nil && len(s.SortKeys.Pattern) > 0 {
+		require(fmt.Sprintf(keyTests[s.SortKeys.Type], "$sort_key"), s.SortKeys.Pattern)
+	}
+	return client.Query{HashKey: s.HashKey, Where: where.String()}
 }
 
 // HasWhere reports whether the selection has an expression for the servers to evaluate.
