@@ -2,7 +2,7 @@
 //
 //	go run ./test/bench CASE [flags]
 //
-// Package rig starts the servers, load drives them, and report and chart show the results. The others hold the cases.
+// Package rig starts the servers, load drives them, and report shows the results. The others hold the cases.
 package main
 
 import (
@@ -21,10 +21,8 @@ import (
 	"github.com/arionkv/arion/test/bench/impact"
 	"github.com/arionkv/arion/test/bench/keys"
 	"github.com/arionkv/arion/test/bench/overload"
-	"github.com/arionkv/arion/test/bench/oxia"
 	"github.com/arionkv/arion/test/bench/peer"
 	"github.com/arionkv/arion/test/bench/rig"
-	"github.com/arionkv/arion/test/bench/scale"
 	"github.com/arionkv/arion/test/bench/transfer"
 )
 
@@ -42,17 +40,13 @@ var benchmarks = []benchmark{
 	{"redis", compare.Redis, "redis-benchmark on Arion and on Redis"},
 	{"redis-pipeline", compare.Pipeline, "pipelined SETs of one connection, on Arion and on Redis"},
 	{"import", compare.Import, "the rate and memory of imports, against puts"},
-	{"scale", scale.Case, "the cost of more shards, records, bytes and connections"},
 	{"keys", keys.Case, "hash keys that are large or old"},
 	{"overload", overload.Case, "a cluster that is offered more than it can serve"},
 	{"grow", grow.Case, "the rate of a table while its cluster grows from three servers to nine"},
-	{"backup", impact.Backup, "the p99 of gets during a backup"},
 	{"split", impact.Split, "the longest call during a split"},
 	{"transfer", transfer.Case, "transactions between two shards, against puts"},
-	{"follow", follow.Case, "the change feed of a running cluster"},
 	{"group", follow.Group, "a consumer group whose table is written at full speed"},
-	{"oxia", oxia.Case, "a running server of Oxia's protocol"},
-	{"peer", peer.Case, "one load on a running Redis or etcd, or on bare sockets, syncs or RocksDB"},
+	{"sync", peer.Sync, "the latency of a write and a sync, without a server"},
 }
 
 func main() {

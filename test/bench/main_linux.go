@@ -2,8 +2,6 @@ package main
 
 import (
 	"github.com/arionkv/arion/test/bench/compare"
-	"github.com/arionkv/arion/test/bench/disk"
-	"github.com/arionkv/arion/test/bench/kvrocks"
 	"github.com/arionkv/arion/test/bench/records"
 	"github.com/arionkv/arion/test/bench/zones"
 )
@@ -14,11 +12,10 @@ func init() {
 		benchmark{"mixes", records.Mixes, "mixed and steady loads, against Kvrocks and PostgreSQL"},
 		benchmark{"builds", records.Builds, "those loads on several builds of Arion, with a control"},
 		benchmark{"ceilings", compare.Ceilings, "the estimated rate of one server on many processors"},
-		benchmark{"ranges", records.Ranges, "gets, ranges, counts, scans and writes, against Kvrocks and PostgreSQL"},
+		benchmark{"ranges", records.Ranges, "gets, ranges, counts and puts, against Kvrocks and PostgreSQL"},
 		benchmark{"queries", records.Queries, "filters, updates of fields and indexes, against PostgreSQL's jsonb"},
 		benchmark{"aerospike", records.Aerospike, "gets, puts, paged scans and Lua functions through Aerospike's protocol"},
 		benchmark{"replicated", records.Replicated, "three replicas, against three members of MongoDB"},
-		benchmark{"disk", disk.Case, "a table larger than memory, beside fio and db_bench"},
-		benchmark{"zones", zones.Case, "round trips and faults of a cluster in three zones"},
-		benchmark{"kvrocks", kvrocks.Case, "Arion and Kvrocks on tables that outgrow the cache"})
+		benchmark{"disk", records.Disk, "a table larger than memory, against Kvrocks and fio"},
+		benchmark{"zones", zones.Case, "round trips and faults of a cluster in three zones"})
 }

@@ -23,7 +23,7 @@ func TestBadArgumentsAreNamed(t *testing.T) {
 		"shards -duration soon":       "-duration",
 		"compare -loads 4:2":          "-loads",
 		"overload -cases herd,counts": `"counts" matches none of`,
-		"scale -only value":           `"value" matches none of`,
+		"ranges -rows value":          `"value" matches none of`,
 	} {
 		require.ErrorContains(t, run(strings.Fields(args)), want)
 	}

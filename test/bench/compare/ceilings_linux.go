@@ -67,7 +67,7 @@ func (c *contest) measureCeilings(ctx context.Context, table *report.Table, b bu
 	redis := func(workload string, addrs ...string) (*load.Result, error) {
 		o := o
 		o.Workload, o.Addrs = workload, addrs
-		return peer.Run(ctx, "resp", o)
+		return peer.Redis(ctx, o)
 	}
 	native := func(workload string) (*load.Result, error) {
 		return servers.Bench(ctx, "ranges", workload, "--value-size", o.ValueSize, "--connections", o.Connections,

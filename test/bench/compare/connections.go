@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/bench/load"
+	"github.com/arionkv/arion/test/bench/peer"
 	"github.com/arionkv/arion/test/bench/rig"
 )
 
@@ -28,13 +29,13 @@ func Connections(l *rig.Lab) func(context.Context) error {
 		if err != nil {
 			return err
 		}
-		all := []contestant{byPeer("redis", "resp", 0, redis.Addrs...)}
+		all := []contestant{byPeer("redis", peer.Redis, 0, redis.Addrs...)}
 		for _, b := range c.builds() {
 			server, err := c.Start(ctx, sharing(b.binary, 1, cacheTable))
 			if err != nil {
 				return err
 			}
-			all = append(all, byPeer(b.name, "resp", 0, server.Addrs...))
+			all = append(all, byPeer(b.name, peer.Redis, 0, server.Addrs...))
 		}
 		if err := c.fill(ctx, 4, 512, all); err != nil {
 			return err

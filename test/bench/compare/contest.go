@@ -3,10 +3,13 @@
 package compare
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -98,7 +101,7 @@ func sharing(binary string, replicas int, tables ...rig.Table) rig.Options {
 func (c *contest) load(workload string, connections, inFlight int) peer.Options {
 	return peer.Options{
 		Workload: workload, Connections: connections, InFlight: inFlight,
-		Records: c.records, ValueSize: c.size, Duration: c.duration, Dir: c.Dir, Partitions: 8, SortKeys: 1,
+		Records: c.records, ValueSize: c.size, Duration: c.duration,
 	}
 }
 
@@ -111,10 +114,10 @@ func byArion(name string, servers *rig.Cluster, table string) contestant {
 }
 
 // byPeer is a contestant that package peer drives.
-func byPeer(name, mode string, database int, addrs ...string) contestant {
+func byPeer(name string, drive peer.Driver, database int, addrs ...string) contestant {
 	return contestant{name, func(ctx context.Context, o peer.Options) (*load.Result, error) {
 		o.Addrs, o.Database = addrs, database
-		return peer.Run(ctx, mode, o)
+		return drive(ctx, o)
 	}}
 }
 
@@ -165,5 +168,9 @@ func (c *contest) finish(ctx context.Context, programs ...string) error {
 	}
 	fmt.Printf("%s\nOperations per second, p50 / p99, ratio to the first column; medians of %d runs of %v. %s has every run.\n\n%s",
 		report.Machine(), c.begun, c.duration, c.out, tableOf(c.runs))
-	return report.SaveJSON(c.out, c.runs)
+	all, err := json.MarshalIndent(c.runs, "", " ")
+	if err != nil {
+		return err
+	}
+	return cmp.Or(os.MkdirAll(filepath.Dir(c.out), 0o755), os.WriteFile(c.out, append(all, '\n'), 0o644))
 }

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"log"
-	"os"
 	"strings"
 
 	"github.com/arionkv/arion/cmd/arion/bench"
+	"github.com/arionkv/arion/test/bench/peer"
 	"github.com/arionkv/arion/test/bench/rig"
 )
 
@@ -39,10 +39,10 @@ func parseShape(word string) ([]shape, error) {
 
 type peers struct {
 	*contest
-	entrants          []entrant
-	sizes             []int
-	shapes            []shape
-	workloads, floors []string
+	entrants  []entrant
+	sizes     []int
+	shapes    []shape
+	workloads []string
 }
 
 // Peers compares Arion with what a user would pick instead, with the same keys, values, calls in flight and durability.
@@ -50,19 +50,15 @@ type peers struct {
 func Peers(l *rig.Lab) func(context.Context) error {
 	p := &peers{contest: newContest(l, 3, "3").withFormer()}
 	p.tolerant, l.Operands = true, "out"
-	names, floors := "redis-* etcd-* arion-?", "echo framed rocks"
+	names := "redis-* etcd-* arion-?"
 	if rig.Find("kvrocks") == nil {
 		names = "redis-* kvrocks etcd-* arion-?"
-	}
-	if _, set := os.LookupEnv("FLOORS"); set { // an empty one means none
-		floors = ""
 	}
 	rig.List(l, &p.entrants, "contestants", names, fmt.Sprintf("some of %v, whose numbers are servers and shards", entrants), rig.Among(entrants...))
 	rig.List(l, &p.sizes, "sizes", "128 1024", "bytes of a value", number)
 	rig.List(l, &p.shapes, "loads", "1:1 50:50 4:512", "connections:calls in flight", parseShape)
 	rig.List(l, &p.workloads, "workloads", "get set", "what to run; the peers know only these two", rig.Among(bench.WorkloadNames()...))
-	rig.List(l, &p.floors, "floors", floors, "modes of the case peer to run as well", rig.Among("echo", "framed", "rocks", "iterate"))
-	l.Env("contestants", "sizes", "loads", "workloads", "floors")
+	l.Env("contestants", "sizes", "loads", "workloads")
 	return func(ctx context.Context) error {
 		return cmp.Or(p.measure(ctx), p.finish(ctx, "redis-server", "kvrocks", "etcd"))
 	}
@@ -97,9 +93,9 @@ func (p *peers) measure(ctx context.Context) error {
 		case servers.Meta != "":
 			all = append(all, byArion(e.name, servers, "bench"))
 		case strings.HasPrefix(e.name, "etcd"):
-			all = append(all, byPeer(e.name, "etcd", 0, servers.Addrs...))
+			all = append(all, byPeer(e.name, peer.Etcd, 0, servers.Addrs...))
 		default:
-			all = append(all, byPeer(e.name, "resp", 0, servers.Addrs...))
+			all = append(all, byPeer(e.name, peer.Redis, 0, servers.Addrs...))
 		}
 	}
 	for _, p.size = range p.sizes {
@@ -115,18 +111,11 @@ func (p *peers) measure(ctx context.Context) error {
 }
 
 func (p *peers) rows(all []contestant) (rows []row) {
-	add := func(workload string, s shape, who ...contestant) {
-		name := fmt.Sprintf("%s, %d B, %d conn, %d in flight", workload, p.size, s.connections, s.inFlight)
-		rows = append(rows, row{name, p.load(workload, s.connections, s.inFlight), who})
-	}
 	for _, s := range p.shapes {
 		for _, workload := range p.workloads {
-			add(workload, s, all...)
+			name := fmt.Sprintf("%s, %d B, %d conn, %d in flight", workload, p.size, s.connections, s.inFlight)
+			rows = append(rows, row{name, p.load(workload, s.connections, s.inFlight), all})
 		}
 	}
-	for _, mode := range p.floors {
-		add("get", shape{4, 512}, byPeer("floor-"+mode, mode, 0))
-	}
-	add("set", shape{1, 1}, byPeer("floor-sync", "sync", 0))
 	return rows
 }

@@ -117,18 +117,20 @@ func Pipeline(l *rig.Lab) func(context.Context) error {
 			return err
 		}
 		all := []contestant{
-			byPeer("redis", "resp", 0, redis.Addrs...),
-			byShard("one", arion, "one", func(s admin.Shard) contestant { return byPeer("", "resp", 1, s.Leader) }),
-			byShard("forwarded", arion, "one", func(s admin.Shard) contestant { return byPeer("", "resp", 1, s.Followers...) }),
+			byPeer("redis", peer.Redis, 0, redis.Addrs...),
+			byShard("one", arion, "one", func(s admin.Shard) contestant { return byPeer("", peer.Redis, 1, s.Leader) }),
+			byShard("forwarded", arion, "one", func(s admin.Shard) contestant {
+				return byPeer("", peer.Redis, 1, s.Followers...)
+			}),
 		}
 		if c.former != "" {
 			former, err := c.Start(ctx, sharing(c.former, 3, eight))
 			if err != nil {
 				return err
 			}
-			all = append(all, byPeer("former", "resp", 2, former.Addrs...))
+			all = append(all, byPeer("former", peer.Redis, 2, former.Addrs...))
 		}
-		all = append(all, byPeer("eight", "resp", 2, arion.Addrs...))
+		all = append(all, byPeer("eight", peer.Redis, 2, arion.Addrs...))
 		err = cmp.Or(c.play(ctx, row{"set", c.load("set", 1, 128), all}), c.finish(ctx, "redis-server"))
 		if c.former != "" {
 			fmt.Print("\n", tableOf(slices.DeleteFunc(c.runs, func(r run) bool { return r.Contestant != "former" && r.Contestant != "eight" })))

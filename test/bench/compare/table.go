@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/arionkv/arion/test/bench/chart"
 	"github.com/arionkv/arion/test/bench/load"
 	"github.com/arionkv/arion/test/bench/report"
 )
@@ -46,7 +45,7 @@ func (c cell) ratio(to cell) float64 {
 // text has operations per second with p50 and p99 in milliseconds, the ratio
 // to the first contestant, and the servers' CPU of a call where it is known.
 func (c cell) text(first cell) string {
-	text := fmt.Sprintf("%s/s, %.3g / %.3g ms", chart.Count(c.median(report.Rate)),
+	text := fmt.Sprintf("%s/s, %.3g / %.3g ms", report.Count(c.median(report.Rate)),
 		c.median(func(r *load.Result) float64 { return r.P50 / 1000 }), c.median(func(r *load.Result) float64 { return r.P99 / 1000 }))
 	if first != nil && first[0] != c[0] {
 		text += fmt.Sprintf(", ×%.2f", c.ratio(first))

@@ -1,3 +1,4 @@
+// Package follow measures what a change feed costs its writers, and how well a consumer group keeps up.
 package follow
 
 import (

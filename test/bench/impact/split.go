@@ -1,3 +1,4 @@
+// Package impact measures what a split costs clients, which call three replica servers at a fixed rate.
 package impact
 
 import (
@@ -26,7 +27,7 @@ func Split(l *rig.Lab) func(context.Context) error {
 		}
 		t, longest := report.NewTable("round | longest call without | longest call during a split"), make([]float64, *rounds)
 		for round := range *rounds {
-			without, during, err := splitRound(ctx, c, fmt.Sprint(table, round), *records, *rate)
+			without, during, err := splitRound(ctx, c, fmt.Sprint("bench", round), *records, *rate)
 			if err != nil {
 				return err
 			}

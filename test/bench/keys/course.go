@@ -12,7 +12,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/test/bench/chart"
 	"github.com/arionkv/arion/test/bench/report"
 )
 
@@ -195,30 +194,21 @@ func measureCourse(ctx context.Context, o *options, name string) ([]*course, err
 	return all, errors.Join(err, beside.Wait())
 }
 
-func reportCourses(p *report.Page, o *options, name string, all []*course) {
+func reportCourses(o *options, name string, all []*course) {
 	t := report.NewTable("store | items | first reads | worst reads | last reads | first read at a new leader | worst writes | most disk | last disk")
-	seconds := chart.Axis{Title: "time", Format: chart.Seconds}
-	latency := chart.Chart{Title: name + ": reads", X: seconds, Y: chart.Axis{Title: "latency", Format: chart.Milliseconds}}
-	disk := chart.Chart{Title: name + ": disk of one replica, with its log", X: seconds, Y: chart.Axis{Title: "disk", Format: chart.Bytes, Binary: true}}
 	for _, c := range all {
 		var reads, writes []time.Duration
 		var most int64
-		for i, w := range c.windows {
+		for _, w := range c.windows {
 			reads, writes, most = append(reads, report.Quantile(w.reads, 0.5)), append(writes, report.Quantile(w.writes, 0.5)), max(most, w.disk)
-			at := o.length.Seconds() * float64(i+1) / windows
-			latency.Add(c.name+", p50", at, float64(reads[i].Microseconds()))
-			latency.Add(c.name+", p99", at, float64(report.Quantile(w.reads, 0.99).Microseconds()))
-			disk.Add(c.name, at, float64(w.disk))
 		}
 		ms, moved := report.Milliseconds, ""
 		if len(c.afterMove) > 0 {
 			moved = ms(c.afterMove[0])
 		}
 		t.Addf("%s | %d | %s | %s | %s | %s | %s | %s | %s", c.name, c.items, ms(reads[0]), ms(slices.Max(reads)),
-			ms(reads[windows-1]), moved, ms(slices.Max(writes)), chart.Bytes(float64(most)), chart.Bytes(float64(c.windows[windows-1].disk)))
+			ms(reads[windows-1]), moved, ms(slices.Max(writes)),
+			report.Bytes(float64(most)), report.Bytes(float64(c.windows[windows-1].disk)))
 	}
-	p.Printf("## %s, %v\n\nA read asks for %s. Times are medians of a twentieth of the run.\n\n%s\n", name, o.length, workloads[name].reads, t)
-	p.Chart(name+"-latency", latency)
-	p.Chart(name+"-disk", disk)
-	p.Printf("\n")
+	fmt.Printf("## %s, %v\n\nA read asks for %s. Times are medians of a twentieth of the run.\n\n%s\n", name, o.length, workloads[name].reads, t)
 }

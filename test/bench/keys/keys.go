@@ -1,6 +1,6 @@
 // Package keys measures hash keys that are large or old, on three replicas and beside Kvrocks where that has the
 // operation. It runs a queue, a trimmed feed and a time series with TTLs, and then single calls on a key of a
-// million records. It writes report.md and pictures of latency and disk.
+// million records.
 package keys
 
 import (
@@ -10,14 +10,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/arionkv/arion/test/bench/report"
 	"github.com/arionkv/arion/test/bench/rig"
 )
 
 // options are the flags.
 type options struct {
 	*rig.Lab
-	kvrocks, out  string
+	kvrocks       string
 	rate, records int
 	length        time.Duration
 	cases         []string
@@ -30,7 +29,6 @@ const largeCase = "large"
 func Case(l *rig.Lab) func(context.Context) error {
 	o := &options{Lab: l}
 	l.StringVar(&o.kvrocks, "kvrocks", "", "the program of Kvrocks; empty = measure Arion alone")
-	l.StringVar(&o.out, "out", ".build/keys", "where the report goes")
 	l.IntVar(&o.rate, "rate", 2000, "items a second that pass through each key")
 	l.IntVar(&o.records, "records", 1_000_000, "records of the large key")
 	l.DurationVar(&o.length, "length", 10*time.Minute, "length of each of the queue, the feed and the series")
@@ -51,17 +49,15 @@ func (o *options) run(ctx context.Context) (err error) {
 		}
 	}
 	running.Wait()
-	var page report.Page
 	for i, name := range o.cases {
 		if name == largeCase {
-			errs[i] = measureLarge(ctx, o, &page)
+			errs[i] = measureLarge(ctx, o)
 		} else if errs[i] == nil {
-			reportCourses(&page, o, name, courses[i])
+			reportCourses(o, name, courses[i])
 		}
 		if errs[i] != nil {
 			err = errors.Join(err, fmt.Errorf("%s: %w", name, errs[i]))
 		}
 	}
-	fmt.Print(page.Text)
-	return errors.Join(err, page.Save(o.out, "report.md"))
+	return err
 }

@@ -175,7 +175,7 @@ func (l *large) ranges() {
 	})
 }
 
-func measureLarge(ctx context.Context, o *options, p *report.Page) error {
+func measureLarge(ctx context.Context, o *options) error {
 	t := report.NewTable("")
 	measure := func(column string) func(*store) error {
 		return func(s *store) error {
@@ -193,7 +193,7 @@ func measureLarge(ctx context.Context, o *options, p *report.Page) error {
 		err = withKvrocks(o, measure("Kvrocks"))
 	}
 	if err == nil {
-		p.Printf("## A key of %d records\n\n%s\n", o.records, t)
+		fmt.Printf("## A key of %d records\n\n%s\n", o.records, t)
 	}
 	return err
 }

@@ -57,7 +57,6 @@ func TestPacedTurnsAddUp(t *testing.T) {
 		}
 		r := Join(turns)
 		require.Equal(t, []float64{3, 10, 2}, []float64{r.Seconds, r.PerSecond, r.Cores})
-		require.Equal(t, []int64{10, 20}, []int64{r.Timeline[0].Operations, r.Timeline[1].Operations})
 		require.InEpsilon(t, 1.05e6, r.Max, 0.01, "latency counts from when a call was due")
 	})
 }

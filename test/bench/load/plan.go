@@ -24,8 +24,6 @@ type Plan struct {
 	Length         time.Duration
 	// Rate is calls a second, whose latency counts from when they were due. With 0 they go at full speed.
 	Rate float64
-	// Burst calls of a caller are due at the same time. 0 stands for 1.
-	Burst int
 }
 
 // Failure is an error of a call that is counted. Any other error ends the load.
@@ -48,7 +46,7 @@ type Caller struct {
 // Run runs work for each caller, and returns what they have measured, also after an error.
 func (p Plan) Run(ctx context.Context, work func(*Caller) error) (*Result, error) {
 	noise() // is made before the clock starts
-	all := &recorder{total: newHistogram(3), began: time.Now()}
+	all := &recorder{total: newHistogram(), began: time.Now()}
 	group, calling := errgroup.WithContext(ctx)
 	for i := range p.Callers {
 		group.Go(func() error {
@@ -87,8 +85,7 @@ func (c *Caller) Repeat(call func(n int) error) error {
 func (c *Caller) next(now time.Time) (n int, due time.Time, more bool) {
 	p, due := &c.plan, now
 	if p.Rate > 0 {
-		burst := max(p.Burst, 1)
-		before := (c.sent/burst*p.Callers + c.Number) * burst
+		before := c.sent*p.Callers + c.Number
 		due = c.began.Add(time.Duration(float64(before) / p.Rate * float64(time.Second)))
 	}
 	if p.Calls > 0 {
@@ -96,42 +93,6 @@ func (c *Caller) next(now time.Time) (n int, due time.Time, more bool) {
 		return n, due, n < p.Calls && c.ctx.Err() == nil
 	}
 	return rand.IntN(max(p.Records, 1)), due, due.Sub(c.began) < p.Length && c.ctx.Err() == nil
-}
-
-// Paced plans numbered calls at a rate. Those that find their caller busy wait, and that counts.
-func Paced(rate float64, length time.Duration) Plan {
-	return Plan{Callers: 256, Calls: max(1, int(rate*length.Seconds())), Rate: rate}
-}
-
-// Delays makes numbered writes, and measures the time from the answer to each until its notification.
-// receive waits for notifications and returns their numbers; cancel must make it fail.
-func (p Plan) Delays(ctx context.Context, cancel func(), write func(n int) error, receive func() ([]int, error)) (*Result, error) {
-	answered, seen := make([]time.Time, p.Calls), make(map[int]time.Time, p.Calls)
-	group, ctx := errgroup.WithContext(ctx)
-	context.AfterFunc(ctx, cancel)
-	group.Go(func() error {
-		_, err := p.Repeat(ctx, func(n int) error {
-			defer func() { answered[n] = time.Now() }()
-			return write(n)
-		})
-		return err
-	})
-	group.Go(func() (err error) {
-		for len(seen) < p.Calls && err == nil {
-			var numbers []int
-			numbers, err = receive()
-			for _, n := range numbers {
-				seen[n] = time.Now()
-			}
-		}
-		return err
-	})
-	err := group.Wait()
-	delays := recorder{total: newHistogram(3)}
-	for n, at := range answered {
-		record(delays.total, seen[n].Sub(at))
-	}
-	return delays.result(float64(p.Calls) / p.Rate), err
 }
 
 // Turns yields the contestants in their order for a round. Every other round is reversed,

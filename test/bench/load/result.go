@@ -63,14 +63,13 @@ func (r *Result) Percentiles() string {
 	return fmt.Sprintf("p50 %.2f ms, p90 %.2f ms, p99 %.2f ms, p99.9 %.2f ms, longest %.2f ms", r.P50/1000, r.P90/1000, r.P99/1000, r.P999/1000, r.Max/1000)
 }
 
-// Join adds up results of plans. Each stands for one second of the timeline.
+// Join adds up results of plans.
 func Join(parts []*Result) *Result {
-	all := recorder{total: newHistogram(3)}
+	all := recorder{total: newHistogram()}
 	var seconds, cpu float64
 	for _, p := range parts {
 		seconds, cpu = seconds+p.Seconds, cpu+p.Cores*p.Seconds
 		all.fail(p.Failed, p.Failure)
-		all.bySecond = append(all.bySecond, p.latency)
 		all.total.Merge(p.latency)
 	}
 	r := all.result(seconds)
@@ -80,7 +79,7 @@ func Join(parts []*Result) *Result {
 
 const longest = int64(10 * time.Minute / time.Microsecond)
 
-func newHistogram(digits int) *hdrhistogram.Histogram { return hdrhistogram.New(1, longest, digits) }
+func newHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(1, longest, 3) }
 
 func record(h *hdrhistogram.Histogram, took time.Duration) {
 	_ = h.RecordValue(min(max(took.Microseconds(), 1), longest)) // clamped, so it cannot fail
@@ -88,12 +87,11 @@ func record(h *hdrhistogram.Histogram, took time.Duration) {
 
 // recorder counts the calls of all callers.
 type recorder struct {
-	began    time.Time
-	mu       sync.Mutex
-	total    *hdrhistogram.Histogram
-	bySecond []*hdrhistogram.Histogram
-	failed   int64
-	failure  Failure // the first
+	began   time.Time
+	mu      sync.Mutex
+	total   *hdrhistogram.Histogram
+	failed  int64
+	failure Failure // the first
 }
 
 func (r *recorder) fail(calls int64, first Failure) {
@@ -104,10 +102,6 @@ func (r *recorder) fail(calls int64, first Failure) {
 
 func (r *recorder) result(seconds float64) *Result {
 	rep := bench.Report{Seconds: seconds, Operations: r.total.TotalCount(), PerSecond: float64(r.total.TotalCount()) / seconds}
-	for i, h := range r.bySecond[:min(int(seconds), len(r.bySecond))] {
-		rep.Timeline = append(rep.Timeline,
-			bench.Second{At: float64(i + 1), Operations: h.TotalCount(), P50: h.ValueAtPercentile(50), P99: h.ValueAtPercentile(99), Max: h.Max()})
-	}
 	at := func(percent float64) float64 { return float64(r.total.ValueAtPercentile(percent)) }
 	return &Result{Report: rep, P50: at(50), P90: at(90), P99: at(99), P999: at(99.9), Max: at(100), Failed: r.failed, Failure: r.failure, latency: r.total}
 }
@@ -115,11 +109,10 @@ func (r *recorder) result(seconds float64) *Result {
 // tallyCalls is how many latencies a caller gathers, so that it seldom takes the recorder's lock.
 const tallyCalls = 256
 
-// tally holds the latest calls of one caller, which have all ended in the same second.
+// tally holds the latest calls of one caller.
 type tally struct {
 	*recorder
-	second int
-	took   []time.Duration
+	took []time.Duration
 }
 
 // count notes a call that has ended now, and returns its error unless that is a Failure.
@@ -131,23 +124,18 @@ func (t *tally) count(due, now time.Time, err error) error {
 	if err != nil {
 		return err
 	}
-	second := int(now.Sub(t.began) / time.Second)
-	if second != t.second || len(t.took) == tallyCalls {
+	if len(t.took) == tallyCalls {
 		t.flush()
 	}
-	t.second, t.took = second, append(t.took, now.Sub(due))
+	t.took = append(t.took, now.Sub(due))
 	return nil
 }
 
 func (t *tally) flush() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for len(t.bySecond) <= t.second {
-		t.bySecond = append(t.bySecond, newHistogram(2))
-	}
 	for _, took := range t.took {
 		record(t.total, took)
-		record(t.bySecond[t.second], took)
 	}
 	t.took = t.took[:0]
 }

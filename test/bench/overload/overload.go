@@ -7,8 +7,8 @@
 //	go run ./test/bench overload -list
 //	go run ./test/bench overload -cases 'count/go,*/redis,fairness'
 //
-// The tables go to the standard output, and the charts to the directory -out. The generator shares the
-// machine with the servers, so it reports the rate that it really offered and its own processor time.
+// The generator shares the machine with the servers,
+// so it reports the rate that it really offered and its own processor time.
 // Gets, ranges and small puts cost the Go client about as much as a server. To offer four times the capacity
 // all the same, their cases confine the servers to a part of a processor (-cpu), which needs root.
 package overload
@@ -73,12 +73,11 @@ func Case(l *rig.Lab) func(context.Context) error {
 	l.IntVar(&o.goClients, "go-clients", 1, "Go clients that share the load of the cases KIND/go")
 	l.Float64Var(&o.cpu, "cpu", 0.3, "processors for all replica servers together in the cases get/go, range/go and put/go; 0 = no limit")
 	rig.List(l, &cases, "cases", "*", "cases to run, separated by commas; * stands for any kind or protocol", rig.Among(allCases()...))
-	out := l.String("out", ".build/overload", "directory for the charts")
 	l.Preset("short", "steps of 1.5 s, so that all cases take under four minutes", map[string]string{"step": "1.5s"})
 	list := l.Bool("list", false, "print the names of the cases")
 	return func(ctx context.Context) error {
 		if !*list {
-			return run(ctx, o, cases, *out)
+			return run(ctx, o, cases)
 		}
 		for _, c := range cases {
 			fmt.Println(c)
@@ -88,7 +87,7 @@ func Case(l *rig.Lab) func(context.Context) error {
 }
 
 // run reports what was measured even if some cases fail.
-func run(ctx context.Context, o options, cases []benchCase, out string) (err error) {
+func run(ctx context.Context, o options, cases []benchCase) (err error) {
 	if o.step < time.Second {
 		return errors.New("-step must be at least 1s")
 	}
@@ -103,10 +102,8 @@ func run(ctx context.Context, o options, cases []benchCase, out string) (err err
 			break
 		}
 	}
-	page := r.tables(o)
-	fmt.Print(page.Text)
-	r.draw(page)
-	return errors.Join(err, page.Save(out, "report.md"))
+	r.print(o)
+	return err
 }
 
 // trial is a case that is running.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/arionkv/arion/test/bench/chart"
 	"github.com/arionkv/arion/test/bench/report"
 )
 
@@ -18,12 +17,11 @@ func (r *results) add(subject, format string, args ...any) {
 	r.others.Addf("%s | %s", subject, fmt.Sprintf(format, args...))
 }
 
-func (r *results) tables(o options) *report.Page {
-	var p report.Page
+func (r *results) print(o options) {
 	if len(r.ramps) > 0 {
-		p.Printf("\nSteps of %v; callers wait %v. Rates are multiples of the capacity.\n", o.step, o.patience)
+		fmt.Printf("\nSteps of %v; callers wait %v. Rates are multiples of the capacity.\n", o.step, o.patience)
 		if o.cpu > 0 {
-			p.Printf("In the cases get/go, range/go and put/go, the replica servers share %g processors.\n", o.cpu)
+			fmt.Printf("In the cases get/go, range/go and put/go, the replica servers share %g processors.\n", o.cpu)
 		}
 	}
 	steps := report.NewTable("case | step | offered | in time | busy | after | timed out | of those, answered later | not sent | failed | generator's cores")
@@ -34,8 +32,7 @@ func (r *results) tables(o options) *report.Page {
 		}
 		ramp.addSummary(summary)
 	}
-	p.Printf("\n%s\n%s\n%s\n", steps, summary, r.others)
-	return &p
+	fmt.Printf("\n%s\n%s\n%s\n", steps, summary, r.others)
 }
 
 func (r *ramp) name() string { return r.kind + "/" + r.protocol }
@@ -68,39 +65,3 @@ func (r *ramp) addSummary(table *report.Table) {
 }
 
 func times(v float64) string { return fmt.Sprintf("×%.3g", v) }
-
-// draw adds a chart of answers against offered load for each kind, and one over time for each case.
-func (r *results) draw(p *report.Page) {
-	answers := chart.Axis{Title: "answered in time", Format: times}
-	offered := chart.Axis{Title: "offered, as a multiple of the capacity", Format: times}
-	for _, k := range kinds {
-		c := chart.Chart{Title: k.name + ": answers in time against offered load", X: offered, Y: answers}
-		for _, ramp := range r.ramps {
-			if ramp.kind != k.name {
-				continue
-			}
-			p.Chart(ramp.kind+"-"+ramp.protocol, ramp.overTime())
-			for i := range peakStep + 1 {
-				t, slots := sum(ramp.step(i)), len(ramp.step(i))
-				c.Add(ramp.protocol, ramp.multiple(t.offered, slots), ramp.multiple(t.inTime, slots))
-			}
-		}
-		if len(c.Lines) > 0 {
-			p.Chart(k.name, c)
-		}
-	}
-}
-
-func (r *ramp) overTime() chart.Chart {
-	lines := []chart.Line{{Name: "offered", Bare: true}, {Name: "timed out", Bare: true}, {Name: "in time", Bare: true}, {Name: "busy", Bare: true}}
-	for i, t := range r.slots {
-		for j, calls := range []int{t.offered, t.timedOut(), t.inTime, t.busy} {
-			lines[j].Points = append(lines[j].Points, [2]float64{(time.Duration(i) * slotLength).Seconds(), r.multiple(calls, 1)})
-		}
-	}
-	return chart.Chart{
-		Title: r.name() + ": overload and recovery", Lines: lines,
-		X: chart.Axis{Title: "when the call was offered", Format: chart.Seconds},
-		Y: chart.Axis{Title: "multiple of the capacity", Format: times},
-	}
-}

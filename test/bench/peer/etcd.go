@@ -23,7 +23,8 @@ type etcd struct {
 	value  []byte
 }
 
-func runEtcd(ctx context.Context, o Options) (*load.Result, error) {
+// Etcd drives the members of an etcd cluster.
+func Etcd(ctx context.Context, o Options) (*load.Result, error) {
 	value := load.Value(o.ValueSize)
 	path, set := "/etcdserverpb.KV/Range", false
 	if o.Workload != "get" {

@@ -11,16 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A load sends each record once, whatever the window.
-func TestPipelineLoads(t *testing.T) {
-	for _, connections := range []int{1, 3} {
-		o := Options{Workload: "load", Records: 1000, ValueSize: 8, Connections: connections, InFlight: 16, Partitions: 1, SortKeys: 1}
-		r, err := runEcho(t.Context(), o)
-		require.NoError(t, err)
-		require.Equal(t, int64(1000), r.Operations)
-	}
-}
-
 func TestPipelineReportsABrokenServer(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -35,21 +25,8 @@ func TestPipelineReportsABrokenServer(t *testing.T) {
 	}()
 	defer l.Close()
 	o := Options{Workload: "load", Records: 10, Connections: 1, InFlight: 4, Addrs: []string{l.Addr().String()}}
-	_, err = runRESP(t.Context(), o)
+	_, err = Redis(t.Context(), o)
 	require.Error(t, err)
-}
-
-func TestFloor(t *testing.T) {
-	o := Options{Workload: "load", Records: 50, ValueSize: 64, Connections: 2, InFlight: 8, Dir: t.TempDir(), Partitions: 3, SortKeys: 10}
-	for _, o.Memtable = range []bool{false, true} {
-		for _, mode := range []string{"framed", "rocks", "iterate", "sync"} {
-			r, err := Run(t.Context(), mode, o)
-			require.NoError(t, err)
-			require.Positive(t, r.Operations)
-			require.Zero(t, r.Failed)
-		}
-	}
-	require.Equal(t, "\x00\x0fuser-0000000042field-0000000007", string(o.storedKey(nil, 427)))
 }
 
 // etcd's frames: five bytes, then the message.
@@ -69,7 +46,7 @@ func TestEtcd(t *testing.T) {
 	s.Start()
 	defer s.Close()
 	o := Options{Workload: "load", Records: 100, ValueSize: 300, Connections: 2, InFlight: 4, Addrs: []string{s.Listener.Addr().String()}}
-	r, err := runEtcd(t.Context(), o)
+	r, err := Etcd(t.Context(), o)
 	require.NoError(t, err)
 	require.Positive(t, r.Operations)
 	require.Zero(t, r.Failed)

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strconv"
 	"time"
 
@@ -30,7 +29,9 @@ func (c *contest) arion(binary string, replicas, shards int, others ...rig.Table
 	return func(ctx context.Context, s *server) (err error) {
 		o := rig.Options{Arion: binary, Replicas: replicas, Memory: fmt.Sprint(c.memoryMB, "MB")}
 		if s.fresh {
-			o.Tables = []rig.Table{{Name: tableName, Shards: shards, Envs: map[string]string{setting.RedisDatabase: "0"}}}
+			// In strict order, each write of a Redis pipeline waits for the sync of the previous write.
+			envs := map[string]string{setting.RedisDatabase: "0", setting.RedisPipelines: "key_by_key"}
+			o.Tables = []rig.Table{{Name: tableName, Shards: shards, Envs: envs}}
 			o.Tables = append(o.Tables, others...)
 		}
 		if s.Cluster, err = s.lab.Start(ctx, o); err != nil {
@@ -53,7 +54,7 @@ func (s *server) openTable(ctx context.Context) (*client.Table, error) {
 	s.onClose(c.Close)
 	table := c.Table(tableName)
 	return table, eventually(ctx, func() error {
-		_, err := table.Exist(ctx, largeKey, nil)
+		_, err := table.Exist(ctx, feedPrefix, nil)
 		return err
 	})
 }
@@ -82,21 +83,15 @@ var arionRanges = [...]client.RangeOptions{
 	opFirst:  {MultiGetOptions: client.MultiGetOptions{MaxCount: pageRecords}},
 	opNewest: {MultiGetOptions: client.MultiGetOptions{MaxCount: pageRecords}, Reverse: true},
 	opWhole:  {},
-	opFilter: {Range: client.Range{Filter: client.Filter{Type: client.MatchPostfix, Pattern: []byte(filterSuffix)}}},
 }
 
-func (a arionFeeds) read(ctx context.Context, r *reading) (err error) {
-	var found client.Records
-	switch r.op {
-	case opGet:
-		value, err := a.table.Get(ctx, r.hashKey, r.sortKeys[0])
-		r.add(r.sortKeys[0], value)
+func (a arionFeeds) read(ctx context.Context, r *reading) error {
+	if r.op == opGet {
+		value, err := a.table.Get(ctx, r.hashKey, r.sortKey)
+		r.add(r.sortKey, value)
 		return err
-	case opNamed:
-		found, err = a.table.MultiGet(ctx, r.hashKey, r.sortKeys, client.MultiGetOptions{})
-	default:
-		found, err = a.table.MultiGetRange(ctx, r.hashKey, arionRanges[r.op])
 	}
+	found, err := a.table.MultiGetRange(ctx, r.hashKey, arionRanges[r.op])
 	for _, record := range found.Records {
 		r.add(record.SortKey, record.Value)
 	}
@@ -111,33 +106,8 @@ func (a arionFeeds) put(ctx context.Context, hashKey, sortKey, value []byte) err
 	return a.table.Set(ctx, hashKey, sortKey, value)
 }
 
-func (a arionFeeds) increment(ctx context.Context, hashKey, sortKey []byte) (int64, error) {
-	return a.table.Incr(ctx, hashKey, sortKey, 1)
-}
-
 func (a arionFeeds) load(ctx context.Context, rows []client.Row) error {
 	return setRows(ctx, a.table, rows)
-}
-
-// scan reuses its buffers, as PostgreSQL's client does.
-func (a arionFeeds) scan(ctx context.Context, visit func(hashKey, sortKey, value []byte)) error {
-	scanners, err := a.table.UnorderedScanners(ctx, 1, client.ScanOptions{Reuse: true})
-	if err != nil {
-		return err
-	}
-	defer scanners[0].Close()
-	for {
-		page, err := scanners[0].NextPage(ctx)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		for _, row := range page {
-			visit(row.HashKey, row.SortKey, row.Value)
-		}
-	}
 }
 
 // arionOrders adds the calls on documents.

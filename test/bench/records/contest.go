@@ -4,7 +4,7 @@
 // alternation, and checks every answer. The cases print tables in Markdown.
 //
 //	go run ./test/bench ranges
-//	go run ./test/bench ranges -stores go -rows 'newest,hot-*' -keys 20000 -keep /var/tmp/ranges
+//	go run ./test/bench ranges -stores go -rows newest,count -keys 20000 -keep /var/tmp/ranges
 //
 // The peers get clients that do little more than frame requests, since the generator shares their processors.
 package records
@@ -15,7 +15,6 @@ import (
 	"fmt"
 	"log"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/arionkv/arion/test/bench/load"
@@ -27,7 +26,6 @@ import (
 type contest struct {
 	*rig.Lab
 	keep            string
-	before          string // another build of Arion
 	callers, rounds int
 	memoryMB        int
 	duration        time.Duration
@@ -41,7 +39,6 @@ type contest struct {
 func newContest(l *rig.Lab) *contest {
 	c := &contest{Lab: l, rates: report.NewTable("per second (µs of server CPU each)"), ratios: report.NewTable("ratio of speeds")}
 	l.StringVar(&c.keep, "keep", "", "directory that keeps the loaded data for later runs; rows that write leave it less compact")
-	l.StringVar(&c.before, "before", "", "another build of arion to measure")
 	l.DurationVar(&c.warmUp, "warm-up", 0,
 		"calls before the runs of a cell, which fill caches; 0 = a quarter of a run")
 	c.runFlags(3, 3*time.Second, 1024)
@@ -59,18 +56,12 @@ func (c *contest) runFlags(rounds int, duration time.Duration, memoryMB int) {
 
 func (c *contest) cacheMB() int { return c.memoryMB * 2 / 5 }
 
-// takesPart reports whether a column was chosen and has a program.
-func (c *contest) takesPart(name string, chosen []string) bool {
-	return slices.Contains(chosen, name) && (name != "before" || c.before != "")
-}
-
 // heat is a row of the table.
 type heat struct {
 	title   string
 	entries []entry
 	once    bool // there is only one run
 	writes  bool // a run leaves background work, which must not delay the next store
-	latency bool // the cells show the time of a call
 	memory  bool // a further row shows the peak memory of the servers under test
 }
 
@@ -115,10 +106,7 @@ func (c *contest) measure(ctx context.Context, h heat) error {
 func (c *contest) record(h heat, runs [][]*load.Result) error {
 	for i, e := range h.entries {
 		r := report.Median(runs[i], report.Rate)
-		cell := fmt.Sprintf("%s (%s)", figure(r.PerSecond), figure(r.PerCall()))
-		if h.latency {
-			cell = fmt.Sprintf("%.2f ms", 1000/r.PerSecond)
-		}
+		cell := fmt.Sprintf("%s (%s)", report.Count(r.PerSecond), report.Count(r.PerCall()))
 		log.Printf("%s, %s: %s", h.title, e.column, cell)
 		c.rates.Set(h.title, e.column, cell)
 		if !e.server.underTest || i > 0 && e.server == h.entries[i-1].server {
@@ -181,18 +169,6 @@ func perRecord(ctx context.Context, length time.Duration, call func() (records i
 	})
 	r.PerSecond *= float64(total)
 	return r, err
-}
-
-func figure(x float64) string {
-	switch {
-	case x >= 1e6:
-		return fmt.Sprintf("%.2fM", x/1e6)
-	case x >= 1e3:
-		return fmt.Sprintf("%.1fk", x/1e3)
-	case x >= 10:
-		return fmt.Sprintf("%.0f", x)
-	}
-	return fmt.Sprintf("%.1f", x)
 }
 
 // finish prints what was measured, also after an error, and ends the servers.

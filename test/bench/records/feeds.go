@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"math/bits"
 	"math/rand/v2"
 	"slices"
 
@@ -22,17 +21,12 @@ const (
 	valueBytes  = 100
 	// stampBytes at the start of a value change with every put, since MongoDB skips a write that changes nothing.
 	stampBytes = 8
-	// filterSuffix ends every tenth sort key.
-	filterSuffix = "7"
-	// largePerFeed gives the large key a tenth as many records as all feeds have.
-	largePerFeed = 5
 	// batchRecords are loaded by one call.
 	batchRecords = 1000
 )
 
 var (
 	feedPrefix = []byte("user-")
-	largeKey   = []byte("large")
 	sortKeys   = func() (all [feedRecords][]byte) {
 		for i := range all {
 			all[i] = load.SortKey(nil, i)
@@ -45,15 +39,11 @@ type operation int
 
 const (
 	opGet operation = iota
-	opNamed
 	opFirst
 	opNewest
 	opWhole
-	opFilter
 	opCount
 	opPut
-	opIncrement
-	opScan
 )
 
 // feedClient makes the calls of one caller.
@@ -62,7 +52,6 @@ type feedClient interface {
 	read(ctx context.Context, r *reading) error
 	count(ctx context.Context, hashKey []byte) (int64, error)
 	put(ctx context.Context, hashKey, sortKey, value []byte) error
-	increment(ctx context.Context, hashKey, sortKey []byte) (int64, error)
 }
 
 // feedLoader is a client that can fill its store.
@@ -70,16 +59,11 @@ type feedLoader interface {
 	load(ctx context.Context, rows []client.Row) error
 }
 
-// feedScanner is a client that can read its whole table.
-type feedScanner interface {
-	scan(ctx context.Context, visit func(hashKey, sortKey, value []byte)) error
-}
-
 // reading is a read of one feed, and the check of its answer.
 type reading struct {
-	op       operation
-	hashKey  []byte
-	sortKeys [][]byte // of opGet and opNamed
+	op      operation
+	hashKey []byte
+	sortKey []byte // of opGet
 
 	feed      int
 	want, got uint64
@@ -89,27 +73,17 @@ type reading struct {
 // reset prepares the next read.
 func (r *reading) reset(op operation, feed int) {
 	const page = 1<<pageRecords - 1
-	const everyTenth = 1 | 1<<10 | 1<<20 | 1<<30 | 1<<40
-	*r = reading{op: op, feed: feed, hashKey: load.HashKey(r.hashKey[:0], feed), sortKeys: r.sortKeys[:0]}
+	*r = reading{op: op, feed: feed, hashKey: load.HashKey(r.hashKey[:0], feed)}
 	switch op {
 	case opGet:
-		r.name(1 << rand.IntN(feedRecords))
-	case opNamed:
-		r.name(everyTenth << rand.IntN(10))
+		record := rand.IntN(feedRecords)
+		r.want, r.sortKey = 1<<record, sortKeys[record]
 	case opFirst:
 		r.want = page
 	case opNewest:
 		r.want = page << (feedRecords - pageRecords)
-	case opFilter:
-		r.want = everyTenth << (filterSuffix[0] - '0')
 	default:
 		r.want = 1<<feedRecords - 1
-	}
-}
-
-func (r *reading) name(records uint64) {
-	for r.want = records; records != 0; records &= records - 1 {
-		r.sortKeys = append(r.sortKeys, sortKeys[bits.TrailingZeros64(records)])
 	}
 }
 
@@ -149,12 +123,6 @@ func call(ctx context.Context, c feedClient, r *reading, op operation, feed int)
 	case opPut:
 		record := rand.IntN(feedRecords)
 		return c.put(ctx, r.hashKey, sortKeys[record], slices.Concat(load.Value(stampBytes), valueOf(feed, record)[stampBytes:]))
-	case opIncrement:
-		sum, err := c.increment(ctx, append([]byte("visits-"), r.hashKey...), sortKeys[0])
-		if err == nil && sum < 1 {
-			err = fmt.Errorf("%s: an increment has returned %d", r.hashKey, sum)
-		}
-		return err
 	case opCount:
 		n, err := c.count(ctx, r.hashKey)
 		if err == nil && n != feedRecords {
@@ -175,11 +143,7 @@ func scatter(i, n int) int {
 }
 
 // feedRow returns record i of a load. The feeds grow in passes, so that the records of each are written far apart.
-// The large key follows them.
 func feedRow(i, feeds int) client.Row {
-	if n := i - feeds*feedRecords; n >= 0 {
-		return client.Row{HashKey: largeKey, SortKey: load.SortKey(nil, n), Value: load.Value(valueBytes)}
-	}
 	visit := i / passRecords
 	feed, record := scatter(visit%feeds, feeds), visit/feeds*passRecords+i%passRecords
 	return client.Row{HashKey: load.HashKey(nil, feed), SortKey: sortKeys[record], Value: valueOf(feed, record)}

@@ -91,7 +91,7 @@ func (f *feedsContest) callMix(
 		plan.Callers = 1
 	}
 	reads, puts := make([][]time.Duration, plan.Callers), make([][]time.Duration, plan.Callers)
-	calling := context.WithoutCancel(ctx) // see drive
+	calling := context.WithoutCancel(ctx) // see runRow
 	used := bench.ProcessCPU(os.Getpid())
 	result, err := load.Flawless(plan.Run(ctx, func(c *load.Caller) error {
 		var r reading

@@ -21,7 +21,7 @@ type fakeFeeds struct {
 func (fakeFeeds) put(context.Context, []byte, []byte, []byte) error { return nil }
 
 func (f fakeFeeds) read(_ context.Context, r *reading) error {
-	r.add(r.sortKeys[0], valueOf(r.feed+f.shift, numberOf(r.sortKeys[0])))
+	r.add(r.sortKey, valueOf(r.feed+f.shift, numberOf(r.sortKey)))
 	return nil
 }
 

@@ -48,22 +48,19 @@ func (c *contest) mongoDB(program string, members int) launcher {
 // mongoFeeds keeps each record in a document whose _id is HASH/SORT, so that one index serves gets and ranges.
 type mongoFeeds struct {
 	*socket
-	readConcern bsoncore.Document
-	reply       []byte
+	reply []byte
 }
 
-func connectMongo(readConcern string) func(context.Context, *server) (feedClient, error) {
-	return func(ctx context.Context, s *server) (feedClient, error) {
-		conn, err := s.dial(ctx)
-		return &mongoFeeds{socket: conn, readConcern: doc().AppendString("level", readConcern).Build()}, err
-	}
+func connectMongo(ctx context.Context, s *server) (feedClient, error) {
+	conn, err := s.dial(ctx)
+	return &mongoFeeds{socket: conn}, err
 }
 
 var (
-	majority   = doc().AppendString("w", "majority").AppendBoolean("j", true).Build()
-	ascending  = doc().AppendInt32("_id", 1).Build()
-	descending = doc().AppendInt32("_id", -1).Build()
-	addOne     = doc().AppendDocument("$inc", doc().AppendInt64("n", 1).Build()).Build()
+	majority     = doc().AppendString("w", "majority").AppendBoolean("j", true).Build()
+	readMajority = doc().AppendString("level", "majority").Build()
+	ascending    = doc().AppendInt32("_id", 1).Build()
+	descending   = doc().AppendInt32("_id", -1).Build()
 )
 
 func doc() *bsoncore.DocumentBuilder { return bsoncore.NewDocumentBuilder() }
@@ -81,10 +78,11 @@ func withHashKey(hashKey []byte) bsoncore.Document {
 }
 
 func (c *mongoFeeds) read(_ context.Context, r *reading) error {
-	find := doc().AppendString("find", tableName).AppendBoolean("singleBatch", true).AppendDocument("readConcern", c.readConcern)
+	find := doc().AppendString("find", tableName).AppendBoolean("singleBatch", true).
+		AppendDocument("readConcern", readMajority)
 	switch r.op {
 	case opGet:
-		find.AppendDocument("filter", withID(r.hashKey, r.sortKeys[0]).Build()).AppendInt32("limit", 1)
+		find.AppendDocument("filter", withID(r.hashKey, r.sortKey).Build()).AppendInt32("limit", 1)
 	case opFirst:
 		find.AppendDocument("filter", withHashKey(r.hashKey)).AppendDocument("sort", ascending).AppendInt32("limit", pageRecords)
 	case opNewest:
@@ -109,7 +107,8 @@ func (c *mongoFeeds) read(_ context.Context, r *reading) error {
 }
 
 func (c *mongoFeeds) count(_ context.Context, hashKey []byte) (int64, error) {
-	reply, err := c.do(tableName, doc().AppendString("count", tableName).AppendDocument("query", withHashKey(hashKey)).AppendDocument("readConcern", c.readConcern))
+	reply, err := c.do(tableName, doc().AppendString("count", tableName).AppendDocument("query", withHashKey(hashKey)).
+		AppendDocument("readConcern", readMajority))
 	n, _ := reply.Lookup("n").AsInt64OK()
 	return n, err
 }
@@ -118,13 +117,6 @@ func (c *mongoFeeds) put(_ context.Context, hashKey, sortKey, value []byte) erro
 	update := doc().AppendDocument("q", withID(hashKey, sortKey).Build()).AppendDocument("u", doc().AppendBinary("v", 0, value).Build()).AppendBoolean("upsert", true)
 	_, err := c.write(doc().AppendString("update", tableName).AppendArray("updates", arrayOf(update)))
 	return err
-}
-
-func (c *mongoFeeds) increment(_ context.Context, hashKey, sortKey []byte) (int64, error) {
-	reply, err := c.write(doc().AppendString("findAndModify", tableName).AppendDocument("query", withID(hashKey, sortKey).Build()).
-		AppendDocument("update", addOne).AppendBoolean("upsert", true).AppendBoolean("new", true))
-	n, _ := reply.Lookup("value", "n").AsInt64OK()
-	return n, err
 }
 
 func (c *mongoFeeds) load(_ context.Context, rows []client.Row) error {

@@ -46,8 +46,12 @@ type postgresConn struct {
 	prepared map[string]*pgconn.StatementDescription
 }
 
+func (s *server) postgresURL() string {
+	return fmt.Sprintf("postgres://%s@%s/postgres?sslmode=disable", rig.PostgresUser, s.Addrs[0])
+}
+
 func connectPostgres(ctx context.Context, s *server) (*postgresConn, error) {
-	conn, err := pgconn.Connect(ctx, fmt.Sprintf("postgres://%s@%s/postgres?sslmode=disable", rig.PostgresUser, s.Addrs[0]))
+	conn, err := pgconn.Connect(ctx, s.postgresURL())
 	if err != nil {
 		return nil, err
 	}
@@ -117,8 +121,7 @@ func settlePostgres(ctx context.Context, s *server) error {
 
 const upsert = "insert into bench values ($1, $2, $3) on conflict (hash_key, sort_key) do update set value = excluded.value"
 
-const feedsSchema = `create table bench (hash_key bytea not null, sort_key bytea not null, value bytea not null);
-	create table counters (hash_key bytea, sort_key bytea, n bigint not null, primary key (hash_key, sort_key))`
+const feedsSchema = "create table bench (hash_key bytea not null, sort_key bytea not null, value bytea not null)"
 
 // postgresFeeds keeps each record in a row.
 type postgresFeeds struct{ *postgresConn }
@@ -132,15 +135,17 @@ const selectFeed = "select sort_key, value from bench where hash_key = $1 "
 
 var postgresReads = [...]string{
 	opGet:    selectFeed + "and sort_key = $2",
-	opNamed:  selectFeed + "and sort_key in ($2, $3, $4, $5, $6)",
 	opFirst:  fmt.Sprint(selectFeed, "order by sort_key limit ", pageRecords),
 	opNewest: fmt.Sprint(selectFeed, "order by sort_key desc limit ", pageRecords),
 	opWhole:  selectFeed + "order by sort_key",
-	opFilter: selectFeed + "and sort_key like '%" + filterSuffix + "' order by sort_key",
 }
 
 func (c postgresFeeds) read(ctx context.Context, r *reading) error {
-	_, err := c.query(ctx, postgresReads[r.op], func(row [][]byte) { r.add(row[0], row[1]) }, append([][]byte{r.hashKey}, r.sortKeys...)...)
+	params := [][]byte{r.hashKey}
+	if r.op == opGet {
+		params = append(params, r.sortKey)
+	}
+	_, err := c.query(ctx, postgresReads[r.op], func(row [][]byte) { r.add(row[0], row[1]) }, params...)
 	return err
 }
 
@@ -150,15 +155,6 @@ func (c postgresFeeds) count(ctx context.Context, hashKey []byte) (int64, error)
 
 func (c postgresFeeds) put(ctx context.Context, hashKey, sortKey, value []byte) error {
 	return c.write(ctx, upsert, hashKey, sortKey, value)
-}
-
-func (c postgresFeeds) increment(ctx context.Context, hashKey, sortKey []byte) (int64, error) {
-	return c.number(ctx, "insert into counters values ($1, $2, 1) on conflict (hash_key, sort_key) do update set n = counters.n + 1 returning n", hashKey, sortKey)
-}
-
-func (c postgresFeeds) scan(ctx context.Context, visit func(hashKey, sortKey, value []byte)) error {
-	_, err := c.query(ctx, "select * from bench", func(row [][]byte) { visit(row[0], row[1], row[2]) })
-	return err
 }
 
 const ordersSchema = "create table bench (hash_key bytea not null, sort_key bytea not null, value jsonb not null)"

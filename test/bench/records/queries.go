@@ -58,7 +58,6 @@ type ordersStore struct {
 	server      *server
 	connect     func(context.Context, *server) (ordersClient, error)
 	shards      int
-	plain       bool // it has neither filters nor indexes
 	scattered   bool // it is loaded in an order that is unrelated to the index
 	clients     []ordersClient
 }
@@ -76,7 +75,7 @@ func Queries(l *rig.Lab) func(context.Context) error {
 	o := ordersContest{contest: newContest(l)}
 	var rows []ordersRow
 	var chosen []string
-	names := []string{"eight", "one", "before", "postgres", "scattered"}
+	names := []string{"eight", "one", "postgres", "scattered"}
 	l.IntVar((*int)(&o.orders), "documents", 5_000_000, "JSON documents of 300 bytes")
 	l.IntVar(&o.jobs, "jobs", 200_000, "documents that pass the queue before the row used-queue; at most half of all")
 	rig.List(l, &rows, "rows", "*", fmt.Sprint("patterns among ", ordersRows, "; empty only loads"), rig.Among(ordersRows...))
@@ -100,17 +99,13 @@ func Queries(l *rig.Lab) func(context.Context) error {
 		stores := slices.DeleteFunc([]*ordersStore{
 			arion("eight", "Arion, 8 shards", 8),
 			arion("one", "Arion, 1 shard", 1),
-			{
-				name: "before", title: "before, 8 shards", server: o.newServer("before", data, o.arion(o.before, 1, 8)),
-				connect: connect, plain: true,
-			},
 			{name: "postgres", title: "PostgreSQL", server: o.newPostgres(*postgres, data, ordersSchema), connect: connectPostgresOrders},
 			{
 				name: "scattered", title: "PostgreSQL, scattered",
 				server:  o.newPostgres(*postgres, data+"-scattered", ordersSchema),
 				connect: connectPostgresOrders, scattered: true,
 			},
-		}, func(s *ordersStore) bool { return !o.takesPart(s.name, chosen) })
+		}, func(s *ordersStore) bool { return !slices.Contains(chosen, s.name) })
 		if others := builds()[1:]; len(others) > 1 { // a control alone has no use
 			stores = o.withBuilds(stores, others, data)
 		}
@@ -128,9 +123,6 @@ func (o ordersContest) run(ctx context.Context, rows []ordersRow, stores []*orde
 	for _, r := range rows {
 		h := heat{title: r.title, once: r.name == buildRow, writes: r.writes, memory: r.name == buildRow}
 		for _, s := range stores {
-			if s.plain && (r.indexed || r.call == nil) {
-				continue
-			}
 			if err := s.setIndex(ctx, r.indexed); err != nil {
 				return fmt.Errorf("%s: prepare the index: %w", s.title, err)
 			}
@@ -174,9 +166,6 @@ func (o ordersContest) prepare(ctx context.Context, s *ordersStore) error {
 }
 
 func (s *ordersStore) setIndex(ctx context.Context, wanted bool) error {
-	if s.plain {
-		return nil
-	}
 	if err := s.clients[0].setIndex(ctx, wanted); err != nil {
 		return err
 	}

@@ -48,10 +48,8 @@ func (c *redisFeeds) read(_ context.Context, r *reading) (err error) {
 	var n int64
 	switch r.op {
 	case opGet:
-		c.queue("HGET", r.hashKey, r.sortKeys...)
+		c.queue("HGET", r.hashKey, r.sortKey)
 		n, err = 1, c.flush()
-	case opNamed:
-		n, err = c.do("HMGET", r.hashKey, r.sortKeys...)
 	case opWhole:
 		n, err = c.do("HGETALL", r.hashKey)
 	default:
@@ -59,9 +57,9 @@ func (c *redisFeeds) read(_ context.Context, r *reading) (err error) {
 	}
 	for i := 0; i < int(n) && err == nil; i++ {
 		switch {
-		case i < len(r.sortKeys):
+		case r.op == opGet:
 			c.value, err = c.bulk(c.value)
-			r.add(r.sortKeys[i], c.value)
+			r.add(r.sortKey, c.value)
 		case i%2 == 0:
 			c.field, err = c.bulk(c.field)
 		default:
@@ -79,10 +77,6 @@ func (c *redisFeeds) count(_ context.Context, hashKey []byte) (int64, error) {
 func (c *redisFeeds) put(_ context.Context, hashKey, sortKey, value []byte) error {
 	_, err := c.do("HSET", hashKey, sortKey, value)
 	return err
-}
-
-func (c *redisFeeds) increment(_ context.Context, hashKey, sortKey []byte) (int64, error) {
-	return c.do("HINCRBY", hashKey, sortKey, []byte("1"))
 }
 
 // load sends a batch as one transaction, since a Kvrocks that syncs would do so for each command.

@@ -31,6 +31,7 @@ type server struct {
 	settle       func(context.Context, *server) error // prepares the loaded data for reads; may be nil
 	underTest    bool                                 // the ratios compare it with the others
 	fresh        bool                                 // it has no data yet
+	uncached     bool                                 // its table files are kept out of the page cache
 	leastCached  float64
 	table        *client.Table // of Arion, for callers that share a client
 
@@ -119,7 +120,7 @@ func (s *server) awaitMerges(ctx context.Context) error {
 // keepCached reads the table files again if the page cache has lost some.
 func (s *server) keepCached() {
 	const nearlyAll = 0.97
-	if s.CachedShare() < nearlyAll {
+	if !s.uncached && s.CachedShare() < nearlyAll {
 		s.CacheTables()
 	}
 }

@@ -1,3 +1,4 @@
+// Package report turns the results of benchmarks into medians and tables of Markdown.
 package report
 
 import (

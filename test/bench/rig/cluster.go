@@ -48,7 +48,7 @@ type Cluster struct {
 	Processes
 	Addrs []string     // of the servers that keep records
 	Meta  string       // the meta server's address; empty for a peer
-	Admin *admin.Admin // nil for a peer and a onebox
+	Admin *admin.Admin // nil for a peer
 
 	replicas []*Process // they keep the records, each in a directory of its name
 	arion    string     // the program for Shell
@@ -96,7 +96,7 @@ func (c *Cluster) growTo(replicas int) (err error) {
 
 func (c *Cluster) launch(o Options, role, name, addr string) error {
 	env := append([]string{
-		"ARION_NODE_DIR=" + filepath.Join(c.Dir, name), "ARION_NODE_NAME=" + name, "ARION_BACKUP_DIR=" + c.BackupDir(),
+		"ARION_NODE_DIR=" + filepath.Join(c.Dir, name), "ARION_NODE_NAME=" + name,
 		"ARION_RPC_LISTEN=" + addr, "ARION_META_SERVERS=" + c.Meta, "ARION_NODE_CLUSTER=bench-" + filepath.Base(c.Dir),
 	}, o.Settings...)
 	s, err := c.Launch(name, env, o.Arion, role)
@@ -104,20 +104,6 @@ func (c *Cluster) launch(o Options, role, name, addr string) error {
 		return err
 	}
 	return s.await(func() bool { return ready(addr + "/readyz") })
-}
-
-// Onebox runs a meta server and three replica servers in one process. args are further flags.
-func (l *Lab) Onebox(binary string, args ...any) (*Cluster, error) {
-	return l.start(4, func(c *Cluster, port int) error {
-		c.Meta = address(port)
-		s, err := c.Launch("onebox", nil, binary,
-			append([]any{"onebox", "--dir", filepath.Join(c.Dir, "onebox"), "--meta-port", port, "--replica-port", port + 1}, args...)...)
-		if err != nil {
-			return err
-		}
-		c.replicas = c.started
-		return s.AwaitText("READY")
-	})
 }
 
 // Close ends the servers and removes their files, before the lab would. It may be repeated.
@@ -176,15 +162,6 @@ func (c *Cluster) Shard(ctx context.Context, table string) (admin.Shard, error) 
 // Shell is Output for a command of the lab's program on this cluster.
 func (c *Cluster) Shell(ctx context.Context, args ...any) ([]byte, *syscall.Rusage, error) {
 	return Output(ctx, c.arion, append([]any{"--meta", c.Meta}, args...)...)
-}
-
-// BackupDir is where the backups are.
-func (c *Cluster) BackupDir() string { return filepath.Join(c.Dir, "backups") }
-
-// BackUp copies a table to a folder of BackupDir, and waits for the end.
-func (c *Cluster) BackUp(ctx context.Context, table, folder string) error {
-	_, _, err := c.Shell(ctx, "backup", "create", "file:"+folder, table, "--wait", "--yes")
-	return err
 }
 
 // Bench runs `arion bench` against a table. When ctx ends, what was measured until

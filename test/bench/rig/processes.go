@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -123,15 +124,26 @@ const lastAnswers = 30 * time.Second
 // Output runs a program, and returns what it has printed and used. When ctx ends, the program is interrupted,
 // which is no error if it then exits with status 0.
 func Output(ctx context.Context, program string, args ...any) ([]byte, *syscall.Rusage, error) {
+	var out bytes.Buffer
+	used, err := RunTo(ctx, &out, program, args...)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%w %s", err, bytes.TrimSpace(out.Bytes()))
+	}
+	return out.Bytes(), used, nil
+}
+
+// RunTo is like Output, but writes the program's standard output to out.
+func RunTo(ctx context.Context, out io.Writer, program string, args ...any) (*syscall.Rusage, error) {
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, program, words(args)...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
-	cmd.WaitDelay, cmd.Stderr = lastAnswers, &stderr
-	out, err := cmd.Output()
+	cmd.WaitDelay = lastAnswers
+	cmd.Stdout, cmd.Stderr = out, &stderr
+	err := cmd.Run()
 	if cmd.ProcessState == nil || !cmd.ProcessState.Success() {
-		return nil, nil, fmt.Errorf("%s: %w: %s", cmd, err, bytes.TrimSpace(append(stderr.Bytes(), out...)))
+		return nil, fmt.Errorf("%s: %w: %s", cmd, err, bytes.TrimSpace(stderr.Bytes()))
 	}
-	return out, cmd.ProcessState.SysUsage().(*syscall.Rusage), nil
+	return cmd.ProcessState.SysUsage().(*syscall.Rusage), nil
 }
 
 // Find returns an error unless the program is installed.

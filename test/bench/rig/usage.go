@@ -67,9 +67,6 @@ func diskBytes(dir string) (total int64) {
 	return total
 }
 
-// TableFiles is the suffix of RocksDB's table files.
-const TableFiles = ".sst"
-
 // EachFile visits the files below dir whose names have a suffix. They come and go meanwhile, so errors are ignored.
 func EachFile(dir, suffix string, visit func(path string, info fs.FileInfo)) {
 	_ = filepath.Walk(dir, func(path string, info fs.FileInfo, _ error) error {
@@ -121,15 +118,4 @@ func childrenCPU(pid int) (sum time.Duration) {
 		}
 	}
 	return sum
-}
-
-// DiskTraffic returns the bytes that the replica servers have read from the disk and written to it since
-// they started. What the page cache has answered is not counted.
-func (c *Cluster) DiskTraffic() (read, written int64, err error) {
-	for _, s := range c.replicas {
-		r, errRead := procNumber(s.PID(), "io", "read_bytes")
-		w, errWritten := procNumber(s.PID(), "io", "write_bytes")
-		read, written, err = read+r, written+w, cmp.Or(err, errRead, errWritten)
-	}
-	return read, written, err
 }

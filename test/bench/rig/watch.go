@@ -10,7 +10,6 @@ import (
 	"math"
 	"os"
 	"regexp"
-	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,28 +18,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Sample is the servers' use of the disk, some seconds after their start. Integers are bytes.
+// Sample is the servers' use of the disk, in bytes.
 type Sample struct {
-	At      float64 `json:"at"`
-	Read    int64   `json:"read"`
-	Written int64   `json:"written"`
-	Used    int64   `json:"used"`
-	// MostUsed is the greatest Used so far, also between the samples that are kept.
-	MostUsed int64 `json:"most_used"`
-	// Stolen is the seconds for which the host of a virtual machine has withheld an average processor.
-	Stolen float64 `json:"stolen"`
-	own    int64   // Written as the process counts it
+	Written  int64 // since the watch began
+	Used     int64
+	MostUsed int64 // the greatest Used so far
+	own      int64 // Written as the process counts it
 }
 
 // Watch samples the use of the disk by some servers.
 type Watch struct {
-	Began  time.Time
 	cancel context.CancelFunc
 	done   sync.WaitGroup
 
-	mu     sync.Mutex
-	last   Sample
-	course []Sample // one for each second
+	mu   sync.Mutex
+	last Sample
 }
 
 const (
@@ -54,22 +46,21 @@ const (
 func (c *Cluster) Watch(uncached bool) *Watch {
 	dir := c.Dir
 	ctx, cancel := context.WithCancel(context.Background())
-	w := &Watch{Began: time.Now(), cancel: cancel}
+	w := &Watch{cancel: cancel}
 	atStart, counted := deviceWritten(dir)
-	stolenAtStart := stolenSeconds()
 	w.done.Go(func() {
 		for ticks := time.Tick(WatchInterval); ctx.Err() == nil; <-ticks {
 			if uncached {
 				evictTables(dir)
 			}
 			used := c.DiskBytes()
-			read, written, errIO := c.DiskTraffic()
+			written, errIO := c.bytesWritten()
 			own := written
 			if now, ok := deviceWritten(dir); ok && counted {
 				written = now - atStart
 			}
 			if errIO == nil { // else the server has ended, which the workload reports
-				w.add(Sample{At: time.Since(w.Began).Seconds(), Read: read, Written: written, Used: used, Stolen: stolenSeconds() - stolenAtStart, own: own})
+				w.add(Sample{Written: written, Used: used, own: own})
 			}
 		}
 	})
@@ -93,24 +84,11 @@ func deviceWritten(dir string) (bytes int64, ok bool) {
 	return sectors * sector, err == nil
 }
 
-func stolenSeconds() float64 {
-	const steal, ticksPerSecond = 8, 100 // in the first line of /proc/stat
-	text, _ := os.ReadFile("/proc/stat")
-	fields := strings.Fields(string(text))
-	if len(fields) <= steal {
-		return 0
-	}
-	ticks, _ := strconv.ParseFloat(fields[steal], 64)
-	return ticks / ticksPerSecond / float64(runtime.NumCPU())
-}
-
 func (w *Watch) add(s Sample) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s.MostUsed = max(w.last.MostUsed, s.Used)
-	if w.last = s; len(w.course) == 0 || int(s.At) > int(w.course[len(w.course)-1].At) {
-		w.course = append(w.course, s)
-	}
+	w.last = s
 }
 
 // Latest returns the newest sample.
@@ -120,11 +98,10 @@ func (w *Watch) Latest() Sample {
 	return w.last
 }
 
-// Stop returns a sample of each second.
-func (w *Watch) Stop() []Sample {
+// Stop ends the sampling.
+func (w *Watch) Stop() {
 	w.cancel()
 	w.done.Wait()
-	return w.course
 }
 
 // AwaitRest waits until the servers have written nothing for so long.
@@ -182,4 +159,16 @@ func eachTable(dir string, visit func(*os.File)) {
 			_ = f.Close()
 		}
 	})
+}
+
+// bytesWritten returns the bytes that the replica servers have written to the disk since they started.
+func (c *Cluster) bytesWritten() (sum int64, err error) {
+	for _, s := range c.replicas {
+		n, err := procNumber(s.PID(), "io", "write_bytes")
+		if err != nil {
+			return 0, err
+		}
+		sum += n
+	}
+	return sum, nil
 }
