@@ -17,5 +17,6 @@ func init() {
 		benchmark{"aerospike", records.Aerospike, "gets, puts, paged scans and Lua functions through Aerospike's protocol"},
 		benchmark{"replicated", records.Replicated, "three replicas, against three members of MongoDB"},
 		benchmark{"disk", records.Disk, "a table larger than memory, against Kvrocks and fio"},
+		benchmark{"bulk", records.Bulk, "the shell's imports, exports, selects and changes by filter, against psql"},
 		benchmark{"zones", zones.Case, "round trips and faults of a cluster in three zones"})
 }
