@@ -23,7 +23,8 @@ func (g *golden) notes(t *testing.T, d *datadriven.TestData) {
 	t.Helper()
 	const sender, nowMS = 7, (key.EpochUnix + 1000) * 1000
 	reply := &arion.DuplicateResponse{
-		Err: base.ErrorCodeOf(code.OK), Table: 1, EndSlot: key.SlotCount, CopyNext: []byte{}, NowMs: new(int64(nowMS)), Tracks: new(!d.HasArg("level0")),
+		Err: base.ErrorCodeOf(code.OK), Table: 1, EndSlot: key.SlotCount, CopyNext: []byte{},
+		NowMs: new(int64(nowMS)), Tracks: new(true),
 	}
 	note := func(name []byte, value uint64) {
 		c := feed.Change{Kind: feed.Put, Key: name, Value: binary.BigEndian.AppendUint64(nil, value)}

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/listing"
 )
 
 func ok() *base.ErrorCode { return &base.ErrorCode{Errno: "ERR_OK"} }
@@ -46,7 +47,9 @@ func TestJobs(t *testing.T) {
 		{"table idempotent temp", "GET_ATOMIC_IDEMPOTENT", &admin.ConfigurationGetAtomicIdempotentResponse{Err: ok(), AtomicIdempotent: true}, 0, []string{"atomic_idempotent : true"}},
 		{"node drain 127.0.0.1:1", "RPC_CLI_CLI_CALL", &base.String{V: "127.0.0.1:1 is draining"}, 0, []string{"is draining"}},
 		{"node resume 127.0.0.1:1", "RPC_CLI_CLI_CALL", &base.String{V: "error: no node has the address"}, 1, []string{"no node has the address"}},
-		{"cluster settings", "RPC_CLI_CLI_CALL", &base.String{V: "copies  16  replicas copied at once\n"}, 0, []string{"copies   16     replicas copied at once"}},
+		{"cluster settings", "RPC_CLI_CLI_CALL",
+			&base.String{V: listing.Typed("setting", "copies 16 replicas copied at once")},
+			0, []string{"copies   16     replicas copied at once"}},
 		{"remote-command meta x", "RPC_CLI_CLI_CALL", &base.String{V: "{\"a\":1}"}, 0, []string{"meta-server", "1 server, 0 failed"}},
 	} {
 		t.Run(tc.line, simulated(func(t *testing.T, st *stage) {

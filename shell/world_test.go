@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/listing"
 )
 
 // world makes the servers of a fake cluster answer what they otherwise do not know:
@@ -61,6 +62,7 @@ func newWorld(cluster *fakekv.Cluster) *world {
 			`{"Name":"other","To":"file:x","Tables":["temp"],"Run":"20261217-040000","Last":{},"Now":{"Shards":4,"Finished":3,"Done":75,"Total":100,"Sent":5}}]`,
 		"backup.cancel":   `plan "nightly" is ended; what it made stays`,
 		"backup.list":     oneBackup,
+		"backup.place":    `{"Owner":{"Cluster":"arion"}}`,
 		"backup.restore":  "7",
 		"backup.restores": `[{"Table":"temp2","From":"file:x 20261217-030000 0 temp","Replicas":3,"Opened":1,"Notes":["shard 0 on 127.0.0.1:34801: restoring from a backup: 40 % of 70 MB"]}]`,
 		"bulk_load.start": "OK",
@@ -84,6 +86,7 @@ func newWorld(cluster *fakekv.Cluster) *world {
 		"node.drain":           cluster.Node(2).Addr() + " is draining",
 		"node.drain-status":    "no node is being drained",
 		"node.forget":          "127.0.0.1:9000 is forgotten",
+		"node.needed":          "[]",
 		"node.refused":         "no replica server is refused",
 		"node.replace":         "node 775cb0fd53501e66 is given up, 127.0.0.1:9000 takes its place",
 		"node.resume":          cluster.Node(2).Addr() + " is active",
@@ -163,7 +166,7 @@ func showShards(cluster *fakekv.Cluster) {
 		}
 		switch q.Cmd {
 		case "shard.list":
-			return &base.String{V: shardsOfTemp(cluster)}
+			return &base.String{V: listing.Typed(q.Cmd, shardsOfTemp(cluster))}
 		case "backup.list":
 			return &base.String{V: oneBackup}
 		case "backup.check":
@@ -190,7 +193,7 @@ func (w *world) command(_ *fakekv.Node, args []byte) frame.Message {
 	if !known {
 		return nil
 	}
-	return &base.String{V: text}
+	return &base.String{V: listing.Typed(q.Cmd, text)}
 }
 
 // relieve moves the leaders off a node.

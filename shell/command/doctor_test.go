@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/diagnose"
+	"github.com/arionkv/arion/test/listing"
 )
 
 // Monitoring calls a person when doctor fails, so only what is critical makes it fail.
@@ -73,7 +74,7 @@ func TestAdviceOfTheDoctorRuns(t *testing.T) {
 	now := &ops.Cluster{
 		NoRepair: "freezed",
 		Nodes:    []*ops.Node{{Server: ops.Server{Addr: node0, Err: io.EOF}, Alive: true, Capacity: 100}},
-		Drains:   ops.Drains(drainStuck),
+		Drains:   listing.Drains(drainStuck).Jobs(),
 		StuckErr: io.EOF,
 		Shards:   make([]ops.Shard, 2),
 		Tables:   []ops.Table{{Name: "temp", Partitions: 2, Replicas: 1, Places: make([]ops.Placement, 2), PausedTo: []string{"far:1"}}},

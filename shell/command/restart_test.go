@@ -17,16 +17,18 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/listing"
 )
 
 // answerCommands has all servers say the same to each text command, and gives the names of those that come.
 func (s *testShell) answerCommands(text string) <-chan string {
 	names := make(chan string, 100)
 	s.kv.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Answer: func(_ *fakekv.Node, args []byte) frame.Message {
-		if q := wire.NewCommand(); frame.Decode(args, q) == nil {
+		q := wire.NewCommand()
+		if frame.Decode(args, q) == nil {
 			names <- q.Cmd
 		}
-		return &base.String{V: text}
+		return &base.String{V: listing.Typed(q.Cmd, text)}
 	}})
 	return names
 }

@@ -15,6 +15,7 @@ import (
 // hasBackup puts a backup b1 of the tables a and b into every store.
 func (s *testShell) hasBackup(previews ...string) {
 	s.says("backup.list", `[{"ID":"b1","Ended":"1970-01-01T00:00:01Z","Tables":[{"Name":"a"},{"Name":"b"}]}]`)
+	s.says("backup.place", `{"Owner":{"Cluster":"arion"}}`)
 	s.says("backup.check", previews...)
 	s.says("backup.restore", "7")
 	s.says("backup.abandon", "")

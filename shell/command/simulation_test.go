@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/listing"
 	"github.com/arionkv/arion/test/memnet"
 )
 
@@ -58,7 +59,7 @@ func (x *textServer) answer(n *fakekv.Node, args []byte) frame.Message {
 	for _, name := range []string{q.Cmd + "@" + n.Addr(), q.Cmd} {
 		if all := x.answers[name]; len(all) > 0 {
 			x.answers[name] = all[min(1, len(all)-1):]
-			return &base.String{V: all[0]}
+			return &base.String{V: listing.Typed(q.Cmd, all[0])}
 		}
 	}
 	return nil
