@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/commands"
-	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/test/metatest"
 )
 
@@ -175,7 +175,7 @@ func TestEachLostDiskIsGivenUpByItself(t *testing.T) {
 		l.Must(&catalog.RegisterNode{Node: catalog.Node{ID: id, RPCAddress: metatest.Address(1), RegisteredUnixSec: l.Time.Unix()}})
 		l.Create(fmt.Sprint("t", id), id)
 	}
-	require.Len(t, ops.Refusals(l.Says("node.refused")), 1, "only the server that runs is waiting")
+	require.Len(t, call(t, l.admin(), metacmd.NodeRefused), 1, "only the server that runs is waiting")
 	require.Contains(t, l.Says("node.replace "+metatest.Address(1)), "node 0000000000000001 is removed")
 	require.Contains(t, l.Says("node.replace "+metatest.Address(1)), "node 0000000000000002 is removed")
 	l.Refuses("node.replace "+metatest.Address(1), "is not waiting")

@@ -137,26 +137,23 @@ func checkShardNames(t *testing.T, l *leader, a *admin.Admin, nodes []catalog.No
 	require.Equal(t, admin.Repair{Shard: "1.0", Text: troubles[0].Text}, repairs[0])
 }
 
-// A follower passes the client's choice of form on, and the leader's reply back unread. A leader of an
-// earlier release ignores the choice.
+// A follower passes the client's choice of form on, and the leader's reply back unread.
 func TestFollowerForwardsTheRequestForATypedReply(t *testing.T) {
 	want := ops.NodeList{{Addr: metatest.Address(1), ID: "01", State: "active", Zone: "Frankfurt 2"}}
-	for _, olderLeader := range []bool{false, true} {
-		l := newLeader(t, 0)
-		l.Leads, l.Elsewhere = false, 2
-		asked := make(chan bool, 1)
-		l.Answer = func(_, _ string, arg, result frame.Message) (err error) {
-			typed := arg.(*dispatch.Envelope).Typed
-			asked <- typed
-			result.(*base.String).V, err = metacmd.NodeList.Encode(want, typed && !olderLeader)
-			return err
-		}
-		a := l.admin()
-		require.Equal(t, want, call(t, a, metacmd.NodeList))
-		require.True(t, <-asked)
-		text, err := a.MetaCommand(t.Context(), "node.list")
-		require.NoError(t, err)
-		require.Equal(t, want.Text(), text)
-		require.False(t, <-asked)
+	l := newLeader(t, 0)
+	l.Leads, l.Elsewhere = false, 2
+	asked := make(chan bool, 1)
+	l.Answer = func(_, _ string, arg, result frame.Message) (err error) {
+		typed := arg.(*dispatch.Envelope).Typed
+		asked <- typed
+		result.(*base.String).V, err = metacmd.NodeList.Encode(want, typed)
+		return err
 	}
+	a := l.admin()
+	require.Equal(t, want, call(t, a, metacmd.NodeList))
+	require.True(t, <-asked)
+	text, err := a.MetaCommand(t.Context(), "node.list")
+	require.NoError(t, err)
+	require.Equal(t, want.Text(), text)
+	require.False(t, <-asked)
 }

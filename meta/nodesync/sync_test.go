@@ -112,24 +112,8 @@ func TestModulesReachEveryNode(t *testing.T) {
 	require.Empty(t, fetch())
 }
 
-// Clients of earlier releases parse these texts, as package ops does.
-func TestTextsMeanTheSameToTheirReaders(t *testing.T) {
-	l := newLeader(t, 4)
-	require.Empty(t, ops.Drains(l.Says("node.drain-status")))
-	require.Empty(t, ops.Refusals(l.Says("node.refused")))
-	l.Create("a", 1, 2, 3)
-	l.Says("shard.split a.0")
-	require.Equal(t, ops.ShardList{{
-		Name: "1.0", LastSlot: 0xffff, Partitions: 4, Leader: metatest.Address(1), Followers: []string{metatest.Address(2), metatest.Address(3)}, State: "is to split",
-		Condition: ops.ShardCondition{Phase: ops.ShardAwaitsSplit},
-	}}, ops.Shards(l.Says("shard.list")))
-
-	l.Says("node.drain " + metatest.Address(2))
-	require.Equal(t, []ops.Job{{Kind: "drain", Object: metatest.Address(2), State: "moving", Percent: ops.Unknown, Left: "1 replicas"}}, ops.Drains(l.Says("node.drain-status")))
-
-	hint := l.Sync(l.Context(), metatest.SyncOf(9, "other", nil), l.Time, "").Hint
-	require.Equal(t, ops.RefusalList{{Addr: metatest.Address(9), What: "refused, keeps 0 replicas", Why: hint}}, ops.Refusals(l.Says("node.refused")))
-
+func TestEventsAreListedNewestFirst(t *testing.T) {
+	l := newLeader(t, 1)
 	l.Must(&catalog.WithEvents{Command: catalog.NewEra(), Events: []catalog.Event{{Text: "older"}, {Text: "newer", Warning: true}}})
 	require.Equal(t, []ops.Event{{Text: "newer", Warning: true}, {Text: "older"}}, metatest.FromJSON[[]ops.Event](t, l.Says("event.list")))
 }
