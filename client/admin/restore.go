@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/backup/plan"
-	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/internal/timeouts"
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/ops/metacmd"
@@ -161,7 +160,7 @@ func (r *restore) chooseTables(ctx context.Context) (err error) {
 func momentText(unixMS int64) string { return time.UnixMilli(unixMS).UTC().Format(time.RFC3339Nano) }
 
 // readPlace reads the store's record of what happened to the tables after their backups. A missing record is
-// not an error, because servers of the first release cannot provide one, and a damaged record must not
+// not an error, because old backups have none, and a damaged record must not
 // prevent restoring the backups themselves.
 func (r *restore) readPlace(ctx context.Context) (err error) {
 	r.place, err = Call(ctx, r.a, metacmd.BackupPlace, r.From)
@@ -172,12 +171,10 @@ func (r *restore) readPlace(ctx context.Context) (err error) {
 	if _, refused := errors.AsType[*Refusal](err); !refused {
 		return err
 	}
-	switch older := errors.Is(err, client.ErrNotSupported); {
-	case !older && (r.timed() || leavesUnknown(err)) && r.Backup == "":
+	if (r.timed() || leavesUnknown(err)) && r.Backup == "" {
 		return fmt.Errorf("%w; use --backup to select tables by their names in a specific backup", err)
-	case !older || r.timed():
-		r.note("cannot determine what happened to the tables after their backups: %v", err)
 	}
+	r.note("cannot determine what happened to the tables after their backups: %v", err)
 	return nil
 }
 

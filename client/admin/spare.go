@@ -57,8 +57,6 @@ func (a *Admin) WaitCanStop(ctx context.Context, addr string) (lasting []Need, e
 // WaitStopPermit is WaitCanStop for a caller that stops the server at addr immediately afterwards. For the next 20
 // seconds, or until the server has restarted, the meta leader counts the server as stopped. Several callers that
 // wait at the same time therefore cannot stop a majority. It requires the control right.
-//
-// With meta servers of release 1.2 or earlier, it does the same as WaitCanStop.
 func (a *Admin) WaitStopPermit(ctx context.Context, addr string) (lasting []Need, err error) {
 	return a.waitUntilSpared(ctx, addr, a.requestPermit)
 }
@@ -70,11 +68,7 @@ func (a *Admin) requestPermit(ctx context.Context, addr string) ([]Need, error) 
 	if err != nil || ops.Blocking(needs) != nil {
 		return needs, err
 	}
-	current, err := Call(ctx, a, metacmd.NodeStopPermit, addr)
-	if errors.Is(err, client.ErrNotSupported) {
-		return needs, nil
-	}
-	return current, err
+	return Call(ctx, a, metacmd.NodeStopPermit, addr)
 }
 
 // waitUntilSpared repeats a check until it returns no need that waiting could resolve.
@@ -119,15 +113,14 @@ func (a *Admin) metaNeeds(ctx context.Context, metas []string) ([]Need, error) {
 }
 
 // shardNeeds returns the shards that need the server at addr. It normally asks the meta leader. It queries
-// the nodes instead if the leader's release does not track this, or if a node stopped so recently that the
-// leader may still consider it alive.
+// the nodes instead if a node stopped so recently that the leader may still consider it alive.
 func (a *Admin) shardNeeds(ctx context.Context, addr string) ([]Need, error) {
 	var args []string
 	if addr != "" {
 		args = append(args, addr)
 	}
 	needs, err := Call(ctx, a, metacmd.NodeNeeded, args...)
-	if outdated := err == nil && ops.Blocking(needs) == nil && a.nodeHasEnded(ctx); !outdated && !errors.Is(err, client.ErrNotSupported) {
+	if err != nil || ops.Blocking(needs) != nil || !a.nodeHasEnded(ctx) {
 		return needs, err
 	}
 	if addr != "" {

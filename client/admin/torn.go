@@ -86,8 +86,6 @@ func (n *arrivalNotes) read(ctx context.Context, from, to []byte) error {
 		switch {
 		case err != nil:
 			return err
-		case !d.Tracks && !n.hashKeys:
-			return cannotTellTorn("this cluster tracks transactions only at release level 1 or later; see cluster finalize")
 		case n.number != 0 && n.number != d.Table:
 			return client.ErrTableReplaced
 		}

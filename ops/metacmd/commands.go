@@ -10,10 +10,10 @@ import (
 
 // Commands about replica servers.
 var (
-	NodeList = listing(Spec{
+	NodeList = listing[ops.NodeList](Spec{
 		Name: "node.list", Max: Unlimited, Rights: acl.List,
 		Help: "list the replica servers with their replica and leader counts",
-	}, ops.ParseNodeList)
+	})
 	NodeDrain = message(Spec{
 		Name: "node.drain", Args: "ADDR [leaders]", Min: 1, Max: 2, Rights: acl.Control,
 		Help: "move all replicas off a node before removing it, or with `leaders` only its leaders before a restart",
@@ -22,10 +22,10 @@ var (
 		Name: "node.resume", Args: "ADDR", Min: 1, Max: 1, Rights: acl.Control,
 		Help: "return a drained node to service",
 	})
-	NodeDrainStatus = listing(Spec{
+	NodeDrainStatus = listing[ops.DrainList](Spec{
 		Name: "node.drain-status", Args: "[ADDR]", Max: Unlimited, Rights: acl.List,
 		Help: "show the progress of drains",
-	}, ops.ParseDrainList)
+	})
 	NodeNeeded = document[[]ops.Need](Spec{
 		Name: "node.needed", Args: "[ADDR]", Max: 1, Rights: acl.List,
 		Help: "list the shards that would lose their quorum without the given node, or without any one node, as JSON",
@@ -34,10 +34,10 @@ var (
 		Name: "node.stop-permit", Args: "ADDR", Min: 1, Max: 1, Rights: acl.Control,
 		Help: "like node.needed, but a server that can be spared then counts as stopped for 20 s; called by stop hooks",
 	})
-	NodeRefused = listing(Spec{
+	NodeRefused = listing[ops.RefusalList](Spec{
 		Name: "node.refused", Max: Unlimited, Rights: acl.List,
 		Help: "list the replica servers that are refused or have no assignments yet, with the reasons",
-	}, ops.Refusals)
+	})
 	NodeReplace = message(Spec{
 		Name: "node.replace", Args: "ADDR", Min: 1, Max: 1, Rights: acl.Control,
 		Help: "declare the old disk of a server that started empty lost, and rebuild its replicas",
@@ -66,10 +66,10 @@ var (
 
 // Commands about shards.
 var (
-	ShardList = listing(Spec{
+	ShardList = listing[ops.ShardList](Spec{
 		Name: "shard.list", Args: "[TABLE]", Max: 1, Rights: acl.List,
 		Help: "list the slots, size, leader and replicas of each shard, including those of dropped tables",
-	}, ops.Shards)
+	})
 	// ShardSplit is never retried, because a retry could split the shard a second time.
 	ShardSplit = message(Spec{
 		Name: "shard.split", Args: "TABLE.SHARD [SLOT|cancel]", Min: 1, Max: 2, Rights: acl.Control, Once: true,
@@ -83,22 +83,22 @@ var (
 		Name: "shard.recover", Args: "all|TABLE|TABLE.SHARD [yes]", Min: 1, Max: 2, Rights: acl.Control,
 		Help: "rebuild shards that have permanently lost their quorum from the best remaining replica; may lose writes",
 	})
-	RepairStatus = listing(Spec{
+	RepairStatus = listing[ops.RepairStatus](Spec{
 		Name: "repair.status", Max: Unlimited, Rights: acl.List,
 		Help: "list the unhealthy shards and the state of their repair",
-	}, ops.ParseRepairStatus)
-	BalancePlan = listing(Spec{
+	})
+	BalancePlan = listing[ops.BalancePlan](Spec{
 		Name: "balance.plan", Max: Unlimited, Rights: acl.List,
 		Help: "show what the balancer would move at the meta level lively, without moving anything",
-	}, ops.ParseBalancePlan)
+	})
 )
 
 // Commands about the meta servers and the cluster as a whole.
 var (
-	MetaList = listing(Spec{
+	MetaList = listing[ops.MetaList](Spec{
 		Name: "meta.list", Max: Unlimited, Rights: acl.List,
 		Help: "list the meta servers and show which is the leader",
-	}, ops.ParseMetaList)
+	})
 	ZoneStatus = document[ops.Topology](Spec{
 		Name: "zone.status", Rights: acl.List,
 		Help: "show the zones, the links between them, and slow or busy nodes, as JSON",
@@ -115,10 +115,10 @@ var (
 		Name: "meta.remove", Args: "ADDR|REPLICA-ID", Min: 1, Max: 1, Rights: acl.Control,
 		Help: "remove a meta server from the group, whether it is running or not",
 	})
-	Setting = listing(Spec{
+	Setting = listing[ops.SettingList](Spec{
 		Name: "setting", Args: "[NAME [VALUE|default]]", Max: 2, Rights: acl.Control,
 		Help: "show or change cluster settings",
-	}, ops.ParseSettingList)
+	})
 	CatalogMerge = message(Spec{
 		Name: "catalog.merge", Args: "[ADDR...] [yes]", Max: Unlimited, Rights: acl.Control,
 		Help: "restore lost catalog entries from replica servers; without an address, from all refused servers",
@@ -127,18 +127,18 @@ var (
 		Name: "event.list", Max: Unlimited, Rights: acl.List,
 		Help: "show the cluster's event timeline as JSON, newest first",
 	})
-	UpgradeStatus = listing(Spec{
+	UpgradeStatus = listing[ops.VersionList](Spec{
 		Name: "upgrade.status", Max: Unlimited, Rights: acl.List,
 		Help: "show the version and release level of every server",
-	}, ops.ParseVersionList)
+	})
 	UpgradeFinalize = message(Spec{
 		Name: "upgrade.finalize", Max: Unlimited, Rights: acl.Control,
 		Help: "raise the release level to the highest that all servers support; no server can be downgraded afterwards",
 	})
-	ClockList = listing(Spec{
+	ClockList = listing[ops.ClockList](Spec{
 		Name: "clock.list", Max: Unlimited, Rights: acl.List,
 		Help: "show how far each server's clock is ahead of the cluster's time",
-	}, ops.ParseClockList)
+	})
 	ClockFollow = message(Spec{
 		Name: "clock.follow", Max: Unlimited, Rights: acl.Control,
 		Help: "set the cluster's time to the servers' clocks immediately, after they have all jumped to the correct time",

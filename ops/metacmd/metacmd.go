@@ -2,8 +2,8 @@
 // rights that it requires, whether it may be retried, and the type of its reply. Package meta/commands
 // implements these commands, and package client/admin calls them.
 //
-// A reply is sent as a string, in one of two forms. The text form is for people, scripts and clients of
-// earlier releases. The typed form is JSON, which a client requests with TypedField.
+// A reply is sent as a string, in one of two forms. The text form is for people and scripts. The typed form
+// is JSON, which a client requests with TypedField.
 package metacmd
 
 import (
@@ -46,7 +46,7 @@ type Spec struct {
 type Command[T any] struct {
 	Spec
 	render func(T) string          // formats the text form; nil if the text form is the JSON of T
-	parse  func(string) (T, error) // parses the text form; nil if render is nil
+	parse  func(string) (T, error) // reverses render; nil if the text form cannot be read back
 	exact  bool                    // the text form is lossless, so it also serves as the typed form
 }
 
@@ -63,8 +63,7 @@ func (c Command[T]) Encode(reply T, typed bool) (string, error) {
 	return string(encoded), err
 }
 
-// Decode parses a reply in either form. A client that requests the typed form still gets text if the server
-// that it called, or the leader to which that server forwarded the call, runs an earlier release.
+// Decode parses a reply in the typed form, or in a text form that is lossless.
 func (c Command[T]) Decode(sent string) (reply T, err error) {
 	encoded, typed := strings.CutPrefix(sent, typedMark)
 	if !typed && c.parse != nil {
@@ -110,15 +109,14 @@ func document[T any](s Spec) Command[T] { return declare(Command[T]{Spec: s, exa
 // message declares a command whose reply is a string that clients pass on without parsing it, usually a
 // sentence for the user.
 func message(s Spec) Command[string] {
-	same := func(text string) string { return text }
-	return declare(Command[string]{Spec: s, render: same, parse: infallible(same)})
+	return declare(Command[string]{
+		Spec:   s,
+		render: func(text string) string { return text },
+		parse:  func(text string) (string, error) { return text, nil },
+	})
 }
 
-// listing declares a command whose text form is a table. parse is the matching parser from ops/legacy.go.
-func listing[T interface{ Text() string }](s Spec, parse func(string) T) Command[T] {
-	return declare(Command[T]{Spec: s, render: T.Text, parse: infallible(parse)})
-}
-
-func infallible[T any](parse func(string) T) func(string) (T, error) {
-	return func(text string) (T, error) { return parse(text), nil }
+// listing declares a command whose text form is a table.
+func listing[T interface{ Text() string }](s Spec) Command[T] {
+	return declare(Command[T]{Spec: s, render: T.Text})
 }
