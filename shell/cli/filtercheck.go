@@ -201,12 +201,12 @@ func (f *filterCheck) checkNegations(ctx context.Context) {
 	if len(unsuitable) == 0 {
 		return
 	}
-	waived := func(o expr.Outcome) bool { return o.Missing && f.c.Accepts(warn.MissingField) }
+	refusesMissing, refusesType := !f.c.Accepts(warn.MissingField), !f.c.Accepts(warn.TypeMismatch)
 	for r := range f.selected(ctx, strings.Join(unsuitable, " or ")) {
 		var cause expr.Outcome
 		isMeant := f.where.MatchWith(r, func(o expr.Outcome) bool {
-			isGap := o.Missing || o.OtherType
-			if o.Holds && isGap && doubtful[o.Term] && !waived(o) {
+			isGap := (o.Missing && refusesMissing) || (o.OtherType && refusesType)
+			if o.Holds && isGap && doubtful[o.Term] {
 				cause = o
 				return false
 			}

@@ -56,8 +56,6 @@ type Code struct {
 	Name string
 	// Description is a sentence for the reference.
 	Description string
-	// Stops is true if the code stops a command in strict mode.
-	Stops bool
 	// Refuses is true if the code stops a command in every mode.
 	Refuses bool
 }
@@ -83,7 +81,7 @@ func Define(name, description string) Code { return define(Code{Name: name, Desc
 // DefineRefusal is like Define, for input that is ambiguous or mistaken. The command stops before its first write,
 // unless the user accepts the code.
 func DefineRefusal(name, description string) Code {
-	return define(Code{Name: name, Description: description, Stops: true, Refuses: true})
+	return define(Code{Name: name, Description: description, Refuses: true})
 }
 
 func define(c Code) Code {
@@ -99,22 +97,3 @@ func (c Code) New(text string) Warning { return Warning{Code: c.Name, Text: text
 
 // Newf is like New, with a format.
 func (c Code) Newf(format string, args ...any) Warning { return c.New(fmt.Sprintf(format, args...)) }
-
-// Message is the format of a warning that stops a command in strict mode. Variants of a warning share their code.
-type Message struct{ code, format string }
-
-// With returns the warning for the given arguments.
-func (m *Message) With(args ...any) Warning {
-	if len(args) == 0 { // an import may repeat a warning for every row
-		return Warning{Code: m.code, Text: m.format}
-	}
-	return Warning{Code: m.code, Text: fmt.Sprintf(m.format, args...)}
-}
-
-// stopping declares a Message. The reference shows the format of the first Message with each code.
-func stopping(code, format string) *Message {
-	if !IsCode(code) {
-		define(Code{Name: code, Description: format, Stops: true})
-	}
-	return &Message{code: code, format: format}
-}
