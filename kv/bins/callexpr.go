@@ -2,6 +2,9 @@ package bins
 
 import "cmp"
 
+// moduleChanges is added to a module if the result is the changed value, and not what the operation returns.
+const moduleChanges = 0x40
+
 // callExpression compiles an expression that runs a list, map, bit, HyperLogLog or text operation
 // on a value. Its arguments are the result type, the module, the request [opcode, argument, …], and
 // the expression for the value. Lists among the request's arguments are expressions themselves.
@@ -9,14 +12,13 @@ import "cmp"
 // A modifying operation evaluates to the modified value and leaves the record alone. Any failure
 // evaluates to unknown.
 func callExpression(c *compiler, a *arguments) expression {
-	const changes = 0x40 // the result is not what the operation returns, but what it has made of its value
 	is, module, request := a.dataType(), a.integer(), a.any()
 	on := c.next(a, typeUnknown)
-	if a.bad || module&^changes >= int64(len(modules)) || module < 0 {
+	if a.bad || module&^moduleChanges >= int64(len(modules)) || module < 0 {
 		return c.wrong()
 	}
-	call := modules[module&^changes]
-	c.mistyped = cmp.Or(c.mistyped, checkOperand(module&^changes, request, on.is))
+	call := modules[module&^moduleChanges]
+	c.mistyped = cmp.Or(c.mistyped, checkOperand(module&^moduleChanges, request, on.is))
 	t := c.template(request)
 	return expression{is, func(s *scope) operand {
 		o := s.sortedOperand(on.eval(s))
@@ -24,19 +26,19 @@ func callExpression(c *compiler, a *arguments) expression {
 		if o.is == typeUnknown || request == nil || !s.left.spend(perElement+len(o.data)+perArgumentByte*len(request)) {
 			return unknown
 		}
-		after, result, code := call(s, o.value(), request, module&changes != 0)
+		after, result, code := call(s, o.value(), request, module&moduleChanges != 0)
 		s.cause = Status{} // a failure becomes unknown, which has no subcode
 		switch {
 		case code != OK, s.left.exhausted(): // a selection may have skipped elements for it
 			return unknown
-		case module&changes != 0:
+		case module&moduleChanges != 0:
 			result = after
 		}
 		if is == typeNil && result.particle == ParticleNone {
 			return operand{is: typeNil}
 		}
 		o = result.operand()
-		o.picked = o.is == typeMap && module&changes == 0
+		o.picked = o.is == typeMap && module&moduleChanges == 0
 		return o.ifIs(is)
 	}}
 }

@@ -12,20 +12,39 @@ type function func(*compiler, *arguments) expression
 // functions is indexed by the protocol's opcode. A nil entry is not supported.
 var functions [128]function
 
+// The codes of the functions that other files refer to. The relations have the codes from callEqual to
+// callLessOrEqual.
+const (
+	callEqual       = 1
+	callLessOrEqual = 6
+	callDivide      = 23
+	callMin         = 50
+	callMax         = 51
+	callQuote       = 126
+	callModule      = 127
+)
+
+// The numbers of the text operations that other files refer to.
+const (
+	textMatches        = 16
+	textOverwrite      = 51
+	textReplaceMatches = 66
+)
+
 func init() { // not a literal, since these functions compile their arguments
 	functions = [...]function{
 		0: func(*compiler, *arguments) expression { return wrong }, // unknown, said outright
 
 		// Comparisons.
-		1: relation(func(order int) bool { return order == 0 }),
-		2: relation(func(order int) bool { return order != 0 }),
-		3: relation(func(order int) bool { return order > 0 }),
-		4: relation(func(order int) bool { return order >= 0 }),
-		5: relation(func(order int) bool { return order < 0 }),
-		6: relation(func(order int) bool { return order <= 0 }),
-		7: matches,
-		8: within,
-		9: contains,
+		callEqual:       relation(func(order int) bool { return order == 0 }),
+		2:               relation(func(order int) bool { return order != 0 }),
+		3:               relation(func(order int) bool { return order > 0 }),
+		4:               relation(func(order int) bool { return order >= 0 }),
+		5:               relation(func(order int) bool { return order < 0 }),
+		callLessOrEqual: relation(func(order int) bool { return order <= 0 }),
+		7:               matches,
+		8:               within,
+		9:               contains,
 
 		// Boolean logic, in which an operand may also be unknown.
 		16: junction(operand.isFalse, true),                                                // and
@@ -44,7 +63,7 @@ func init() { // not a literal, since these functions compile their arguments
 			opposite: true,
 		}.compile,
 		22: multiplication.compile,
-		23: arithmetic{
+		callDivide: arithmetic{
 			integers: func(a, b int64) int64 { return a / b },
 			floats:   func(a, b float64) float64 { return a / b },
 			opposite: true, neutral: 1, divides: true,
@@ -72,12 +91,12 @@ func init() { // not a literal, since these functions compile their arguments
 		40: firstBit(bits.LeadingZeros64),
 		41: firstBit(func(n uint64) int { return 63 - bits.TrailingZeros64(n) }),
 
-		50: arithmetic{
+		callMin: arithmetic{
 			integers: func(a, b int64) int64 { return min(a, b) },
 			floats:   func(a, b float64) float64 { return min(a, b) },
 			beats:    func(a, b float64) bool { return a < b },
 		}.compile,
-		51: arithmetic{
+		callMax: arithmetic{
 			integers: func(a, b int64) int64 { return max(a, b) },
 			floats:   func(a, b float64) float64 { return max(a, b) },
 			beats:    func(a, b float64) bool { return a > b },
@@ -104,11 +123,11 @@ func init() { // not a literal, since these functions compile their arguments
 		101: partsOfMap(func(m *collection) [][]byte { return m.keys }),
 		102: partsOfMap(func(m *collection) [][]byte { return m.values }),
 
-		122: elementPart,
-		123: conditions,
-		124: variableValue,
-		125: let,
-		126: func(c *compiler, a *arguments) expression { return c.literal(a.any()) }, // a list that is a value
-		127: callExpression,
+		122:        elementPart,
+		123:        conditions,
+		124:        variableValue,
+		125:        let,
+		callQuote:  func(c *compiler, a *arguments) expression { return c.literal(a.any()) }, // a list that is a value
+		callModule: callExpression,
 	}
 }

@@ -116,16 +116,16 @@ func (r *sourceReplacer) whole(e []byte, role SourceRole, depth int) {
 // compile. The opcode of a path selection always contains the byte 254, however it is encoded, so an expression
 // without that byte is skipped.
 func (r *sourceReplacer) expression(e []byte, depth int) {
-	const quote, callCode, requestAt = 126, 127, 3
+	const requestAt = 3
 	if depth > maxDepth || bytes.IndexByte(e, selectInPath) < 0 {
 		return
 	}
 	_, code := call(e)
-	if code == quote {
+	if code == callQuote {
 		return
 	}
 	eachPart(e, func(i int, part []byte) {
-		if code == callCode && i == requestAt {
+		if code == callModule && i == requestAt {
 			r.request(part, depth+1)
 		} else {
 			r.expression(part, depth+1)

@@ -17,25 +17,28 @@ type textChange struct {
 
 // textChanges holds the operations that modify text, by opcode.
 var textChanges = map[int64]textChange{
-	50: {true, func(c *textCall) string { at := c.position(); return c.text[:at] + c.args.text() + c.text[at:] }},
-	51: {true, (*textCall).overwrite},
-	52: {true, func(c *textCall) string { return c.text + strings.Join(c.args.texts(), "") }},
-	53: {false, func(c *textCall) string { from, to := c.span(); return c.text[:from] + c.text[to:] }},
-	54: {false, func(c *textCall) string { return c.replace(1) }},
-	55: {false, func(c *textCall) string { return c.replace(farAway) }},
-	56: {false, func(c *textCall) string { return unicode15.Upper(c.text) }},
-	57: {false, func(c *textCall) string { return unicode15.Lower(c.text) }},
-	58: {false, func(c *textCall) string { return unicode15.Fold(c.text) }},
-	59: {false, func(c *textCall) string { return unicode15.NFC(c.text) }},
-	60: {false, func(c *textCall) string { return strings.TrimLeftFunc(c.text, unicode15.IsSpace) }},
-	61: {false, func(c *textCall) string { return strings.TrimRightFunc(c.text, unicode15.IsSpace) }},
-	62: {false, func(c *textCall) string { return strings.TrimFunc(c.text, unicode15.IsSpace) }},
-	63: {true, func(c *textCall) string { return c.padding() + c.text }},
-	64: {true, func(c *textCall) string { return c.text + c.padding() }},
-	65: {true, func(c *textCall) string { return c.repeated(c.text, c.args.place(), 0) }},
-	66: {false, (*textCall).replaceMatches},
-	67: {true, func(c *textCall) string { return c.text + c.args.text() }},
-	68: {true, func(c *textCall) string { return c.args.text() + c.text }},
+	50: {true, func(c *textCall) string {
+		at := c.position()
+		return c.text[:at] + c.args.text() + c.text[at:]
+	}},
+	textOverwrite:      {true, (*textCall).overwrite},
+	52:                 {true, func(c *textCall) string { return c.text + strings.Join(c.args.texts(), "") }},
+	53:                 {false, func(c *textCall) string { from, to := c.span(); return c.text[:from] + c.text[to:] }},
+	54:                 {false, func(c *textCall) string { return c.replace(1) }},
+	55:                 {false, func(c *textCall) string { return c.replace(farAway) }},
+	56:                 {false, func(c *textCall) string { return unicode15.Upper(c.text) }},
+	57:                 {false, func(c *textCall) string { return unicode15.Lower(c.text) }},
+	58:                 {false, func(c *textCall) string { return unicode15.Fold(c.text) }},
+	59:                 {false, func(c *textCall) string { return unicode15.NFC(c.text) }},
+	60:                 {false, func(c *textCall) string { return strings.TrimLeftFunc(c.text, unicode15.IsSpace) }},
+	61:                 {false, func(c *textCall) string { return strings.TrimRightFunc(c.text, unicode15.IsSpace) }},
+	62:                 {false, func(c *textCall) string { return strings.TrimFunc(c.text, unicode15.IsSpace) }},
+	63:                 {true, func(c *textCall) string { return c.padding() + c.text }},
+	64:                 {true, func(c *textCall) string { return c.text + c.padding() }},
+	65:                 {true, func(c *textCall) string { return c.repeated(c.text, c.args.place(), 0) }},
+	textReplaceMatches: {false, (*textCall).replaceMatches},
+	67:                 {true, func(c *textCall) string { return c.text + c.args.text() }},
+	68:                 {true, func(c *textCall) string { return c.args.text() + c.text }},
 }
 
 // change applies a modification. The new text is computed first, because the write flags follow the
