@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth/acl"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Roles are stored in the catalog with the names of their rights.
@@ -31,15 +30,5 @@ func TestNoRightImpliesAnother(t *testing.T) {
 			require.ErrorIs(t, g.May(ada, all, table), acl.ErrRefused, missing)
 		}
 		require.False(t, g.MayAnywhere(ada, missing))
-	}
-}
-
-func TestRolesWithTheRightScriptWaitForTheirReleaseLevel(t *testing.T) {
-	for rights, want := range map[acl.Rights]int32{all &^ acl.Script: 0, acl.Read | acl.Script: release.ScriptRight.Level()} {
-		set := acl.Change{Do: acl.DoSetRole, Role: "app", Rights: rights}
-		restored := acl.Change{Do: acl.DoAdd, Rules: &acl.Rules{Roles: map[string]acl.Role{"app": {Rights: rights}}}}
-		for _, c := range []acl.Change{set, restored, {Do: acl.DoAll, Steps: []acl.Change{set, grantOf("ada", "app", "*")}}} {
-			require.Equal(t, want, c.ReleaseLevel(), c.Text())
-		}
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/query"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // This file implements a scanner's filters. Each request includes as many of the filters as it supports, and
@@ -75,12 +74,11 @@ func (r Range) sortKeys() kv.SortKeys {
 	return keys
 }
 
-// expression combines the scanner's filters into one filter for a kv.Select. It uses only features that every
-// server with kv.Select supports.
+// expression combines the scanner's filters into one filter for a kv.Select.
 func (s *Scanner) expression() *expr.Filter {
 	where := s.where
 	add := func(path string, f Filter) {
-		narrower, err := query.WithKeyFilter(where, path, f.matcher(), release.Queries.Level())
+		narrower, err := query.WithKeyFilter(where, path, f.matcher())
 		if err == nil { // an error means that the combined filter would exceed the limits of an expression
 			where = narrower
 		}

@@ -50,13 +50,7 @@ func (s *selectSource) fetchSelected() {
 // readSelected returns the next page, which may be empty, and advances s.at past it.
 func (s *selectSource) readSelected() (rows []Row, _ error) {
 	q := s.selection()
-	if q.Where.ParameterSteps() != 0 {
-		table, err := s.t.describeForQuery(context.Background())
-		if err != nil {
-			return nil, s.t.queryError(&opOpenScan, err)
-		}
-		q.HideParameters(table.Level)
-	}
+	q.HideParameters()
 	a, err := s.t.selectPage(&opOpenScan, q).wait(context.Background())
 	if err == nil {
 		err = a.Check(q)

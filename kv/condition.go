@@ -13,7 +13,6 @@ type Condition struct {
 	// Decimal is for the tests of integers; see UseDecimal.
 	Decimal bool
 	// After is the number of mutations of its Part that are carried out before the test. Outside a Part it must be 0.
-	// Any other value needs release.OwnConditions.
 	After uint32
 }
 

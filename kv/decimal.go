@@ -9,19 +9,17 @@ import (
 // Pegasus parses integers as C does, so 0120 is 80 and 0x10 is 16. Writes from Pegasus clients keep that
 // behaviour. Arion's own client always uses decimal, which its writes record with a flag in the raft log.
 
-// UseOwnRules sets flags on w so that the write follows Arion's semantics instead of Pegasus's. It sets only the
-// flags that the cluster's release level supports. It is meant for writes from Arion's own client.
-func UseOwnRules(w Write, releaseLevel int32) {
-	if release.Decimals.In(releaseLevel) {
-		UseDecimal(w)
-	}
-	UseKeepPermanent(w, releaseLevel)
+// UseOwnRules sets flags on w so that the write follows Arion's semantics instead of Pegasus's. It is meant for writes
+// from Arion's own client.
+func UseOwnRules(w Write) {
+	UseDecimal(w)
+	UseKeepPermanent(w)
 }
 
-// UseKeepPermanent sets Add.KeepPermanent if w is an Add and the release level allows it.
-func UseKeepPermanent(w Write, releaseLevel int32) {
+// UseKeepPermanent sets Add.KeepPermanent if w is an Add.
+func UseKeepPermanent(w Write) {
 	if add, ok := w.(*Add); ok {
-		add.KeepPermanent = release.KeptExpiry.In(releaseLevel)
+		add.KeepPermanent = true
 	}
 }
 
@@ -40,17 +38,6 @@ func UseDecimal(w Write) {
 }
 
 func (t Test) ofIntegers() bool { return t >= IfIntLess && t <= IfIntGreater }
-
-// ReleaseLevel implements version.Gated.
-func (a *Add) ReleaseLevel() int32 {
-	if a.KeepPermanent {
-		return release.KeptExpiry.Level()
-	}
-	return levelOfDecimal(a.Decimal)
-}
-
-// ReleaseLevel implements version.Gated.
-func (m *Mutate) ReleaseLevel() int32 { return levelOfDecimal(m.If.Decimal) }
 
 // ReleaseLevel implements version.Gated.
 func (t *Txn) ReleaseLevel() int32 {

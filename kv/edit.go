@@ -5,7 +5,6 @@ import (
 
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Edit is a write that runs operations on the records of one hash key, treating them as a string or as a set
@@ -23,14 +22,6 @@ type Edit struct {
 	MaxValue uint32
 	// Lazy allows the operations to delete or expire an object of any size; see UseLazy.
 	Lazy bool
-}
-
-// ReleaseLevel implements version.Gated.
-func (e *Edit) ReleaseLevel() int32 {
-	if e.Lazy {
-		return release.LazyWrites.Level()
-	}
-	return release.Edits.Level()
 }
 
 // LimitValues sets MaxValue. The limit must be part of the log entry, because the code that applies log entries

@@ -48,14 +48,6 @@ func (x *Index) Valid() bool {
 // ID identifies the index.
 func (x *Index) ID() uint64 { return (&IndexState{Index: x.Def, Fields: x.Fields}).ID() }
 
-// ReleaseLevel returns the level that a cluster needs for the step.
-func (x *Index) ReleaseLevel() int32 {
-	if x.Fields != nil {
-		return expr.LevelOf(x.Fields.Paths)
-	}
-	return x.Def.ReleaseLevel()
-}
-
 // Size implements Write.
 func (x *Index) Size() int { return len(x.AppendTo(nil)) } // they are rare
 

@@ -23,18 +23,9 @@ func TestLayoutOfAJobStep(t *testing.T) {
 	}
 }
 
-func TestNewerOperatesWaitForTheReleaseLevel(t *testing.T) {
-	require.Zero(t, new(Operate).ReleaseLevel())
-	require.EqualValues(t, 1, (&Operate{Level1: true}).ReleaseLevel())
-	require.EqualValues(t, 1, (&Operate{Job: new(JobStep)}).ReleaseLevel())
-}
-
 func TestLayoutsOfLevel2(t *testing.T) {
 	const stored = "\x00\x01hash of twenty bytes"
-	for encoded, w := range map[string]interface {
-		Write
-		ReleaseLevel() int32
-	}{
+	for encoded, w := range map[string]Write{
 		"\x10\x88\x40\x16" + stored:                             &Operate{Key: []byte(stored), Mode: RemoveRecord, Level1: true, Level2: true, Ops: []byte{}},
 		string(rune(KindUpdate)) + "\x00\x00\x00\x08" + be64(9): &Update{Steps: []Step{{Act: ActSkipVersions, Version: 9}}},
 	} {
@@ -43,7 +34,6 @@ func TestLayoutsOfLevel2(t *testing.T) {
 		got, err := new(Decoder).Decode([]byte(encoded))
 		require.NoError(t, err)
 		require.Equal(t, w, got)
-		require.EqualValues(t, 2, w.ReleaseLevel())
 	}
 	require.False(t, (&Update{Steps: []Step{{Act: ActSkipVersions, Version: MaxSkippedVersion + 1}}}).Valid())
 }

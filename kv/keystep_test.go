@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 )
 
 func sampleParts() []Part {
@@ -32,7 +31,7 @@ func TestAKeyStepIsDecodedWholeOrNotAtAll(t *testing.T) {
 	decoded, err := new(Decoder).Decode(encoded)
 	require.NoError(t, err)
 	require.Equal(t, encoded, decoded.AppendTo(nil))
-	require.EqualValues(t, release.MeteredSteps.Level(), decoded.(*KeyStep).ReleaseLevel())
+	require.True(t, decoded.(*KeyStep).Metered)
 	require.Equal(t, s.Parts[0].Do, decoded.(*KeyStep).Parts[0].Do)
 	for n := range encoded {
 		require.ErrorIs(t, Check(encoded[:n]), ErrMalformed)
@@ -43,10 +42,10 @@ func TestAKeyStepIsDecodedWholeOrNotAtAll(t *testing.T) {
 	decoded, err = new(Decoder).Decode(s.AppendTo(nil))
 	require.NoError(t, err)
 	require.False(t, decoded.(*KeyStep).Holds)
-	require.EqualValues(t, release.LazySteps.Level(), decoded.(*KeyStep).ReleaseLevel())
+	require.True(t, decoded.(*KeyStep).Lazy)
 }
 
-func TestWhatEarlierReleasesCannotReadNeedsLevel8(t *testing.T) {
+func TestWritesOfLevel8AreDecoded(t *testing.T) {
 	k, keeping := []byte("a"), []Mutation{{Kind: KindPut, KeepExpiry: true}}
 	for _, w := range []Write{
 		&Txn{HashKey: k, Lazy: true, Else: []Mutation{{Kind: KindAdd, Delta: 1}}}, &Txn{HashKey: k, Then: keeping},
@@ -54,7 +53,7 @@ func TestWhatEarlierReleasesCannotReadNeedsLevel8(t *testing.T) {
 	} {
 		decoded, err := new(Decoder).Decode(w.AppendTo(nil))
 		require.NoError(t, err)
-		require.EqualValues(t, 8, decoded.(interface{ ReleaseLevel() int32 }).ReleaseLevel())
+		require.Equal(t, w.AppendTo(nil), decoded.AppendTo(nil))
 	}
 	require.False(t, (&Mutate{HashKey: k, Mutations: keeping}).Valid())
 }

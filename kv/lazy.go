@@ -1,32 +1,25 @@
 package kv
 
-import (
-	"slices"
-
-	"github.com/arionkv/arion/kv/release"
-)
+import "slices"
 
 // A Txn or an Edit with Lazy set deletes a large range, or sets the expiry of a large hash key, at constant
 // cost. Apply defers the per-record work to RocksDB or to later log entries; see package replica/deferred.
 
-// UseFeatures sets the optional feature flags on w that a cluster at the given release level supports. It
-// applies to writes from all clients.
-func UseFeatures(w Write, releaseLevel int32) {
+// UseFeatures sets the flags on w that the log entries of early release levels lack. It applies to writes from all
+// clients.
+func UseFeatures(w Write) {
 	switch w := w.(type) {
 	case *TxnStep:
-		w.Marked = release.WholeRestores.In(releaseLevel)
+		w.Marked = true
 	case *KeyStep:
-		w.Metered, w.Lazy = release.MeteredSteps.In(releaseLevel), release.LazySteps.In(releaseLevel)
+		w.Metered, w.Lazy = true, true
 	default:
-		UseLazy(w, releaseLevel)
+		UseLazy(w)
 	}
 }
 
-// UseLazy sets Lazy on w if the write benefits from it and the cluster supports release.LazyWrites.
-func UseLazy(w Write, releaseLevel int32) {
-	if !release.LazyWrites.In(releaseLevel) {
-		return
-	}
+// UseLazy sets Lazy on w if the write benefits from it.
+func UseLazy(w Write) {
 	switch w := w.(type) {
 	case *Edit:
 		w.Lazy = true

@@ -6,7 +6,6 @@ import (
 
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Operate carries out the operations of one request on a record of a table of model
@@ -44,20 +43,6 @@ type Operate struct {
 	Job *JobStep
 	// MaxRecord, unless 0, replaces bins.MaxBytes. The gate sets it; see LimitRecords.
 	MaxRecord uint32
-}
-
-// ReleaseLevel implements version.Gated.
-func (o *Operate) ReleaseLevel() int32 {
-	if o.MaxRecord != 0 {
-		return release.LargeRecords.Level()
-	}
-	if o.Level2 {
-		return release.ListOrder.Level()
-	}
-	if o.Level1 || o.Job != nil {
-		return release.BinsCorrections.Level()
-	}
-	return 0
 }
 
 // Mode is a set of flags with the preconditions and side effects of an Operate. The numbers are on

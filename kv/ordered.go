@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Update changes records of one partition of an ordered table. Its steps are applied in order
@@ -24,7 +23,7 @@ type Update struct {
 // in the log is applied, and later copies get the stored outcome of the first. The zero Once turns
 // deduplication off.
 //
-// From release.WriteIDs on a WriteID takes its place, and only older clients send it.
+// A WriteID has taken its place, so it only occurs in old log entries.
 type Once struct {
 	ID [2]uint64 // a random one
 	// UntilMS is the Unix millisecond from which the Update is rejected as Late. The stored outcome
@@ -53,16 +52,6 @@ const (
 
 // MaxSkippedVersion is the highest that ActSkipVersions takes. It leaves the counter room to go on.
 const MaxSkippedVersion = 1 << 62
-
-// ReleaseLevel implements version.Gated.
-func (u *Update) ReleaseLevel() int32 {
-	for i := range u.Steps {
-		if u.Steps[i].Act == ActSkipVersions {
-			return release.SkippedVersions.Level()
-		}
-	}
-	return 0
-}
 
 // Step is one change. Which fields count depends on the act. Keys are ordered ones, see
 // key.AppendOrdered; numbers of versions and sessions are not negative.

@@ -24,7 +24,6 @@ func TestReceiptsOfAnotherClusterAreChecked(t *testing.T) {
 	decoded, err := new(Decoder).Decode(sound.AppendTo(nil))
 	require.NoError(t, err)
 	require.Equal(t, sound.Track, decoded.(*Duplicate).Track)
-	require.EqualValues(t, 8, sound.ReleaseLevel())
 
 	unannounced := withReceipt(name, value)
 	unannounced.Track.Receipts, unannounced.Track.Closed = false, false

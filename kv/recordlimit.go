@@ -4,15 +4,11 @@ import (
 	"encoding/binary"
 
 	"github.com/arionkv/arion/kv/bins"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // RecordLimit returns the maximum record size for a table of the bins model, given the table's
 // setting.MaxValueSize.
-func RecordLimit(maxValueSize int, releaseLevel int32) int {
-	if !release.LargeRecords.In(releaseLevel) {
-		return bins.MaxBytes
-	}
+func RecordLimit(maxValueSize int) int {
 	return min(max(maxValueSize, bins.MaxBytes), bins.LargestBytes)
 }
 

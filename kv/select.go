@@ -3,7 +3,6 @@ package kv
 import (
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Select is a Query for one page of the records that match a filter, in a table of the records model. Package
@@ -27,7 +26,7 @@ type Select struct {
 	Reverse   bool
 	Want
 
-	// Servers older than release.Scans reject a request that sets any of the following fields.
+	// The following fields need the extended wire format.
 
 	// Order and Fold are the sort order and the aggregates, encoded by package query.
 	Order, Fold []byte
@@ -47,7 +46,6 @@ type Hints struct {
 	// labelled in statistics.
 	Scan bool
 	// ParameterSteps marks the steps of Where that come from query parameters, which statistics must not show.
-	// It requires release.HiddenParameters.
 	ParameterSteps expr.StepSet
 }
 
@@ -83,7 +81,7 @@ type Choice struct {
 // SelectMode specifies what a Select returns. The values are part of the wire format.
 type SelectMode uint8
 
-// The modes of a Select. SelectPlan and the modes after it were added in release.Scans.
+// The modes of a Select.
 const (
 	SelectRecords  SelectMode = iota
 	SelectCount               // only Selected.Count
@@ -91,7 +89,7 @@ const (
 	SelectProgress            // only Selected.Built
 	SelectPlan                // only the chosen index, and other fields of Selected that need no read
 	SelectFold                // one row per group among the records examined for this page
-	SelectStale               // only Selected.Count, of stale entries in the named index; needs release level 14
+	SelectStale               // only Selected.Count, of stale entries in the named index
 	endOfSelectModes
 )
 
@@ -139,24 +137,16 @@ const (
 	Unanswerable           // see Selected.Reason
 )
 
-// NeedsScans reports whether q uses a feature that servers older than release.Scans do not support.
-func (q *Select) NeedsScans() bool {
-	return q.Mode >= SelectPlan || len(q.Order)+len(q.Fold) > 0
-}
-
-// Extended reports whether q needs the extended wire format, which servers older than release.Scans reject. If
-// q.NeedsScans returns false, removing the Hints from q makes it acceptable to those servers.
+// Extended reports whether q needs the extended wire format.
 func (q *Select) Extended() bool {
-	return q.NeedsScans() || q.Turn != TurnUnknown || len(q.Also) > 0 || q.Strict || q.Scan || q.ParameterSteps != 0
+	hinted := q.Turn != TurnUnknown || len(q.Also) > 0 || q.Strict || q.Scan || q.ParameterSteps != 0
+	return hinted || q.Mode >= SelectPlan || len(q.Order)+len(q.Fold) > 0
 }
 
 // HideParameters records in q.ParameterSteps which path steps of the filter may have come from parameters, so
-// that servers can hide those steps when they display the filter. It does nothing if the given release level
-// does not support that field.
-func (q *Select) HideParameters(level int32) {
-	if release.HiddenParameters.In(level) {
-		q.ParameterSteps = q.Where.ParameterSteps()
-	}
+// that servers can hide those steps when they display the filter.
+func (q *Select) HideParameters() {
+	q.ParameterSteps = q.Where.ParameterSteps()
 }
 
 func (*Select) query() {}

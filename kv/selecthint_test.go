@@ -7,20 +7,16 @@ import (
 
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 )
 
-func TestParameterStepsTravelFromTheirLevelOn(t *testing.T) {
+func TestParameterStepsTravel(t *testing.T) {
 	where, err := expr.ParseFilter("exists(seen[?])", "ada")
 	require.NoError(t, err)
-	first := release.HiddenParameters.Level()
-	for level, want := range map[int32]expr.StepSet{first - 1: 0, first: 0b10} {
-		q := &Select{Slots: key.AllSlots, Where: where}
-		q.HideParameters(level)
-		encoded, err := AppendQuery(nil, q)
-		require.NoError(t, err)
-		received, err := DecodeSelect(encoded)
-		require.NoError(t, err)
-		require.Equal(t, want, received.ParameterSteps)
-	}
+	q := &Select{Slots: key.AllSlots, Where: where}
+	q.HideParameters()
+	encoded, err := AppendQuery(nil, q)
+	require.NoError(t, err)
+	received, err := DecodeSelect(encoded)
+	require.NoError(t, err)
+	require.EqualValues(t, 0b10, received.ParameterSteps)
 }

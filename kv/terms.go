@@ -9,8 +9,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Terms are the options that Arion's own clients and servers send with an operation. They were added in
-// release.WriteIDs.
+// Terms are the options that Arion's own clients and servers send with an operation.
 type Terms struct {
 	ID WriteID
 	// Riders is only set by servers.

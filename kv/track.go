@@ -5,7 +5,6 @@ import (
 
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Track is the part of a Duplicate that describes the source table's transactions. The receiving shard stores
@@ -36,26 +35,6 @@ const (
 
 	trackLen = 8 + 8 + 4 + 4 + 8 + 8
 )
-
-// ReleaseLevel implements version.Gated.
-func (d *Duplicate) ReleaseLevel() int32 {
-	exact := false
-	_ = d.Each(func(_ uint64, c *feed.Change) error { // Valid rejects a malformed page
-		exact = exact || c.Exact.LastMS() != 0
-		return nil
-	})
-	switch {
-	case d.Track.Receipts:
-		return release.SharedReceipts.Level()
-	case d.Track.On && d.Sender == SenderRecords:
-		return release.Transactions.Level()
-	case exact:
-		return release.Edits.Level()
-	case d.Track.On:
-		return release.TrackedDuplication.Level()
-	}
-	return 0
-}
 
 // EachMark calls visit for each transaction mark in the page. It returns the same errors as Each.
 func (d *Duplicate) EachMark(visit func(stored []byte, mark feed.Txn) error) error {

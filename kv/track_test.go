@@ -23,7 +23,6 @@ func TestLayoutOfATrackedDuplicate(t *testing.T) {
 	got, err := new(Decoder).Decode([]byte(encoded))
 	require.NoError(t, err)
 	require.Equal(t, d, got)
-	require.EqualValues(t, 1, d.ReleaseLevel())
 }
 
 // A replica of release level 0 could not apply a page with marks.

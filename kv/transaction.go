@@ -59,8 +59,7 @@ type Transaction struct {
 	// individually instead. A pipeline may have up to MaxPipelineKeys hash keys. It fails with object.TooMuch
 	// if it would have to change the expiry of a large hash key, or omit old values from the change feed.
 	Pipeline bool
-	// Batch raises the limits to MaxBatchKeys and MaxBatchBytes. It requires release.Batches, and is not
-	// encoded.
+	// Batch raises the limits to MaxBatchKeys and MaxBatchBytes. It is not encoded.
 	Batch bool
 
 	asWritten map[itemPlace][]byte // see PartsAsWritten

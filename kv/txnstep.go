@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // DigestLen is the length of a digest, the hash of set and user key by which clients address a
@@ -38,17 +37,6 @@ type TxnStep struct {
 
 // txnMarked is the bit of the encoded action that stands for Marked.
 const txnMarked = 0x80
-
-// ReleaseLevel implements version.Gated.
-func (s *TxnStep) ReleaseLevel() int32 {
-	if s.Write.MaxRecord != 0 {
-		return release.LargeRecords.Level()
-	}
-	if s.Marked {
-		return release.WholeRestores.Level()
-	}
-	return 0
-}
 
 // TxnAction is what a TxnStep does. The numbers are on disk.
 type TxnAction uint8

@@ -347,6 +347,7 @@ func (s *Server) serve(loops context.Context, reconciler *reconcile.Loop, deps D
 	mux.Handle(frame.RPCArionMetaLife, s.rollback.accept)
 	s.loop.Go(func() { d.DriveLoads(loops) })
 	s.loop.Go(func() { d.RefreshNames(loops) })
+	s.loop.Go(func() { d.KeepMinimumLevel(loops, s.cfg.Meta.SuspectAfter) })
 	s.loop.Go(func() { nodes.InviteNodes(loops) })
 	s.rpc = s.node.Port(mux, pages)
 	go func() { s.served <- s.rpc.Serve(s.listener) }()

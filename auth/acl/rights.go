@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Rights is a set of permissions.
@@ -28,24 +26,6 @@ const (
 )
 
 var rightNames = []string{"read", "write", "create", "drop", "list", "metadata", "control", "grant", "script"}
-
-// ReleaseLevel returns the minimum release level that a cluster needs to accept the change. Earlier releases
-// reject rights that they do not recognise.
-func (c Change) ReleaseLevel() (level int32) {
-	named := c.Rights
-	if c.Rules != nil {
-		for _, role := range c.Rules.Roles {
-			named |= role.Rights
-		}
-	}
-	if named&Script != 0 {
-		level = release.ScriptRight.Level()
-	}
-	for _, step := range c.Steps {
-		level = max(level, step.ReleaseLevel())
-	}
-	return level
-}
 
 // String returns the names of the rights, separated by commas.
 func (r Rights) String() string {

@@ -12,7 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/replica/host"
 )
 
 func TestRangeFindsARecordOnceAmongItsElements(t *testing.T) {
@@ -47,8 +49,13 @@ func TestAggregationKnowsTheLastUpdate(t *testing.T) {
 
 func TestSketchOfLevel0LeavesWithoutItsCount(t *testing.T) {
 	s, c := alone(t)
-	s.level0.Store(true)
-	c.expect(aerospike.OK, about("s", 1).flags(0, aerospike.Info2Write, 0, 0).op(bins.OpHLLModify, bins.ParticleBytes, "h", "\x93\x01\x91\x01\x04"))
+	ops := aerospike.AppendOp(nil, bins.OpHLLModify, bins.ParticleBytes, "h", []byte("\x93\x01\x91\x01\x04"))
+	atLevel0 := &kv.Operate{Key: appendStored(nil, []byte(digestOf("s", 1))), Set: []byte("s"), Ops: ops}
+	written := make(chan error, 1)
+	s.Host.Each(func(_, _ int32, r *host.Replica) { // the front would select the current rules
+		r.Write(atLevel0, func(_ kv.Outcome, err error) { written <- err })
+	})
+	require.NoError(t, <-written)
 	scanned, _ := c.stream(scan("s"))
 	named := about("s", 1).flags(aerospike.Info1Read, 0, 0, 0).op(bins.OpRead, 0, "h", "")
 	for _, m := range []aerospike.Message{c.call(get("s", 1)), c.call(named), scanned[0]} {

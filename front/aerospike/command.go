@@ -381,7 +381,6 @@ func (c *command) Found(s kv.Status, r *kv.Record, now uint32) {
 	}
 	out, err := row.Read(r, &row.Request{
 		Key: c.stored, Set: c.setToExpect(r), UserKey: c.userKey, Filter: c.filter, Ops: ops, NowMS: c.readTime(r, now),
-		Level: c.session.front.level(),
 	})
 	switch {
 	case errors.Is(err, row.ErrOpUndecided): // out.Code reports it

@@ -13,7 +13,6 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -68,7 +67,7 @@ func (s *session) endpoints(*view, *question) string {
 // interpret 0 to mean that records cannot expire.
 func (f *Front) namespaceConfig(t *mapped) string {
 	return fmt.Sprintf("replication-factor=%d;default-ttl=%d;strong-consistency=true;nsup-period=1;max-record-size=%d;storage-engine=device",
-		t.Copies, t.DefaultTTL, kv.RecordLimit(f.settingsOf(t).MaxValueSize, f.o.Gate.ReleaseLevel()))
+		t.Copies, t.DefaultTTL, kv.RecordLimit(f.settingsOf(t).MaxValueSize))
 }
 
 // setConfig handles set-config for the settings that have the same meaning in Arion. Changes are persistent
@@ -128,12 +127,9 @@ func (f *Front) configChangeOf(q *question) (c configChange, refusal string) {
 		}
 		return c, ""
 	}
-	switch c.value, ok = parseAmount(text, sizeUnits); {
-	case !ok || c.value < bins.MaxBytes || c.value > bins.LargestBytes:
+	c.value, ok = parseAmount(text, sizeUnits)
+	if !ok || c.value < bins.MaxBytes || c.value > bins.LargestBytes {
 		return c, argumentError(c.name, "must be a size between 1M and 8M")
-	case kv.RecordLimit(int(c.value), f.o.Gate.ReleaseLevel()) != int(c.value):
-		return c, argumentError(c.name,
-			fmt.Sprintf("requires release level %d; upgrade all servers and run cluster finalize", release.LargeRecords.Level()))
 	}
 	return c, ""
 }

@@ -53,16 +53,13 @@ func TestCountsFollowWritesWithoutARecount(t *testing.T) {
 }
 
 func TestSetIndexWithoutAName(t *testing.T) {
-	s, c := alone(t)
+	_, c := alone(t)
 	const enable = "set-config:context=namespace;id=t;set=s;enable-index="
 	expect := func(command, answer, enabled string) {
 		t.Helper()
 		require.Regexp(t, answer, c.ask(command))
 		require.Contains(t, c.ask("sets/t/s"), ":enable-index="+enabled+";")
 	}
-	s.level0.Store(true)
-	expect(enable+"true", "^ERROR:4:.*cluster finalize", "false")
-	s.level0.Store(false)
 	expect(enable+"yes", "^ERROR:4:", "false")
 	expect(enable+"true", "^ok$", "true")
 	expect(enable+"true", "^ok$", "true")

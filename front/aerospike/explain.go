@@ -62,10 +62,6 @@ func parseQueryText(fields aerospike.Fields) (flags byte, text []byte, err error
 // readQueryText replaces the FieldQueryText of m with a compiled filter. It returns false if it has already
 // replied to the request, with either a query plan or an error.
 func (s *session) readQueryText(m *aerospike.Message) (execute bool) {
-	if !s.front.servesText() {
-		s.last(s.fail(aerospike.Unsupported, aerospike.Details{Message: errTextTooEarly.Error()}))
-		return false
-	}
 	var program *ael.Program
 	flags, text, err := parseQueryText(m.Fields)
 	if err == nil {
@@ -94,16 +90,15 @@ type candidate struct {
 }
 
 // candidatesFor returns the indexes that can serve a query on a set, in the order of the query's conditions. It
-// skips an expression index that follows older rules, if its values may differ from those that a filter computes at
-// the given release level.
-func candidatesFor(program *ael.Program, set string, indexes []setting.Index, level int32) (all []candidate) {
+// skips an expression index that follows older rules, if its values may differ from those that a filter computes.
+func candidatesFor(program *ael.Program, set string, indexes []setting.Index) (all []candidate) {
 	for i := range program.Conditions {
 		wanted := program.Conditions[i].Index
 		for j := range indexes {
 			x := &indexes[j]
 			wanted.Set = x.Set
 			isNew := func() bool { return !slices.ContainsFunc(all, func(c candidate) bool { return c.index == x }) }
-			if (x.Set == set || x.Set == "") && x.SameSource(wanted) && x.AgreesWithFilters(level) && isNew() {
+			if (x.Set == set || x.Set == "") && x.SameSource(wanted) && x.AgreesWithFilters() && isNew() {
 				all = append(all, candidate{x, &program.Conditions[i]})
 			}
 		}
@@ -120,7 +115,7 @@ func (s *session) planHolds(fields aerospike.Fields, program *ael.Program) bool 
 	}
 	bounds := sent[2+int(sent[1]):] // skip the range count and the bin name
 	indexes := s.front.o.Inventory.Indexes(s.front.table(fields.Get(aerospike.FieldNamespace)))
-	all := candidatesFor(program, string(fields.Get(aerospike.FieldSet)), indexes, s.front.level())
+	all := candidatesFor(program, string(fields.Get(aerospike.FieldSet)), indexes)
 	return slices.ContainsFunc(all, func(c candidate) bool {
 		// a client may send a single bound twice
 		return c.index.Name == name && bytes.HasPrefix(bounds, c.appendBounds(nil))
@@ -147,7 +142,7 @@ func (s *session) explain(fields aerospike.Fields, flags byte, program *ael.Prog
 		s.last(s.fail(row.FilteredOut, aerospike.Details{Message: "no record can match the filter"}))
 		return
 	default:
-		all := candidatesFor(program, string(fields.Get(aerospike.FieldSet)), indexes, s.front.level())
+		all := candidatesFor(program, string(fields.Get(aerospike.FieldSet)), indexes)
 		all = s.onlyBuilt(all, namespace, table, indexes)
 		if len(all) == 0 && flags&(textRequireIndex|textBindingHint) == 0 {
 			answer.Result = aerospike.OK

@@ -4,7 +4,6 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // maxTTL is ten years in seconds.
@@ -104,8 +103,7 @@ var kinds = [256]kind{
 func (c *command) writeForm(filter []byte) uint8 {
 	m := &c.request
 	w := kv.Operate{Key: c.stored, Set: c.set, UserKey: c.userKey, TTL: m.TTL, Mode: modeOf(m), Filter: filter}
-	level := c.session.front.level()
-	w.Level1, w.Level2 = release.BinsCorrections.In(level), release.ListOrder.In(level)
+	w.Level1, w.Level2 = true, true
 	if step := m.Fields.Get(aerospike.FieldJob); step != nil {
 		if w.Job = kv.DecodeJobStep(step); w.Job == nil || c.txn != nil {
 			return aerospike.Parameter

@@ -16,7 +16,6 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -57,20 +56,6 @@ func TestForwardedReadRenewsOnlyForWhoMayWrite(t *testing.T) {
 	}
 }
 
-func TestWriteInDoubtIsNotRepeated(t *testing.T) {
-	_, follower := pairAt(t, release.WriteIDs.Level()-1)
-	c := follower.dial("root")
-	follower.intercept(func(n int32, send func() error) error {
-		if err := send(); n > 2 {
-			return err
-		}
-		return kv.ErrTimeout
-	})
-	c.expect(aerospike.Timeout, add("s", 1, 1))
-	require.EqualValues(t, 1, follower.Sent.Load())
-	require.Equal(t, 1, number(c.call(get("s", 1))), "a read is repeated")
-}
-
 func TestWriteWithALostReplyCountsOnce(t *testing.T) {
 	_, follower := pair(t)
 	c := follower.dial("root")
@@ -82,19 +67,6 @@ func TestWriteWithALostReplyCountsOnce(t *testing.T) {
 	})
 	c.expect(aerospike.OK, add("s", 1, 1))
 	require.Equal(t, 1, number(c.call(get("s", 1))))
-}
-
-func TestRowsOfABatchFailIndependently(t *testing.T) {
-	_, follower := pairAt(t, release.WriteIDs.Level()-1)
-	follower.intercept(func(n int32, send func() error) error {
-		if n == 1 {
-			return kv.ErrTimeout
-		}
-		return send()
-	})
-	answers, last := follower.dial("root").stream(batch(add("s", 1, 1), add("s", 2, 1)))
-	require.ElementsMatch(t, []uint8{aerospike.Timeout, aerospike.OK, aerospike.OK}, results(answers, last))
-	require.EqualValues(t, 101, answers[1].Timeout, "the client's index")
 }
 
 func TestWriteWaitsForAnElection(t *testing.T) {

@@ -51,7 +51,6 @@ import (
 	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/obs"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/inventory"
@@ -89,10 +88,6 @@ type Options struct {
 	JobsDir string
 	// Rules fetches the current access rules, without password hashes, from the meta servers.
 	Rules func() (*acl.Rules, error)
-	// ReleaseLevel is the cluster's; see package version.
-	ReleaseLevel func() int32
-	// ConfirmedLevel is like ReleaseLevel, but returns 0 until a meta server has reported the level. It may be nil.
-	ConfirmedLevel func() int32
 	// TLS is how connections to the others begin; nil: plain.
 	TLS *tls.Config
 	// Env supplies the network; the zero value is the real one.
@@ -177,17 +172,6 @@ func New(o Options) *Front {
 	f.resolver = startResolver(f)
 	f.jobs.resume(f.restoreJob)
 	return f
-}
-
-// level1 reports whether all servers know the log entries and commands of release level 1.
-func (f *Front) level1() bool { return release.BinsCorrections.In(f.level()) }
-
-// level returns the cluster's release level.
-func (f *Front) level() int32 {
-	if f.o.ReleaseLevel == nil {
-		return 0
-	}
-	return f.o.ReleaseLevel()
 }
 
 // Match implements listen.Front.

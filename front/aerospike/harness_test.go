@@ -23,7 +23,6 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -48,7 +47,6 @@ type server struct {
 	sources map[string]string
 
 	metasDown atomic.Bool
-	level0    atomic.Bool // the cluster has not been finalized
 }
 
 var (
@@ -66,14 +64,8 @@ func serve(t *testing.T, o gatetest.Options) *server {
 	s.Front = New(Options{
 		Gate: s.Gate, Router: s.Router, Inventory: s.Inventory, Guard: s.Guard, NodeID: s.self.NodeID, Address: "10.0.0.1:3000", Cluster: "test", MaxBytes: testBudget,
 		JobsDir: t.TempDir(), Log: obs.Discard(), Refresh: func() {}, EditIndexes: s.editIndexes, Change: s.changeRules,
-		Peers:   func() (p []Peer) { s.locked(func() { p = slices.Clone(s.peers) }); return p },
-		Modules: func() (m map[string]string) { s.locked(func() { m = maps.Clone(s.sources) }); return m },
-		ReleaseLevel: func() int32 {
-			if s.level0.Load() {
-				return 0
-			}
-			return s.Host.ReleaseLevel()
-		},
+		Peers:      func() (p []Peer) { s.locked(func() { p = slices.Clone(s.peers) }); return p },
+		Modules:    func() (m map[string]string) { s.locked(func() { m = maps.Clone(s.sources) }); return m },
 		SetSetting: func(_ *auth.Caller, _, name, value string) error { s.Set(name, value); return nil },
 		PutModule:  s.putModule, Rules: func() (*acl.Rules, error) { return s.Rules.Load().Shown(), nil },
 	})
@@ -94,13 +86,9 @@ func alone(t *testing.T) (*server, *client) {
 	return s, s.dial("root")
 }
 
-// pair returns two servers of one cluster.
-func pair(t *testing.T) (leader, follower *server) { return pairAt(t, release.Latest) }
-
-// pairAt is pair at a release level.
-func pairAt(t *testing.T, level int32) (leader, follower *server) {
+func pair(t *testing.T) (leader, follower *server) {
 	t.Parallel()
-	leader, follower = serve(t, gatetest.Options{Shards: 2, ReleaseLevel: level}), serve(t, gatetest.Options{Shards: 2, Follows: true, ReleaseLevel: level})
+	leader, follower = serve(t, gatetest.Options{Shards: 2}), serve(t, gatetest.Options{Shards: 2, Follows: true})
 	leader.setPeers(follower.self)
 	follower.setPeers(leader.self)
 	follower.SetLeader(leader.self.Address)

@@ -12,7 +12,6 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -21,7 +20,7 @@ const maxIndexName = 63
 
 // indexDefinition parses the index that a sindex-create command describes. Depending on their
 // version, clients send either "indexdata=BIN,TYPE" or "bin=BIN;type=TYPE".
-func indexDefinition(q *question, level int32) (setting.Index, error) {
+func indexDefinition(q *question) (setting.Index, error) {
 	bin, kind := q.keys["bin"], q.keys["type"]
 	if data := q.keys["indexdata"]; data != "" {
 		if bin != "" || kind != "" {
@@ -45,9 +44,9 @@ func indexDefinition(q *question, level int32) (setting.Index, error) {
 	}
 	x, err := setting.IndexText{
 		Name: q.keys["indexname"], Set: q.keys["set"], Bin: bin, Type: kind, Of: strings.ToLower(q.keys["indextype"]), Context: context, Expression: expression,
-		Revised: len(expression) > 0 && release.Aerospike82.In(level),
+		Revised: len(expression) > 0,
 	}.Parse()
-	x.AdoptRules(level)
+	x.AdoptRules()
 	return x, err
 }
 

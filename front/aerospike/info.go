@@ -13,27 +13,11 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/kv/release"
 )
 
-// The Aerospike releases that the server claims to be. Clients select features by them: from 8.2.0 on
+// build is the Aerospike release that the server claims to be. Clients select features by it: from 8.2.0 on
 // they send expressions as text, and from 8.2.1 on vectors, which are not supported.
-const (
-	build            = "8.2.0.0"
-	buildWithoutText = "8.1.2.0"
-)
-
-// withBuild answers with a prefix and the build. Clients remember a node's build, so the newer one is announced only
-// once the meta servers have confirmed its release level.
-func withBuild(prefix string) answer {
-	return func(s *session, _ *view, _ *question) string {
-		confirmed := s.front.o.ConfirmedLevel
-		if s.front.servesText() && (confirmed == nil || release.Aerospike82.In(confirmed())) {
-			return prefix + build
-		}
-		return prefix + buildWithoutText
-	}
-}
+const build = "8.2.0.0"
 
 // defaultQuestions are answered when a request has none, as Node's infoAny() without an argument.
 const defaultQuestions = "node\nbuild\nedition\nversion\nfeatures\nstatistics\npartition-generation\n"
@@ -149,7 +133,7 @@ func init() { // not a literal, since some lead back here
 		"node":                    node,
 		"name":                    node,
 		aerospike.InfoPinTable:    (*session).pinTable,
-		"build":                   withBuild(""),
+		"build":                   fixed(build),
 		"build_os":                fixed(runtime.GOOS),
 		"build_arch":              fixed(runtime.GOARCH),
 		"build_sha":               fixed(version.Commit()),
@@ -190,8 +174,8 @@ func init() { // not a literal, since some lead back here
 		"truncate-namespace":      (*session).truncate,
 		"status":                  fixed("ok"),
 		"edition":                 fixed("arion"),
-		"version":                 withBuild("arion build "),
-		"release":                 withBuild("edition=arion;version="),
+		"version":                 fixed("arion build " + build),
+		"release":                 fixed("edition=arion;version=" + build),
 		"features":                fixed(strings.Join(features, ";")),
 		"namespaces":              ofCluster(func(_ *session, v *view, _ *question) string { return strings.Join(v.names(), ";") }),
 		"namespace":               ofCluster((*session).namespaceFigures),

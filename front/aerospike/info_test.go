@@ -10,7 +10,6 @@ import (
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
-	"github.com/arionkv/arion/kv/release"
 )
 
 func TestWhoSeesANamespace(t *testing.T) {
@@ -118,16 +117,6 @@ func TestPeerListsOfALoneServerHaveNoNegativeGeneration(t *testing.T) {
 		}
 	}
 	require.Equal(t, "1", c.ask("peers-generation"))
-}
-
-func TestNewerBuildWaitsForTheMetaServers(t *testing.T) {
-	s := offline()
-	var confirmed int32
-	s.front.o.ReleaseLevel = func() int32 { return release.Latest }
-	s.front.o.ConfirmedLevel = func() int32 { return confirmed }
-	require.Equal(t, buildWithoutText, withBuild("")(s, nil, nil))
-	confirmed = release.Latest
-	require.Equal(t, build, withBuild("")(s, nil, nil))
 }
 
 func TestInfoErrorIsOneItem(t *testing.T) {

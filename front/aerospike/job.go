@@ -30,10 +30,8 @@ type job struct {
 	worker    *session
 	// deputyOf is the node whose share it is; 0 for this node.
 	deputyOf int64
-	// resumable says that the cluster's release level lets shares be resumed.
-	resumable bool
-	// step goes with each write, and makes it idempotent. It is nil if the share is empty or cannot be
-	// resumed. table is then not set either.
+	// step goes with each write, and makes it idempotent. It is nil if the share is empty, and table
+	// is then not set either.
 	step  *kv.JobStep
 	table int32
 
@@ -91,7 +89,7 @@ func (s *session) background(m *aerospike.Message) uint8 {
 		f.o.Log.WithFields(j.logFields()).Warn(
 			"background job refers to an unregistered module and will not change any records")
 	}
-	if j.resumable = f.level1(); !j.resumable || len(j.plan.slotsOf(f.o.NodeID)) == 0 {
+	if len(j.plan.slotsOf(f.o.NodeID)) == 0 {
 		return f.jobs.begin(j)
 	}
 	j.table = f.table([]byte(j.id.namespace))

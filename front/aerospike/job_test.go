@@ -17,7 +17,6 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -167,30 +166,6 @@ func TestBusyJobsWaitAndCanBeAborted(t *testing.T) {
 	require.Contains(t, s.awaitJob(1), shareAborted)
 	s.Set("replica.write_throttling_by_size", "")
 	require.Regexp(t, `done\(ok\).*recs-succeeded=3:`, s.awaitJob(2))
-}
-
-func TestIncompleteJobNeverPassesForDone(t *testing.T) {
-	leader, follower := pair(t)
-	leader.level0.Store(true)
-	follower.level0.Store(true)
-	c, other, write := leader.dial("root"), follower.dial("root"), inSet("s").adding(1).asJob(7)
-	c.fill(3)
-	leader.Set(setting.DenyClients, "timeout*write")
-	other.expect(aerospike.OK, write)
-	c.expect(aerospike.OK, write)
-	for _, s := range []*server{leader, follower} {
-		require.Regexp(t, "^ERROR:1:.*only some.* [1-3] writes were not applied", s.awaitJob(7))
-	}
-	require.Contains(t, c.ask("query-show"), "status=failed")
-
-	leader.jobs.mu.Lock()
-	leader.jobs.all = nil // as after a restart
-	leader.jobs.mu.Unlock()
-	for _, s := range []*server{leader, follower} {
-		require.Regexp(t, "^ERROR:1:.*restarted", s.awaitJob(7))
-	}
-	follower.setPeers()
-	require.Regexp(t, "^ERROR:1:.*does not answer", follower.awaitJob(7))
 }
 
 func TestJobFollowsThePlanThatWasFirst(t *testing.T) {

@@ -81,7 +81,8 @@ func (f *Front) restoreJob(text []byte) (*job, error) {
 	if !meantForAll(&j.request) {
 		return nil, errors.New("the saved request is not a background job")
 	}
-	j.plan, j.table, j.step, j.resumable = saved.Plan, saved.Table, &saved.Step, true
+	j.plan, j.table = saved.Plan, saved.Table
+	j.step = &saved.Step
 	if saved.Owner != f.o.NodeID {
 		j.deputyOf = saved.Owner
 	}

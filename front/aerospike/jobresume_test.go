@@ -210,7 +210,7 @@ func TestJobWaitsForAnIndexThatItsLeaderLacks(t *testing.T) {
 	leader, follower := pair(t)
 	c := leader.dial("root")
 	all := c.fill(20)
-	x, err := indexDefinition(new(parseQuestion(createN)), 0)
+	x, err := indexDefinition(new(parseQuestion(createN)))
 	require.NoError(t, err)
 	follower.Set(setting.IndexesName, setting.IndexesText([]setting.Index{x}))
 	leader.plans.keep(planID{"t", 1}, asJSON(plan{{Peer: leader.self}, {follower.self, []key.Slots{key.AllSlots}}}))

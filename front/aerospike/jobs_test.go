@@ -54,15 +54,3 @@ func TestFullHistoryForgetsTheOldestFinishedJob(t *testing.T) {
 	require.Equal(t, aerospike.Overload, a.begin(emptyJob(2)), "after close")
 	require.False(t, a.marked(2))
 }
-
-func TestShutdownFailsAJobThatCannotBeResumed(t *testing.T) {
-	s, c := alone(t)
-	s.level0.Store(true)
-	c.fill(3)
-	c.lock(1) // which holds the job up
-	c.expect(aerospike.OK, inSet("s").adding(1).asJob(1))
-	s.jobs.close()
-	require.Regexp(t, "^ERROR:1:.*only some", c.ask("query-show:id=1"))
-	require.Regexp(t, "^ERROR:2:", c.ask("query-abort:id=1"), "which would hide the failure")
-	require.True(t, s.jobs.marked(1))
-}

@@ -121,18 +121,15 @@ func (j *job) stateOn(node, owner int64) string {
 // A share that nobody attends to counts as a failure.
 func (j *job) wholeState() (state, address string) {
 	f := j.worker.front
-	if state = j.state(); state != shareDone && (!j.resumable || !unattended(state)) {
+	state = j.state()
+	if state != shareDone && !unattended(state) {
 		return state, f.o.Address
 	}
 	for _, one := range j.plan {
 		if _, known := j.finished.Load(one.NodeID); known || len(one.Slots) == 0 {
 			continue
 		}
-		nodes := []int64{one.NodeID}
-		if j.resumable {
-			nodes = j.plan.succession(one.NodeID)
-		}
-		switch state := j.stateAt(nodes); state {
+		switch state := j.stateAt(j.plan.succession(one.NodeID)); state {
 		case shareDone:
 			j.finished.Store(one.NodeID, true)
 		case shareSuspended:

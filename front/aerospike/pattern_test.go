@@ -13,7 +13,6 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -29,8 +28,8 @@ var costly = strings.Repeat("$.s.contains(needle: 'y') or ", 10) + "$.s == 'x'"
 var costlyNumber = "when(" + costly + " => $.n, default => -1)"
 
 // withLargeRecord stores the records 0 and 2, which match costly, and the record 1, for which it is undecided.
-func withLargeRecord(t *testing.T, level int32) (*server, *client) {
-	s := serve(t, gatetest.Options{ReleaseLevel: level})
+func withLargeRecord(t *testing.T) (*server, *client) {
+	s := serve(t, gatetest.Options{})
 	c := s.dial("root")
 	for i, text := range []string{"x", strings.Repeat("a", 900_000), "x"} {
 		c.expect(aerospike.OK, add("s", i, i).withString(text))
@@ -40,7 +39,7 @@ func withLargeRecord(t *testing.T, level int32) (*server, *client) {
 
 func TestReadWithUndecidedFilterFailsAndNamesTheRecord(t *testing.T) {
 	t.Parallel()
-	s, c := withLargeRecord(t, release.Latest)
+	s, c := withLargeRecord(t)
 	s.register()
 	require.Equal(t, "ok", c.ask("sindex-create:namespace=t;set=s;indexname=n;bin=n;type=numeric"))
 	s.awaitIndexes()
@@ -65,7 +64,7 @@ func TestReadWithUndecidedFilterFailsAndNamesTheRecord(t *testing.T) {
 
 func TestScanFailsIfAnOperationExceedsTheLimitOnWork(t *testing.T) {
 	t.Parallel()
-	s, c := withLargeRecord(t, release.Latest)
+	s, c := withLargeRecord(t)
 	require.Equal(t, "ok", c.ask("sindex-create:namespace=t;set=s;indexname=n;bin=n;type=numeric"))
 	s.awaitIndexes()
 	for _, m := range []request{scan("s"), scan("s").with(aerospike.FieldIndexRange, rangeOfN(0, 2))} {
@@ -84,23 +83,13 @@ func TestScanFailsIfAnOperationExceedsTheLimitOnWork(t *testing.T) {
 
 func TestWritesAndJobsSkipARecordWithUndecidedFilter(t *testing.T) {
 	t.Parallel()
-	s, c := withLargeRecord(t, release.Latest)
+	s, c := withLargeRecord(t)
 	s.register()
 	c.expect(row.FilteredOut, add("s", 1, 10).matching(costly))
 	c.expect(row.FilteredOut, about("s", 1).flags(0, aerospike.Info2Write, 0, 0).naming("sum").matching(costly))
 	c.expect(aerospike.OK, inSet("s").adding(10).asJob(1).matching(costly))
 	s.Await("the job", func() bool { return len(c.numbers(scan("s").matching("$.n >= 10"))) == 2 })
 	require.ElementsMatch(t, []int{10, 1, 12}, c.numbers(scan("s")))
-}
-
-func TestLevel13KeepsItsFilters(t *testing.T) {
-	t.Parallel()
-	_, c := withLargeRecord(t, release.Aerospike82.Level())
-	c.expect(row.FilteredOut, get("s", 1).matching(costly))
-	require.ElementsMatch(t, []int{0, 2}, c.numbers(scan("s").matching(costly)))
-	require.ElementsMatch(t, []int{0, 2}, c.numbers(scan("s").computing(bins.OpExpRead, costlyNumber)))
-	c.expect(row.FilteredOut, get("s", 0).matching(`$.s =~ /^[a-z&&[^aeiou]]+$/`))
-	c.expect(aerospike.Parameter, get("s", 0).matching(`$.s =~ /\h/`))
 }
 
 func TestIndexOfLevel13WithARejectedPattern(t *testing.T) {
@@ -114,7 +103,7 @@ func TestIndexOfLevel13WithARejectedPattern(t *testing.T) {
 	creator, _ := s.detached()
 	old, err := creator.compileIndex(new(parseQuestion(definition("old", text))))
 	require.NoError(t, err)
-	old.AdoptRules(release.Aerospike82.Level())
+	old.Corrected = false
 	s.Set(setting.IndexesName, setting.IndexesText([]setting.Index{old}))
 	c.expect(aerospike.OK, add("s", 0, 7).withString("[xy"))
 	s.awaitIndexes()
@@ -137,7 +126,7 @@ func TestPlannerSkipsOnlyIndexesThatNewRulesAffect(t *testing.T) {
 
 	var older []setting.Index
 	for _, x := range s.Inventory.Indexes(gatetest.Table) {
-		x.AdoptRules(release.Aerospike82.Level())
+		x.Corrected = false
 		older = append(older, x)
 	}
 	s.Set(setting.IndexesName, setting.IndexesText(older))
@@ -200,7 +189,7 @@ func BenchmarkScanWithPattern(b *testing.B) {
 	node := gatetest.Start(b, gatetest.Options{Envs: map[string]string{setting.ModelName: "bins"}})
 	s := offline()
 	s.front.o.Gate, s.front.o.Inventory = node.Gate, node.Inventory
-	s.front.o.Router, s.front.o.ReleaseLevel = node.Router, node.Host.ReleaseLevel
+	s.front.o.Router = node.Router
 	s.who = auth.Server
 	s.front.commands.New = func() any {
 		c := new(command)

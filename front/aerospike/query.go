@@ -374,7 +374,6 @@ func (q *query) wants(stored []byte, rec *kv.Record) bool {
 	}
 	out, err := row.Read(rec, &row.Request{
 		Key: stored, Set: q.row.Set, Filter: q.filter, Ops: q.ops, NowMS: max(q.nowMS, rec.WriteTimeMS),
-		Level: q.session.front.level(),
 	})
 	q.results = out.Results
 	undecided := errors.Is(err, row.ErrUndecided) || errors.Is(err, row.ErrOpUndecided)

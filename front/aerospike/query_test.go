@@ -26,7 +26,7 @@ import (
 const createN = "sindex-create:namespace=t;set=s;indexname=by_n;bin=n;type=numeric"
 
 func indexOfN(t *testing.T) string {
-	x, err := indexDefinition(new(parseQuestion(createN)), 0)
+	x, err := indexDefinition(new(parseQuestion(createN)))
 	require.NoError(t, err)
 	return setting.IndexesText([]setting.Index{x})
 }

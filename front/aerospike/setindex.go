@@ -9,7 +9,6 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -47,9 +46,6 @@ func (s *session) enableSetIndex(q *question, namespace string) string {
 		return argumentError("set", "is not a valid set name")
 	case enable != "true" && enable != "false":
 		return argumentError("enable-index", "must be true or false")
-	case enable == "true" && !release.Aerospike82.In(s.front.level()): // older servers would expose the internal name
-		const text = "requires release level %d; upgrade all servers and run cluster finalize"
-		return argumentError("enable-index", fmt.Sprintf(text, release.Aerospike82.Level()))
 	case !nameable(namespace):
 		return unknownNamespace
 	}

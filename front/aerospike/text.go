@@ -20,25 +20,14 @@ import (
 // log, saved jobs and other servers therefore see only compiled expressions, and a later fix to the compiler
 // cannot make replicas diverge.
 
-var errTextTooEarly = fmt.Errorf(
-	"text expressions require release level %d; upgrade all servers and run cluster finalize",
-	release.Aerospike82.Level())
-
-// servesText reports whether the cluster's release level allows text expressions. Below that level, a server
-// could still be downgraded to a release that ignores a query's text filter and returns every record.
-func (f *Front) servesText() bool { return release.Aerospike82.In(f.level()) }
-
 // compileText compiles an AEL expression, or returns the cached result of an earlier compilation.
 func (s *session) compileText(text []byte, use ael.Use) (*ael.Program, error) {
-	return s.compileTextAt(text, use, s.front.level())
+	return s.compileTextAt(text, use, release.Minimum)
 }
 
 // compileTextAt is compileText with the patterns that a given release level accepts.
 func (s *session) compileTextAt(text []byte, use ael.Use, level int32) (*ael.Program, error) {
 	f := s.front
-	if !f.servesText() {
-		return nil, errTextTooEarly
-	}
 	if known, ok := f.texts.get(text, use, level); ok {
 		return known.program, known.err
 	}
@@ -64,16 +53,16 @@ func (s *session) compileTextAt(text []byte, use ael.Use, level int32) (*ael.Pro
 // compiler returns a function that compiles the AEL text embedded in an expression. The argument specifies what
 // the expression is used for, and applies only if the text makes up the entire expression.
 func (s *session) compiler(whole ael.Use) bins.SourceCompiler {
-	return s.compilerUpTo(whole, release.Latest)
+	return s.compilerAt(whole, release.Minimum)
 }
 
-// compilerUpTo is compiler with the patterns of a release level, or of the cluster's level if that is lower.
-func (s *session) compilerUpTo(whole ael.Use, level int32) bins.SourceCompiler {
+// compilerAt is compiler with the patterns of a release level.
+func (s *session) compilerAt(whole ael.Use, level int32) bins.SourceCompiler {
 	return func(text []byte, role bins.SourceRole) ([]byte, error) {
 		uses := [...]ael.Use{
 			bins.WholeSource: whole, bins.StepSource: ael.ElementFilter, bins.ChangeSource: ael.ElementValue,
 		}
-		program, err := s.compileTextAt(text, uses[role], min(level, s.front.level()))
+		program, err := s.compileTextAt(text, uses[role], level)
 		if err != nil {
 			return nil, err
 		}
@@ -88,7 +77,7 @@ func (s *session) compileIndexExpression(sent []byte) ([]byte, error) {
 	if _, invalid := errors.AsType[*ael.Error](err); !invalid {
 		return compiled, err
 	}
-	if compiled, oldErr := s.compilerUpTo(ael.Value, release.Aerospike82.Level()).Expression(sent); oldErr == nil {
+	if compiled, oldErr := s.compilerAt(ael.Value, release.Aerospike82.Level()).Expression(sent); oldErr == nil {
 		return compiled, nil
 	}
 	return nil, err
@@ -187,7 +176,7 @@ const maxIndexText = 16 << 10
 func (s *session) compileIndex(q *question) (setting.Index, error) {
 	source, err := base64.StdEncoding.DecodeString(q.keys["exp"])
 	if err != nil || len(source) == 0 {
-		return indexDefinition(q, s.front.level())
+		return indexDefinition(q)
 	}
 	compiled, err := s.compileIndexExpression(source)
 	switch {
@@ -200,7 +189,7 @@ func (s *session) compileIndex(q *question) (setting.Index, error) {
 	}
 	definition := question{keys: maps.Clone(q.keys)}
 	definition.keys["exp"] = base64.StdEncoding.EncodeToString(compiled)
-	x, err := indexDefinition(&definition, s.front.level())
+	x, err := indexDefinition(&definition)
 	x.Source = string(source)
 	return x, err
 }

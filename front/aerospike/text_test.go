@@ -90,22 +90,10 @@ func TestMistakesInTextHaveAPosition(t *testing.T) {
 	}
 }
 
-func TestTextWaitsForItsReleaseLevel(t *testing.T) {
-	t.Parallel()
-	for level, want := range map[int32][]uint8{
-		release.Aerospike82.Level() - 1: {aerospike.Parameter, aerospike.Unsupported, aerospike.Unsupported},
-		release.Aerospike82.Level():     {aerospike.NotFound, aerospike.OK, aerospike.OK},
-	} {
-		c := serve(t, gatetest.Options{ReleaseLevel: level}).dial("root")
-		for i, m := range []request{
-			get("s", 0).matching("true"), scan("s").where(0, "true"), inSet("s").where(textExplain, "true"),
-		} {
-			c.expect(want[i], m)
-		}
-		announced := map[bool]string{false: "8.1.2.0", true: "8.2.0.0"}[release.Aerospike82.In(level)]
-		require.Equal(t, announced, c.ask("build"))
-		require.Equal(t, "arion build "+announced, c.ask("version"))
-	}
+func TestAnnouncedBuildHasTextExpressions(t *testing.T) {
+	_, c := alone(t)
+	require.Equal(t, "8.2.0.0", c.ask("build"))
+	require.Equal(t, "arion build 8.2.0.0", c.ask("version"))
 }
 
 // The server's cleanup checks that the memory is given back.
@@ -167,7 +155,6 @@ func BenchmarkFilteredGet(b *testing.B) {
 	node := gatetest.Start(b, gatetest.Options{Envs: map[string]string{setting.ModelName: "bins"}})
 	s := offline()
 	s.front.o.Gate, s.front.o.Inventory = node.Gate, node.Inventory
-	s.front.o.ReleaseLevel = node.Host.ReleaseLevel
 	s.who = auth.Server
 	s.front.commands.New = func() any {
 		c := new(command)

@@ -109,7 +109,7 @@ func (r *recorded) check(t *testing.T, line string) {
 
 func (r *recorded) command() *command {
 	c := new(command)
-	c.session = &session{front: &Front{o: Options{ReleaseLevel: func() int32 { return 1 }}}}
+	c.session = &session{front: new(Front)}
 	c.request = aerospike.Message{Info1: r.Info[0], Info2: r.Info[1], Info3: r.Info[2], Generation: r.Gen, TTL: r.TTL, OpCount: uint16(len(r.Ops))}
 	for _, o := range r.Ops {
 		c.request.Ops = aerospike.AppendOp(c.request.Ops, o.code, o.particle, o.bin, o.value)

@@ -11,7 +11,6 @@ import (
 	"github.com/arionkv/arion/front/aerospike/ael"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -31,11 +30,6 @@ func findDatacenter(all []setting.Duplication, name string) int {
 
 // setFilter handles xdr-set-filter. It waits briefly for the new filter to reach the other nodes.
 func (s *session) setFilter(_ *view, q *question) string {
-	if !release.DuplicationFilters.In(s.front.o.ReleaseLevel()) {
-		return infoError(aerospike.Unsupported, fmt.Sprintf(
-			"filters require release level %d; upgrade all servers and run cluster finalize",
-			release.DuplicationFilters.Level()))
-	}
 	name := q.keys["dc"]
 	filter, err := base64.StdEncoding.DecodeString(q.keys["exp"])
 	if err != nil || len(filter) == 0 {

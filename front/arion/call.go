@@ -52,7 +52,7 @@ func (c *nativeRequest) Write() (kv.Write, error) {
 	}
 	w, err := c.Decoder.Decode(arg.Txn)
 	if txn, ok := w.(*kv.Txn); ok && err == nil {
-		kv.UseOwnRules(txn, c.front.gate.ReleaseLevel())
+		kv.UseOwnRules(txn)
 		return txn, nil
 	}
 	//nolint:errorlint // an error has one class

@@ -42,7 +42,8 @@ func (f *Front) duplicate(req *rpc.Request, arg *arion.DuplicateRequest) {
 			req.Reply(&arion.DuplicateResponse{
 				Err: base.ErrorCodeOf(code.OK), Table: int64(d.Table), FirstSlot: int32(d.Slots.From), EndSlot: int32(d.Slots.To),
 				History: int64(d.History), Known: int64(d.Known), CopyNext: append([]byte{}, d.Next...), Restored: &d.Restored, NowMs: new(int64(d.NowMS)),
-				Tracks: &d.Tracks, Notes: d.Notes, ExactExpiry: &d.ExactExpiry, TracksKeys: &d.TracksKeys, ReleaseLevel: &d.ReleaseLevel,
+				Notes: d.Notes, ReleaseLevel: &d.ReleaseLevel,
+				Tracks: new(true), TracksKeys: new(true), ExactExpiry: new(true),
 			})
 		}
 	}

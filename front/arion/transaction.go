@@ -94,9 +94,6 @@ func coordinate(req *rpc.Request, table string, writes bool, run func(context.Co
 // message. Any other error goes in the frame header, which clients use to decide whether to retry.
 func reject(req *rpc.Request, err error) {
 	c := kvcode.CodeOf(err)
-	if errors.Is(err, kv.ErrTransactionLevel) {
-		c = code.NotImplemented
-	}
 	switch {
 	case errors.Is(err, kv.ErrCannotTell):
 		// Reply with OK and no verdict. Clients older than 0.9.0 treat any error code in the body as a definite

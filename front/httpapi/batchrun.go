@@ -102,7 +102,7 @@ func (b *batchRun) startReady(ctx context.Context) {
 			continue
 		}
 		c := operationCalls.Get().(*route.Call)
-		b.ops[i].prepare(c, b.gate.ReleaseLevel())
+		b.ops[i].prepare(c)
 		b.address(ctx, c)
 		c.Done = report
 		b.inFlight[c] = i

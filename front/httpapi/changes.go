@@ -172,12 +172,6 @@ func (r *feedRequest) fetch(ctx context.Context, at *group.Range) (changefeed.Ch
 	if err == nil && !a.Changes.Slots.Valid() {
 		err = errUnavailable.because("the shard is being split; try again")
 	}
-	if err == nil && r.filter != nil && !a.Changes.Filtered {
-		err = errNotSupported.because("the shard's leader runs an older release that cannot filter changes")
-	}
-	if err == nil && r.departures && a.Changes.Place == nil {
-		err = errNotSupported.because("the shard's leader runs an older release that does not support the \"departures\" parameter")
-	}
 	return a.Changes, err
 }
 

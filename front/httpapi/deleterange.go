@@ -37,13 +37,10 @@ func (r *request) deleteRange(ctx context.Context) error {
 	if below, within := bytes.CutPrefix(span.Upper, head); within {
 		m.Value = below
 	}
-	id, err := r.soleWriteID(ctx, s.HashKey, string(m.SortKey), string(m.Value))
-	if err != nil {
-		return err
-	}
+	id := r.soleWriteID(s.HashKey, string(m.SortKey), string(m.Value))
 	txn := &kv.Txn{HashKey: s.HashKey, Then: []kv.Mutation{m}}
 	c := route.Call{Op: load.Txn, Needs: acl.Write, Write: txn, ID: id}
-	kv.UseLazy(c.Write, r.gate.ReleaseLevel())
+	kv.UseLazy(c.Write)
 	if err := r.call(ctx, &c); err != nil {
 		return err
 	}

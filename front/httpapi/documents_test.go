@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -56,11 +55,4 @@ func TestIncrementReadsDecimalsOnRequest(t *testing.T) {
 		s.ok("PUT records/h/n", "0120")
 		require.Equal(t, sum, s.ok("POST records/h/n/increment"+query, "").body)
 	}
-}
-
-func TestUpdatesOfAHigherLevelAreNotSupported(t *testing.T) {
-	s := newSite(t, gatetest.Options{ReleaseLevel: release.Queries.Level()})
-	const update = `"hash_key": "a", "sort_key": "b", "set": "add 1 to list"`
-	require.Contains(t, s.fails(errNotSupported, "POST record/update", "{"+update+"}"), "cluster finalize")
-	s.fails(errNotSupported, "POST transaction", `{"operations": [{"op": "update", `+update+`}]}`)
 }

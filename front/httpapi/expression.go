@@ -66,7 +66,7 @@ func encode[T interface{ Encoded() []byte }](e expression, parse func(string, ..
 
 // takeExpressions parses an update expression (set) and a condition, and stores them in the operation.
 func (o *operation) takeExpressions(set, condition expression) error {
-	update, err := encode(set, o.parseUpdate)
+	update, err := encode(set, expr.ParseUpdate)
 	switch {
 	case err != nil:
 		return err
@@ -83,14 +83,6 @@ func (o *operation) takeExpressions(set, condition expression) error {
 		o.conditions = append(o.conditions, kv.Condition{Test: kv.IfMatch, SortKey: o.sortKey, Operand: filter})
 	}
 	return err
-}
-
-func (o *operation) parseUpdate(text string, args ...any) (*expr.Update, error) {
-	u, err := expr.ParseUpdate(text, args...)
-	if err == nil {
-		o.asWritten = u.AsWritten()
-	}
-	return u, err
 }
 
 // update handles a request that changes fields of a record's JSON value.

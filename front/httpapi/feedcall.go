@@ -44,7 +44,7 @@ type feedCall struct {
 	Follow   *changefeed.Follow
 	Group    *changefeed.GroupCall
 	// RawPage requests that the page be appended to the JSON reply after a newline, instead of being embedded
-	// in it. Older servers ignore this field.
+	// in it.
 	RawPage bool
 }
 
@@ -159,11 +159,7 @@ func (r *feedRequest) sendCall(ctx context.Context, slot uint32, c *feedCall) (a
 	}
 	stillLeads := func() bool { return r.router.ShardAt(r.id, uint16(slot)).Leader == leader }
 	answer, err := r.router.AskWhile(ctx, leader, feedTopic, question, stillLeads)
-	switch {
-	case errors.Is(err, kv.ErrInvalid):
-		return a,
-			errNotSupported.because("server %s runs an older release that does not support the change feed over HTTP", leader)
-	case errors.Is(err, kv.ErrTimeout):
+	if errors.Is(err, kv.ErrTimeout) {
 		r.silent = append(r.silent, leader)
 	}
 	if err != nil {

@@ -1,21 +1,14 @@
 package httpapi
 
 import (
-	"context"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 
-	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/unicode15"
-	"github.com/arionkv/arion/replica/gate"
-	"github.com/arionkv/arion/replica/load"
-	"github.com/arionkv/arion/replica/route"
 )
 
 // idempotencyHeader carries a client-chosen key for a request. The request's writes are applied at most once,
@@ -77,15 +70,11 @@ func (r *request) fingerprintOf(p params, body []byte) uint64 {
 	return binary.BigEndian.Uint64(digest[:])
 }
 
-// named reports whether the request has an idempotency key that takes effect. Clusters below release.WriteIDs
-// ignore the header, as earlier releases did.
-func (r *request) named() bool { return r.key != "" && release.WriteIDs.In(r.gate.ReleaseLevel()) }
-
 // writeID returns the ID for one write of the request. The index argument is the number of preceding operations
 // in the request, and the place argument is the number of preceding writes to the same hash key. If the result
 // is zero, the router generates an ID.
 func (r *request) writeID(hashKey []byte, index, place int) kv.WriteID {
-	if r.named() {
+	if r.key != "" {
 		return kv.NamedID(fmt.Sprintf("%s %d %s", unicode15.Quote(hashKey), place, r.key), r.fingerprint)
 	}
 	id := r.writeIDs
@@ -104,37 +93,9 @@ func (r *request) recordID(hashKey []byte, target ...string) kv.WriteID {
 // soleWriteID returns the write ID for a request that makes a single write. The ID is specific to the record or
 // range that the variadic arguments identify. A service can therefore use one idempotency key, received from its
 // own caller, for writes to several records.
-//
-// At release levels below release.RecordKeys, the ID is specific to the hash key instead. A request may be sent
-// before the release level changes and retried afterwards. Around the time of the change, soleWriteID therefore
-// also computes the other form of the ID, and returns that form if an outcome is already stored under it.
-func (r *request) soleWriteID(ctx context.Context, hashKey []byte, target ...string) (kv.WriteID, error) {
-	id := r.writeID(hashKey, 0, 0)
-	if !id.Named() || len(hashKey) == 0 { // with an empty hash key, the sort key determines where the outcome is stored
-		return id, nil
+func (r *request) soleWriteID(hashKey []byte, target ...string) kv.WriteID {
+	if r.key == "" || len(hashKey) == 0 { // with an empty hash key, the sort key determines where the outcome is stored
+		return r.writeID(hashKey, 0, 0)
 	}
-	other := r.recordID(hashKey, target...)
-	if release.RecordKeys.In(r.gate.ReleaseLevel()) {
-		id, other = other, id
-	}
-	if !r.gate.MayHaveReceiptsOf(release.WriteIDs.Level()) {
-		return id, nil
-	}
-	used, err := r.isUsed(ctx, hashKey, other)
-	if used {
-		return other, nil
-	}
-	return id, err
-}
-
-// isUsed reports whether an outcome is already stored under a write ID that was derived from an idempotency key.
-// It tests this by sending an empty write with that ID. The empty write stores nothing.
-func (r *request) isUsed(ctx context.Context, hashKey []byte, id kv.WriteID) (bool, error) {
-	id.Fingerprint = ^id.Fingerprint | 1
-	c := route.Call{Op: load.Txn, Needs: acl.Write, Stage: gate.Free, Write: &kv.Txn{HashKey: hashKey}, ID: id}
-	err := r.call(ctx, &c)
-	if errors.Is(err, errKeyReused) {
-		return true, nil
-	}
-	return false, err
+	return r.recordID(hashKey, target...)
 }

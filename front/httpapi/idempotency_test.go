@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -31,19 +30,6 @@ func TestAKeyOfASingleWriteBelongsToItsRecord(t *testing.T) {
 		require.Equal(t, "1\n", s.ok("POST records/o7/total/increment", "", idempotencyHeader, "order-7").body)
 	}
 	s.fails(errKeyReused, "PUT records/o7/state", "paid", idempotencyHeader, "order-7")
-}
-
-func TestAKeyHoldsAcrossTheFinalizingOfAnUpgrade(t *testing.T) {
-	s := newSite(t, gatetest.Options{ReleaseLevel: release.WriteIDs.Level(), Rules: gatetest.Users}).as("ada")
-	increment := func(key string) string { return s.ok("POST records/a/n/increment", "", idempotencyHeader, key).body }
-	require.Equal(t, "1\n", increment("before"))
-	s.Finalize()
-	for range 2 {
-		require.Equal(t, "1\n", increment("before"))
-		require.Equal(t, "2\n", increment("after"))
-	}
-	s.ok("PUT records/a/other", "", idempotencyHeader, "after")
-	s.as("dan").ok("PUT records/a/other", "", idempotencyHeader, "without the right to read")
 }
 
 func TestWriteIDsCountOnce(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/gateway"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -32,13 +31,7 @@ func (s *site) keys(listing string) (keys []string) {
 }
 
 func TestRangesOfAHashKey(t *testing.T) {
-	for _, level := range []int32{release.Queries.Level() - 1, release.Latest} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) { testRanges(t, level) })
-	}
-}
-
-func testRanges(t *testing.T, level int32) {
-	s := newSite(t, gatetest.Options{Shards: 4, ReleaseLevel: level})
+	s := newSite(t, gatetest.Options{Shards: 4})
 	for _, k := range []string{"h/", "h/a", "h/ab", "h/b", "h/ba", "h/c", "hh/a", "/a", "/b", "/c"} {
 		hashKey, sortKey, _ := strings.Cut(k, "/")
 		s.ok("PUT "+inQuery(hashKey, sortKey), "v")

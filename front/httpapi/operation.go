@@ -19,7 +19,6 @@ type operation struct {
 	kind             kv.Kind // KindGet, KindPut, KindRemove, KindExpire, KindAdd or KindPatch
 	hashKey, sortKey []byte
 	value            []byte
-	asWritten        []byte // for an update; see expr.Update.AsWritten
 	expire, ttl      uint32 // see kv.Put
 	by               int64
 	conditions       []kv.Condition // all conditions refer to this record
@@ -87,15 +86,13 @@ func (o *operation) check() error {
 var operationCalls = sync.Pool{New: func() any { return new(route.Call) }}
 
 // run executes o, the only operation of a request. The caller must have validated o with its check method.
-func (r *request) run(ctx context.Context, o *operation) (_ outcome, err error) {
+func (r *request) run(ctx context.Context, o *operation) (outcome, error) {
 	if o.kind != kv.KindGet {
-		if o.id, err = r.soleWriteID(ctx, o.hashKey, string(o.sortKey)); err != nil {
-			return outcome{}, err
-		}
+		o.id = r.soleWriteID(o.hashKey, string(o.sortKey))
 	}
 	c := operationCalls.Get().(*route.Call)
 	defer operationCalls.Put(c)
-	o.prepare(c, r.gate.ReleaseLevel())
+	o.prepare(c)
 	if err := r.call(ctx, c); err != nil {
 		return outcome{}, err
 	}
@@ -148,7 +145,7 @@ func (o *operation) conditional() bool {
 // Most writes are sent as a transaction. Even a plain put needs one to get a unique ETag: plain puts in the
 // same log entry share a version, whereas a write that follows a transaction on the same record gets a new
 // version.
-func (o *operation) prepare(c *route.Call, level int32) {
+func (o *operation) prepare(c *route.Call) {
 	c.ID, c.Needs = o.id, 0
 	c.Key, c.Write = nil, nil
 	switch {
@@ -169,7 +166,7 @@ func (o *operation) prepare(c *route.Call, level int32) {
 	default:
 		c.Op, c.Write = load.Txn, o.txn()
 	}
-	kv.UseKeepPermanent(c.Write, level)
+	kv.UseKeepPermanent(c.Write)
 }
 
 func (o *operation) txn() *kv.Txn {

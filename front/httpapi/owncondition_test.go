@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -55,15 +54,12 @@ func TestAConditionSeesTheEarlierWritesOfItsAtomicBatch(t *testing.T) {
 	s.ok("POST batch", onProduct(atomic, deleteProduct, insertProduct))
 }
 
-func TestATransactionIsRecognisedAfterAnUpgrade(t *testing.T) {
-	for _, level := range []int32{release.Queries.Level(), release.OwnConditions.Level() - 1} {
-		s := newSite(t, gatetest.Options{ReleaseLevel: level})
-		s.ok("PUT records/p/s", `{"stock":100}`)
-		body := onProduct(`"id": "pay", `, `"op": "update", "set": "stock -= 19.90"`, takeStock(0))
-		s.ok("POST transaction", body)
-		s.Finalize()
-		require.True(t, decoded[committedJSON](t, s.ok("POST transaction", body)).Repeated)
-		s.fails(errInvalid, "POST transaction", strings.Replace(body, "19.90", "19.80", 1))
-		require.Equal(t, `{"stock":80.1}`, s.ok("GET records/p/s", "").body)
-	}
+func TestATransactionWithAnUpdateIsRecognised(t *testing.T) {
+	s := newSite(t, gatetest.Options{})
+	s.ok("PUT records/p/s", `{"stock":100}`)
+	body := onProduct(`"id": "pay", `, `"op": "update", "set": "stock -= 19.90"`, takeStock(0))
+	s.ok("POST transaction", body)
+	require.True(t, decoded[committedJSON](t, s.ok("POST transaction", body)).Repeated)
+	s.fails(errInvalid, "POST transaction", strings.Replace(body, "19.90", "19.80", 1))
+	require.Equal(t, `{"stock":80.1}`, s.ok("GET records/p/s", "").body)
 }

@@ -63,9 +63,6 @@ func (r *request) query(ctx context.Context, s *selection) error {
 		if err != nil {
 			return err
 		}
-		if cursor != "" && s.needsFormerCursor(shards.Level()) {
-			cursor = r.formerCursor(s, run.Left, shards.LastRange())
-		}
 		r.writePage(records, s.NoValue, pageEnd{Cursor: cursor, workJSON: workOf(s, run)})
 		return nil
 	})

@@ -11,7 +11,6 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/query"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/gateway"
 	"github.com/arionkv/arion/replica/load"
@@ -98,12 +97,8 @@ func (r *request) checkChange(s *selection) error {
 // writeMatch applies the write for one matching record. Because the request is already under way, throttling
 // delays the write instead of rejecting it.
 func (r *request) writeMatch(ctx context.Context, txn *kv.Txn) (query.Outcome, error) {
-	if len(txn.HashKey) == 0 && !release.UnhashedUpdates.In(r.gate.ReleaseLevel()) {
-		return query.Rejected, errNotSupported.because("changing a record that has no hash key requires release level %d",
-			release.UnhashedUpdates.Level())
-	}
 	c := route.Call{Op: load.Txn, Stage: gate.Resumed, Write: txn}
-	if r.named() {
+	if r.key != "" {
 		c.ID = r.recordID(txn.HashKey, string(txn.Then[0].SortKey))
 	}
 	err := r.call(ctx, &c)

@@ -55,9 +55,6 @@ func (r *request) transaction(ctx context.Context) error {
 	if r.key != "" && errors.Is(err, kv.ErrIDReused) {
 		return errKeyReused
 	}
-	if r.gateway.RefusedAsTooNew(&kv.KeyStep{Parts: t.Parts}, err) {
-		return errNotSupported.because("%s", kv.Detail(err))
-	}
 	if err != nil {
 		return fromCoordinator(err, &t.Transaction)
 	}
@@ -160,8 +157,6 @@ func (r *request) client() route.Client {
 // fromCoordinator converts an error that prevented transaction t from reaching a verdict to an HTTP failure.
 func fromCoordinator(err error, t *kv.Transaction) error {
 	switch {
-	case errors.Is(err, kv.ErrTransactionLevel):
-		return errNotSupported.because("%s", kv.Detail(err))
 	case errors.Is(err, kv.ErrCannotTell):
 		f := errOutcomeUnknown
 		f.ID = t.ID

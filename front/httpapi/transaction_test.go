@@ -118,7 +118,6 @@ func TestErrorsOfTheCoordinator(t *testing.T) {
 	require.Equal(t, []any{http.StatusGatewayTimeout, "id"}, []any{unknown.Status, unknown.ID})
 	require.Equal(t, http.StatusServiceUnavailable, asFailure(fromCoordinator(kv.ErrTimeout, &kv.Transaction{})).Status)
 	require.Equal(t, http.StatusServiceUnavailable, asFailure(fromCoordinator(kv.ErrContended, writes)).Status)
-	require.Equal(t, http.StatusNotImplemented, asFailure(fromCoordinator(kv.ErrTransactionLevel, writes)).Status)
 }
 
 func FuzzParseTransaction(f *testing.F) {

@@ -103,7 +103,6 @@ func (t *transaction) addOperation(o *operation) {
 	for _, m := range o.mutations() {
 		t.Do(o.hashKey, m)
 		if m.Kind == kv.KindPatch {
-			t.WrittenAs(o.asWritten)
 		}
 		t.operationOf = append(t.operationOf, len(t.operations))
 	}

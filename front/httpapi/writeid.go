@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // An Idempotency-Key requires a lookup and an extra row for each write, which doubles the cost of a batch.
@@ -40,9 +39,6 @@ func (r *request) takeWriteID() (err error) {
 		return errInvalid.because("specify write_id or an %s, not both", idempotencyHeader)
 	case r.tableID == 0:
 		return errInvalid.because("write_id requires table_id, because applied writes are tracked per table")
-	case !release.WriteIDs.In(r.gate.ReleaseLevel()):
-		return errNotSupported.because("write_id requires release level %d: upgrade all servers, then run cluster finalize",
-			release.WriteIDs.Level())
 	}
 	if r.writeIDs, err = parseWriteID(r.params["write_id"]); err != nil {
 		return err

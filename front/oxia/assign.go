@@ -149,7 +149,7 @@ func (s *service) assign(n namespace, to audience) assignment {
 	a := assignment{table: n.table, generation: n.generation, order: n.order, partitions: int32(len(n.leaders))}
 	switch {
 	case !to.python || a.partitions == 1 || n.python == setting.RealShards:
-	case to.sdk && s.upgraded():
+	case to.sdk:
 		a.layout = sideShards
 	default:
 		a.layout = oneShard

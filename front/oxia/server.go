@@ -51,7 +51,7 @@ const (
 	window = 1 << 20
 )
 
-// Options of a Server. All fields are needed but Upgraded.
+// Options of a Server. All fields are needed.
 type Options struct {
 	Gate      *gate.Gate
 	Router    *route.Router
@@ -62,8 +62,6 @@ type Options struct {
 	// MaxBytes bounds the memory of requests and answers.
 	MaxBytes int64
 	Log      *logrus.Entry
-	// Upgraded reports whether all replica servers know side shards; nil means that they do.
-	Upgraded func() bool
 
 	pingAfter time.Duration // for tests
 }

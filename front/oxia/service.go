@@ -33,7 +33,6 @@ type service struct {
 	probes   *probes
 	lookouts lookouts
 	turns    wait.Queues[tableKey] // of the keys that are put through whole shards
-	upgraded func() bool           // see Options.Upgraded
 
 	leaving   atomic.Bool // see Server.SendClientsAway
 	closing   chan struct{}
@@ -50,7 +49,6 @@ func newService(o Options) *service {
 	s.waiting = semaphore.NewWeighted(maxWaiting)
 	s.probes = &probes{router: o.Router, env: o.Env, last: map[string]*cached.Value[condition]{}}
 	o.Router.Answer(probeTopic, s.answerProbe)
-	s.upgraded = func() bool { return o.Upgraded == nil || o.Upgraded() }
 	s.sessions = newSessions(s)
 	return s
 }

@@ -26,10 +26,6 @@ func TestWhatPythonIsShown(t *testing.T) {
 	seen := serve(t, gatetest.Options{Shards: 2, Envs: map[string]string{setting.PythonShardsName: "real"}})
 	require.Equal(t, []int32{0, 1}, seen.dialPython("bob").shown())
 	require.Equal(t, []int32{firstSide, firstSide + 1, keyedPartition}, serve(t, gatetest.Options{Shards: 2}).dialPython("bob").shown())
-
-	amidUpgrade := &service{upgraded: func() bool { return false }}
-	n := namespace{leaders: []string{"a", "b"}, others: make([][]string, 2)}
-	require.Equal(t, oneShard, amidUpgrade.assign(n, audience{python: true, sdk: true}).layout)
 }
 
 func TestRangeUnderAPartitionKeySparesTheOthers(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/route"
 )
 
@@ -144,11 +143,7 @@ func (p parts) tryAppend(put *wire.PutRequest, own *reader, endTurn func()) (*wi
 		endTurn() // the partition orders the appends itself, and can batch many into one log entry
 	case len(ends) > 0 && ends[0].in != own && put.ExpectedVersionId == nil:
 		last, _ := key.SequenceParts(put.Key, ends[0].key)
-		deltas := put.SequenceKeyDelta
-		if release.FewerDeltas.In(own.gate.ReleaseLevel()) {
-			deltas = key.PadDeltas(last, deltas)
-		}
-		next, ok := key.NextInSequence(put.Key, last, deltas)
+		next, ok := key.NextInSequence(put.Key, last, key.PadDeltas(last, put.SequenceKeyDelta))
 		if !ok {
 			return nil, errSequenceEnds(put.Key)
 		}

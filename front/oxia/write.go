@@ -219,7 +219,7 @@ func written(q *wire.WriteRequest, steps []kv.StepOutcome) (*wire.WriteResponse,
 
 func errSequenceEnds(name string) error {
 	return status.Errorf(codes.InvalidArgument, "the sequence %q cannot continue: a number would overflow, or its "+
-		"last key has more numbers than the put has deltas (after cluster finalize, a put may omit up to %d)",
+		"last key has more numbers than the put has deltas (a put may omit up to %d)",
 		name, key.MaxOmittedDeltas)
 }
 

@@ -106,7 +106,7 @@ func (c *recordRequest) Peer() string { return c.Remote }
 func (c *recordRequest) Write() (kv.Write, error) {
 	err := c.write.Read(c.kind.write, c.Args)
 	if err == nil && c.Reroutes { // it is Arion's own client
-		kv.UseOwnRules(c.write.Op, c.records.gate.ReleaseLevel())
+		kv.UseOwnRules(c.write.Op)
 	}
 	return c.write.Op, invalid(err)
 }

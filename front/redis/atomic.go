@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/route"
 )
@@ -23,29 +21,17 @@ type limitError string
 
 func (e limitError) Error() string { return string(e) }
 
-var (
-	errManyKeys   = limitError(fmt.Sprintf("an atomic command, a transaction or a script may use at most %d keys", kv.MaxBatchKeys))
-	errBatchLevel = limitError(fmt.Sprintf(
-		"atomic operations on more than %d keys need release level %d: upgrade all servers, then run `cluster finalize`",
-		kv.MaxTransactionKeys, release.Batches.Level()))
-	errLevel = limitError(fmt.Sprintf(
-		"atomic operations on several keys need release level %d: upgrade all servers, then run `cluster finalize`",
-		release.Transactions.Level()))
-)
+var errManyKeys = limitError(
+	fmt.Sprintf("an atomic command, a transaction or a script may use at most %d keys", kv.MaxBatchKeys))
 
 const errTooMuch limitError = "the commands read or change too much data for one transaction"
 
 var errLocked = replyError("ERR " + kv.ErrContended.Error())
 
 // checkKeyCount returns a limitError if a transaction cannot use the given number of keys, and nil otherwise.
-func (s *session) checkKeyCount(keys int) error {
-	switch {
-	case keys > kv.MaxBatchKeys:
+func checkKeyCount(keys int) error {
+	if keys > kv.MaxBatchKeys {
 		return errManyKeys
-	case keys > kv.MaxTransactionKeys && !s.front.o.Router.Batches():
-		return errBatchLevel
-	case keys > 1 && !s.front.o.Router.Transacts():
-		return errLevel
 	}
 	return nil
 }
@@ -65,7 +51,7 @@ func (s *session) failureOf(v kv.Verdict, err error) error {
 	case errors.Is(err, kv.ErrTooLarge):
 		return limitError(err.Error())
 	case err != nil:
-		return replyError(s.errorText(err))
+		return replyTo(err, s.errorText(err))
 	case v.Status == kv.Unmet:
 		return errConflict
 	case v.Status != kv.OK:
@@ -79,15 +65,13 @@ func isLimit(err error) bool {
 	return is
 }
 
-func isUnknown(err error) bool { return strings.HasPrefix(err.Error(), errUnknown) }
-
 // transact runs transaction t and returns its results. See failureOf for the errors.
 func (s *session) transact(t *kv.Transaction) ([]kv.PartResult, error) {
 	return s.transactAs(s.asClient(), t)
 }
 
 func (s *session) transactAs(client route.Client, t *kv.Transaction) ([]kv.PartResult, error) {
-	t.Batch = s.front.o.Router.Batches()
+	t.Batch = true
 	v, err := s.front.o.Router.Transact(context.Background(), client, t)
 	return v.Results, s.failureOf(v, err)
 }
@@ -114,7 +98,7 @@ func (b *batch) transact(p purpose) error {
 
 func (b *batch) transactOn(units []*unit, p purpose) (resultBytes int, err error) {
 	pipelined := p == sharedByPipeline || p == contendedPipeline
-	if err := b.s.checkKeyCount(len(units)); err != nil && !pipelined {
+	if err := checkKeyCount(len(units)); err != nil && !pipelined {
 		return 0, err
 	}
 	parts := make([]kv.Part, len(units))
@@ -157,13 +141,13 @@ func (u *unit) fail(err error) {
 // that they fit the transaction limits.
 func (s *session) atomicAcrossKeys() bool {
 	t, err := s.selectedTable()
-	return err == nil && t.Settings.Redis.Transactions != setting.KeyByKey && s.front.o.Router.Transacts()
+	return err == nil && t.Settings.Redis.Transactions != setting.KeyByKey
 }
 
 // runAtomically runs the units of a single multi-key command atomically. If the command exceeds the
 // transaction limits, it runs key by key instead.
 func (b *batch) runAtomically(writes bool) {
-	if n := len(b.units); n == 1 || b.s.checkKeyCount(n) != nil {
+	if n := len(b.units); n == 1 || checkKeyCount(n) != nil {
 		b.run()
 		return
 	}

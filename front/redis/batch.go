@@ -366,7 +366,7 @@ func (b *batch) conclude(u *unit) {
 		u.table = u.call.TableID()
 	}
 	switch c := &u.call; {
-	case c.Err != nil && c.Op.Write() && errors.Is(c.Err, kv.ErrTooLarge) && b.s.front.o.Router.Transacts():
+	case c.Err != nil && c.Op.Write() && errors.Is(c.Err, kv.ErrTooLarge):
 		// Retry as a transaction, to which the table's request size limit does not apply. A single-key write is
 		// then allowed to be as large as a multi-key one.
 		if _, err := b.transactOn([]*unit{u}, alone); err != nil {

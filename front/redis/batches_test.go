@@ -10,7 +10,6 @@ import (
 
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 	"github.com/arionkv/arion/test/tier"
@@ -108,13 +107,4 @@ func TestOneKeyTakesWhatSeveralTake(t *testing.T) {
 		c.script("HSET plain" + fields + " -> :1500")
 		c.script("EVAL return(redis.call('hset',KEYS[1],unpack(ARGV))) 1 scripted" + fields + " -> :1500")
 	}
-}
-
-func TestBatchesWaitForTheirReleaseLevel(t *testing.T) {
-	t.Parallel()
-	c := start(t, gatetest.Options{ReleaseLevel: release.Batches.Level() - 1}).dial()
-	c.transaction("DEL"+numbered(100, " k%d"), "*[:0]")
-	c.refused(errBatchLevel+keyByKeyHint, strings.Fields("DEL"+numbered(101, " k%d"))...)
-	c.transaction("HSET h"+numbered(5, " f%d "+strings.Repeat("v", 1<<20)), "-"+errAborted+"...")
-	c.script("MSET" + numbered(300, " k%d v") + " -> +OK")
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/gate"
 )
 
@@ -61,18 +60,17 @@ func concurrently(n int, call func(i int)) {
 }
 
 // mayLockFor reports whether the given operations should run as a transaction instead of as a kv.Edit if their
-// key is a large hash. At release levels below release.LazySteps, it returns false for operations that change
-// the key's expiry, because the transaction would rewrite every field.
-func (s *session) mayLockFor(ops []byte) bool {
+// key is a large hash.
+func mayLockFor(ops []byte) bool {
 	traits, _ := object.Check(ops)
-	return traits.Writes && s.front.o.Router.Transacts() && (!traits.Expires || release.LazySteps.In(s.front.o.Gate.ReleaseLevel()))
+	return traits.Writes
 }
 
 // runLockingLarge is like runAtOnce, but uses a separate transaction for each key that is a large hash. Once
 // there is no memory left for results, the operations on the remaining large hashes fail. If the operations on a
 // key exceed the transaction limits, they run as a kv.Edit instead, which has higher limits.
 func (b *batch) runLockingLarge(units []*unit) (resultBytes int) {
-	if !b.findLarge(slices.DeleteFunc(slices.Clone(units), func(u *unit) bool { return !b.s.mayLockFor(u.ops) })) {
+	if !b.findLarge(slices.DeleteFunc(slices.Clone(units), func(u *unit) bool { return !mayLockFor(u.ops) })) {
 		return b.runAtOnce(units)
 	}
 	var rest []*unit

@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 	"github.com/arionkv/arion/test/tier"
@@ -115,17 +114,6 @@ func TestALargeHashAmongOtherKeys(t *testing.T) {
 	s.pass(2 * time.Hour)
 	c.script("HLEN g -> :41")
 	c.script("RENAME g h -> -" + string(errKeyTooLarge) + "\nGET 0 -> $2\nEXISTS g h 0 -> :2\nDEL g 0 1 -> :3\nEXISTS g 0 1 2 -> :1")
-}
-
-func TestBeforeLazyStepsATransactionRefusesTheExpiryOfALargeHash(t *testing.T) {
-	tier.NoRace(t, "a long test with one caller")
-	t.Parallel()
-	c := start(t, gatetest.Options{Shards: 2, ReleaseLevel: release.LazySteps.Level() - 1}).dial()
-	for i := range 40 {
-		require.Equal(t, ":1", c.do("HSET", "g", strconv.Itoa(i), strings.Repeat("x", 1_000_000)).String())
-	}
-	c.transaction("INCR 0, EXPIRE g 3600", "-"+errAborted+errTooMuch.Error()+keyByKeyHint)
-	c.script("EXISTS 0 -> :0\nTTL g -> :-1")
 }
 
 func TestWatchWaitsUntilTheFeedHasTheExpiryOfALargeHash(t *testing.T) {

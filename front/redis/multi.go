@@ -117,7 +117,7 @@ func (s *session) queueWithinLimits(c *command, args [][]byte) error {
 // checkAtomicLimits returns an error if the open transaction must be atomic and exceeds the limit on keys or
 // on argument size.
 func (s *session) checkAtomicLimits() error {
-	err := s.checkKeyCount(s.txn.countKeys())
+	err := checkKeyCount(s.txn.countKeys())
 	if s.txn.argumentBytes > maxArgumentBytes {
 		err = errManyBytes
 	}
@@ -253,12 +253,12 @@ func (b *batch) runGuarded(guard *request) error {
 	}
 	switch t, err := b.s.selectedTable(); {
 	case err != nil:
-		return replyError(b.s.errorText(err))
+		return replyTo(err, b.s.errorText(err))
 	case len(guard.steps) == 0 && t.Settings.Redis.Transactions == setting.KeyByKey:
 		b.runWith((*batch).runLockingLarge)
 		return nil
 	}
-	if err := b.s.checkKeyCount(len(b.units)); err != nil {
+	if err := checkKeyCount(len(b.units)); err != nil {
 		return err
 	}
 	if !b.findLarge(b.units) && len(guard.steps) == 0 {
@@ -297,7 +297,7 @@ func (b *batch) runOnOneKey(guarded bool) error {
 	if len(b.units) == 0 {
 		return nil
 	}
-	if b.s.mayLockFor(b.units[0].ops) && (b.findLarge(b.units) || slices.ContainsFunc(b.requests, readsValues)) {
+	if mayLockFor(b.units[0].ops) && (b.findLarge(b.units) || slices.ContainsFunc(b.requests, readsValues)) {
 		p := alone
 		if !guarded && !b.units[0].large {
 			p = b.s.purposeOnOneKey()

@@ -111,7 +111,7 @@ func (q *request) joinsWith(before *request) bool {
 func (b *batch) mayShare(q *request) bool {
 	t, err := b.s.selectedTable()
 	switch {
-	case err != nil || t.Settings.Redis.Pipelines == setting.KeyByKey || q.cmd.is(noMulti) || !b.s.front.o.Router.Transacts():
+	case err != nil || t.Settings.Redis.Pipelines == setting.KeyByKey || q.cmd.is(noMulti):
 		return false
 	case len(q.steps) == 0 || q.op.Write():
 		return true
@@ -253,7 +253,7 @@ func (b *batch) runOneByOne(requests []*request) {
 // ordinary write would persist the returned value, so that a retry can get the same reply. A transaction does
 // not persist a large returned value. If the value is small, the transaction still needs only one log entry.
 func (b *batch) placeWithoutStoring(q *request) {
-	if q.writes() && readsValues(q) && b.s.mayLockFor(q.ops) {
+	if q.writes() && readsValues(q) && mayLockFor(q.ops) {
 		b.finishUnits()
 		if err := b.share([]*request{q}, b.s.purposeOnOneKey()); err == nil {
 			return

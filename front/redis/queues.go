@@ -39,7 +39,7 @@ func (qs *queues[T]) serve(member T, names []queueName, lead func(*queue[T]) (do
 	q, turn := qs.join(member, names)
 	first, open := <-turn
 	if !open {
-		return replyError(errUnknown + ": " + panics.ErrInternal.Error())
+		return unknownOutcome{replyError(errUnknown + ": " + panics.ErrInternal.Error())}
 	}
 	if !first {
 		return nil

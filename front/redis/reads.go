@@ -3,7 +3,6 @@ package redis
 import (
 	"time"
 
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/gate"
 )
 
@@ -27,7 +26,7 @@ func (b *batch) holdRead(q *request) bool {
 	if len(b.units) == 0 || len(q.steps) != 1 || q.op.Write() || q.cmd.is(noMulti) || len(b.reads) == maxInFlight-1 {
 		return false
 	}
-	if _, err := b.s.selectedTable(); err != nil || b.s.pipelinesKeyByKey() || !release.FewerTrips.In(b.s.front.o.Gate.ReleaseLevel()) {
+	if _, err := b.s.selectedTable(); err != nil || b.s.pipelinesKeyByKey() {
 		return false
 	}
 	if len(b.reads) == 0 && b.s.leaderOf(b.units[0].key) == "" && b.s.leaderOf(q.steps[0].key) == "" {

@@ -12,7 +12,6 @@ import (
 	"github.com/arionkv/arion/idl/redis/resp"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/route"
 )
 
@@ -66,7 +65,7 @@ func (r *relay) send(j *job) bool {
 	}
 	s, step, address := j.s, &j.steps[0], j.s.leaderOf(j.keys[0])
 	id := s.front.o.Router.NewID(time.Now())
-	if address == "" || id.IsZero() || !s.relayed.IsZero() || step.eval.readOnly || !release.FewerTrips.In(s.front.o.Gate.ReleaseLevel()) {
+	if address == "" || !s.relayed.IsZero() || step.eval.readOnly {
 		return false
 	}
 	defer r.underWay.Add(-1)
@@ -83,7 +82,7 @@ func (r *relay) send(j *job) bool {
 	if errors.Is(err, kv.ErrTimeout) {
 		var done bool
 		if reply, done, err = router.SettleRider(s.asClient(), table, k, id); err != nil {
-			j.err = replyError(s.errorText(err))
+			j.err = replyTo(err, s.errorText(err))
 			return true
 		}
 		if !done {

@@ -14,7 +14,6 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/route"
@@ -93,7 +92,7 @@ func stageAt(cursor uint64) gate.Stage {
 }
 
 // A SCAN cursor contains a slot number. It is therefore valid on every server, never expires, survives shard
-// splits, and never causes a key to be returned twice. From release.Scans on, it also identifies its table.
+// splits, and never causes a key to be returned twice. It also identifies its table.
 // It fits in a signed 32-bit integer.
 //
 //	taggedCursor │ tableTag │ 16 bits of the slot
@@ -134,7 +133,7 @@ func (s *session) scan(cursor uint64, o *scanOptions) (err string) {
 		return errReplacedCursor
 	case next >= key.SlotCount:
 		next = 0
-	case release.Scans.In(s.front.o.Gate.ReleaseLevel()):
+	default:
 		next = s.scanCursor(next)
 	}
 	s.out.Array(2)
@@ -345,7 +344,7 @@ func planHScan(q *request, args [][]byte) string {
 	}
 	q.stage = stageAt(cursor)
 	from := q.session.front.cursors.find(args[1], cursor)
-	if len(from) > 0 && release.Scans.In(q.session.front.o.Gate.ReleaseLevel()) {
+	if len(from) > 0 {
 		q.numbers[0] = int64(cursor)
 	}
 	q.do(args[1], object.ScanFields, q.flags, max(o.count, minPageFields), from)

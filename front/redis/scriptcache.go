@@ -17,11 +17,9 @@ import (
 // receives an unknown digest therefore asks the other servers for the source. Scripts are not persisted,
 // because clients reload a script when they get NOSCRIPT.
 const (
-	// A findScriptTopic request contains the sender's last flush and a digest. Older releases support only
-	// findAnyScriptTopic, whose request contains just the digest.
-	findScriptTopic    = "redis find script since flush"
-	findAnyScriptTopic = "redis find script"
-	flushScriptsTopic  = "redis flush scripts"
+	// A findScriptTopic request contains the sender's last flush and a digest.
+	findScriptTopic   = "redis find script since flush"
+	flushScriptsTopic = "redis flush scripts"
 	// maxScriptBytes is the size limit for each generation of cached scripts.
 	maxScriptBytes = 8 << 20
 	// busyPause is the delay before retrying a request to a busy server.
@@ -69,7 +67,6 @@ func (g *scriptGenerations) get(digest string) *script.Script {
 func (c *scriptCache) init(o *Options) {
 	c.o = o
 	c.flushes.last.at = time.Now()
-	o.Router.Answer(findAnyScriptTopic, c.answerFind)
 	o.Router.Answer(findScriptTopic, func(question []byte) []byte {
 		flush, digest := cutFlush(question)
 		c.catchUp(flush)
@@ -135,11 +132,7 @@ func (c *scriptCache) find(ctx context.Context, digest string) *script.Script {
 	}
 	flush := c.lastFlush()
 	answers, count := c.askAll(ctx, func(address string) ([]byte, error) {
-		answer, err := c.o.Router.Ask(ctx, address, findScriptTopic, append(flush.encode(), digest...))
-		if errors.Is(err, kv.ErrInvalid) {
-			return c.o.Router.Ask(ctx, address, findAnyScriptTopic, []byte(digest))
-		}
-		return answer, err
+		return c.o.Router.Ask(ctx, address, findScriptTopic, append(flush.encode(), digest...))
 	})
 	for range count {
 		if answer := <-answers; len(answer) > 0 {

@@ -240,7 +240,8 @@ func planMSet(q *request, args [][]byte) string {
 	}
 	// Reject an oversized value here. At the leader, only that key would fail, and the command would not be
 	// atomic.
-	if s := q.session; len(q.steps) > 1 && s.checkKeyCount(len(q.steps)) == nil && s.atomicAcrossKeys() && largest > s.selected.Settings.MaxValueSize {
+	if s := q.session; len(q.steps) > 1 && checkKeyCount(len(q.steps)) == nil && s.atomicAcrossKeys() &&
+		largest > s.selected.Settings.MaxValueSize {
 		return faultText(object.TooLarge)
 	}
 	return ""

@@ -12,7 +12,6 @@ import (
 // viewBase provides the stored records that a view reads from: either a local copy or a remoteKey.
 type viewBase struct {
 	object.Source
-	lazy bool // the leader can delete a large hash in constant time
 }
 
 func (viewBase) Fieldless() bool { return false }
@@ -24,7 +23,7 @@ func (b viewBase) EagerLimit(expiry bool) int {
 	switch _, remote := b.Source.(*remoteKey); {
 	case remote:
 		return 1
-	case expiry || !b.lazy:
+	case expiry:
 		return 0
 	}
 	return records

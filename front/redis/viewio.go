@@ -8,7 +8,6 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 	evaluator "github.com/arionkv/arion/replica/eval"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
@@ -19,6 +18,24 @@ import (
 type replyError string
 
 func (e replyError) Error() string { return string(e) }
+
+// An unknownOutcome is a replyError for a write that may or may not have been applied.
+type unknownOutcome struct{ replyError }
+
+func (e unknownOutcome) Unwrap() error { return e.replyError }
+
+// replyTo returns the error that reports cause to the client with the given text.
+func replyTo(cause error, text string) error {
+	if errors.Is(kv.Class(cause), kv.ErrTimeout) {
+		return unknownOutcome{replyError(text)}
+	}
+	return replyError(text)
+}
+
+func isUnknown(err error) bool {
+	_, is := errors.AsType[unknownOutcome](err)
+	return is
+}
 
 const (
 	errKeyTooLarge replyError = "ERR the key is too large to be copied by a script or by a command such as " +
@@ -49,7 +66,7 @@ func (s *session) callKey(op load.Op, stage gate.Stage, key, ops []byte) (object
 	case errors.Is(err, kv.ErrIDTaken):
 		return nil, errWithdrawn
 	case err != nil || c.Status != kv.OK:
-		return nil, replyError(s.callError(c))
+		return nil, replyTo(c.Err, s.callError(c))
 	}
 	results := object.Results(c.Outcome.Results)
 	if len(c.Rows) == 1 {
@@ -105,10 +122,10 @@ func (j *job) readView(v *view, i int, locked bool) (err error) {
 	if i == 0 {
 		stage = gate.Fresh
 	}
-	base := viewBase{lazy: release.LazyWrites.In(j.s.front.o.Gate.ReleaseLevel())}
+	var base viewBase
 	if !*oversized {
 		base.Source, err = j.s.copyKey(stage, v)
-		*oversized = errors.Is(err, errKeyTooLarge) && j.scripted && j.s.front.o.Router.Transacts()
+		*oversized = errors.Is(err, errKeyTooLarge) && j.scripted
 	}
 	switch {
 	case *oversized && !locked:
@@ -211,13 +228,13 @@ func (s *session) commit(plan planViews) error {
 		return committed(s.transact(&kv.Transaction{Parts: vs.parts()}))
 	case vs.opBytes() == 0: // nothing to validate: a single view is a consistent snapshot of its key
 		return nil
-	case vs[0].large && s.mayLockFor(vs[0].ops):
+	case vs[0].large && mayLockFor(vs[0].ops):
 		if err := committed(s.transact(&kv.Transaction{Parts: vs.parts()})); !isLimit(err) {
 			return err
 		}
 	}
 	_, err = s.callKey(load.Txn, gate.Fresh, vs[0].key, vs[0].commitOps())
-	if errors.Is(err, replyError(errLargeRequest)) && s.front.o.Router.Transacts() { // as in batch.conclude
+	if errors.Is(err, replyError(errLargeRequest)) { // as in batch.conclude
 		return committed(s.transact(&kv.Transaction{Parts: vs.parts()}))
 	}
 	return err

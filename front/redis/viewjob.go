@@ -40,7 +40,7 @@ type jobStep struct {
 func (s *session) newJob(queue []queued, watches []watch) (*job, error) {
 	table, err := s.selectedTable()
 	if err != nil {
-		return nil, replyError(s.errorText(err))
+		return nil, replyTo(err, s.errorText(err))
 	}
 	j := &job{s: s, table: table, watches: watches, steps: make([]jobStep, len(queue))}
 	j.scripted = slices.ContainsFunc(queue, func(q queued) bool { return q.cmd.is(scripted) })
@@ -62,7 +62,7 @@ func (s *session) newJob(queue []queued, watches []watch) (*job, error) {
 	if j.keys = sortedKeys(j.keys); slices.ContainsFunc(j.keys, func(k []byte) bool { return len(k) > key.MaxHashKeyLen }) {
 		return nil, replyError(errLongKey)
 	}
-	return j, s.checkKeyCount(len(j.keys))
+	return j, checkKeyCount(len(j.keys))
 }
 
 // run executes the job's steps on vs and returns the total size of the replies. If it sets j.err or

@@ -99,12 +99,10 @@ func (q *jobQueues) runGroup(jobs *queue[*waitingJob], head *waitingJob) (done i
 			err = s.commit(plan)
 		case time.Now().After(head.deadline) || s.stopped.Load():
 			group, err = group[:1], errContended
-		case s.front.o.Router.Transacts():
+		default:
 			ctx, cancel := context.WithDeadline(context.Background(), head.deadline)
 			err = s.commitLocked(ctx, head.keys, plan)
 			cancel()
-		default:
-			err = s.commit(plan)
 		}
 	}
 	for _, j := range group {

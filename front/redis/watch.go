@@ -63,7 +63,7 @@ func serveWatch(s *session, args [][]byte) {
 			fresh = append(fresh, key)
 		}
 	}
-	switch tooMany := s.checkKeyCount(len(w.keys) + len(fresh)); {
+	switch tooMany := checkKeyCount(len(w.keys) + len(fresh)); {
 	case len(w.keys) > 0 && w.database != s.database:
 		w.obstacle = errWatchedDatabase
 	case tooMany != nil:

@@ -12,7 +12,6 @@ import (
 
 	"github.com/arionkv/arion/idl/thrift/store"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gateway"
 	"github.com/arionkv/arion/test/gatetest"
@@ -182,8 +181,6 @@ func TestARequestIDCountsOnce(t *testing.T) {
 		s.fails(store.ErrorCode_REQUEST_ID_REUSED, thrifttest.Err(c.Increment(ctx, table, h, k, 6, once)))
 		s.fails(store.ErrorCode_REQUEST_ID_REUSED, c.Remove(ctx, table, h, k, once))
 	}
-	old := newSite(t, gatetest.Options{ReleaseLevel: release.WriteIDs.Level() - 1})
-	old.fails(store.ErrorCode_NOT_SUPPORTED, old.client("").Put(ctx, table, h, k, k, once))
 }
 
 // Servers of different releases must agree on these.

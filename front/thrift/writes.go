@@ -13,7 +13,6 @@ import (
 	"github.com/arionkv/arion/idl/thrift/store"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/gateway"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/route"
@@ -171,17 +170,12 @@ func (c *call) storedKey(sortKey []byte) []byte { return key.AppendStored(nil, c
 func (c *call) write(
 	op load.Op, w kv.Write, o *store.WriteOptions, use func(*route.Result) error, sortKey ...[]byte,
 ) error {
-	level := c.session.o.Gate.ReleaseLevel()
-	kv.UseDecimal(w)
-	kv.UseKeepPermanent(w, level)
+	kv.UseOwnRules(w)
 	var id kv.WriteID
 	switch {
 	case !hasRequestID(o):
 	case *o.RequestID == "" || len(*o.RequestID) > kv.MaxTransactionIDLen:
 		return gateway.Invalid.Because("request_id must be 1 to %d bytes long", kv.MaxTransactionIDLen)
-	case !release.WriteIDs.In(level):
-		return gateway.NotSupported.Because("request_id needs release level %d: upgrade all servers, "+
-			"then run cluster finalize", release.WriteIDs.Level())
 	default:
 		id = c.writeID(*o.RequestID, sortKey...)
 	}

@@ -7291,7 +7291,6 @@ func (p *AuditedTable) String() string {
 //   - Audited
 //   - Metas
 //   - CatchingUp
-//   - FinalizedMs
 type SyncResponse struct {
 	Err           *base.ErrorCode      `thrift:"err,1" db:"err" json:"err"`
 	LeaderAddress string               `thrift:"leader_address,2" db:"leader_address" json:"leader_address"`
@@ -7315,11 +7314,10 @@ type SyncResponse struct {
 	// unused fields # 24 to 26
 	ReleaseLevel int32 `thrift:"release_level,27" db:"release_level" json:"release_level"`
 	// unused fields # 28 to 29
-	Modules     map[string]string `thrift:"modules,30" db:"modules" json:"modules,omitempty"`
-	Audited     []*AuditedTable   `thrift:"audited,31" db:"audited" json:"audited,omitempty"`
-	Metas       []string          `thrift:"metas,32" db:"metas" json:"metas,omitempty"`
-	CatchingUp  string            `thrift:"catching_up,33" db:"catching_up" json:"catching_up"`
-	FinalizedMs *int64            `thrift:"finalized_ms,34" db:"finalized_ms" json:"finalized_ms,omitempty"`
+	Modules    map[string]string `thrift:"modules,30" db:"modules" json:"modules,omitempty"`
+	Audited    []*AuditedTable   `thrift:"audited,31" db:"audited" json:"audited,omitempty"`
+	Metas      []string          `thrift:"metas,32" db:"metas" json:"metas,omitempty"`
+	CatchingUp string            `thrift:"catching_up,33" db:"catching_up" json:"catching_up"`
 }
 
 func NewSyncResponse() *SyncResponse {
@@ -7347,14 +7345,6 @@ func (p *SyncResponse) GetHint() string {
 	return p.Hint
 }
 
-var SyncResponse_FinalizedMs_DEFAULT int64
-
-func (p *SyncResponse) GetFinalizedMs() int64 {
-	if !p.IsSetFinalizedMs() {
-		return SyncResponse_FinalizedMs_DEFAULT
-	}
-	return *p.FinalizedMs
-}
 func (p *SyncResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -7385,10 +7375,6 @@ func (p *SyncResponse) IsSetMetas() bool {
 
 func (p *SyncResponse) IsSetCatchingUp() bool {
 	return true
-}
-
-func (p *SyncResponse) IsSetFinalizedMs() bool {
-	return p.FinalizedMs != nil
 }
 
 func (p *SyncResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -7628,16 +7614,6 @@ func (p *SyncResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 		case 33:
 			if fieldTypeId == thrift.STRING {
 				if err := p.ReadField33(ctx, iprot); err != nil {
-					return err
-				}
-			} else {
-				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
-					return err
-				}
-			}
-		case 34:
-			if fieldTypeId == thrift.I64 {
-				if err := p.ReadField34(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -7963,15 +7939,6 @@ func (p *SyncResponse) ReadField33(ctx context.Context, iprot thrift.TProtocol) 
 	return nil
 }
 
-func (p *SyncResponse) ReadField34(ctx context.Context, iprot thrift.TProtocol) error {
-	if v, err := iprot.ReadI64(ctx); err != nil {
-		return thrift.PrependError("error reading field 34: ", err)
-	} else {
-		p.FinalizedMs = &v
-	}
-	return nil
-}
-
 func (p *SyncResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "sync_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -8044,9 +8011,6 @@ func (p *SyncResponse) Write(ctx context.Context, oprot thrift.TProtocol) error 
 			return err
 		}
 		if err := p.writeField33(ctx, oprot); err != nil {
-			return err
-		}
-		if err := p.writeField34(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -8434,21 +8398,6 @@ func (p *SyncResponse) writeField33(ctx context.Context, oprot thrift.TProtocol)
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 33:catching_up: ", p), err)
-		}
-	}
-	return err
-}
-
-func (p *SyncResponse) writeField34(ctx context.Context, oprot thrift.TProtocol) (err error) {
-	if p.IsSetFinalizedMs() {
-		if err := oprot.WriteFieldBegin(ctx, "finalized_ms", thrift.I64, 34); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T write field begin error 34:finalized_ms: ", p), err)
-		}
-		if err := oprot.WriteI64(ctx, int64(*p.FinalizedMs)); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T.finalized_ms (34) field write error: ", p), err)
-		}
-		if err := oprot.WriteFieldEnd(ctx); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T write field end error 34:finalized_ms: ", p), err)
 		}
 	}
 	return err
@@ -9351,11 +9300,13 @@ func (p *StatusRequest) String() string {
 //   - Node
 //   - Replicas
 //   - Log
+//   - MinimumLevel
 type StatusResponse struct {
-	Err      *base.ErrorCode  `thrift:"err,1" db:"err" json:"err"`
-	Node     *NodeEndpoint    `thrift:"node,2" db:"node" json:"node"`
-	Replicas []*ReplicaReport `thrift:"replicas,3" db:"replicas" json:"replicas"`
-	Log      int64            `thrift:"log,4" db:"log" json:"log"`
+	Err          *base.ErrorCode  `thrift:"err,1" db:"err" json:"err"`
+	Node         *NodeEndpoint    `thrift:"node,2" db:"node" json:"node"`
+	Replicas     []*ReplicaReport `thrift:"replicas,3" db:"replicas" json:"replicas"`
+	Log          int64            `thrift:"log,4" db:"log" json:"log"`
+	MinimumLevel *int32           `thrift:"minimum_level,5" db:"minimum_level" json:"minimum_level,omitempty"`
 }
 
 func NewStatusResponse() *StatusResponse {
@@ -9377,6 +9328,10 @@ func (p *StatusResponse) IsSetErr() bool {
 
 func (p *StatusResponse) IsSetNode() bool {
 	return p.Node != nil
+}
+
+func (p *StatusResponse) IsSetMinimumLevel() bool {
+	return p.MinimumLevel != nil
 }
 
 func (p *StatusResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -9426,6 +9381,16 @@ func (p *StatusResponse) Read(ctx context.Context, iprot thrift.TProtocol) error
 		case 4:
 			if fieldTypeId == thrift.I64 {
 				if err := p.ReadField4(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 5:
+			if fieldTypeId == thrift.I32 {
+				if err := p.ReadField5(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -9495,6 +9460,15 @@ func (p *StatusResponse) ReadField4(ctx context.Context, iprot thrift.TProtocol)
 	return nil
 }
 
+func (p *StatusResponse) ReadField5(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI32(ctx); err != nil {
+		return thrift.PrependError("error reading field 5: ", err)
+	} else {
+		p.MinimumLevel = &v
+	}
+	return nil
+}
+
 func (p *StatusResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "status_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -9510,6 +9484,9 @@ func (p *StatusResponse) Write(ctx context.Context, oprot thrift.TProtocol) erro
 			return err
 		}
 		if err := p.writeField4(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField5(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -9578,6 +9555,21 @@ func (p *StatusResponse) writeField4(ctx context.Context, oprot thrift.TProtocol
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 4:log: ", p), err)
+	}
+	return err
+}
+
+func (p *StatusResponse) writeField5(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetMinimumLevel() {
+		if err := oprot.WriteFieldBegin(ctx, "minimum_level", thrift.I32, 5); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 5:minimum_level: ", p), err)
+		}
+		if err := oprot.WriteI32(ctx, int32(*p.MinimumLevel)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.minimum_level (5) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 5:minimum_level: ", p), err)
+		}
 	}
 	return err
 }

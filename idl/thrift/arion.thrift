@@ -290,7 +290,7 @@ struct sync_response {
   31: optional list<audited_table> audited // also those of which the node has nothing
   32: optional list<string> metas // rpc addresses of the present meta servers, also if unchanged
   33: optional string catching_up = "" // why a node that is starting is not ready, for people; also if unchanged
-  34: optional i64 finalized_ms // unix time after which release_level has not risen; 0 if it never has
+  // 34 was finalized_ms
 }
 
 enum member_op {
@@ -339,6 +339,7 @@ struct status_response {
   2: node_endpoint node
   3: list<replica_report> replicas
   4: i64 log                    // as in sync_request
+  5: optional i32 minimum_level // of a meta server: the lowest release level at which its build runs a cluster
 }
 
 // RPC_ARION_META_LIST, meta to meta: the members of the metas' own group, as far

@@ -69,8 +69,6 @@ type peerLinks struct {
 	target Target
 	life   context.Context
 	lane   [lanes]link
-	// former is set if the peer's latest hello came from a release that does not send receipts.
-	former atomic.Bool
 	// silentAt is the last time that a connection to the peer timed out, or nil.
 	silentAt atomic.Pointer[time.Time]
 }
@@ -114,16 +112,6 @@ func (ls *links) to(target Target) *peerLinks {
 	}
 	ls.peers[target] = peer
 	return peer
-}
-
-// greeted is called when a peer has connected to this host. It records whether the peer sends receipts, which
-// acknowledge the bytes received on a connection. It returns true if this host knows the peer's address.
-func (ls *links) greeted(from Target, receipts bool) bool {
-	peer := ls.to(from)
-	if peer != nil {
-		peer.former.Store(!receipts)
-	}
-	return peer != nil
 }
 
 // delivering reports whether log entries are in flight to a peer and the peer is still acknowledging the bytes
@@ -306,15 +294,8 @@ func (l *link) take() (buf []byte, torn bool) {
 	return buf, torn
 }
 
-// write sends buf to the peer. Receipts from the peer normally distinguish a slow peer from a dead one, so a
-// write timeout is used only if the peer sends no receipts.
-func (l *link) write(buf []byte) error {
-	c := l.conn.Load()
-	if c.sendsReceipts() {
-		return c.send(buf, 0)
-	}
-	return c.send(buf, ioTimeout)
-}
+// write sends buf to the peer. It needs no timeout, because receipts distinguish a slow peer from a dead one.
+func (l *link) write(buf []byte) error { return l.conn.Load().send(buf, 0) }
 
 // dropWaiting discards the queued appends after a failed write. The peer would reject them, because earlier
 // appends were lost.

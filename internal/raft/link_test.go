@@ -135,7 +135,6 @@ func TestPeerThatIsDownIsDialledWithPauses(t *testing.T) {
 
 func TestPeerThatStopsReadingCostsBoundedMemoryAndItsConnection(t *testing.T) {
 	withListener(t, func(t *testing.T, n *node, l net.Listener) {
-		n.links.greeted(NodeTarget(2), false) // it sends no receipts
 		sendTo(n.Host, appendOf(1, 5<<20))
 		acceptLink(t, l, n.Host)
 		synctest.Wait()

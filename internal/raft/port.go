@@ -123,7 +123,7 @@ func (t *port) receive(c net.Conn) error {
 	if err != nil {
 		return err
 	}
-	r, receipts := &receiver{host: t.host, conn: c, from: socket.NewReader(c)}, hello[flagsOffset]&flagReceipts != 0
+	r := &receiver{host: t.host, conn: c, from: socket.NewReader(c)}
 	buffered := newBufferedConn(c, r)
 	in := t.limits.intake(buffered)
 	defer in.Release()
@@ -135,10 +135,8 @@ func (t *port) receive(c net.Conn) error {
 	if !from.Valid() {
 		return fmt.Errorf("%w: the peer did not identify itself", errWire)
 	}
-	if receipts {
-		defer t.host.connections.add(r)()
-	}
-	buffered.patient = t.host.links.greeted(from, receipts)
+	defer t.host.connections.add(r)()
+	buffered.patient = t.host.links.to(from) != nil
 	if kind == kindSnapshots {
 		return t.host.receiveSnapshot(r, in, from)
 	}
@@ -149,7 +147,7 @@ func (t *port) receive(c net.Conn) error {
 			return err
 		}
 		// The peer's address may have been unknown when it connected.
-		buffered.patient = buffered.patient || t.host.links.greeted(from, receipts)
+		buffered.patient = buffered.patient || t.host.links.to(from) != nil
 		if err := t.host.deliver(&b, from, c.RemoteAddr(), body); err != nil {
 			return err
 		}

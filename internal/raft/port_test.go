@@ -190,7 +190,7 @@ func TestPeerOfTheFormerReleaseIsNamedInTheLog(t *testing.T) {
 		require.Len(t, s.lines.AllEntries(), 2)
 		told := s.lines.LastEntry().Data
 		require.ErrorIs(t, told[logrus.ErrorKey].(error), errRelease)
-		require.ErrorContains(t, told[logrus.ErrorKey].(error), "docs/reference/retired-builds.md")
+		require.ErrorContains(t, told[logrus.ErrorKey].(error), "docs/operating/upgrading.md")
 		require.Contains(t, told["peer"], "10.0.0.99")
 	})
 }

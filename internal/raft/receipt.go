@@ -176,14 +176,10 @@ func (c *outbound) awaitSignal(timeout time.Duration) error {
 // confirms reports whether the peer has sent at least one receipt on this connection.
 func (c *outbound) confirms() bool { return c.confirmed.Load() > 0 }
 
-// sendsReceipts reports whether the peer is expected to acknowledge received bytes with receipts. A peer is
-// assumed to do so, unless it stated otherwise in the hello message with which it connected to this host.
-func (c *outbound) sendsReceipts() bool { return c.confirms() || !c.peer.former.Load() }
-
 func (c *outbound) owed() bool { return c.sent.Load() > c.confirmed.Load() || c.awaiting.Load() }
 
 func (c *outbound) round() {
-	if c.heard.Swap(false) || !c.owed() || !c.sendsReceipts() {
+	if c.heard.Swap(false) || !c.owed() {
 		c.silence.Store(0)
 		return
 	}

@@ -24,8 +24,6 @@ type proxy struct {
 	largest atomic.Int64
 	// perKB is the time that a kilobyte takes.
 	perKB atomic.Int64
-	// former removes the flags from the hello, as an earlier release sends it.
-	former bool
 
 	mu    sync.Mutex
 	conns []*proxied
@@ -33,9 +31,8 @@ type proxy struct {
 
 type proxied struct {
 	net.Conn
-	proxy   *proxy
-	greeted bool
-	dead    atomic.Bool
+	proxy *proxy
+	dead  atomic.Bool
 }
 
 func (p *proxy) Dial(ctx context.Context, network, address string) (net.Conn, error) {
@@ -56,11 +53,6 @@ func (c *proxied) Write(b []byte) (int, error) {
 	if c.dead.Load() {
 		return len(b), nil
 	}
-	if !c.greeted && c.proxy.former {
-		b = slices.Clone(b)
-		b[flagsOffset] = 0
-	}
-	c.greeted = true
 	for piece := range slices.Chunk(b, 16<<10) {
 		time.Sleep(time.Duration(c.proxy.perKB.Load() * int64(len(piece)>>10)))
 		if _, err := c.Conn.Write(piece); err != nil {
@@ -168,21 +160,6 @@ func TestSlowNetworkCostsNeitherAConnectionNorAnElection(t *testing.T) {
 		require.Equal(t, term, a.term.Load())
 		require.Len(t, a.node.proxy().dialled(), dials)
 	}, withProxies)
-}
-
-func TestPeerWithoutReceiptsKeepsItsConnections(t *testing.T) {
-	withCluster(t, 3, func(t *testing.T, c *cluster) {
-		a, b, d := c.trio(1)
-		c.leaveBehind(d, a, b)
-		held := d.hold(atInstall)
-		d = d.restart()
-		time.Sleep(time.Minute)
-		held.open()
-		c.awaitRecovery(a, b, d)
-		for _, n := range c.nodes {
-			require.Zero(t, n.counted("silent_connections"))
-		}
-	}, func(o *Options) { o.Env.Network = &proxy{Network: o.Env.Network, former: true} })
 }
 
 func TestSnapshotOutlastsABusyReceiver(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 )
 
 // The raft connection. The dialling side sends a hello, a frame with its target, and then
-// further frames. The listening side closes to refuse. It sends receipts if the hello has
-// flagReceipts, and signals to the sender of a snapshot.
+// further frames. The listening side closes to refuse. It sends receipts,
+// and signals to the sender of a snapshot.
 //
 //	hello:    "ARFT" | version u8 | kind u8 | flags u8 | 0 | deployment u64 BE | cluster u64 BE
 //	frame:    length u32 BE | CRC-32C of the body u32 BE | body
@@ -34,10 +34,9 @@ const (
 	kindMessages  = 1 // each body is one or more proto.Message
 	kindSnapshots = 2 // see transfer.go
 
-	// flagReceipts says that the dialling host sends and expects receipts; see receipt.go. Earlier releases
-	// send no flags, and ignore them.
+	// flagReceipts says that the dialling host sends and expects receipts; see receipt.go. Every host sets it,
+	// and the previous release reads it.
 	flagReceipts = 1
-	flagsOffset  = 6
 
 	replySignal  = 1
 	replyReceipt = 2
@@ -83,7 +82,7 @@ func parseHello(b []byte, deployment, cluster uint64) (kind byte, err error) {
 	case b[4] < wireVersion:
 		return 0, fmt.Errorf(
 			"%w: stop the peer, and start it with this release and --convert, as described in "+
-				"docs/reference/retired-builds.md", errRelease)
+				"docs/operating/upgrading.md", errRelease)
 	case b[4] > wireVersion:
 		return 0, fmt.Errorf("%w: the peer uses version %d and this build uses version %d; upgrade this server", errRelease,
 			b[4], wireVersion)

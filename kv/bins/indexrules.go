@@ -3,31 +3,28 @@ package bins
 import (
 	"math"
 	"slices"
-
-	"github.com/arionkv/arion/kv/release"
 )
 
-// An index keeps the rules under which it was created, whereas a filter follows the cluster's release level. This
+// An index keeps the rules under which it was created, whereas a filter follows the current rules. This
 // file decides whether the two can give different results. Apply does not depend on that decision.
 
-// AdoptRules gives a new index the rules of a release level. The index is marked as Corrected only if those rules
+// AdoptRules gives a new index the current rules. The index is marked as Corrected only if those rules
 // can affect its expression, so that clusters at the previous level can receive all other indexes.
-func (x *Index) AdoptRules(level int32) {
-	x.Revised = x.Expression != "" && release.Aerospike82.In(level)
-	x.Corrected = release.OriginalResults.In(level) && correctionsAffect([]byte(x.Expression), 0)
+func (x *Index) AdoptRules() {
+	x.Revised = x.Expression != ""
+	x.Corrected = correctionsAffect([]byte(x.Expression), 0)
 }
 
-// AgreesWithFilters reports whether the index holds the values that a filter computes at a release level. If it does
-// not, a query that used the index instead of a scan could miss records.
-func (x *Index) AgreesWithFilters(level int32) bool {
+// AgreesWithFilters reports whether the index holds the values that a filter computes. If it does not,
+// a query that used the index instead of a scan could miss records.
+func (x *Index) AgreesWithFilters() bool {
 	current := *x
-	current.AdoptRules(level)
-	return x.ReleaseLevel() >= current.ReleaseLevel() && x.ReleaseLevel() <= level
+	current.AdoptRules()
+	return x.ReleaseLevel() >= current.ReleaseLevel()
 }
 
 // correctionsAffect reports whether release.OriginalResults may have changed the value of an encoded expression.
 func correctionsAffect(e []byte, depth int) (affected bool) {
-	const firstRelation, lastRelation, divide, least, greatest, quote, callCode = 1, 6, 23, 50, 51, 126, 127
 	if next(e).kind != kindList {
 		return isUnsorted(e)
 	}
@@ -35,13 +32,13 @@ func correctionsAffect(e []byte, depth int) (affected bool) {
 	switch {
 	case depth > maxDepth:
 		return true
-	case code == quote:
+	case code == callQuote:
 		return isUnsorted(a.any())
-	case code == divide:
+	case code == callDivide:
 		affected = a.left > 2 && !hasSmallDivisors(a)
-	case code >= firstRelation && code <= lastRelation, code == least, code == greatest:
+	case code >= callEqual && code <= callLessOrEqual, code == callMin, code == callMax:
 		affected = mayBeFloats(a)
-	case code == callCode:
+	case code == callModule:
 		a.any() // the type of the result
 		module, request := a.integer(), a.any()
 		affected = correctionsAffectCall(module, request, depth+1)
@@ -93,13 +90,12 @@ func correctionsAffectAny(a arguments, depth int) bool {
 // correctionsAffectCall is correctionsAffect for an operation. It lists the operations that are known to be
 // unchanged, and treats all others as affected.
 func correctionsAffectCall(module int64, request []byte, depth int) bool {
-	const changes = 0x40
 	q := new(scope).parse(request)
 	unchanged := false
 	switch module {
-	case moduleText, moduleText | changes:
+	case moduleText, moduleText | moduleChanges:
 		const matches, overwrite, replaceMatches = 16, 51, 66
-		unchanged = q.number != matches && q.number != overwrite && q.number != replaceMatches
+		unchanged = q.number != textMatches && q.number != textOverwrite && q.number != textReplaceMatches
 		unchanged = unchanged && (module == moduleText || len(q.path) == 0)
 	case moduleBits:
 		unchanged = true

@@ -44,33 +44,27 @@ func TestIndexAdoptsOnlyTheRulesThatAffectIt(t *testing.T) {
 		"sort":                {callOn(l, moduleCDT|0x40, numberOfSort, 2), true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			created := func(level int32) *Index {
-				x := &Index{Expression: string(pack(c.expression))}
-				x.AdoptRules(level)
-				return x
-			}
-			at12, at13 := created(12), created(13)
-			at14 := created(14)
+			at12 := &Index{Expression: string(pack(c.expression))}
+			at13, at14 := &Index{Expression: at12.Expression, Revised: true}, new(*at12)
+			at14.AdoptRules()
 			require.EqualValues(t, 0, at12.ReleaseLevel())
 			require.EqualValues(t, 13, at13.ReleaseLevel())
 			require.Equal(t, c.affected, at14.ReleaseLevel() == 14)
 			require.Equal(t, c.affected, at14.ID() != at13.ID())
 			require.True(t, at13.SameSource(*at14))
 
-			require.False(t, at12.AgreesWithFilters(14))
-			require.True(t, at13.AgreesWithFilters(13))
-			require.Equal(t, !c.affected, at13.AgreesWithFilters(14))
-			require.Equal(t, !c.affected, at14.AgreesWithFilters(13))
-			require.True(t, at14.AgreesWithFilters(14))
+			require.False(t, at12.AgreesWithFilters())
+			require.Equal(t, !c.affected, at13.AgreesWithFilters())
+			require.True(t, at14.AgreesWithFilters())
 		})
 	}
 }
 
 func TestIndexOnABinHasNoRules(t *testing.T) {
 	x := Index{Type: ParticleInteger, Bin: "b"}
-	x.AdoptRules(14)
+	x.AdoptRules()
 	require.Zero(t, x.ReleaseLevel())
-	require.True(t, x.AgreesWithFilters(14))
+	require.True(t, x.AgreesWithFilters())
 	x.Corrected = true
 	require.Error(t, x.Check())
 }

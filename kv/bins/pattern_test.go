@@ -115,7 +115,7 @@ func TestIndexKeepsThePatternsOfItsLevel(t *testing.T) {
 	letters := pack(list(exCall, int(typeText), moduleText|0x40, request, binOf(typeText, "b")))
 	for level, want := range map[int32]string{12: "Jos", 13: "Jos", 14: "José"} {
 		x := Index{Type: ParticleString, Expression: string(letters)}
-		x.AdoptRules(level)
+		x.Revised, x.Corrected = level >= 13, level >= 14
 		require.NoError(t, x.Check())
 		requireValue(t, want, x.source(stored), level)
 	}

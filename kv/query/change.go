@@ -14,7 +14,6 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 )
 
 const (
@@ -175,7 +174,7 @@ func (r *changeRun) byPages(ctx context.Context, cursor string, needsSweep bool)
 			continue
 		case sweeps && next == "":
 			return r.byKeys(ctx, "")
-		case sweeps && release.ElementWise.In(run.description.Level): // every server then understands the prefix
+		case sweeps:
 			r.tally.Cursor = sweepCursorMark + next
 		default:
 			r.tally.Cursor, r.tally.MayHaveMissed = next, needsSweep

@@ -77,12 +77,13 @@ func (r *Run) compile(q *Query) (err error) {
 		Reverse:   q.Reverse,
 		Want:      kv.Want{HashKey: slices.Clone(q.HashKey), NoValues: q.NoValue},
 	}
+	var where *expr.Filter
 	if q.Where != "" || len(q.Args) > 0 {
-		if r.where, err = expr.ParseFilter(q.Where, q.Args...); err != nil {
+		if where, err = expr.ParseFilter(q.Where, q.Args...); err != nil {
 			return err
 		}
 	}
-	if s.Where, err = o.withKeyTests(r.where, release.Latest); err != nil {
+	if s.Where, err = o.withKeyTests(where); err != nil {
 		return err
 	}
 	if s.Fields, err = expr.ParsePaths(q.Fields...); err != nil {
@@ -118,14 +119,10 @@ func (r *Run) compileResult(q *Query) (err error) {
 
 var testOfMatch = [...]string{kv.MatchAnywhere: "contains", kv.MatchPrefix: "begins_with", kv.MatchSuffix: "ends_with"}
 
-// WithKeyFilter adds a test on "$hash_key" or "$sort_key" to a filter. Below release.Arrays, a suffix test is
-// replaced with a substring test, so the caller must test the returned records again.
-func WithKeyFilter(where *expr.Filter, path string, f kv.Filter, level int32) (*expr.Filter, error) {
+// WithKeyFilter adds a test on "$hash_key" or "$sort_key" to a filter.
+func WithKeyFilter(where *expr.Filter, path string, f kv.Filter) (*expr.Filter, error) {
 	if f.Trivial() {
 		return where, nil
-	}
-	if f.Match == kv.MatchSuffix && !release.Arrays.In(level) {
-		f.Match = kv.MatchAnywhere
 	}
 	return withTest(where, testOfMatch[f.Match]+"("+path+", ?)", f.Pattern)
 }
@@ -138,10 +135,10 @@ func withTest(where *expr.Filter, text string, operand []byte) (*expr.Filter, er
 	return expr.And(test, where)
 }
 
-func (o *Options) withKeyTests(where *expr.Filter, level int32) (*expr.Filter, error) {
-	where, err := WithKeyFilter(where, sortKeyPath, o.SortKeys, level)
+func (o *Options) withKeyTests(where *expr.Filter) (*expr.Filter, error) {
+	where, err := WithKeyFilter(where, sortKeyPath, o.SortKeys)
 	if err == nil {
-		where, err = WithKeyFilter(where, hashKeyPath, o.HashKeys, level)
+		where, err = WithKeyFilter(where, hashKeyPath, o.HashKeys)
 	}
 	if err == nil && o.EmptyHashKey {
 		where, err = withTest(where, hashKeyPath+" = ?", nil)
@@ -164,48 +161,12 @@ func (r *Run) findSlots() {
 	}
 }
 
-// checkLevel returns an error if the query uses a feature that the cluster's release level does not support.
+// checkLevel returns an error if the query uses a feature that the cluster's release level does not support. A client
+// can meet a cluster of the previous release that is still below release.Minimum.
 func (r *Run) checkLevel() error {
-	s := &r.request
-	var feature string
-	needed := release.Scans
-	switch {
-	case s.Mode == kv.SelectStale && !release.ClockBackEntries.In(r.description.Level):
-		feature, needed = "counting stale index entries", release.ClockBackEntries
-	case release.ElementWise.In(r.description.Level):
-		return nil
-	case release.ElementWise.In(r.where.Level()):
-		feature, needed = "a test for null in the elements of an array", release.ElementWise
-	case r.fold.elementWise():
-		feature, needed = "an aggregate over the array that the query groups by", release.ElementWise
-	case r.extended():
-		return nil
-	case s.Mode == kv.SelectPlan:
-		feature = "explaining a query"
-	case r.fold != nil:
-		feature = "a query with groups or aggregates"
-	case r.order != nil:
-		feature = "a query with an order"
-	case release.Arrays.In(max(r.where.Level(), expr.LevelOf(s.Fields))):
-		feature = "a query with [*], size, nocase or a test for a suffix"
-	default:
-		return nil
+	if r.request.Mode == kv.SelectStale && !release.ClockBackEntries.In(r.description.Level) {
+		return refuse(ErrNeedsUpgrade, "counting stale index entries needs release level %d: upgrade all servers",
+			release.ClockBackEntries.Level())
 	}
-	return refuse(ErrNeedsUpgrade, "%s needs release level %d: upgrade all servers, and run `cluster finalize`",
-		feature, needed.Level())
-}
-
-// fitLevel9 adapts the request to servers older than release.Arrays, which cannot test whether a key has a given
-// suffix. The Run then applies any suffix tests to the returned records itself.
-func (r *Run) fitLevel9() (err error) {
-	s := &r.request
-	r.testsKeys = release.Arrays.In(s.Where.Level())
-	if !r.testsKeys {
-		return nil
-	}
-	if s.Mode == kv.SelectCount {
-		s.Mode, s.NoValues = kv.SelectRecords, true
-	}
-	s.Where, err = r.options.withKeyTests(r.where, r.description.Level)
-	return err
+	return nil
 }

@@ -102,13 +102,8 @@ func (r *Run) cursor(ctx context.Context, paused bool) string {
 		t.Setbacks = r.token.Setbacks
 	}
 	var floor []byte
-	r.Left = fromBound(t.Bound, q.Reverse)
 	if paused {
 		_, floor = r.earliestStream()
-		r.Left = fromBound(floor, q.Reverse)
-	}
-	if !r.extended() && !r.table.OwnCursors { // the next page may go to a server of the previous release
-		return encodeLevel9Cursor(r.selection, t.Index, boundOf(r.Left, q.Reverse))
 	}
 	progress := r.encodeProgress(paused)
 	if paused || progress != nil {
@@ -246,16 +241,9 @@ func (r *Run) resumeProgress(ctx context.Context) error {
 // never advance. needsRecord prevents this once the progress has been discarded more than maxSetbacks times.
 func (r *Run) needsRecord() bool { return r.token.Setbacks > maxSetbacks && r.last == nil }
 
-// encodeLevel9Cursor returns a cursor in the format of release level 9, which is the URL-safe base64 encoding
-// of:
+// decodeLevel9Cursor reads a cursor in the format of release level 9, which is the URL-safe base64 encoding of:
 //
 //	checksum u32 BE │ id of the index or 0, uvarint │ bound of the positions that are left
-func encodeLevel9Cursor(selection []byte, index uint64, bound []byte) string {
-	body := append(binary.AppendUvarint(nil, index), bound...)
-	head := binary.BigEndian.AppendUint32(nil, checksum(selection, body))
-	return base64.RawURLEncoding.EncodeToString(append(head, body...))
-}
-
 func decodeLevel9Cursor(text string, selection []byte) (Token, error) {
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || len(b) < crc32.Size || binary.BigEndian.Uint32(b) != checksum(selection, b[crc32.Size:]) {

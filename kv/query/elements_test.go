@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/query"
-	"github.com/arionkv/arion/kv/release"
 )
 
 func TestGroupsGetOnlyTheirOwnElements(t *testing.T) {
@@ -32,12 +31,6 @@ func TestGroupsGetOnlyTheirOwnElements(t *testing.T) {
 		}
 		require.Equal(t, want, string(got), by)
 	}
-
-	tb.description.Level = release.ElementWise.Level() - 1
-	require.ErrorIs(t, tb.refusal(q), query.ErrNeedsUpgrade)
-	require.ErrorIs(t, tb.refusal(query.Query{Scan: true, Where: "items[*].n is null"}), query.ErrNeedsUpgrade)
-	q.Aggregates = []string{"sum(fee)"}
-	require.NoError(t, tb.refusal(q))
 }
 
 func TestCursorOfTheFormerTestForNullGoesOn(t *testing.T) {

@@ -22,7 +22,7 @@ func (r *Run) open(ctx context.Context) error {
 		switch {
 		case len(streams) == 0:
 			return nil
-		case !r.planned && (!settled || r.order != nil || r.turn == kv.TurnFirst && r.sendsTurns()):
+		case !r.planned && (!settled || r.order != nil || r.turn == kv.TurnFirst):
 			streams = []*shardStream{r.firstToAsk(streams)}
 			if err := r.admitScan(ctx, streams[0]); err != nil {
 				return err
@@ -60,8 +60,6 @@ func (r *Run) firstToAsk(unasked []*shardStream) *shardStream {
 func (r *Run) mayScanInOrder() bool {
 	return !r.byIndex() && r.request.MayScan && r.request.Mode == kv.SelectRecords && r.order == nil
 }
-
-func (r *Run) sendsTurns() bool { return r.extended() || r.table.DropsHints }
 
 // fetch requests the next page of several streams concurrently. The due argument is the stream whose next record
 // the query is waiting for, or nil. That record is fetched regardless of its size. If the query switches to
@@ -149,7 +147,7 @@ func (r *Run) requestsFor(streams []*shardStream, due *shardStream) []kv.Select 
 				q.MaxRows = s.shareOf(r.wanted, share)
 			}
 			q.MaxBytes = max(int(share*float64(r.options.MaxBytes)), 1)
-			q.Strict = r.extended() && s != due && q.Mode == kv.SelectRecords
+			q.Strict = s != due && q.Mode == kv.SelectRecords
 		}
 		if q.MaxRows > math.MaxInt32/2 {
 			q.MaxRows = 0
@@ -157,10 +155,8 @@ func (r *Run) requestsFor(streams []*shardStream, due *shardStream) []kv.Select 
 		if r.ordering.has(tentative) && r.mayChoose && r.byIndex() && s.requests == 0 {
 			q.Settled, q.Chosen = false, 0
 		}
-		if r.sendsTurns() {
-			q.Turn, r.turn = r.turn, kv.TurnFurther
-			q.Scan = r.options.NoIndex
-		}
+		q.Turn, r.turn = r.turn, kv.TurnFurther
+		q.Scan = r.options.NoIndex
 		requests[i] = q
 	}
 	return requests
@@ -233,10 +229,6 @@ func (r *Run) take(s *shardStream, a *Answer) error {
 		return err
 	}
 	r.keepServed(s, a)
-	if r.testsKeys {
-		a.Rows = slices.DeleteFunc(a.Rows, r.failsKeyTests)
-		a.Count = len(a.Rows)
-	}
 	r.count += int64(a.Count)
 	r.built += min(max(a.Built, s.slots[0].From), s.slots[0].To) - s.slots[0].From
 	s.requests++
@@ -255,9 +247,4 @@ func (r *Run) take(s *shardStream, a *Answer) error {
 		}
 	}
 	return nil
-}
-
-func (r *Run) failsKeyTests(row kv.Row) bool {
-	rec, err := r.recordOf(&row) // deliver reports the error
-	return err == nil && (!r.options.HashKeys.Passes(rec.HashKey) || !r.options.SortKeys.Passes(rec.SortKey))
 }

@@ -45,9 +45,6 @@ func (f *fold) findScopes() []scope {
 	return scopes
 }
 
-// elementWise reports whether any aggregate reads the same array that the query groups by.
-func (f *fold) elementWise() bool { return f != nil && len(f.findScopes()) > 1 }
-
 // recordGroups caches the groups of one record, keyed by the value of the groupBy path that has [*]. The
 // other parts of a group's key may be long, so each full key is built only once.
 type recordGroups struct {

@@ -41,9 +41,7 @@ type Query struct {
 	// NoValue.
 	Cursor string
 	// Patience, if not 0, is a timeout that ends a page after approximately this long, even if the page is
-	// short or empty. It does not apply to a sort order that no index provides. Below release level 10, the
-	// cursor of a page that timed out may contain the keys and indexed fields of a record that did not match
-	// the filter.
+	// short or empty. It does not apply to a sort order that no index provides.
 	Patience time.Duration
 	// OrderBy lists the paths to sort by, each optionally followed by " desc". Reverse inverts the direction of
 	// all of them. Missing fields sort lowest. Groups can be sorted by paths in GroupBy or by aggregates.

@@ -12,7 +12,6 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 )
 
 const (
@@ -32,7 +31,7 @@ type Table struct {
 	// must remain valid after later calls.
 	Ask func(context.Context, *kv.Select) (Answer, error)
 	// Describe is called before Ask, and all calls to Ask must then go to the same table. If Describe is nil,
-	// the Run assumes release level 9 and an unknown table number.
+	// the table number and the release level are unknown.
 	Describe func(context.Context) (Description, error)
 	// Refresh, if not nil, is called before a query is rejected because of its Description, which may be stale.
 	Refresh func(context.Context)
@@ -42,14 +41,8 @@ type Table struct {
 	// SealKey, if not nil, returns the secret with which tokens are encrypted, or nil if the meta servers are
 	// too old to have one. If fresh is true, it must bypass its cache.
 	SealKey func(ctx context.Context, fresh bool) []byte
-	// OwnCursors is true if no server ever reads the cursors. They then use the newest format at every release
-	// level.
-	OwnCursors bool
 	// Note, if not nil, is stored in the cursors, and can be read back with NoteOf.
 	Note *string
-	// DropsHints is true if Ask strips kv.Hints for servers that do not support them. The Run then sets Turn at
-	// every release level.
-	DropsHints bool
 }
 
 // Description is the information that a Run needs before it sends any request.
@@ -122,17 +115,12 @@ type Run struct {
 	// Repeated is the number of examined entries that were redundant, because their record was already found
 	// through another element of the indexed array.
 	Repeated int64
-	// Left is the range of positions that remains after a Page that returned a cursor. Its bound may reveal the
-	// key of a record that the filter excludes.
-	Left expr.Span
 
 	// The query itself; see compile.go.
 	table      Table
 	options    Options
 	request    kv.Select
-	where      *expr.Filter // the filter without the key tests from Options
-	testsKeys  bool         // the servers cannot evaluate the key tests exactly
-	hashSlots  []uint16     // slots of the hash keys that the query is restricted to, if any
+	hashSlots  []uint16 // slots of the hash keys that the query is restricted to, if any
 	order      *order
 	fold       *fold
 	aggregates int // how many of the fold's aggregates are returned
@@ -174,8 +162,8 @@ type Run struct {
 	shards   map[key.Slots]bool // shards that have replied, for Explain
 }
 
-// start completes the request for the given mode and the cluster's release level, and sends the query's initial
-// requests; see Run.open.
+// start completes the request for the given mode, and sends the query's initial requests;
+// see Run.open.
 func (r *Run) start(ctx context.Context, mode kv.SelectMode) error {
 	q := &r.request
 	q.Mode, r.began = mode, time.Now()
@@ -198,15 +186,11 @@ func (r *Run) start(ctx context.Context, mode kv.SelectMode) error {
 	if err := r.resumeProgress(ctx); err != nil {
 		return err
 	}
-	switch {
-	case !r.extended():
-		if err := r.fitLevel9(); err != nil {
-			return err
-		}
-	case len(q.HashKey) > 0 && q.Where != nil && r.mayChoose && r.order == nil && r.fold == nil && mode != kv.SelectCount:
+	unordered := r.order == nil && r.fold == nil && mode != kv.SelectCount
+	if len(q.HashKey) > 0 && q.Where != nil && r.mayChoose && unordered {
 		r.order = new(order) // lets the shard find a few records through an index, and sort them by key
 	}
-	q.HideParameters(r.description.Level)
+	q.HideParameters()
 	r.restart()
 	return r.open(ctx)
 }
@@ -220,9 +204,6 @@ func (r *Run) describe(ctx context.Context) (err error) {
 	}
 	return cmp.Or(r.checkTable(), r.checkLevel())
 }
-
-// extended reports whether all servers support the extended format of a kv.Select.
-func (r *Run) extended() bool { return release.Scans.In(r.description.Level) }
 
 // byIndex reports whether the query is known to use an index, so that positions are index positions.
 func (r *Run) byIndex() bool {

@@ -119,10 +119,7 @@ func TestCursorStaysWithItsQueryAndTable(t *testing.T) {
 	tb := newTable(t, 2, "at")
 	tb.fill(5, ticket)
 	q := query.Query{Where: "at > 0", Limit: 2}
-	tb.description.Level = 9
-	q.Cursor = tb.page(q).cursor
-	require.Equal(t, "8RJ1GIOCwYuD-eyt3wEEAoAVAIr-AAJoMjIABQA", q.Cursor, "as release 0.11.0 writes it")
-	tb.description.Level, q.Limit = 10, 1
+	q.Cursor, q.Limit = "8RJ1GIOCwYuD-eyt3wEEAoAVAIr-AAJoMjIABQA", 1 // as release 0.11.0 wrote it
 	p := tb.page(q)
 	require.Equal(t, []string{"3"}, p.keys)
 
@@ -187,20 +184,18 @@ func TestPageOfLargeValuesGetsShorter(t *testing.T) {
 func TestWorkersShareAListingWithKeyFilters(t *testing.T) {
 	tb := newTable(t, 4, "$sort_key")
 	tb.fill(200, ticket)
-	for _, tb.description.Level = range []int32{9, 10} {
-		var keys []string
-		for part := range 3 {
-			tb.options = query.Options{
-				NoIndex: true, Part: part, Parts: 3,
-				HashKeys: kv.Filter{Match: kv.MatchPrefix, Pattern: []byte("h")},
-				SortKeys: kv.Filter{Match: kv.MatchSuffix, Pattern: []byte("17")},
-			}
-			own := tb.pages(query.Query{Limit: 1}, nil).keys
-			require.Len(t, own, tb.count(query.Query{}))
-			keys = append(keys, own...)
+	var keys []string
+	for part := range 3 {
+		tb.options = query.Options{
+			NoIndex: true, Part: part, Parts: 3,
+			HashKeys: kv.Filter{Match: kv.MatchPrefix, Pattern: []byte("h")},
+			SortKeys: kv.Filter{Match: kv.MatchSuffix, Pattern: []byte("17")},
 		}
-		require.ElementsMatch(t, []string{"17", "117"}, keys)
+		own := tb.pages(query.Query{Limit: 1}, nil).keys
+		require.Len(t, own, tb.count(query.Query{}))
+		keys = append(keys, own...)
 	}
+	require.ElementsMatch(t, []string{"17", "117"}, keys)
 }
 
 func TestAggregatesReportWhatTheySkip(t *testing.T) {
@@ -278,9 +273,5 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 		"cannot use a cursor":         {GroupBy: email, Cursor: "x"},
 	} {
 		require.ErrorContains(t, tb.refusal(q), says)
-	}
-	tb.description.Level = 9
-	for _, q := range []query.Query{{OrderBy: email}, {GroupBy: email}, {Where: "a[*] = 1"}, {Fields: []string{"a[*]"}}} {
-		require.ErrorIs(t, tb.refusal(q), query.ErrNeedsUpgrade)
 	}
 }

@@ -86,7 +86,7 @@ func (r *Run) addStreams(model shardStream, shards []key.Slots, byServer bool) {
 func (r *Run) mayMergeAtServers() bool {
 	q := &r.request
 	perShard := q.Mode == kv.SelectMissing || q.Mode == kv.SelectProgress || q.Mode == kv.SelectStale
-	return r.extended() && r.table.ServerOf != nil && !perShard && (r.byIndex() || !q.Settled)
+	return r.table.ServerOf != nil && !perShard && (r.byIndex() || !q.Settled)
 }
 
 // separateShards gives every unfinished shard its own stream.

@@ -123,9 +123,6 @@ func (tb *table) ask(_ context.Context, q *kv.Select) (a query.Answer, err error
 	if q, err = kv.DecodeSelect(sent); err != nil {
 		return a, err
 	}
-	if q.Where.Level() > tb.description.Level || q.Extended() && !release.Scans.In(tb.description.Level) {
-		return a, kv.ErrInvalid
-	}
 	tb.requests = append(tb.requests, *q)
 	q.As = kv.RowEncoder{}
 	reader, v := tb.shardAt(uint16(q.Slots.From))

@@ -38,7 +38,7 @@ func (r *Run) noteThrottle(q *kv.Select, a *Answer) {
 func (r *Run) admitScan(ctx context.Context, first *shardStream) error {
 	layout := r.table.Layout
 	isNewScan := r.turn == kv.TurnFirst && r.mayScanInOrder() && r.hashSlots == nil
-	if !isNewScan || !r.extended() || !layout.throttled.Load() {
+	if !isNewScan || !layout.throttled.Load() {
 		return nil
 	}
 	slot := layout.scanTurns.Add(1) * slotStride % key.SlotCount

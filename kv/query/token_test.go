@@ -58,10 +58,9 @@ func TestPagesEndAlthoughTheirKeysDiffer(t *testing.T) {
 	}
 }
 
-func TestOwnCursorsNoticeASwapAtAnyLevel(t *testing.T) {
+func TestCursorsNoticeASwap(t *testing.T) {
 	tb := newTable(t, 2, "at")
 	tb.fill(5, ticket)
-	tb.description.Level, tb.OwnCursors = 9, true
 	q := query.Query{Where: "at > 0", Limit: 2}
 	q.Cursor = tb.page(q).cursor
 	require.Equal(t, []string{"3", "4"}, tb.page(q).keys)

@@ -9,49 +9,18 @@ type Feature int32
 
 // The features, by level. Level 0 is everything that commit 0b606ae2 writes.
 const (
-	// WholeRestores adds a transaction cut to backups and transaction marks to the change feed, so that a
-	// restore never applies part of a transaction.
-	WholeRestores Feature = 1
-	// TrackedDuplication makes a duplication track the transactions of a table of the bins model.
-	TrackedDuplication Feature = 1
-	// ExtraBackups makes a backup plan take an extra backup when a table name passes to another table.
-	ExtraBackups Feature = 1
-	// DefaultTTLSweep lets a compaction apply the default TTL to existing records.
-	DefaultTTLSweep Feature = 1
-	// Restamps lets a duplication correct write timestamps that are far in the future.
-	Restamps Feature = 1
-	// BinsCorrections adds resumable jobs, and the first set of corrections to the results of the bins model.
-	BinsCorrections Feature = 1
-	// Edits adds the writes that Redis clients use, with millisecond expiries.
-	Edits Feature = 2
 	// RedisDatabases lets a table have a Redis database number.
 	RedisDatabases Feature = 2
-	// ListOrder corrects the order of results from unordered lists in the bins model.
-	ListOrder Feature = 2
-	// SkippedVersions lets a copy raise the versions of an ordered table.
-	SkippedVersions Feature = 2
-	// LargeRecords lets a record of the bins model exceed 1 MB.
-	LargeRecords Feature = 3
 	// Decimals lets a write request that integers are parsed as decimal only.
 	Decimals Feature = 3
 	// LazyWrites lets a write delete a large range, or set the expiry of a large hash key, at constant cost.
 	LazyWrites Feature = 4
 	// Transactions adds transactions across hash keys for the records model.
 	Transactions Feature = 4
-	// ScriptRight lets a role have the right to run scripts.
-	ScriptRight Feature = 4
 	// MeteredSteps charges an iteration in a transaction for the work that it actually does.
 	MeteredSteps Feature = 5
-	// ComparedPieces lets replicas be compared piece by piece.
-	ComparedPieces Feature = 6
 	// LazySteps lets a transaction change the expiry of a large hash key at constant cost.
 	LazySteps Feature = 7
-	// ShortRewrites reduces the number of records that each step of a background pass processes.
-	ShortRewrites Feature = 7
-	// RepeatedMarks makes a restore recognise the transaction marks that are repeated after deferred rules.
-	RepeatedMarks Feature = 7
-	// Swaps lets two tables exchange their names.
-	Swaps Feature = 8
 	// EntryLevel records, in each log entry of a shard and in each restore, the release level at which it was
 	// created.
 	EntryLevel Feature = 8
@@ -78,19 +47,12 @@ const (
 	WholeDefaultTTL Feature = 9
 	// BoundedReads lets followers serve reads with bounded staleness.
 	BoundedReads Feature = 9
-	// DuplicationFilters lets a duplication have a name and a filter.
-	DuplicationFilters Feature = 9
 	// Batches allows transactions on thousands of hash keys, with several steps per shard.
 	Batches Feature = 9
-	// FewerTrips lets the Redis front execute the reads of a pipeline together, and send a script to the leader
-	// of its keys.
-	FewerTrips Feature = 9
 	// ConsumerGroups lets several workers share a change feed, and stores their positions in the table.
 	ConsumerGroups Feature = 9
 	// ChangeDetails adds old values and expiry events to the change feeds of tables that enable them.
 	ChangeDetails Feature = 9
-	// LeaderZones lets a table specify preferred zones for its leaders.
-	LeaderZones Feature = 9
 	// Queries adds expressions to the records model: filters, conditions, field updates and secondary indexes.
 	Queries Feature = 9
 	// Scans lets a select have key filters, a sort order and aggregates, and read several shards.
@@ -100,20 +62,11 @@ const (
 	// ExactChanges makes the change feed evaluate expiries in the same way as the write did, and report
 	// combined commands as separate writes.
 	ExactChanges Feature = 10
-	// GroupOwners lets a consumer group have an owner, and report that it is stalled.
-	GroupOwners Feature = 10
 	// UnindexedDeletes lets a large delete skip the background pass if the sort key prefixes of the indexes
 	// cover few of its records.
 	UnindexedDeletes Feature = 10
-	// RecordKeys scopes the Idempotency-Key of a single write to its record instead of its hash key.
-	RecordKeys Feature = 10
-	// ChargedWork lets a table's byte rate limits count the bytes that requests examine and store.
-	ChargedWork Feature = 10
 	// UnhashedUpdates lets a Txn update or delete one record with an empty hash key.
 	UnhashedUpdates Feature = 10
-	// FollowedWrites lets a server that forwards a write indicate to the leader that more writes of the same
-	// batch will follow.
-	FollowedWrites Feature = 10
 	// CountedEntries counts index entries against the budgets of writes, deletes and background steps.
 	CountedEntries Feature = 11
 	// OwnConditions lets the condition of a write in a transaction see the transaction's earlier writes.
@@ -121,10 +74,6 @@ const (
 	// ElementWise makes null tests and grouped aggregates apply to each element of an array. It also lets a
 	// paused delete by filter finish with a sweep.
 	ElementWise Feature = 11
-	// HiddenParameters lets a select specify which steps of its paths were parameters.
-	HiddenParameters Feature = 11
-	// CheckedChanges makes every meta leader authorise the changes that a call makes to a table.
-	CheckedChanges Feature = 11
 	// Allowances records in each log entry how much a request may change at once. Larger work is split up.
 	Allowances Feature = 12
 	// MeteredPatterns limits the time that a write of the bins model spends on regular expressions, and the
@@ -156,6 +105,11 @@ const (
 
 // Latest is the highest release level that this build supports.
 const Latest = 14
+
+// Minimum is the lowest level at which this build runs a cluster: the level of the previous release. The meta leader
+// raises an older cluster to it. Features up to this level are tested only against the level of a log entry or of
+// stored state, never against the cluster's level.
+const Minimum = 14
 
 // In reports whether the feature is available in a cluster at the given release level.
 func (f Feature) In(level int32) bool { return level >= int32(f) }

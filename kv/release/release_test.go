@@ -11,21 +11,19 @@ import (
 // A released level gets no further feature: servers of that release would claim to have it.
 func TestLevelsNeverChange(t *testing.T) {
 	pinned := [...][]Feature{
-		1: {WholeRestores, TrackedDuplication, ExtraBackups, DefaultTTLSweep, Restamps, BinsCorrections},
-		2: {Edits, RedisDatabases, ListOrder, SkippedVersions},
-		3: {LargeRecords, Decimals},
-		4: {LazyWrites, Transactions, ScriptRight},
+		2: {RedisDatabases},
+		3: {Decimals},
+		4: {LazyWrites, Transactions},
 		5: {MeteredSteps},
-		6: {ComparedPieces},
-		7: {LazySteps, ShortRewrites, RepeatedMarks},
-		8: {Swaps, EntryLevel, StampedRules, ReadsDuringPasses, SharedReceipts, RankedWipes, KeptExpiry, TxnIncrements, ConditionsFirst},
-		9: {WriteIDs, WholeDefaultTTL, BoundedReads, Batches, FewerTrips, ConsumerGroups, ChangeDetails, LeaderZones, DuplicationFilters, Queries},
-
-		10: {
-			Scans, Arrays, ExactChanges, GroupOwners, UnindexedDeletes, RecordKeys, ChargedWork, UnhashedUpdates,
-			FollowedWrites,
+		7: {LazySteps},
+		8: {
+			EntryLevel, StampedRules, ReadsDuringPasses, SharedReceipts, RankedWipes, KeptExpiry, TxnIncrements,
+			ConditionsFirst,
 		},
-		11: {CountedEntries, OwnConditions, ElementWise, HiddenParameters, CheckedChanges},
+		9: {WriteIDs, WholeDefaultTTL, BoundedReads, Batches, ConsumerGroups, ChangeDetails, Queries},
+
+		10: {Scans, Arrays, ExactChanges, UnindexedDeletes, UnhashedUpdates},
+		11: {CountedEntries, OwnConditions, ElementWise},
 		12: {Allowances, MeteredPatterns, CompletedPages, UserNumbers, Extents},
 		13: {Aerospike82, LastSecond, FewerDeltas},
 		14: {OriginalResults, ForgottenRules, ClockBackEntries},

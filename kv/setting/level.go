@@ -3,34 +3,14 @@ package setting
 import (
 	"maps"
 	"slices"
-
-	"github.com/arionkv/arion/kv/expr"
-	"github.com/arionkv/arion/kv/release"
 )
 
-// features maps each setting that requires a minimum release level, whatever its value, to its feature.
-var features = map[string]release.Feature{
-	RedisDatabase:     release.RedisDatabases,
-	KeepOldValues:     release.ChangeDetails,
-	ReportExpiries:    release.ChangeDetails,
-	RecordIndexesName: release.Queries,
-	LeaderZones:       release.LeaderZones,
-	ChargeWork:        release.ChargedWork,
-}
-
-// ReleaseLevel returns the level that a cluster needs to store a setting with the given value. It does not
-// validate the value.
-func ReleaseLevel(name, value string) int32 {
-	level := features[name].Level()
+// ReleaseLevel returns the level that a cluster needs to store a setting with the given value, or 0 if any
+// cluster that accepts a duplication can store it. It does not validate the value.
+func ReleaseLevel(name, value string) (level int32) {
 	v, _ := Parse(map[string]string{name: value})
 	for _, x := range v.Indexes {
 		level = max(level, x.ReleaseLevel())
-	}
-	for _, x := range v.RecordIndexes {
-		level = max(level, expr.LevelOf(x.Fields.Paths))
-	}
-	if slices.ContainsFunc(v.Duplicates, func(d Duplication) bool { return d.Name != "" }) {
-		level = max(level, release.DuplicationFilters.Level())
 	}
 	return level
 }

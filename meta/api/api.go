@@ -94,6 +94,7 @@ type Service struct {
 	demand      demand
 	permits     stopPermits
 	compacted   sync.Map           // table id -> trigger time of the last compaction seen to finish
+	obstacle    atomic.Value       // string; see RaiseObstacle
 	drops       singleflight.Group // keyed by table
 	cancelledMS atomic.Int64       // Unix time in the id of the latest cancelled backup; see unusedSecond
 
@@ -133,6 +134,9 @@ func (s *Service) LeaderAddress() (addr string, self bool) {
 // commit proposes c, and returns a rejection by the catalog as an error.
 func (s *Service) commit(ctx context.Context, c catalog.Command) (catalog.Result, error) {
 	r, err := s.Group.Propose(ctx, c)
+	if errors.Is(err, raft.ErrBelowMinimum) && s.RaiseObstacle() != "" {
+		return r, fault.Errorf(fault.WrongState, "%s", s.RaiseObstacle())
+	}
 	if fault.Of(err) == fault.Unknown && !errors.Is(err, ErrNotLeader) {
 		return r, fmt.Errorf("%w: %w", err, ErrOutcomeUnknown)
 	}

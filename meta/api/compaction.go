@@ -35,7 +35,7 @@ func Compactable(state *catalog.State, name string) (*catalog.Table, error) {
 // Compactable. The request is stored in the table's settings, so a node that is down compacts its replicas
 // when it returns. All settings except the concurrency limit are always written, so that none is inherited
 // from an earlier compaction.
-func (s *Service) StartCompaction(ctx context.Context, state *catalog.State, t *catalog.Table, c Compaction) error {
+func (s *Service) StartCompaction(ctx context.Context, t *catalog.Table, c Compaction) error {
 	trigger := *cmp.Or(c.TriggerUnixSec, new(s.Now().Unix()))
 	if c.MaxRunning < 0 {
 		return invalid("max_running_count must not be negative")
@@ -51,7 +51,7 @@ func (s *Service) StartCompaction(ctx context.Context, state *catalog.State, t *
 	}
 	set(setting.CompactOnceBottom, map[bool]string{false: "skip", true: "force"}[c.Bottommost])
 	set(setting.CompactOnce, strconv.FormatInt(trigger, 10))
-	noteDefaultTTL(state, t, cmd, s.Now().Unix())
+	noteDefaultTTL(t, cmd, s.Now().Unix())
 	_, err := s.changeTable(ctx, t.Name, t.ID, cmd)
 	return err
 }

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 )
@@ -23,7 +22,7 @@ const triggerAge = 300
 // The compaction's trigger time cannot serve as the request. The trigger time may have been set under a release
 // without this behaviour, by an operator who did not want old records to expire. Setting the same trigger time
 // again does not count as a new request.
-func noteDefaultTTL(state *catalog.State, t *catalog.Table, cmd *catalog.UpdateEnvs, nowUnixSec int64) {
+func noteDefaultTTL(t *catalog.Table, cmd *catalog.UpdateEnvs, nowUnixSec int64) {
 	ordered := t.Envs[setting.CompactOnceTTL] != ""
 	if cmd.Were != nil && len(cmd.Were) != len(cmd.Keys) {
 		return // the catalog will reject the command
@@ -51,7 +50,7 @@ func noteDefaultTTL(state *catalog.State, t *catalog.Table, cmd *catalog.UpdateE
 		after, _ := setting.Parse(envs)
 		at := after.Compaction.Once.AtUnixSec
 		asked := at != before.Compaction.Once.AtUnixSec && at > 0 && at >= nowUnixSec-triggerAge
-		if asked && after.DefaultTTL > 0 && after.Model == setting.ModelRecords && release.DefaultTTLSweep.In(state.Settings.ReleaseLevel) {
+		if asked && after.DefaultTTL > 0 && after.Model == setting.ModelRecords {
 			add(setting.TTLOrder{Seconds: after.DefaultTTL, AtUnixSec: at}.String())
 		} else if ordered && (at != before.Compaction.Once.AtUnixSec || after.DefaultTTL != before.DefaultTTL) {
 			add(setting.TTLOrder{}.String())

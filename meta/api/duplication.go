@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -56,18 +55,4 @@ func (s *Service) AddDuplication(ctx context.Context, state *catalog.State, t *c
 	}
 	d = setting.Duplication{ID: rand.Uint64() | 1, Metas: metas, Table: table}
 	return d, true, s.SetDuplications(ctx, state, t, append(all, d))
-}
-
-// checkFiltersKept returns an error if a new list of duplications omits the name of an existing duplication that
-// has a filter. Tools of earlier releases drop all names and filters when they rewrite the list. Without its
-// filter, the duplication would send records that are meant to be excluded.
-func checkFiltersKept(t *catalog.Table, text string) error {
-	before, _ := Duplications(t)                // an unreadable list may be replaced
-	after, _ := setting.ParseDuplications(text) // the caller validates it
-	for _, d := range before {
-		if len(d.Filter) > 0 && slices.ContainsFunc(after, func(o setting.Duplication) bool { return o.ID == d.ID && o.Name == "" }) {
-			return fmt.Errorf("the duplication %q would lose its name and filter: use a shell or client of this release to change it", d.Name)
-		}
-	}
-	return nil
 }

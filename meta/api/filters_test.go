@@ -12,15 +12,12 @@ import (
 func TestFilterIsNeverSilentlyIgnored(t *testing.T) {
 	list := func(members string) string { return `[{"id":1,"metas":["m:1"],"table":"t"` + members + `}]` }
 	filtered := list(`,"name":"eu","filter":"kwOTUQKhbgk="`)
-	check := func(level int32, model, text string) error {
+	check := func(model, text string) error {
 		state := new(catalog.State)
-		state.Settings.ReleaseLevel = level
 		table := &catalog.Table{Envs: map[string]string{setting.ModelName: model, setting.DuplicateTo: filtered}}
 		return checkSettings(state, table, []string{setting.DuplicateTo}, []string{text})
 	}
-	require.NoError(t, check(9, "bins", filtered))
-	require.NoError(t, check(9, "bins", list(`,"name":"eu"`)))
-	require.ErrorContains(t, check(8, "bins", filtered), "release level 9")
-	require.ErrorContains(t, check(9, "records", filtered), `"bins" data model`)
-	require.ErrorContains(t, check(9, "bins", list(`,"paused":true`)), "would lose its name and filter")
+	require.NoError(t, check("bins", filtered))
+	require.NoError(t, check("bins", list(`,"name":"eu"`)))
+	require.ErrorContains(t, check("records", filtered), `"bins" data model`)
 }

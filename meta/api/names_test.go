@@ -28,7 +28,7 @@ func TestChangesDoNotReachATablesSuccessor(t *testing.T) {
 	l.Create("users", 1, 2, 3)
 	for name, err := range map[string]error{
 		"settings":   setTTL(l, old),
-		"compaction": l.StartCompaction(ctx, l.Catalog, old, api.Compaction{}),
+		"compaction": l.StartCompaction(ctx, old, api.Compaction{}),
 		"bulk load":  l.BeginLoad(ctx, old, setting.BulkLoad{URL: "file:x"}),
 		"replicas":   l.SetReplicaCount(ctx, l.Catalog, old, 1),
 		"drop":       l.DropTable(ctx, "users", old.ID, 0, true),

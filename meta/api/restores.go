@@ -210,7 +210,6 @@ func (s *Service) restoreCommand(t *backup.Table, from setting.Source, name stri
 	}
 	delete(c.Envs, setting.DuplicateTo) // the destinations belong to the original table
 	delete(c.Envs, setting.BulkLoadName)
-	dropUnreleased(c.Envs, s.Group.State().Settings.ReleaseLevel)
 	c.Envs[setting.RestoredFrom] = from.String()
 	for i := range t.Shards {
 		c.FirstSlots = append(c.FirstSlots, t.Shards[i].Slots.From)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/idl/arion/fault"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 )
@@ -31,7 +30,7 @@ func (s *Service) UpdateSettings(ctx context.Context, state *catalog.State, t *c
 		return nil, fault.Wrap(fault.Invalid, err)
 	}
 	c.Name = t.Name
-	noteDefaultTTL(state, t, &c, s.Now().Unix())
+	noteDefaultTTL(t, &c, s.Now().Unix())
 	r, err := s.changeTable(ctx, t.Name, t.ID, &c)
 	return r.Keys, err
 }
@@ -47,10 +46,6 @@ func checkSettings(state *catalog.State, t *catalog.Table, keys, values []string
 			return errors.New(k + " can only be set when the table is created")
 		case setting.BulkLoadName:
 			return errors.New(k + " is set by `bulk_load start`")
-		case setting.DuplicateTo:
-			if err := checkFiltersKept(t, values[i]); err != nil {
-				return err
-			}
 		case setting.Shards:
 			return errors.New(k + " can only be set when the table is created; use `shard.split` to add shards")
 		}
@@ -81,43 +76,26 @@ func checkNewSettings(state *catalog.State, all map[string]string) error {
 	return nil
 }
 
-// dropUnreleased deletes from envs the settings that require a release level above level.
-func dropUnreleased(envs map[string]string, level int32) {
-	maps.DeleteFunc(envs, func(name, value string) bool { return setting.ReleaseLevel(name, value) > level })
-}
-
-// checkRestorable rejects a backed-up table whose index files some servers may be unable to open. Dropping
-// the index setting would not help: the indexes would remain in the files, and the shards may contain an
-// index that the setting does not list.
+// checkRestorable rejects a backed-up table whose index files are of a higher release level than the cluster's.
 func checkRestorable(t *backup.Table, level int32) error {
-	needed, _ := setting.HighestLevel(map[string]string{
-		setting.RecordIndexesName: t.Envs[setting.RecordIndexesName], setting.IndexesName: t.Envs[setting.IndexesName],
-	})
 	for i := range t.Shards {
-		if t.Shards[i].Indexed {
-			needed = max(needed, release.Queries.Level(), t.Shards[i].IndexLevel)
+		if s := &t.Shards[i]; s.Indexed && s.IndexLevel > level {
+			return invalid("the table in the backup has indexes, which need release level %d: "+
+				"upgrade all servers, and run `cluster finalize`", s.IndexLevel)
 		}
-	}
-	if level < needed {
-		return invalid("the table in the backup has indexes, which need release level %d: "+upgradeAdvice, needed)
 	}
 	return nil
 }
-
-const upgradeAdvice = "upgrade all servers, and run `cluster finalize`"
 
 // checkForModel returns an error if a table of the given model cannot have the setting k. It does not check
 // that a Redis database number is unused; the catalog does that.
 func checkForModel(state *catalog.State, model, k, value string) error {
 	detail := k == setting.KeepOldValues || k == setting.ReportExpiries
-	needed := setting.ReleaseLevel(k, value)
 	switch {
 	case (k == setting.KeyOrderName || k == setting.PythonShardsName) && model != "ordered":
 		return errors.New(k + " is only for tables with the ordered model; add --model ordered")
 	case (k == setting.RedisDatabase || k == setting.RecordIndexesName || detail) && model != "" && model != "records":
 		return fmt.Errorf("the setting %s requires the \"records\" data model, but this table's data model is %s", k, model)
-	case state.Settings.ReleaseLevel < needed:
-		return fmt.Errorf("this value of %s needs release level %d: "+upgradeAdvice, k, needed)
 	case k == setting.LeaderZones:
 		return checkLeaderZones(state, value)
 	case k == setting.DuplicateTo:

@@ -14,8 +14,6 @@ import (
 func TestWhichTablesCanBeRedisDatabases(t *testing.T) {
 	state := catalog.New()
 	check := func(model string) error { return checkForModel(state, model, setting.RedisDatabase, "1") }
-	require.ErrorContains(t, check(""), "cluster finalize")
-	state.Settings.ReleaseLevel = release.RedisDatabases.Level()
 	require.NoError(t, check(""))
 	require.NoError(t, check("records"))
 	require.ErrorContains(t, check("bins"), "data model is bins")
@@ -36,42 +34,14 @@ func TestModelsThatAreDuplicated(t *testing.T) {
 func TestWhichNewTablesCanHaveDetailsInTheirFeed(t *testing.T) {
 	for _, name := range []string{setting.KeepOldValues, setting.ReportExpiries} {
 		state := catalog.New()
-		require.ErrorContains(t, checkNewSettings(state, map[string]string{name: "true"}), "cluster finalize")
-		state.Settings.ReleaseLevel = release.ChangeDetails.Level()
 		require.NoError(t, checkNewSettings(state, map[string]string{name: "true"}))
 		require.ErrorContains(t, checkNewSettings(state, map[string]string{name: "true", setting.ModelName: "ordered"}),
 			"data model is ordered")
 	}
 }
 
-func TestSettingsOfHigherLevelsAreDropped(t *testing.T) {
-	envs := map[string]string{setting.LeaderZones: "a", setting.KeepOldValues: "true", setting.RedisDatabase: "1", setting.ModelName: "records"}
-	dropUnreleased(envs, release.RedisDatabases.Level())
-	require.Equal(t, map[string]string{setting.RedisDatabase: "1", setting.ModelName: "records"}, envs)
-}
-
 func TestIndexedTablesAreRestoredOnlyAtTheirLevel(t *testing.T) {
-	declared := &backup.Table{Envs: map[string]string{setting.RecordIndexesName: `[{"name":"x","paths":["a"]}]`}}
-	beingDropped := &backup.Table{Shards: []backup.Shard{{}, {Indexed: true}}}
-	for _, indexed := range []*backup.Table{declared, beingDropped} {
-		require.ErrorContains(t, checkRestorable(indexed, 8), "cluster finalize")
-		require.NoError(t, checkRestorable(indexed, 9))
-	}
-	require.NoError(t, checkRestorable(&backup.Table{Shards: []backup.Shard{{}}}, 8))
-}
-
-func TestIndexesOnElementsWaitForTheirLevel(t *testing.T) {
-	const declared = `[{"name":"by_tag","paths":["tags[*]"]}]`
-	for _, saved := range []*backup.Table{
-		{Envs: map[string]string{setting.RecordIndexesName: declared}},
-		{Shards: []backup.Shard{{Indexed: true, IndexLevel: 10}}},
-	} {
-		require.ErrorContains(t, checkRestorable(saved, 9), "release level 10")
-		require.NoError(t, checkRestorable(saved, 10))
-	}
-	var state catalog.State
-	state.Settings.ReleaseLevel = 9
-	require.ErrorContains(t, checkForModel(&state, "", setting.RecordIndexesName, declared), "release level 10")
-	state.Settings.ReleaseLevel = 10
-	require.NoError(t, checkForModel(&state, "", setting.RecordIndexesName, declared))
+	saved := &backup.Table{Shards: []backup.Shard{{}, {Indexed: true, IndexLevel: release.Latest + 1}}}
+	require.ErrorContains(t, checkRestorable(saved, release.Latest), "upgrade all servers")
+	require.NoError(t, checkRestorable(saved, release.Latest+1))
 }

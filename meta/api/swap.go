@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/idl/arion/fault"
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/reconcile"
@@ -80,9 +79,6 @@ func (s *Service) commitSwap(ctx context.Context, names [2]string, token string)
 // currently have the given names.
 func swapCommand(state *catalog.State, names [2]string, token string) (*catalog.SwapTables, error) {
 	c := &catalog.SwapTables{Names: names}
-	if err := version.Check(c, state.Settings.ReleaseLevel); err != nil {
-		return nil, fault.Wrap(fault.WrongState, err)
-	}
 	a, err := TableNamed(state, names[0])
 	if err != nil {
 		return nil, err

@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/test/metatest"
@@ -18,10 +17,6 @@ func swapScene(t *testing.T) *metatest.Fake {
 	for _, name := range swapped {
 		l.Create(name, 1)
 	}
-	_, err := l.PlanSwap(l.Context(), l.Catalog, swapped, "")
-	require.ErrorContains(t, err, "needs release level 8")
-	l.Must(&catalog.RegisterNode{Node: catalog.Node{ID: 1, RPCAddress: metatest.Address(1), Version: "new", ReleaseLevel: release.Swaps.Level()}})
-	l.Must(&catalog.RaiseRelease{Level: release.Swaps.Level()})
 	return l
 }
 

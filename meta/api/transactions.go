@@ -7,21 +7,19 @@ import (
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 )
 
 // keepWhole adds options to a restore's source so that each transaction is restored either completely or not at
-// all. It returns the updated source. The options are added only if the cluster's release level supports them
-// and the backup was made by Arion.
+// all. It returns the updated source. The options are added only if the backup was made by Arion.
 //
 // The name argument is the name of the new table. If that table is already being restored, keepWhole reuses its
 // options, so that a repeated request yields the same source even though the archive has grown.
 func keepWhole(state *catalog.State, t *backup.Table, reach plan.Reach, from setting.Source, name string) setting.Source {
-	from.Whole = len(t.Shards) > 0 && release.WholeRestores.In(state.Settings.ReleaseLevel)
+	from.Whole = len(t.Shards) > 0
 	if from.Whole {
-		from.Level = release.Named(state.Settings.ReleaseLevel)
+		from.Level = state.Settings.ReleaseLevel
 	}
 	if !from.Whole || from.UntilMS == 0 {
 		return from
@@ -36,7 +34,7 @@ func keepWhole(state *catalog.State, t *backup.Table, reach plan.Reach, from set
 			return from
 		}
 	}
-	from.AwaitRepeats = t.Model() == setting.ModelRecords && release.RepeatedMarks.In(state.Settings.ReleaseLevel)
+	from.AwaitRepeats = t.Model() == setting.ModelRecords
 	from.HorizonMS = max(from.UntilMS, min(uint64(reach.UntilMS), lastRead(from)))
 	return from
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/wait"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/meta/catalog"
 )
 
@@ -21,13 +20,6 @@ import (
 // taken while transaction commits are paused; see docs/design/0049-transactions-on-records.md. A checkpoint
 // of the same cut cannot be taken later, so if one shard fails, the backup of the table starts again. Files
 // that were already uploaded are not sent again.
-
-// needsCut reports whether the shards of table t must be backed up from checkpoints that are consistent with
-// each other. That is necessary if the table can have transactions and the cluster's release level supports
-// restoring transactions atomically.
-func needsCut(state *catalog.State, t *backup.Table) bool {
-	return release.WholeRestores.In(state.Settings.ReleaseLevel) && t.HasTransactions()
-}
 
 // A cut is one attempt to back up a table from a consistent set of checkpoints.
 type cut struct {

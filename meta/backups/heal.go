@@ -45,7 +45,7 @@ func (h *healer) run(ctx context.Context, name string, task *tasks.Task) {
 			h.pause = 0
 		}
 		// backup ids have a resolution of one second
-		if err != nil || !mayBeginExtra(state, p, h.k.o.Now(), max(h.pause, time.Second)) {
+		if err != nil || !mayBeginExtra(p, h.k.o.Now(), max(h.pause, time.Second)) {
 			task.Idle()
 			continue
 		}

@@ -18,7 +18,7 @@ import (
 )
 
 func TestPlanHealsAGapInItsArchive(t *testing.T) {
-	atLevelOne(t, func(t *testing.T, n *nodes) {
+	withNodes(t, func(t *testing.T, n *nodes) {
 		var version atomic.Uint64
 		n.copying = func(_ string, _ *arion.BackupRequest, r *arion.BackupResponse) (err error) {
 			r.Manifest, err = json.Marshal(backup.Shard{Slots: key.AllSlots, At: feed.Position{Version: version.Load()}})

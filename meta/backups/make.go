@@ -73,10 +73,10 @@ func (k *Scheduler) make(ctx context.Context, p plan.Plan, r *run) (_ *backup.Ma
 		var err error
 		k.note(r, func(p *plan.Progress) { r.others = *p })
 		r.others.Shards -= len(state.Table(t.ID).Shards)
-		if !needsCut(state, &t) && !transacting[t.Number] {
+		if !t.HasTransactions() && !transacting[t.Number] {
 			err = k.table(ctx, p, r, &t, homes)
 		}
-		if err == nil && (needsCut(state, &t) || transacting[t.Number]) { // a table of records shows it by its copies
+		if err == nil && (t.HasTransactions() || transacting[t.Number]) { // a table of records shows it by its copies
 			err = k.wholeTable(ctx, p, r, &t, homes)
 		}
 		switch {

@@ -17,7 +17,6 @@ import (
 	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 )
@@ -217,7 +216,7 @@ func (w *watcher) catchUp(ctx context.Context, state *catalog.State, p plan.Plan
 	if p.Extra {
 		pause = extraPause
 	}
-	if !mayBeginExtra(state, p, now, pause) {
+	if !mayBeginExtra(p, now, pause) {
 		return nil
 	}
 	last, err := w.k.manifest(ctx, w.at, w.url, p.Last.ID)
@@ -240,8 +239,8 @@ func (w *watcher) catchUp(ctx context.Context, state *catalog.State, p plan.Plan
 // mayBeginExtra reports whether an extra backup may start for p. The plan must be repeating and idle, its last
 // backup must have succeeded, and the given pause must have elapsed since that backup started. A failed backup
 // is retried anyway, so it needs no extra backup.
-func mayBeginExtra(state *catalog.State, p plan.Plan, now time.Time, pause time.Duration) bool {
-	if !release.ExtraBackups.In(state.Settings.ReleaseLevel) || p.Every == 0 || p.Paused || p.Run != "" || p.Failed() {
+func mayBeginExtra(p plan.Plan, now time.Time, pause time.Duration) bool {
+	if p.Every == 0 || p.Paused || p.Run != "" || p.Failed() {
 		return false
 	}
 	began, err := plan.Began(p.Last.ID)

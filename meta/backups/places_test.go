@@ -23,14 +23,6 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// atLevelOne is withNodes for a cluster whose servers all know release level 1.
-func atLevelOne(t *testing.T, test func(*testing.T, *nodes)) {
-	withNodes(t, func(t *testing.T, n *nodes) {
-		n.state.Settings.ReleaseLevel = 1
-		test(t, n)
-	})
-}
-
 func (n *nodes) schedule(p plan.Plan) {
 	p.To, p.First = "file:x", time.Now().Unix()
 	n.must(&catalog.ChangePlan{Name: p.Name, Now: p.Begin(time.Now()).Text()})
@@ -42,7 +34,7 @@ func (n *nodes) schedule(p plan.Plan) {
 }
 
 func TestPlanBacksUpANameThatChangedHands(t *testing.T) {
-	atLevelOne(t, func(t *testing.T, n *nodes) {
+	withNodes(t, func(t *testing.T, n *nodes) {
 		n.schedule(plan.Plan{Name: "nightly", Tables: []string{"a"}, Every: 1200, Keep: 1})
 		first, due, before := n.ids(), n.plan(t, "nightly").Next, time.Now().UnixMilli()
 		former, present := n.State().TableNamed("a").Number, n.State().TableNamed("b").Number
@@ -70,7 +62,7 @@ func TestPlanBacksUpANameThatChangedHands(t *testing.T) {
 }
 
 func TestPlanBacksUpATableThatBeginsToArchive(t *testing.T) {
-	atLevelOne(t, func(t *testing.T, n *nodes) {
+	withNodes(t, func(t *testing.T, n *nodes) {
 		n.schedule(plan.Plan{Name: "nightly", Every: 86400})
 		for _, step := range []struct {
 			why, table, key, value string
@@ -165,7 +157,7 @@ func TestCutBeginsAnewAfterAnyFailure(t *testing.T) {
 		backup.StepHold: {backup.StepFlush, backup.StepHold, backup.StepRelease},
 		backup.StepPin:  whole[:4], backup.StepRelease: whole[:4], "": whole,
 	} {
-		atLevelOne(t, func(t *testing.T, n *nodes) {
+		withNodes(t, func(t *testing.T, n *nodes) {
 			n.must(&catalog.CreateTable{Name: "bank", Number: catalog.DrawNumber(), PartitionCount: 4096, ReplicaCount: 3, Placement: [][]int64{{1, 2, 3}},
 				Envs: map[string]string{setting.ModelName: "bins"}}, &catalog.TableReady{TableID: 3})
 			c := &cutNodes{nodes: n, fail: fail}
@@ -182,7 +174,7 @@ func TestCutBeginsAnewAfterAnyFailure(t *testing.T) {
 }
 
 func TestATableThatIsCopiedAgainForItsTransactionsCountsOnce(t *testing.T) {
-	atLevelOne(t, func(t *testing.T, n *nodes) {
+	withNodes(t, func(t *testing.T, n *nodes) {
 		n.scheduler.o.Caller = &cutNodes{nodes: n, fail: "nothing"}
 		n.copying = func(addr string, _ *arion.BackupRequest, r *arion.BackupResponse) (err error) {
 			r.Manifest, err = json.Marshal(backup.Shard{Node: addr, Slots: key.AllSlots, Transacts: true})

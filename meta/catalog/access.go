@@ -15,9 +15,6 @@ func (c *ChangeAccess) fields(f *codec) {
 	embedded(f, &c.Change, acl.Change.Text, acl.ParseChange)
 }
 
-// ReleaseLevel implements version.Gated.
-func (c *ChangeAccess) ReleaseLevel() int32 { return c.Change.ReleaseLevel() }
-
 func (c *ChangeAccess) apply(s *State) Result {
 	var number uint64
 	if release.UserNumbers.In(s.Settings.ReleaseLevel) {

@@ -77,6 +77,7 @@ var commands = map[kind]Command{
 	60: new(SkipEntry),
 	90: new(WithEvents),
 	91: new(RaiseRelease),
+	92: new(RaiseReleaseWithout),
 }
 
 // kinds is the inverse of commands.

@@ -76,6 +76,7 @@ func everyKindOfChange() []change {
 		{&ForgetNode{3}, true},
 		{&ForgetNode{4}, true},
 		{&RaiseRelease{1}, true},
+		{&RaiseReleaseWithout{2, map[int64]int64{2: 0}}, true},
 	}
 }
 

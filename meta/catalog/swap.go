@@ -3,7 +3,6 @@ package catalog
 import (
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/internal/generation"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -19,9 +18,6 @@ type SwapTables struct {
 	// because different builds support different settings.
 	Settings []string
 }
-
-// ReleaseLevel implements version.Gated.
-func (*SwapTables) ReleaseLevel() int32 { return release.Swaps.Level() }
 
 func (c *SwapTables) fields(f *codec) {
 	f.values(&c.Names[0], &c.Names[1], &c.IDs[0], &c.IDs[1], &c.Route, &c.Settings)

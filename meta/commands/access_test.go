@@ -61,7 +61,8 @@ func TestSwapNeedsItsRightsOnBothTables(t *testing.T) {
 		l.Guard = auth.NewGuard(true, func() *acl.Rules { return rules })
 		for _, command := range []string{"table.swap-plan", "table.swap"} {
 			l.Client()(frame.RPCCLICall, &admin.Command{Cmd: command, Arguments: strings.Fields(tc.tables + " 1-2-1")}, text)
-			require.Equal(t, tc.allowed, strings.Contains(text.V, "release level"), "%v: %s", tc, text.V) // the first check after the rights
+			passed := strings.Contains(text.V, "does not exist") // the first check after the rights
+			require.Equal(t, tc.allowed, passed, "%v: %s", tc, text.V)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func TestRestoredTableIsCutAsItsBackup(t *testing.T) {
 			require.Equal(t, tables[0].Shards[i].Slots, p.Slots)
 			require.Len(t, p.Replicas, replicas)
 		}
-		from := setting.Source{URL: metatest.Here, Backup: id, Table: "a"}
+		from := setting.Source{URL: metatest.Here, Backup: id, Table: "a", Whole: true}
 		require.Equal(t, map[string]string{"default_ttl": "9", setting.RestoredFrom: from.String()}, table.Envs, "it sends and loads nothing")
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/dispatch"
 )
@@ -56,7 +57,10 @@ func (s *Server) Register(mux *rpc.Mux) {
 	mux.Handle(frame.RPCArionSync, s.acceptSync)
 	mux.Handle(frame.RPCArionStopped, s.acceptStopped)
 	mux.Handle(frame.RPCArionStatus, func(req *rpc.Request) {
-		req.Reply(&arion.StatusResponse{Err: base.ErrorCodeOf(code.OK), Node: s.o.Self, Replicas: []*arion.ReplicaReport{s.catalogReport()}})
+		req.Reply(&arion.StatusResponse{
+			Err: base.ErrorCodeOf(code.OK), Node: s.o.Self, Replicas: []*arion.ReplicaReport{s.catalogReport()},
+			MinimumLevel: new(int32(release.Minimum)),
+		})
 	})
 	mux.Handle(frame.RPCArionMetaList, s.listMetas)
 	mux.Handle(frame.RPCArionMetas, s.serveMetaAddresses)

@@ -9,10 +9,10 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/dispatch"
-	"github.com/arionkv/arion/meta/events"
 	"github.com/arionkv/arion/meta/reconcile"
 	"github.com/arionkv/arion/ops"
 )
@@ -90,6 +90,10 @@ func (s *Server) Sync(ctx context.Context, q *arion.SyncRequest, came time.Time,
 	if old := s.Predecessor(state, state.Node(q.Node.NodeID)); old != nil {
 		r.Hint = s.warnUnmounted(q.Node, old)
 	}
+	// Older builds would report the hint as a lack of assignments.
+	if state.Settings.ReleaseLevel < release.Minimum && q.Node.ReleaseLevel >= release.Minimum {
+		r.Hint = s.RaiseObstacle()
+	}
 	if q.Starting {
 		r.CatchingUp = s.catchingUp(state, q.Node.NodeID)
 	}
@@ -138,7 +142,6 @@ func desiredState(state *catalog.State, q *arion.SyncRequest) *arion.SyncRespons
 		r.Audited = append(r.Audited, &arion.AuditedTable{TableID: t.ID, Name: t.Name, Audit: t.Audit})
 	}
 	r.ReleaseLevel = state.Settings.ReleaseLevel
-	r.FinalizedMs = new(events.FinalizedMS(state.Events()))
 	r.Tables, r.Replicas, r.Nodes = reconcile.Desired(state, q.Node.NodeID)
 	return r
 }

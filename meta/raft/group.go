@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/notify"
 )
@@ -38,6 +39,10 @@ const (
 
 // ErrNotLeader means that another meta server leads, or none. Nothing was changed.
 var ErrNotLeader = errors.New("this meta server is not the leader")
+
+// ErrBelowMinimum means that the cluster's release level must be raised first. Nothing was changed.
+var ErrBelowMinimum = fault.Errorf(fault.Unavailable,
+	"the cluster's release level is being raised to %d: retry in a few seconds", release.Minimum)
 
 // Options of Open.
 type Options struct {
@@ -295,6 +300,9 @@ func (g *Group) Propose(ctx context.Context, c catalog.Command) (catalog.Result,
 		return catalog.Result{}, ErrNotLeader
 	}
 	state := g.State()
+	if state.Settings.ReleaseLevel < release.Minimum && !catalog.AllowedBelowMinimum(c) {
+		return catalog.Result{}, ErrBelowMinimum
+	}
 	if err := version.Check(c, state.Settings.ReleaseLevel); err != nil {
 		return catalog.Result{Code: fault.Disabled, Hint: err.Error()}, nil //nolint:nilerr // a refusal is a result
 	}

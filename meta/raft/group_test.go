@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/test/memnet"
 )
@@ -55,7 +56,7 @@ func (m *member) start() {
 		Tick: 20 * time.Millisecond, ElectionTicks: 10, HeartbeatTicks: 1, MaxInMemLogBytes: 64 << 20,
 	})
 	require.NoError(m.t, err)
-	m.Group, err = Open(Options{Host: host, ReplicaID: m.id, Members: m.addrs})
+	m.Group, err = Open(Options{Host: host, ReplicaID: m.id, Members: m.addrs, ReleaseLevel: release.Latest})
 	require.NoError(m.t, err)
 }
 

@@ -1,12 +1,14 @@
 package raft
 
 import (
+	"fmt"
 	"io"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/meta/catalog"
 )
 
@@ -22,8 +24,9 @@ func TestOlderBuildStopsAtAFinalizedUpgrade(t *testing.T) {
 func TestUnusableSnapshotLeavesTheCatalogAsItWas(t *testing.T) {
 	virtual(t, func(t *testing.T) {
 		m, _ := commit(t, startMembers(t, 1), &catalog.NameCluster{Name: "one"})
-		upgraded, _ := catalog.New().Apply(1, &catalog.RaiseRelease{Level: 1})
-		require.ErrorContains(t, machine{m.Group}.Restore(upgraded.Snapshot()), "release level 1")
+		upgraded, _ := catalog.New().Apply(1, &catalog.RaiseRelease{Level: release.Latest + 1})
+		err := machine{m.Group}.Restore(upgraded.Snapshot())
+		require.ErrorContains(t, err, fmt.Sprint("release level ", release.Latest+1))
 		require.Error(t, machine{m.Group}.Restore(catalog.New().Snapshot()[:9]))
 		require.Equal(t, "one", m.State().Settings.ClusterName)
 	})

@@ -150,7 +150,9 @@ func (h *history) coin() bool { return h.IntN(2) == 0 }
 
 // withFlags sets each flag of a write at random.
 func (h *history) withFlags(w kv.Write) kv.Write {
-	kv.UseLazy(w, oneOf[int32](h, 0, release.LazyWrites.Level()))
+	if oneOf(h, false, true) {
+		kv.UseLazy(w)
+	}
 	if h.coin() {
 		kv.UseDecimal(w)
 	}
@@ -182,7 +184,7 @@ func (h *history) withFlags(w kv.Write) kv.Write {
 		w.Job = oneOf(h, nil, nil, &kv.JobStep{ID: h.index / 20, Until: h.sec() + 10, End: oneOf(h, 0, 0, 0, kv.JobFailed)})
 		w.UserKey, w.DropUserKey = oneOf(h, nil, []byte{bins.ParticleString, 'k'}), h.IntN(8) == 0
 		w.IfVersion = oneOf(h, nil, nil, nil, new(h.index-1))
-		kv.LimitRecords(w, kv.RecordLimit(2<<20, oneOf[int32](h, 0, release.LargeRecords.Level())))
+		kv.LimitRecords(w, kv.RecordLimit(oneOf(h, 0, 2<<20)))
 	case *kv.Update:
 		w.Steps = append(w.Steps, oneOf(h, nil, nil, []kv.Step{{Act: kv.ActSkipVersions, Version: int64(h.index)}})...)
 	case *kv.Duplicate:

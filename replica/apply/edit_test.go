@@ -12,7 +12,6 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
@@ -162,7 +161,6 @@ func TestADuplicateKeepsTheExpiryOfAKey(t *testing.T) {
 	h, value, _ := from.stored("h", "a")
 	for _, page := range [][]byte{feed.AppendBatch(nil, 2, batch), AppendCopied(nil, enc("h", "a"), []byte(value), h)} {
 		w := &kv.Duplicate{Table: 9, Slots: key.AllSlots, Page: page}
-		require.EqualValues(t, release.Edits.Level(), w.ReleaseLevel())
 		to.do(w)
 		require.EqualValues(t, 10_000, to.editAt(500, edit("h", object.ExpiryOf, 0, 0)).Int)
 		to.do(put("h", "b", "2", 0))

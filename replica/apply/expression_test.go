@@ -8,7 +8,6 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/tier"
 )
 
@@ -67,12 +66,9 @@ func (h *history) ofUnhashed() kv.Write {
 	return oneOf[kv.Write](h, change, put("", sortKey, oneOf(h, `{"n":1}`, `{"n":3}`, `text`), h.expiry()))
 }
 
-func TestExpressionsNeedTheirLevel(t *testing.T) {
+func TestExpressionsNeedTheRightToRead(t *testing.T) {
 	for _, p := range []kv.Part{{If: []kv.Condition{ifMatch("s", `a = 1`)}}, {Do: []kv.Mutation{patchOf("s", `a = 1`, 0)}}} {
-		txn := &kv.Txn{HashKey: []byte("h"), If: p.If, Else: p.Do}
-		require.Equal(t, release.Queries.Level(), txn.ReleaseLevel())
-		require.Equal(t, release.Queries.Level(), (&kv.KeyStep{Parts: []kv.Part{p}}).ReleaseLevel())
-		require.True(t, p.Reads(), "and the right to read")
+		require.True(t, p.Reads())
 	}
 }
 
@@ -87,7 +83,6 @@ func TestOnlyTransactionsHaveConditionsBetweenMutations(t *testing.T) {
 	good := step(1, 0, 2)
 	require.NoError(t, kv.Check(good.AppendTo(nil)))
 	require.Len(t, good.AppendTo(nil), good.Size())
-	require.Equal(t, release.OwnConditions.Level(), good.ReleaseLevel())
 	p := good.Parts[0]
 	for _, w := range []kv.Write{
 		step(3), step(2, 1), &kv.Txn{HashKey: p.HashKey, If: p.If, Then: p.Do}, mutateIf("h", p.If[0], p.Do...),

@@ -135,10 +135,8 @@ func arrayLog(t *testing.T) (log [][]byte) {
 	update := func(condition, actions string) *kv.Txn {
 		txn := &kv.Txn{HashKey: []byte("h"), Then: []kv.Mutation{patchOf("a", actions, mb)}}
 		txn.If = []kv.Condition{ifMatch("a", condition)}
-		require.Equal(t, release.Arrays.Level(), txn.ReleaseLevel())
 		return txn
 	}
-	require.Equal(t, release.Arrays.Level(), fieldStep(kv.IndexAdd, x).ReleaseLevel())
 	run(2, put("h", "a", `{"tags":["Ä","ä",1]}`, 0), fieldStep(kv.IndexAdd, x), fieldStep(kv.IndexBuild, x))
 	run(3, update(`exists(tags)`, `add "b" to tags, 1.0 to tags set name = if_not_exists(name, "é")`))
 	run(2, update(`tags[*] between 0 and 2 and size(name) = 1`, `remove 1 from tags`))

@@ -184,7 +184,7 @@ func (w *lazyTwins) both(writes ...kv.Write) {
 	eager := make([][]byte, len(writes))
 	for i, x := range writes {
 		eager[i] = command.AppendWrite(nil, x, nil)
-		kv.UseLazy(x, release.LazyWrites.Level())
+		kv.UseLazy(x)
 		if step, ok := x.(*kv.KeyStep); ok {
 			step.Lazy = true
 		}

@@ -103,7 +103,6 @@ const sizeOfB = "\x95\x7f\x02\x00\x91\xcc\xfd\x93\x51\x04\xa1b"
 func TestRevisedIndexKeepsItsRules(t *testing.T) {
 	r, def := newReplica(t), bins.Index{Type: bins.ParticleInteger, Expression: sizeOfB, Revised: true}
 	add := &kv.Index{Slots: key.AllSlots, Do: kv.IndexAdd, Def: def}
-	require.Equal(t, level13, add.ReleaseLevel())
 	r.atLevel(level13, now, add)
 	stored, err := kv.DecodeIndexes(r.State().Indexes.AppendTo(nil))
 	require.NoError(t, err)

@@ -37,9 +37,8 @@ func TestPatternsFollowTheLevelOfTheEntry(t *testing.T) {
 
 func TestCorrectedIndexKeepsItsRules(t *testing.T) {
 	r, def := newReplica(t), bins.Index{Type: bins.ParticleString, Expression: lettersOfS}
-	def.AdoptRules(level14)
+	def.AdoptRules()
 	add := &kv.Index{Slots: key.AllSlots, Do: kv.IndexAdd, Def: def}
-	require.Equal(t, level14, add.ReleaseLevel())
 	r.atLevel(level14, now, add)
 	stored, err := kv.DecodeIndexes(r.State().Indexes.AppendTo(nil))
 	require.NoError(t, err)

@@ -18,7 +18,6 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/host"
@@ -68,7 +67,7 @@ type Changes struct {
 	shard.Changes
 	Slots key.Slots
 	Model setting.Model
-	// Filtered confirms that Follow.Filter was applied. Servers of earlier releases ignore the filter.
+	// Filtered confirms that Follow.Filter was applied.
 	Filtered bool
 	// Place is the position of the page's last change within the version that follows At, or 0 if the page ends
 	// with a complete version. It is nil if the server is too old to support Follow.PieceBytes and
@@ -94,9 +93,8 @@ var errCopyTooLate = fmt.Errorf("%w: the changes made since the copy started are
 // is done; in the latter case it returns an empty page, not an error. Only the leader serves the feed,
 // because other replicas may lag.
 func Read(ctx context.Context, g *gate.Gate, f Follow) (Changes, error) {
-	// An older server would misread a position that counts hidden changes as a later one, and an older client
-	// cannot handle gaps in the numbering.
-	f.keepsPlaces = (f.Details || f.PieceBytes > 0) && release.ExactChanges.In(g.ReleaseLevel())
+	// Other readers cannot handle gaps in the numbering.
+	f.keepsPlaces = f.Details || f.PieceBytes > 0
 	out, err := awaitChanges(ctx, g, f)
 	if err == nil {
 		err = f.narrow(&out, g.Guard().Meter(f.Who))

@@ -105,7 +105,7 @@ func AppendHeader(dst []byte, h Header) []byte {
 }
 
 // AppendWrite appends a write to an entry of KindWrites. Decode refuses one that is
-// not valid. terms may be nil. Their id and their riders need release.WriteIDs.
+// not valid. terms may be nil.
 func AppendWrite(dst []byte, w kv.Write, terms *kv.Terms) []byte {
 	var id kv.WriteID
 	var riders kv.Riders

@@ -33,16 +33,14 @@ const (
 	// KindLoad ingests the staged files of a bulk load, or gives it up; the body is that of Load.AppendTo.
 	KindLoad Kind = 9
 	// KindRestamp gives records a new time of their last write; the body is that of Restamp.AppendTo.
-	// It needs release level 1.
 	KindRestamp Kind = 10
 	// KindRewrite is a step of the work that a lazy write has deferred; the body is that of Rewrite.AppendTo.
-	// Only such a write causes it, so it needs release level 4 too.
 	KindRewrite Kind = 11
-	// KindGroup stores a consumer group; see Group. It needs release level 9.
+	// KindGroup stores a consumer group; see Group.
 	KindGroup Kind = 12
-	// KindExpire reports expiries to the change feed; see Expire. It needs release level 9.
+	// KindExpire reports expiries to the change feed; see Expire.
 	KindExpire Kind = 13
-	// KindForgetRules removes swept wipes and truncations; see ForgetRules. It needs release level 14.
+	// KindForgetRules removes swept wipes and truncations; see ForgetRules.
 	KindForgetRules Kind = 14
 )
 

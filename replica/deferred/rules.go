@@ -121,11 +121,6 @@ func (rs *Rules) Without(r *Rule) *Rules {
 	})
 }
 
-// SharesVersion reports whether another rule in r's bucket has the same version as r.
-func (rs *Rules) SharesVersion(r *Rule) bool {
-	return !r.Reserves() && slices.ContainsFunc(rs.Near(r.Lower), func(other Rule) bool { return other.Version == r.Version && !other.Is(r) })
-}
-
 // all is an iterator over the rules.
 func (rs *Rules) all(yield func(*Rule) bool) {
 	for i := range buckets {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/feed"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 )
 
@@ -36,9 +35,6 @@ func ofRecord(c *feed.Change) bool { return c.Kind == feed.Put || c.Kind == feed
 // been corrected. The caller sets copied if the page is part of a full copy.
 func (s *sending) restampAhead(ctx context.Context, page []byte, copied bool) (wrongAfter uint64, err error) {
 	const none = math.MaxUint64
-	if !release.Restamps.In(s.runner.level.Load()) {
-		return none, nil
-	}
 	now := uint64(s.runner.now().UnixMilli())
 	r, own := command.Restamp{AfterMS: now + farAhead, ToMS: max(now, s.cursor.RestampedMS)}, s.Source.Slots()
 	err = eachLast(page, func(_ uint64, c *feed.Change) error {

@@ -12,19 +12,16 @@ import (
 func TestWritesStampedFarAhead(t *testing.T) {
 	const day = 24 * 60 * 60 * 1000
 	for name, tc := range map[string]struct {
-		level     int32
 		there     uint64
 		restamped int
 		arrives   bool
 	}{
-		"are restamped and hold up nothing":          {1, 0, 1, true},
-		"wait while a server may not know the entry": {0, 0, 0, false},
-		"stay if it is this cluster that is behind":  {1, day, 0, true},
-		"wait while the clusters disagree":           {1, day / 2, 0, false},
+		"are restamped and hold up nothing":         {0, 1, true},
+		"stay if it is this cluster that is behind": {day, 0, true},
+		"wait while the clusters disagree":          {day / 2, 0, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, setting.Duplication{ID: 1}, func(t *testing.T, w *world) {
-				w.runner.SetReleaseLevel(tc.level)
 				w.thereAheadMS = tc.there
 				w.run(time.Second)
 				w.aheadMS = day

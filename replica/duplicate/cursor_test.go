@@ -47,7 +47,11 @@ func TestCursorIsStoredOftenOnlyWhileItMoves(t *testing.T) {
 		p := w.tap()
 		w.run(0)
 		calls := p.count()
+		for calls["note"] == 0 { // which records that tracking has begun
+			w.run(look)
+		}
 
+		clear(calls)
 		w.run(idleNote)
 		require.Zero(t, calls["note"])
 		w.run(look)

@@ -23,7 +23,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -105,8 +104,6 @@ type Runner struct {
 	log     *logrus.Entry
 	connect func(ctx context.Context, d *setting.Duplication, known metaGroup) (remote, metaGroup, error)
 
-	level atomic.Int32 // see SetReleaseLevel
-
 	jobs *jobs.Group[id, *sending]
 	done sync.WaitGroup // the goroutines of endpoints and links
 
@@ -151,9 +148,6 @@ func (r *Runner) Tick(targets []Target) {
 		}
 	}
 }
-
-// SetReleaseLevel tells the release level of the cluster, which is taken for 0 until then.
-func (r *Runner) SetReleaseLevel(level int32) { r.level.Store(level) }
 
 // Close stops all senders and closes their connections. The next leader resumes from the stored cursors.
 func (r *Runner) Close() {

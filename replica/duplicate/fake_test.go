@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/command"
@@ -203,7 +204,7 @@ func (w *world) Slots() key.Slots {
 func (w *world) Duplicate(_ context.Context, slot uint16, _ uint64, d *kv.Duplicate) (toolapi.Duplicated, error) {
 	defer w.lock()()
 	out := toolapi.Duplicated{Table: w.number, History: w.history, Restored: w.restored, NowMS: nowMS() + w.thereAheadMS,
-		Slots: key.PartitionSlots(key.PartitionAt(slot, w.shards), w.shards)}
+		Slots: key.PartitionSlots(key.PartitionAt(slot, w.shards), w.shards), ReleaseLevel: release.Latest}
 	if w.fail != nil {
 		if err := w.fail(slot); err != nil {
 			return out, err

@@ -64,7 +64,7 @@ func (s *sending) passes(c *feed.Change) (bool, error) {
 	}
 	rec := kv.Record{Value: c.Value, Expire: c.Expire, WriteTimeMS: c.TimeMS}
 	out, err := row.Read(&rec, &row.Request{
-		Key: c.Key, Set: r.Set, Filter: s.filter, NowMS: uint64(s.runner.now().UnixMilli()), Level: s.runner.level.Load(),
+		Key: c.Key, Set: r.Set, Filter: s.filter, NowMS: uint64(s.runner.now().UnixMilli()),
 	})
 	if errors.Is(err, row.ErrUndecided) {
 		s.noteUndecided(r.Set, c.Key[key.SlotLen:], err)

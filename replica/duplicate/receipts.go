@@ -3,12 +3,9 @@ package duplicate
 import (
 	"cmp"
 	"context"
-	"slices"
 
-	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -21,14 +18,7 @@ const announceEvery = 2 * settleEvery
 
 // hasReceipts reports whether this duplication sends transaction receipts.
 func (s *sending) hasReceipts() bool {
-	return s.Model == setting.ModelRecords && !s.To.ToPegasus() && release.SharedReceipts.In(s.runner.level.Load())
-}
-
-// receiverTakesReceipts reports whether all shards of the destination table accept transaction receipts.
-func (s *sending) receiverTakesReceipts(ctx context.Context) (bool, error) {
-	err := s.ask(ctx)
-	isOlder := func(d toolapi.Duplicated) bool { return !release.SharedReceipts.In(d.ReleaseLevel) }
-	return err == nil && !slices.ContainsFunc(s.places, isOlder), err
+	return s.Model == setting.ModelRecords && !s.To.ToPegasus()
 }
 
 // announce notifies every shard of the destination table that more transaction receipts may follow. Without this
@@ -39,7 +29,7 @@ func (s *sending) announce(ctx context.Context) error {
 	if !s.hasReceipts() || s.runner.now().Sub(s.announcedAt).Abs() < announceEvery {
 		return nil
 	}
-	if takes, err := s.receiverTakesReceipts(ctx); !takes {
+	if err := s.ask(ctx); err != nil {
 		return err
 	}
 	requests, own := s.requests(nil), s.Source.Slots()
@@ -57,16 +47,13 @@ func (s *sending) announce(ctx context.Context) error {
 	return nil
 }
 
-// beginReceipts copies the stored transaction receipts to the destination, once both clusters support them.
+// beginReceipts copies the stored transaction receipts to the destination.
 // Later receipts are sent through the change feed.
 func (s *sending) beginReceipts(ctx context.Context) error {
 	if s.cursor.Receipts || !s.tracks() || !s.hasReceipts() {
 		return nil
 	}
-	if now := s.runner.now(); now.Sub(s.levelAt).Abs() >= settleEvery || s.draining() == endApplied {
-		s.places, s.levelAt = nil, now // the other cluster may have been upgraded
-	}
-	if takes, err := s.receiverTakesReceipts(ctx); !takes {
+	if err := s.ask(ctx); err != nil {
 		return err
 	}
 	if len(s.cursor.ReceiptsFrom) == 0 {

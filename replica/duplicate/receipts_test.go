@@ -10,7 +10,6 @@ import (
 	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -32,24 +31,27 @@ func (r slowReceiver) Duplicate(
 }
 
 func TestEveryShardHearsOfReceiptsThroughoutACopy(t *testing.T) {
-	for level, want := range map[int32]map[key.Slots]int{
-		7: {},
-		8: {key.PartitionSlots(0, 2): 3, key.PartitionSlots(1, 2): 3},
-	} {
-		inWorld(t, setting.Duplication{ID: 1}, func(t *testing.T, w *world) {
-			w.connectWith(func() (remote, error) {
-				return slowReceiver{w, level}, nil
-			})
-			w.runner.SetReleaseLevel(release.Latest)
-			w.fill("v")
-			require.Empty(t, w.run(150*time.Second).Error)
-			heard := map[key.Slots]int{}
-			for _, d := range w.received {
-				if d.Track.Receipts {
-					heard[d.Track.Slots]++
-				}
-			}
-			require.Equal(t, want, heard)
+	inWorld(t, setting.Duplication{ID: 1}, func(t *testing.T, w *world) {
+		w.connectWith(func() (remote, error) {
+			return slowReceiver{w, oldestReceiver}, nil
 		})
-	}
+		w.fill("v")
+		require.Empty(t, w.run(150*time.Second).Error)
+		heard := map[key.Slots]int{}
+		for _, d := range w.received {
+			if d.Track.Receipts {
+				heard[d.Track.Slots]++
+			}
+		}
+		require.Equal(t, map[key.Slots]int{key.PartitionSlots(0, 2): 3, key.PartitionSlots(1, 2): 3}, heard)
+	})
+}
+
+func TestOlderReceiverIsRefused(t *testing.T) {
+	inWorld(t, setting.Duplication{ID: 1}, func(t *testing.T, w *world) {
+		w.connectWith(func() (remote, error) { return slowReceiver{w, oldestReceiver - 1}, nil })
+		w.fill("v")
+		require.Contains(t, w.run(time.Minute).Error, "below release level 13")
+		require.Empty(t, w.received)
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -40,7 +41,6 @@ type sending struct {
 
 	settledAt   time.Time // of the last report, see track.go
 	announcedAt time.Time // of the last report or announcement, see receipts.go
-	levelAt     time.Time // when the other cluster was last asked for its release level
 	receiptsMS  uint64    // when the last copy of the stored receipts began
 
 	mu     sync.Mutex
@@ -170,6 +170,9 @@ func (s *sending) known(table uint64) uint64 {
 	return s.at.At.Version
 }
 
+// oldestReceiver is the lowest release level of a destination. The previous release may still run at this level.
+const oldestReceiver = 13
+
 // ask discovers which destination shards cover the slots of this shard, unless s.places has them
 // cached. The two tables may be split differently.
 func (s *sending) ask(ctx context.Context) error {
@@ -185,6 +188,10 @@ func (s *sending) ask(ctx context.Context) error {
 		}
 		if d.Table == s.Number {
 			return errItself
+		}
+		if !s.To.ToPegasus() && d.ReleaseLevel < oldestReceiver {
+			return fmt.Errorf("the destination cluster is below release level %d, so it cannot store everything that "+
+				"this cluster sends: upgrade it, and the duplication resumes", oldestReceiver)
 		}
 		if len(places) > 0 && d.Table != places[0].Table {
 			return client.ErrTableReplaced
@@ -321,9 +328,7 @@ func (s *sending) follow(ctx context.Context) error {
 	if s.cursor.UntilMS+uint64(maxBehind.Milliseconds()) < now {
 		return errAnew{"no changes were sent to the destination for too long"}
 	}
-	if err := s.beginTracking(ctx); err != nil {
-		return err
-	}
+	s.beginTracking()
 	if err := s.beginReceipts(ctx); err != nil {
 		return err
 	}

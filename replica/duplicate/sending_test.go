@@ -85,7 +85,7 @@ func TestPartsOfACopyCoverAllKeysOnce(t *testing.T) {
 		w.fill("value")
 		w.run(time.Second)
 		next := map[string][]byte{}
-		for _, d := range w.received {
+		for _, d := range w.copiedParts() {
 			next[string(d.Copied.From)] = d.Copied.To
 			require.NoError(t, d.Each(func(_ uint64, c *feed.Change) error {
 				require.True(t, string(d.Copied.From) <= string(c.Key) && string(c.Key) < string(d.Copied.To))
@@ -93,7 +93,7 @@ func TestPartsOfACopyCoverAllKeysOnce(t *testing.T) {
 			}))
 		}
 		at, end := key.AllSlots.Bounds()
-		for range w.received {
+		for range w.copiedParts() {
 			at = next[string(at)]
 		}
 		require.Equal(t, end, at)
@@ -221,7 +221,7 @@ func TestCopyTellsWhatWasKnownWhenItBegan(t *testing.T) {
 		w.run(time.Second)
 
 		require.Equal(t, w.records, w.there)
-		for _, d := range w.received {
+		for _, d := range w.copiedParts() {
 			require.Equal(t, 100+uint64(d.Slots.From), d.Copied.Known)
 			require.Equal(t, began, d.Copied.BeganMS)
 			require.Equal(t, w.target.Number, d.Table)
@@ -243,7 +243,7 @@ func TestPartIsRepeatedUntilTheReceiverIsThrough(t *testing.T) {
 		w.run(0)
 
 		var from []string
-		for _, d := range w.received {
+		for _, d := range w.copiedParts() {
 			from = append(from, string(d.Copied.From))
 		}
 		require.Equal(t, []string{string(first), "aaaa", "bbbb"}, from)
@@ -325,14 +325,14 @@ func TestAppliedEntryWakesTheSender(t *testing.T) {
 	})
 }
 
-func TestIdleSenderOnlyProbes(t *testing.T) {
+func TestIdleSenderOnlyProbesAndReports(t *testing.T) {
 	inWorld(t, toArion, func(t *testing.T, w *world) {
 		p := w.tap()
 		w.run(0)
 		calls := p.count()
 
 		w.run(3 * probeEvery)
-		require.Equal(t, 3*int(w.shards), calls["send"])
+		require.Equal(t, (3+int(3*probeEvery/settleEvery))*int(w.shards), calls["send"])
 		require.Zero(t, calls["push"])
 	})
 }
@@ -401,4 +401,9 @@ func TestPausedSenderTouchesNothing(t *testing.T) {
 		require.False(t, status.Drained)
 		require.Equal(t, []string{"barrier", "changes", "load"}, slices.Sorted(maps.Keys(calls)))
 	})
+}
+
+// copiedParts returns the received requests that belong to a full copy.
+func (w *world) copiedParts() []kv.Duplicate {
+	return slices.DeleteFunc(slices.Clone(w.received), func(d kv.Duplicate) bool { return len(d.Copied.To) == 0 })
 }

@@ -1,12 +1,10 @@
 package duplicate
 
 import (
-	"context"
 	"time"
 
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/record"
 	"github.com/arionkv/arion/replica/shard"
@@ -24,46 +22,13 @@ const settleEvery = 5 * time.Second
 // tracks reports whether requests carry a kv.Track.
 func (s *sending) tracks() bool { return s.cursor.MarkedMS > 0 }
 
-// beginTracking enables transaction tracking once both clusters have the required release level. Tracking
-// then stays on until the next full copy.
-func (s *sending) beginTracking(ctx context.Context) error {
-	s.askAgainForExact()
-	if s.tracks() || s.To.ToPegasus() || !s.trackFeature().In(s.runner.level.Load()) {
-		return nil
-	}
-	if s.runner.now().Sub(s.settledAt) >= settleEvery { // the other cluster may have been upgraded
-		s.places, s.settledAt = nil, s.runner.now()
-	}
-	if err := s.ask(ctx); err != nil {
-		return err
-	}
-	for i := range s.places {
-		if p := &s.places[i]; !p.Tracks || s.Model == setting.ModelRecords && !p.TracksKeys {
-			return nil
-		}
-	}
-	// Transaction steps that were admitted before this node learnt the release level have no marks.
-	s.cursor.MarkedMS, s.news = uint64(s.runner.now().Add(letIn).UnixMilli()), true
-	return nil
-}
-
-// trackFeature returns the release feature that transaction tracking requires for the table's model.
-func (s *sending) trackFeature() release.Feature {
-	if s.Model == setting.ModelRecords {
-		return release.Transactions
-	}
-	return release.TrackedDuplication
-}
-
-// askAgainForExact periodically discards the cached description of the destination, so that a sender that is
-// never idle still detects when the destination starts to support millisecond expiries.
-func (s *sending) askAgainForExact() {
-	if s.Model != setting.ModelRecords || !release.Edits.In(s.runner.level.Load()) || len(s.places) == 0 || s.places[0].ExactExpiry {
+// beginTracking enables transaction tracking, which then stays on until the next full copy.
+func (s *sending) beginTracking() {
+	if s.tracks() || s.To.ToPegasus() {
 		return
 	}
-	if now := s.runner.now(); now.Sub(s.settledAt) >= settleEvery {
-		s.places, s.settledAt = nil, now
-	}
+	// Transaction steps that were admitted before an upgrade may have no marks.
+	s.cursor.MarkedMS, s.news = uint64(s.runner.now().Add(letIn).UnixMilli()), true
 }
 
 // tracking holds the transaction information that is sent with a page.

@@ -1,29 +1,21 @@
 package gate
 
 import (
-	"fmt"
 	"strconv"
 	"time"
 
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 )
-
-// errNoIDs wraps kv.ErrBusy so that the sender retries. Senders use write IDs only after the cluster is
-// finalized, so this server will learn of the new release level shortly.
-var errNoIDs = fmt.Errorf("%w: this server has not yet been notified that the upgrade is finalized", kv.ErrBusy)
 
 // NowMS converts now, a result of time.Now, to cluster time in Unix milliseconds.
 func (g *Gate) NowMS(now time.Time) uint64 { return g.host.Clock().UnixMS(now) }
 
 // ownID ties the write's ID to the caller, so that no user can retrieve the stored outcome of another user's
 // write.
-func (p *Pass) ownID() error {
+func (p *Pass) ownID() {
 	switch {
 	case p.ID.IsZero() && len(p.Riders) == 0:
-	case !release.WriteIDs.In(p.gate.host.ReleaseLevel()):
-		return errNoIDs
 	case !p.gate.guard.On() && !p.ID.Named():
 		p.ID.Owner = 0
 	case p.Model == setting.ModelOrdered: // session IDs in an outcome are only meaningful within their partition
@@ -31,7 +23,6 @@ func (p *Pass) ownID() error {
 	default:
 		p.ID = p.ID.OwnedBy(p.gate.guard.Name(p.Who))
 	}
-	return nil
 }
 
 // repeated handles a retried wipe, by extending the wipe's slot range to the range that its first attempt
@@ -41,11 +32,4 @@ func (p *Pass) repeated(out *kv.Outcome) {
 	if end := kv.EndSlotOf(p.write); end != nil {
 		*end = max(*end, uint32(out.Sum))
 	}
-}
-
-// MayHaveReceiptsOf reports whether transaction receipts (stored outcomes) from the given release level may
-// still exist. The level determines how a receipt is named. The method looks back for twice the lifetime of a
-// receipt, because a server may have learnt of the next level late.
-func (g *Gate) MayHaveReceiptsOf(level int32) bool {
-	return g.host.MayHaveHadLevel(level, 2*kv.MaxIDLife)
 }

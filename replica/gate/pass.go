@@ -1,7 +1,6 @@
 package gate
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -191,10 +190,11 @@ func (p *Pass) decode() error {
 		w.LimitValues(p.table.Settings.MaxValueSize)
 	}
 	if p.Model == setting.ModelBins {
-		kv.LimitRecords(p.write, kv.RecordLimit(p.table.Settings.MaxValueSize, p.gate.host.ReleaseLevel()))
+		kv.LimitRecords(p.write, kv.RecordLimit(p.table.Settings.MaxValueSize))
 	}
-	kv.UseFeatures(p.write, p.gate.host.ReleaseLevel())
-	return cmp.Or(p.gate.CheckReleaseLevel(p.write), p.ownID())
+	kv.UseFeatures(p.write)
+	p.ownID()
+	return p.gate.CheckReleaseLevel(p.write)
 }
 
 // takeOperands asks the front for the write or the key. After an error neither is set, since a

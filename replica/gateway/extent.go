@@ -3,7 +3,6 @@ package gateway
 import (
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv/query"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // A read across hash keys omits the records that its user may not read. If the user loses access to part of
@@ -42,7 +41,7 @@ func (r *ShardReader) checkExtent() error {
 
 // cursorNote returns the extent to store in cursors, as query.Table.Note.
 func (r *ShardReader) cursorNote() *string {
-	if r.selected.extent == nil || !release.Extents.In(r.level) {
+	if r.selected.extent == nil {
 		return nil
 	}
 	extent := string(*r.selected.extent)

@@ -98,13 +98,13 @@ func (g *Gateway) FailureOf(c *route.Call) error {
 	switch {
 	case c.Err == nil:
 		return FromStatus(c.Status)
-	case g.RefusedAsTooNew(c.Write, c.Err):
+	case g.refusedAsTooNew(c.Write, c.Err):
 		return NotSupported.Because("%s", kv.Detail(c.Err))
 	}
 	return FromGate(c.Err)
 }
 
-// RefusedAsTooNew reports whether err rejected w because w needs a higher release level than the cluster has.
-func (g *Gateway) RefusedAsTooNew(w kv.Write, err error) bool {
+// refusedAsTooNew reports whether err rejected w because w needs a higher release level than the cluster has.
+func (g *Gateway) refusedAsTooNew(w kv.Write, err error) bool {
 	return errors.Is(err, kv.ErrInvalid) && version.Check(w, g.gate.ReleaseLevel()) != nil
 }

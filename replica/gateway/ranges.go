@@ -9,7 +9,6 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/load"
 )
 
@@ -17,26 +16,24 @@ import (
 const examinedPerCall = 10_000
 
 // byRanges reports whether the query's requests are sent as kv.Range instead of kv.Select. That is cheaper
-// for listing one hash key, which needs no plan and has a cached count. During an upgrade, all listings are
-// sent this way, because a leader may not support kv.Select yet.
+// for listing one hash key, which needs no plan and has a cached count.
 func (r *ShardReader) byRanges() bool {
-	return r.selected.NoIndex && (r.selected.HashKey != nil || !release.Scans.In(r.level))
+	return r.selected.NoIndex && r.selected.HashKey != nil
 }
 
 // askRange executes q as a kv.Range. It responds as if the table had a single shard, because the router sends
 // each range to the shard that owns its first key.
 func (r *ShardReader) askRange(ctx context.Context, q *kv.Select) (a query.Answer, _ error) {
-	within, err := r.selected.rangeOf(q)
+	within := r.selected.rangeOf(q)
 	a.Shard = key.AllSlots
-	if err != nil || within.Empty() {
-		return a, err
+	if within.Empty() {
+		return a, nil
 	}
 	c := r.newCall(q)
 	c.Query, c.CountOnly = within, q.Mode == kv.SelectCount
-	if within.HashKey != nil && c.CountOnly {
+	c.Op = load.MultiGet
+	if c.CountOnly {
 		c.Op = load.SortKeyCount
-	} else if within.HashKey != nil {
-		c.Op = load.MultiGet
 	}
 	if err := r.fetch(ctx, c); err != nil {
 		return a, err
@@ -50,16 +47,10 @@ func (r *ShardReader) askRange(ctx context.Context, q *kv.Select) (a query.Answe
 		slices.Reverse(c.Rows)
 	}
 	a.Rows, a.Count = c.Rows, c.Count
-	r.answersMu.Lock()
-	defer r.answersMu.Unlock()
-	r.last = a
 	return a, nil
 }
 
-// LastRange returns the response to the last kv.Range of a finished query run.
-func (r *ShardReader) LastRange() query.Answer { return r.last }
-
-func (s *Selection) rangeOf(q *kv.Select) (*kv.Range, error) {
+func (s *Selection) rangeOf(q *kv.Select) *kv.Range {
 	within := &kv.Range{Span: kv.Span{Lower: firstKeyOf(q.Slots.From), Upper: firstKeyOf(q.Slots.To)}}
 	within.HashKey, within.Reverse = s.HashKey, s.Reverse
 	within.HashKeys, within.SortKeys = s.HashKeys, s.SortKeys
@@ -67,21 +58,10 @@ func (s *Selection) rangeOf(q *kv.Select) (*kv.Range, error) {
 		within.MaxRows, within.MaxBytes = q.MaxRows, q.MaxBytes
 	}
 	within.MaxExamined, within.NoValues = examinedPerCall, q.NoValues
-	switch {
-	case s.HashKey != nil:
-		within.Span = within.And(s.Span())
-	case s.EmptyHashKey:
-		within.Unhashed = &q.SortKeys
-	case len(s.SortKeyFrom)+len(s.SortKeyBelow) > 0:
-		return nil, Invalid.Because("sort_key_from and sort_key_below require a hash_key until the upgrade is finalized")
-	case len(s.SortKeyPrefix) > 0 && !s.SortKeys.Trivial():
-		return nil, NotSupported.Because("a scan supports only one filter on sort keys until the upgrade is finalized")
-	case len(s.SortKeyPrefix) > 0:
-		within.SortKeys = kv.Filter{Match: kv.MatchPrefix, Pattern: s.SortKeyPrefix}
-	}
+	within.Span = within.And(s.Span())
 	left := expr.Span{From: within.Lower, To: within.Upper}.And(q.Positions)
 	within.Span = kv.Span{Lower: left.From, Upper: left.To}
-	return within, nil
+	return within
 }
 
 func firstKeyOf(slot uint32) []byte {

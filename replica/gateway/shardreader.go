@@ -63,21 +63,19 @@ type ShardReader struct {
 	*Request
 	target   *route.Description
 	selected *Selection
-	level    int32
 	first    atomic.Pointer[route.Call]
 	starved  atomic.Bool // memory for a response could not be reserved
 
 	answersMu sync.Mutex
-	largest   int          // size of the largest response
-	retained  int          // total size of the responses that the run may still hold
-	last      query.Answer // see LastRange
+	largest   int // size of the largest response
+	retained  int // total size of the responses that the run may still hold
 
 	firstAnswerAt, lastAnswerAt time.Time // guarded by answersMu
 }
 
 // NewShardReader returns a reader for one run of a selection.
 func (r *Request) NewShardReader(t *route.Description, s *Selection) *ShardReader {
-	reader := &ShardReader{Request: r, target: t, selected: s, level: r.gate.ReleaseLevel()}
+	reader := &ShardReader{Request: r, target: t, selected: s}
 	reader.beginExtent()
 	return reader
 }
@@ -93,12 +91,9 @@ func (r *ShardReader) run(use func(*query.Run, *ShardReader) error) error {
 	return FromQuery(err)
 }
 
-// Level returns the cluster's release level at the start of the run.
-func (r *ShardReader) Level() int32 { return r.level }
-
 // QueryTable returns the query.Table through which a run accesses the table.
 func (r *ShardReader) QueryTable() query.Table {
-	t := query.Table{Name: r.Table, Describe: r.describeTable, SealKey: r.sealKey, DropsHints: true}
+	t := query.Table{Name: r.Table, Describe: r.describeTable, SealKey: r.sealKey}
 	t.Note = r.cursorNote()
 	if r.byRanges() {
 		t.Ask, t.Layout = r.askRange, new(query.Layout)
@@ -115,7 +110,7 @@ func (r *ShardReader) describeTable(ctx context.Context) (query.Description, err
 	if err != nil {
 		return query.Description{}, FromGate(err)
 	}
-	return query.Description{Number: number, Level: r.level}, nil
+	return query.Description{Number: number, Level: r.gate.ReleaseLevel()}, nil
 }
 
 func (r *ShardReader) sealKey(ctx context.Context, fresh bool) []byte {

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/internal/disks"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/replica/storage"
 	"github.com/arionkv/arion/replica/table"
@@ -121,6 +122,7 @@ func TestObey(t *testing.T) {
 	}
 	tables := []*arion.TableConfig{{TableID: 1, PartitionCount: 1}}
 	answer := &arion.SyncResponse{Position: place(7, 3), Tables: tables, Replicas: []*arion.ReplicaAssignment{all["present"]}}
+	answer.ReleaseLevel = release.Latest
 	require.Error(t, h.obey(answer), "of a server that judges nothing")
 	require.False(t, h.synced)
 	answer.Judged = place(6, 3)
@@ -130,7 +132,9 @@ func TestObey(t *testing.T) {
 	require.True(t, h.synced)
 	require.Equal(t, *place(7, 3), stored())
 
-	require.NoError(t, h.obey(&arion.SyncResponse{Position: place(8, 3), Judged: place(7, 3), Tables: tables}))
+	require.NoError(t, h.obey(&arion.SyncResponse{
+		Position: place(8, 3), Judged: place(7, 3), Tables: tables, ReleaseLevel: release.Latest,
+	}))
 	require.Equal(t, *place(7, 3), stored(), "another leader says the same: a copy from before it is as good")
 	require.NoError(t, os.Mkdir(filepath.Join(h.o.Dir, obeyedFile+".tmp"), 0o755)) // in the way
 	require.Error(t, h.obey(&arion.SyncResponse{Position: place(8, 4), Judged: place(7, 3), Gone: refs(all["former"])}))

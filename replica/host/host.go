@@ -463,6 +463,10 @@ func (h *Host) complain(err error) {
 		h.refuse(refused)
 		return
 	}
+	if why, ok := errors.AsType[belowMinimum](err); ok {
+		h.awaitLevel(why)
+		return
+	}
 	h.mu.Lock()
 	first := h.synced && time.Since(h.lastSync) > 3*syncInterval && !h.silent
 	h.silent = h.silent || first
@@ -524,7 +528,6 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 		h.Poke() // whoever made the change waits to hear that it is known here
 	}
 	h.version, h.joined = resp.Version, resp.Position.ClusterID
-	h.level.finalizedMS.Store(resp.GetFinalizedMs())
 	h.level.set(resp.ReleaseLevel)
 	h.acceptRules(resp.Rules)
 	h.modules.Store(new(resp.Modules))

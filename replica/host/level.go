@@ -1,11 +1,20 @@
 package host
 
 import (
+	"cmp"
+	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/kv/release"
+	"github.com/arionkv/arion/ops/metacmd"
 )
 
 // levelTimeout is the maximum wait for the meta servers' first response, which usually arrives within 100
@@ -16,8 +25,6 @@ const levelTimeout = 2 * time.Second
 type releaseLevel struct {
 	value atomic.Int32
 	known atomic.Bool
-	// finalizedMS is the time at which the cluster reached the level, or 0. It is stored before value.
-	finalizedMS atomic.Int64
 	// asked is closed once the first sync round has completed, or a request has timed out waiting for it.
 	asked chan struct{}
 	once  sync.Once
@@ -31,8 +38,8 @@ func (l *releaseLevel) set(level int32) {
 func (l *releaseLevel) endWait() { l.once.Do(func() { close(l.asked) }) }
 
 // ReleaseLevel returns the level at which the cluster was last finalized, which all of its servers support.
-// It is 0 until a meta server has responded. The node has no open replicas until then, but may already
-// forward requests; see LevelForRequests.
+// It is 0 until a meta server has reported at least release.Minimum. The node has no open replicas until then,
+// but may already forward requests; see LevelForRequests.
 func (h *Host) ReleaseLevel() int32 { return h.level.value.Load() }
 
 // LevelForRequests is like ReleaseLevel, but is meant for code that interprets client requests. Just after
@@ -54,11 +61,34 @@ func (h *Host) LevelForRequests() int32 {
 	return l.value.Load()
 }
 
-// MayHaveHadLevel reports whether the cluster may have been at the given release level at any time in the recent
-// past. The second argument specifies how far back to look.
-func (h *Host) MayHaveHadLevel(level int32, within time.Duration) bool {
-	if !h.level.known.Load() || h.ReleaseLevel() == level {
-		return true
+// belowMinimum is the error for an answer from a cluster that is still below release.Minimum. The node does not act
+// on such an answer.
+type belowMinimum struct{ error }
+
+func levelError(resp *arion.SyncResponse) error {
+	advice := cmp.Or(resp.Hint, "upgrade the meta servers, whose leader then raises the level")
+	return belowMinimum{fmt.Errorf(
+		"the cluster is at release level %d, and this build opens replicas only from level %d: %s",
+		resp.ReleaseLevel, release.Minimum, advice)}
+}
+
+// awaitLevel reports why the node is waiting for a higher release level. It also asks the meta leader to finalize,
+// because a leader of the previous release does not raise the level by itself. It does not ask if finalizing could
+// go beyond the minimum, which is for the operator to decide.
+func (h *Host) awaitLevel(why belowMinimum) {
+	h.mu.Lock()
+	news := h.failure == nil || h.failure.Error() != why.Error()
+	h.failure = why
+	h.mu.Unlock()
+	if news {
+		h.log.Warn(why.Error())
 	}
-	return h.ReleaseLevel() > level && h.o.Clock.Now().Sub(time.UnixMilli(h.level.finalizedMS.Load())) < within
+	if version.Level != release.Minimum {
+		return
+	}
+	ctx, cancel := context.WithTimeout(h.ctx, syncTimeout)
+	defer cancel()
+	// The next round shows whether the level has risen, and asks again if it has not.
+	finalize := &admin.Command{Cmd: metacmd.UpgradeFinalize.Name, Arguments: []string{}}
+	_ = h.link.pool.Call(ctx, h.link.leader, frame.RPCCLICall, finalize, new(base.String))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // heldMetas answers as a node's meta servers do, once it is opened.
@@ -26,7 +27,7 @@ func (m heldMetas) Call(ctx context.Context, address, name string, arg, result f
 
 func TestRequestsAfterARestartAreNotGivenLevelZero(t *testing.T) {
 	n := startNode(t)
-	n.tell(func(r *arion.SyncResponse) { r.ReleaseLevel = 2 })
+	n.tell(func(r *arion.SyncResponse) { r.ReleaseLevel = release.Latest + 1 })
 	require.NoError(t, n.Close())
 
 	o, metas := n.o, heldMetas{n, make(chan struct{})}
@@ -37,7 +38,7 @@ func TestRequestsAfterARestartAreNotGivenLevelZero(t *testing.T) {
 	require.Zero(t, h.ReleaseLevel())
 	close(metas.open)
 	<-h.level.asked
-	require.EqualValues(t, 2, h.LevelForRequests())
+	require.EqualValues(t, release.Latest+1, h.LevelForRequests())
 }
 
 func TestRequestsWaitForTheLevelOnlyOnce(t *testing.T) {
@@ -57,11 +58,24 @@ func TestRequestsWaitForTheLevelOnlyOnce(t *testing.T) {
 	})
 }
 
-func TestNodeLearnsOfAFinalizingThatItHasNotSeen(t *testing.T) {
+func TestNodeOpensNothingBelowTheMinimumLevel(t *testing.T) {
 	n := startNode(t)
-	n.tell(func(r *arion.SyncResponse) { r.ReleaseLevel = 3 })
-	require.False(t, n.MayHaveHadLevel(2, time.Hour))
-	n.tell(func(r *arion.SyncResponse) { r.FinalizedMs = new(n.Clock().Now().Add(-time.Minute).UnixMilli()) })
-	require.True(t, n.MayHaveHadLevel(2, time.Hour))
-	require.False(t, n.MayHaveHadLevel(2, time.Second))
+	require.NoError(t, n.Close())
+	n.desired.ReleaseLevel = release.Minimum - 1
+	var err error
+	n.Host, err = Open(n.o)
+	require.NoError(t, err)
+
+	n.tell(func(*arion.SyncResponse) {})
+	require.ErrorContains(t, n.Ready(), "upgrade the meta servers")
+	n.tell(func(r *arion.SyncResponse) {
+		require.Contains(t, n.commands, "upgrade.finalize")
+		r.Hint = "db1 runs an older build"
+	})
+	require.ErrorContains(t, n.Ready(), "db1 runs an older build")
+	require.Empty(t, n.Tables())
+	require.Empty(t, n.serving.Load().replicas)
+
+	n.tell(func(r *arion.SyncResponse) { r.ReleaseLevel, r.Hint = release.Minimum, "" })
+	n.leader(0)
 }

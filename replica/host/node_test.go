@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -22,6 +23,7 @@ import (
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/read"
@@ -41,12 +43,18 @@ type node struct {
 	desired arion.SyncResponse
 	away    bool
 	asked   int
+	// commands are the remote commands that the node has sent.
+	commands []string
 }
 
 // Call answers SYNC.
 func (n *node) Call(_ context.Context, _, _ string, arg, result frame.Message) error {
 	n.metaMu.Lock()
 	defer n.metaMu.Unlock()
+	if c, ok := arg.(*admin.Command); ok {
+		n.commands = append(n.commands, c.Cmd)
+		return nil
+	}
 	if n.asked++; n.away {
 		return errors.New("connection refused")
 	}
@@ -65,6 +73,7 @@ func startNode(t *testing.T) *node {
 	layout, err := disks.Open(dir, id.NodeID, nil)
 	require.NoError(t, err)
 	n := &node{t: t, raft: openRaft(t, dir), desired: arion.SyncResponse{Err: base.ErrorCodeOf(code.OK)}}
+	n.desired.ReleaseLevel = release.Latest
 	metrics, err := shard.NewMetrics(nil)
 	require.NoError(t, err)
 	throttles := throttle.NewRegistry()

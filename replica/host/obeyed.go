@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/ops"
 )
 
@@ -102,6 +103,8 @@ func (h *Host) obey(resp *arion.SyncResponse) error {
 	switch {
 	case resp.Position == nil || resp.Judged == nil || *resp.Judged != known:
 		return &refusal{why: "the meta servers did not check their catalog against the last catalog that this node has seen"}
+	case !resp.Unchanged && resp.ReleaseLevel < release.Minimum:
+		return levelError(resp)
 	case !resp.Unchanged && !sameCatalog && !nothing: // a later era alone is no news: a copy from before it knows as much
 		o := Obeyed{ClusterName: resp.ClusterName, Position: *resp.Position, Tables: resp.Tables, Replicas: resp.Replicas, Nodes: resp.Nodes}
 		if err := o.write(h.o.Dir); err != nil {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/shard"
 )
@@ -125,7 +126,7 @@ func TestRandomAnswersAgainstAModel(t *testing.T) {
 			givenUp, judged := pick(8), r.IntN(3) > 0
 			answer := &arion.SyncResponse{
 				Position: &arion.CatalogPosition{ClusterID: 1}, Judged: &arion.CatalogPosition{ClusterID: 2},
-				Replicas: pick(2), Gone: refs(givenUp...), Unchanged: r.IntN(3) == 0,
+				Replicas: pick(2), Gone: refs(givenUp...), Unchanged: r.IntN(3) == 0, ReleaseLevel: release.Latest,
 			}
 			if judged {
 				answer.Judged, gone = new(h.obeyed), append(gone, givenUp...)

@@ -19,6 +19,9 @@ func unanswered(failure error) error {
 	if failure == nil {
 		return errors.New(state)
 	}
+	if errors.As(failure, new(belowMinimum)) {
+		return failure
+	}
 	advice := configAdvice(failure)
 	switch {
 	case advice != "":

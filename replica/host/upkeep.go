@@ -31,7 +31,6 @@ func (h *Host) maintain(now time.Time) {
 	}
 	h.o.Jobs.SetOverloaded(overloaded)
 	h.o.Jobs.SetClientRate(requests)
-	h.work.SetReleaseLevel(h.ReleaseLevel())
 	h.work.Tick(replicas, now)
 	h.share(serving)
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/feed"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/host"
@@ -43,12 +42,7 @@ type Duplicated struct {
 	// Restored is set if the table was restored from a backup.
 	Restored bool
 	NowMS    uint64 // the time against which timestamps are checked; see maxAhead
-	Tracks   bool   // the cluster accepts a kv.Track
 	Notes    []byte // see DuplicateNotes
-	// ExactExpiry is set if the cluster accepts puts with a feed.Change.Exact.
-	ExactExpiry bool
-	// TracksKeys is set if the cluster also accepts a kv.Track for tables of model records.
-	TracksKeys bool
 	// ReleaseLevel is the cluster's release level, which determines what other features it supports.
 	ReleaseLevel int32
 }
@@ -82,10 +76,7 @@ func (in *Receiver) duplicate(who *auth.Caller, table int32, slot uint16, sender
 		return
 	}
 	out := Duplicated{Destination: r.Destination(), Known: in.host.Known(r, sender), Restored: r.Table().Settings.Source != setting.Source{}}
-	out.NowMS, out.Tracks = r.NowMS(), release.TrackedDuplication.In(in.host.ReleaseLevel())
-	out.ExactExpiry = release.Edits.In(in.host.ReleaseLevel())
-	out.TracksKeys = release.Transactions.In(in.host.ReleaseLevel())
-	out.ReleaseLevel = in.host.ReleaseLevel()
+	out.NowMS, out.ReleaseLevel = r.NowMS(), in.host.ReleaseLevel()
 	switch now := out.NowMS; {
 	case w == nil:
 		done(out, nil)

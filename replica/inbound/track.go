@@ -4,7 +4,6 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // notesBytes is the maximum size, in bytes, of the page that Receiver.DuplicateNotes returns.
@@ -16,7 +15,7 @@ const notesBytes = 256 << 10
 func tracked(w *kv.Duplicate, here *Duplicated) *kv.Duplicate {
 	out := *w
 	switch {
-	case w.Sender == kv.SenderBins && here.Tracks && !w.Track.On:
+	case w.Sender == kv.SenderBins && !w.Track.On:
 		out.Track = kv.Track{On: true, UnmarkedMS: w.LatestMS()}
 	case w.Track.SettledMS > here.NowMS+uint64(maxAhead.Milliseconds()):
 		out.Track.SettledMS = 0
@@ -35,8 +34,7 @@ func (in *Receiver) DuplicateNotes(who *auth.Caller, table int32, slot uint16, f
 	}
 	r.ReadBarrier(func(err error) {
 		go func() {
-			out := Duplicated{NowMS: r.NowMS(), Tracks: release.TrackedDuplication.In(in.host.ReleaseLevel())}
-			out.TracksKeys = release.Transactions.In(in.host.ReleaseLevel())
+			out := Duplicated{NowMS: r.NowMS()}
 			if err == nil {
 				out.Notes, out.Next, err = r.Notes(from, to, notesBytes)
 			}

@@ -24,7 +24,6 @@ import (
 
 	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/tasks"
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -61,8 +60,6 @@ type Shard interface {
 type Target struct {
 	Shard
 	Want []setting.Index
-	// Level is the cluster's release level. No step is proposed for an index that needs a higher one.
-	Level int32
 	// DiskLow, unless it is nil, reports whether the space that is left belongs to the writes of clients. Builds wait then.
 	DiskLow func() bool
 	// Idle, unless it is nil, reports whether nobody would gain by pauses between the steps of a build.
@@ -98,7 +95,7 @@ func (r *Runner) Tick(targets []Target) {
 	for _, t := range targets {
 		step := t.next()
 		if step == nil {
-			t.reportRemaining()
+			t.Task.Idle()
 			continue
 		}
 		if t.lacksSpace(step) {
@@ -118,18 +115,6 @@ func (r *Runner) Tick(targets []Target) {
 		r.log.WithField("shards",
 			waiting).Warn("index builds are paused until all replicas have twice replica.disk_low_water of free disk space")
 	}
-}
-
-// reportRemaining reports the state of a shard for which no step is possible. A table's settings can contain an
-// index above the cluster's level if an earlier release has stored them.
-func (t *Target) reportRemaining() {
-	for _, x := range t.Want {
-		if err := version.Check(&kv.Index{Def: x.Index, Fields: x.Fields}, t.Level); err != nil {
-			t.Task.Report(fmt.Errorf("cannot build the index %q: %w", x.Name, err))
-			return
-		}
-	}
-	t.Task.Idle()
 }
 
 // lacksSpace reports whether a step has to wait. Steps do not pass the gate, which guards the disk against other writes.
@@ -206,9 +191,7 @@ func (t *Target) flush() error {
 // set To.
 func (t *Target) next() *kv.Index {
 	for step := range t.dueSteps {
-		if step.ReleaseLevel() <= t.Level {
-			return step
-		}
+		return step
 	}
 	return nil
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/obs"
-	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/key"
@@ -144,26 +143,4 @@ type runner struct {
 func newRunner() runner {
 	s := jobs.New(jobs.Options{})
 	return runner{NewRunner(s, obs.Discard()), s}
-}
-
-// An earlier release can store such an index in a table's settings, because it ignores the member that marks it.
-func TestIndexAboveTheClustersLevelWaits(t *testing.T) {
-	s, board := newShard(t, 1), new(tasks.Board)
-	r := newRunner()
-	defer r.Close()
-	late := setting.Index{Name: "late", Index: bins.Index{Type: bins.ParticleInteger, Expression: "\x07", Revised: true}}
-	target := Target{Shard: s, Want: []setting.Index{late, on("a")}, Task: board.Task(tasks.Index, "")}
-	tickAt := func(level int32) {
-		target.Level = level
-		r.Tick([]Target{target})
-		r.jobs.Wait()
-	}
-	tickAt(late.ReleaseLevel() - 1)
-	tickAt(late.ReleaseLevel() - 1)
-	require.Len(t, s.indexes.All, 1)
-	require.True(t, s.indexes.Find(target.Want[1].ID()).Ready, "the other index does not wait")
-	require.Contains(t, board.Status()[0].LastError, `"late": this operation needs release level 13`)
-
-	tickAt(late.ReleaseLevel())
-	require.True(t, s.indexes.Find(late.ID()).Ready)
 }

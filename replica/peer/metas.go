@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/replica/table"
 )
@@ -40,6 +43,10 @@ func (p *Peers) Routes(table string) (route.Routes, error) {
 	q.WantsSealKey = new(true)
 	if err := p.askMetas(frame.RPCQueryConfig, q, resp); err != nil {
 		return route.Routes{}, err
+	}
+	if level := *cmp.Or(resp.ReleaseLevel, new(int32)); level < release.Minimum {
+		return route.Routes{}, fmt.Errorf("%w: the cluster is at release level %d, and this server forwards requests "+
+			"only from level %d", kv.ErrBusy, level, release.Minimum)
 	}
 	return routesOf(resp), nil
 }

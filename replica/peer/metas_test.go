@@ -12,6 +12,8 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/route"
 )
@@ -50,11 +52,19 @@ func TestHostNamesArePreferredToNumbers(t *testing.T) {
 		{Pid: &base.Gpid{PartitionIndex: 1}, Primary: number},
 		{Pid: &base.Gpid{}, Primary: number, HpPrimary: name, Secondaries: []*base.RPCAddress{number, number}, HpSecondaries: []*base.HostPort{name}},
 		{Primary: number}, {Pid: &base.Gpid{PartitionIndex: 3}}, {Pid: &base.Gpid{PartitionIndex: -1}}, // these name no partition
-	}})
+	}, ReleaseLevel: new(int32(release.Minimum))})
 	r, err := p.Routes("t")
 	require.NoError(t, err)
 	require.Equal(t, []string{"db:1", "10.0.0.1:1", ""}, r.Leaders)
 	require.Equal(t, [][]string{{"db:1", "10.0.0.1:1"}, nil, nil}, r.Followers)
+}
+
+func TestNoRoutesBelowTheMinimumLevel(t *testing.T) {
+	for _, level := range []*int32{nil, new(int32(release.Minimum - 1))} {
+		p, _ := answering(&admin.QueryCfgResponse{Err: base.ErrorCodeOf(code.OK), ReleaseLevel: level})
+		_, err := p.Routes("t")
+		require.ErrorIs(t, err, kv.ErrBusy)
+	}
 }
 
 func TestOnlyAMissingTableIsCalledSo(t *testing.T) {

@@ -129,7 +129,7 @@ func (o *orderTable) pages(q query.Query, between func()) (found []int) {
 		records, cursor, err := o.run(q).Page(o.t.Context())
 		require.NoError(o.t, err)
 		require.True(o.t, cursor == "" || q.Patience > 0 || len(records) == cmp.Or(q.Limit, 1000), "a page is short")
-		require.Less(o.t, len(cursor), 80)
+		require.Less(o.t, len(cursor), 1024, "a cursor fits in a URL, even with the progress of each shard")
 		for _, r := range records {
 			found = append(found, o.numberOf(r))
 		}

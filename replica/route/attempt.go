@@ -341,7 +341,7 @@ func (a *attempt) took(g *share, r reply, err error) (kv.Verdict, error) {
 // different one. A receipt that was created by a query for the outcome has no fingerprint, and matches any
 // transaction.
 func (a *attempt) remembered(r reply) (kv.Verdict, error) {
-	if r.Repeated && r.Status != kv.Late && !mayHaveFingerprint(a.given, r.fingerprint) {
+	if r.Repeated && r.Status != kv.Late && r.fingerprint != a.fingerprint {
 		return kv.Verdict{}, kv.ErrIDReused
 	}
 	return r.Verdict, nil

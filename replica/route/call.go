@@ -12,7 +12,6 @@ import (
 	"github.com/arionkv/arion/internal/overload"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 )
@@ -138,8 +137,7 @@ func (r *Result) Quiet() time.Duration {
 	return time.Duration(r.Rows[0].Version) * time.Microsecond
 }
 
-// Unwritten is like Quiet, but covers writes of any kind. It is 0 if the leader's release does not have
-// release.FewerTrips.
+// Unwritten is like Quiet, but covers writes of any kind.
 func (r *Result) Unwritten() time.Duration {
 	if len(r.Rows) != 1 {
 		return 0
@@ -233,7 +231,7 @@ func (c *Call) reset(ctx context.Context, rt *Router, blocking bool) {
 	s.ctx, s.blocking, s.deadline, s.table, s.slot = ctx, blocking, c.Deadline, nil, 0
 	s.doubt, s.retries, s.callerQuery = false, c.policy(), nil
 	s.request = gate.Request{Op: c.Op, Who: c.Who, Needs: c.Needs, Stage: c.Stage, Onward: true, Paged: true, Routed: true}
-	s.request.Terms, s.triedNearest = kv.Terms{ID: c.ID, Riders: c.Riders, MaxAge: c.maxAge(rt)}, false
+	s.request.Terms, s.triedNearest = kv.Terms{ID: c.ID, Riders: c.Riders, MaxAge: c.maxAge()}, false
 	if d, ok := ctx.Deadline(); ok && c.Caller == nil && (s.deadline.IsZero() || d.Before(s.deadline)) {
 		s.deadline = d
 	}
@@ -309,7 +307,6 @@ func (c *Call) prepare() (err error) {
 	}
 	if q, ok := o.query.(*kv.Select); ok && err == nil {
 		s.request.Stage = gate.StageOfSelect(q)
-		o.query, err = s.router.selectForAll(q)
 	}
 	if err == nil && o.query != nil {
 		s.query, err = kv.AppendQuery(s.query, o.query)
@@ -320,22 +317,6 @@ func (c *Call) prepare() (err error) {
 		}
 	}
 	return err
-}
-
-var errScans = fmt.Errorf("%w: ordering, aggregates and query plans are not available until the upgrade is finalized",
-	kv.ErrInvalid)
-
-// selectForAll returns q in a form that every server in the cluster can decode.
-func (rt *Router) selectForAll(q *kv.Select) (*kv.Select, error) {
-	if release.Scans.In(rt.gate.ReleaseLevel()) {
-		return q, nil
-	}
-	if q.NeedsScans() {
-		return q, errScans
-	}
-	plain := *q
-	plain.Hints = kv.Hints{}
-	return &plain, nil
 }
 
 func (c *Call) operands() operands {

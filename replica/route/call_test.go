@@ -22,7 +22,6 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
@@ -390,24 +389,6 @@ func TestCallWaitsThroughAnElection(t *testing.T) {
 	c.Deadline = time.Now().Add(100 * time.Millisecond)
 	require.Error(t, p.origin.Do(c).Err)
 	require.Len(t, p.origin.AuditLines(), 1)
-}
-
-func TestUnansweredWriteIsNotRepeatedWithoutIDs(t *testing.T) {
-	t.Parallel()
-	p := twoNodes(t, gatetest.Options{ReleaseLevel: release.WriteIDs.Level() - 1})
-	silent, calls := p.serveWith(func(r *rpc.Request) { r.Ignore() })
-	p.origin.SetLeader(silent)
-	write, read := p.origin.Begin(gatetest.PutCall("root", "a", "v")), p.origin.Begin(gatetest.GetCall("root", "a"))
-	p.origin.Await("both calls", func() bool { return calls.Load() == 2 })
-	p.origin.SetLeader(p.address)
-	require.ErrorIs(t, write().Err, kv.ErrTimeout)
-	require.NoError(t, read().Err, "a read is repeated")
-	require.Equal(t, kv.NotFound, p.origin.Must(t, gatetest.GetCall("root", "a")).Status)
-
-	failing, calls := p.serveWith(func(r *rpc.Request) { r.Fail(code.Unknown) })
-	p.origin.SetLeader(failing)
-	require.ErrorIs(t, p.origin.Do(gatetest.PutCall("root", "a", "v")).Err, kv.ErrTimeout)
-	require.EqualValues(t, 1, calls.Load())
 }
 
 func TestOnlyServersMayForward(t *testing.T) {

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -80,17 +79,14 @@ func (l *refusingLink) Send(_ string, request []byte, _ time.Duration) {
 	}
 }
 
-func TestOnlyFirstAttemptsAreForwardedAsFollowedAndNotToOlderServers(t *testing.T) {
-	first := release.FollowedWrites.Level()
-	for level, marked := range map[int32]bool{first - 1: false, first: true} {
-		peers := &refusingPeers{Peers: newMetas(t), t: t}
-		o := gatetest.Options{Follows: true, Peers: peers, ReleaseLevel: level}
-		gatetest.Virtual(t, o, func(t *testing.T, n *gatetest.Node) {
-			n.SetLeader("127.0.0.1:1")
-			startTogether(n, gatetest.PutCall("root", "a", "v"), gatetest.PutCall("root", "b", "v"))
-			require.Len(t, peers.links, 2)
-			require.Equal(t, []bool{marked, false}, peers.links[0].followed)
-			require.Equal(t, []bool{false, false}, peers.links[1].followed)
-		})
-	}
+func TestOnlyFirstAttemptsAreForwardedAsFollowed(t *testing.T) {
+	peers := &refusingPeers{Peers: newMetas(t), t: t}
+	o := gatetest.Options{Follows: true, Peers: peers}
+	gatetest.Virtual(t, o, func(t *testing.T, n *gatetest.Node) {
+		n.SetLeader("127.0.0.1:1")
+		startTogether(n, gatetest.PutCall("root", "a", "v"), gatetest.PutCall("root", "b", "v"))
+		require.Len(t, peers.links, 2)
+		require.Equal(t, []bool{true, false}, peers.links[0].followed)
+		require.Equal(t, []bool{false, false}, peers.links[1].followed)
+	})
 }

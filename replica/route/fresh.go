@@ -11,7 +11,6 @@ import (
 	"github.com/arionkv/arion/internal/cursor"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/host"
 )
 
@@ -58,10 +57,9 @@ const followersLife = 5 * time.Second
 // followerTimeout is how long a read waits for a follower before it goes to the leader instead.
 const followerTimeout = time.Second
 
-// maxAge returns the maximum staleness allowed for the call's read. It returns 0 until all servers support
-// such reads.
-func (c *Call) maxAge(rt *Router) time.Duration {
-	if c.MaxAge <= 0 || c.Op.Write() || !release.BoundedReads.In(rt.host.ReleaseLevel()) {
+// maxAge returns the maximum staleness allowed for the call's read.
+func (c *Call) maxAge() time.Duration {
+	if c.MaxAge <= 0 || c.Op.Write() {
 		return 0
 	}
 	return c.MaxAge

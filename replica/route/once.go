@@ -7,17 +7,12 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 )
 
-// NewID returns an ID for a write that is first sent at the given time. It returns the zero ID if the cluster's
-// release level does not support write IDs.
+// NewID returns an ID for a write that is first sent at the given time.
 func (rt *Router) NewID(now time.Time) kv.WriteID {
-	if !release.WriteIDs.In(rt.host.ReleaseLevel()) {
-		return kv.WriteID{}
-	}
 	return rt.ids.Next(rt.gate.NowMS(now), DoubtPatience+AnswerTimeout)
 }
 
@@ -28,7 +23,7 @@ func (c *Call) identify(now time.Time) {
 	if s.request.ID.IsZero() && c.Op.Write() && !c.Once && !settlesItself(c.Write) {
 		s.request.ID = s.router.NewID(now)
 	}
-	if len(s.request.TTLs) == 0 && c.Op.Write() && release.WriteIDs.In(s.router.host.ReleaseLevel()) {
+	if len(s.request.TTLs) == 0 && c.Op.Write() {
 		s.request.TTLs = kv.TTLsOf(c.Write)
 	}
 	if !s.request.ID.IsZero() {

@@ -14,7 +14,6 @@ import (
 	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/host"
@@ -112,9 +111,7 @@ func (c *coordinator) run() {
 		c.closable = nil
 		c.mu.Unlock()
 		c.unfinished = nil
-		if release.Transactions.In(c.rt.host.ReleaseLevel()) {
-			c.rt.host.EachOf(setting.ModelRecords, c.look)
-		}
+		c.rt.host.EachOf(setting.ModelRecords, c.look)
 		record.Report(c.unfinished)
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/load"
@@ -40,17 +39,14 @@ func indexOfValues() map[string]string {
 }
 
 func TestOneRequestReadsAllShardsOfAServer(t *testing.T) {
-	for level, shards := range map[int32]int{release.Latest: 2, release.Scans.Level() - 1: 1} {
-		n := gatetest.Start(t, gatetest.Options{Shards: 2, Envs: indexOfValues(), ReleaseLevel: level, KeepsLeases: true})
-		n.Must(t, gatetest.PutCall("", "a", "v"))
-		n.Must(t, gatetest.PutCall("", "abc", "v")) // in the other shard
-		lower, upper := key.PartitionSlots(0, 2), key.PartitionSlots(1, 2)
-		q := &kv.Select{Slots: lower, Choice: kv.Choice{Index: "x"}, Hints: kv.Hints{Also: []key.Slots{upper, upper, lower}}}
-		n.Await("the index", func() bool { return n.Must(t, gatetest.QueryCall("", q)).Count >= shards })
-		page := n.Must(t, gatetest.QueryCall("", q)).Selected
-		require.Equal(t, shards, page.Count, "no shard is read twice")
-		require.Equal(t, release.Scans.In(level), page.Extended, "older servers would refuse the hints")
-	}
+	n := gatetest.Start(t, gatetest.Options{Shards: 2, Envs: indexOfValues(), KeepsLeases: true})
+	n.Must(t, gatetest.PutCall("", "a", "v"))
+	n.Must(t, gatetest.PutCall("", "abc", "v")) // in the other shard
+	lower, upper := key.PartitionSlots(0, 2), key.PartitionSlots(1, 2)
+	q := &kv.Select{Slots: lower, Choice: kv.Choice{Index: "x"}, Hints: kv.Hints{Also: []key.Slots{upper, upper, lower}}}
+	n.Await("the index", func() bool { return n.Must(t, gatetest.QueryCall("", q)).Count >= 2 })
+	page := n.Must(t, gatetest.QueryCall("", q)).Selected
+	require.Equal(t, 2, page.Count, "no shard is read twice")
 }
 
 func TestOneRequestPassesOverAShardUntilItHasALeaseAgain(t *testing.T) {

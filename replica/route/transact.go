@@ -12,9 +12,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/gate"
 )
 
@@ -47,13 +45,6 @@ func (c Client) Confirming() Client {
 	return c
 }
 
-// Transacts reports whether the cluster's release level allows transactions across hash keys. It may block
-// briefly just after the server has started.
-func (rt *Router) Transacts() bool { return release.Transactions.In(rt.gate.ReleaseLevel()) }
-
-// Batches reports whether the cluster's release level allows a kv.Transaction with Batch set.
-func (rt *Router) Batches() bool { return release.Batches.In(rt.gate.ReleaseLevel()) }
-
 // Transact runs a transaction on a table of model records, with this server as the coordinator. It retries
 // until ctx is done, but for at most a minute. If ctx has no deadline, it retries for Patience, or longer for
 // a large transaction. It does not retain t after returning.
@@ -61,24 +52,14 @@ func (rt *Router) Batches() bool { return release.Batches.In(rt.gate.ReleaseLeve
 // The error wraps kv.ErrTimeout if the outcome is unknown. Any other error means that this call changed
 // nothing.
 func (rt *Router) Transact(ctx context.Context, c Client, t *kv.Transaction) (kv.Verdict, error) {
-	co := &coordination{rt: rt, client: c, given: t, pipeline: t.Pipeline}
+	co := &coordination{rt: rt, client: c, pipeline: t.Pipeline}
 	if err := t.Check(); err != nil {
 		return kv.Verdict{}, err
 	}
-	parts, level := t.Parts, rt.gate.ReleaseLevel()
-	if !release.OwnConditions.In(level) {
-		parts = withConditionsFirst(parts)
-	}
-	// otherwise the attempt reports the error; a leader of an earlier release could not even decode the step
-	if rt.Transacts() {
-		if err := version.Check(&kv.KeyStep{Parts: parts}, level); err != nil {
-			return kv.Verdict{}, fmt.Errorf("%w: %w", kv.ErrInvalid, err)
-		}
-	}
-	co.setParts(parts)
+	co.setParts(t.Parts)
 	if t.ID != "" && t.Writes() {
 		co.home, co.receipt = kv.SlotOfID(t.ID), rt.receiptName(c.Who, t.ID)
-		co.fingerprint = fingerprintToStore(t, level)
+		co.fingerprint = fingerprintOf(t.Parts)
 	}
 	return co.run(ctx)
 }
@@ -91,7 +72,7 @@ func (rt *Router) Transact(ctx context.Context, c Client, t *kv.Transaction) (kv
 // The plan function reads data with ordinary calls. Locks expire after a few seconds, in which case the function
 // is called again. An error from the function is returned unchanged.
 func (rt *Router) TransactLocked(ctx context.Context, c Client, hashKeys [][]byte, plan func() ([]kv.Part, error)) (kv.Verdict, error) {
-	t := kv.Transaction{Parts: bareParts(hashKeys), Batch: rt.Batches()}
+	t := kv.Transaction{Parts: bareParts(hashKeys), Batch: true}
 	if err := t.Check(); err != nil {
 		return kv.Verdict{}, err
 	}
@@ -163,8 +144,6 @@ func (rt *Router) targetOf(ctx context.Context, c Client) (target, error) {
 		return target{}, ErrNoTable
 	case c.OnlyTable != 0 && t.ID != c.OnlyTable:
 		return target{}, errReplaced
-	case !rt.Transacts():
-		return target{}, kv.ErrTransactionLevel
 	}
 	return target{rt, t.ID, c.Riders}, nil
 }
@@ -174,17 +153,6 @@ func (rt *Router) targetOf(ctx context.Context, c Client) (target, error) {
 func (rt *Router) receiptName(who *auth.Caller, id string) []byte {
 	digest := sha256.Sum256(append(appendField(nil, rt.gate.Guard().Name(who)), id...))
 	return digest[:kv.DigestLen]
-}
-
-// withConditionsFirst returns a copy of parts in which all conditions are tested before the mutations.
-func withConditionsFirst(parts []kv.Part) []kv.Part {
-	parts = kv.CloneParts(parts)
-	for _, p := range parts {
-		for i := range p.If {
-			p.If[i].After = 0
-		}
-	}
-	return parts
 }
 
 // bareParts returns one empty part for each hash key.
@@ -200,7 +168,6 @@ func bareParts(hashKeys [][]byte) []kv.Part {
 type coordination struct {
 	rt       *Router
 	client   Client
-	given    *kv.Transaction // nil if plan is set; a planned transaction has no receipt
 	plan     func() ([]kv.Part, error)
 	pipeline bool
 
@@ -319,7 +286,7 @@ func gaveUp(cause error) error {
 func (a *attempt) planned() (int, error) {
 	parts, err := a.plan()
 	if err == nil && len(parts) > 0 {
-		err = (&kv.Transaction{Parts: parts, Batch: a.rt.Batches()}).Check()
+		err = (&kv.Transaction{Parts: parts, Batch: true}).Check()
 	}
 	if err != nil {
 		return 0, err

@@ -10,7 +10,6 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/test/gatetest"
 	"github.com/arionkv/arion/test/tier"
@@ -133,7 +132,6 @@ func TestLeadersFinishABatchThatItsCoordinatorLeaves(t *testing.T) {
 			}
 			require.Equal(t, kv.OK, b.step(lock))
 		}
-		require.Equal(t, release.Batches.Level(), commit.ReleaseLevel())
 		require.Equal(t, kv.OK, b.step(commit))
 		b.awaitUnlocked()
 		require.Equal(t, []string{"1", "1", "", ""}, []string{b.get("0-0"), b.get("1-1023"), b.get("2-0"), b.get("3-1023")})

@@ -11,7 +11,6 @@ import (
 	"github.com/arionkv/arion/internal/cursor"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
@@ -38,7 +37,7 @@ const (
 // Request flags in the bits above those listed by flagsOf.
 const (
 	hasTerms   = 1 << 8
-	isFollowed = 1 << 9 // servers before release.FollowedWrites reject this flag
+	isFollowed = 1 << 9
 )
 
 // stageShift is the position of the stage within the encoded retry policy. The stage uses the high bits, because
@@ -84,7 +83,7 @@ func (c *Call) appendRequest(dst []byte, timeout time.Duration) []byte {
 	if !r.NoTerms() {
 		flags |= hasTerms
 	}
-	if r.Followed && release.FollowedWrites.In(s.router.gate.ReleaseLevel()) {
+	if r.Followed {
 		flags |= isFollowed
 	}
 	for _, n := range [...]uint64{

@@ -10,7 +10,6 @@ import (
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/host"
 )
 
@@ -23,9 +22,6 @@ const cutStepTimeout = 12 * time.Second
 func (s *Service) cutStep(r *host.Replica, arg *arion.BackupRequest, resp *arion.BackupResponse) error {
 	if arg.Cut == nil || *arg.Cut == 0 {
 		return fmt.Errorf("%w: step %q does not specify a cut", kv.ErrInvalid, *arg.Step)
-	}
-	if !release.WholeRestores.In(s.o.Host.ReleaseLevel()) { // its change feed has no transaction marks yet
-		return fmt.Errorf("%w: this node has not reached release level %d yet", kv.ErrBusy, release.WholeRestores.Level())
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), cutStepTimeout)
 	defer cancel()

@@ -14,7 +14,6 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
@@ -119,7 +118,6 @@ func TestLoadDeletesTheOutcomesThatAreDue(t *testing.T) {
 		c := newCluster(t, mem.Opener{}, 1)
 		n := c.nodes[0]
 		p := n.open(0)
-		p.SetReleaseLevel(release.Latest)
 		p.KeepChanges(true)
 		p.KeepDetails(setting.Changes{Keep: time.Hour, Expiries: true})
 		c.put(0, "n", "1")
@@ -149,7 +147,6 @@ func TestLoadHasIndexesBuiltAgain(t *testing.T) {
 		c := newCluster(t, o, 1)
 		n := c.nodes[0]
 		p := n.open(0)
-		p.SetReleaseLevel(release.Latest)
 		p.KeepChanges(true)
 		p.KeepDetails(setting.Changes{Keep: time.Hour, Expiries: true}) // whose row is ingested too
 		step := func(kind kv.IndexStep) {

@@ -10,7 +10,6 @@ import (
 	"github.com/arionkv/arion/kv"
 	consumers "github.com/arionkv/arion/kv/feed/group"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
@@ -91,14 +90,6 @@ func (p *Shard) Coordinate(
 func (p *Shard) changeGroup(
 	ctx context.Context, q *consumers.Request, c consumers.Caller,
 ) (r consumers.Reply, err error) {
-	feature, what := release.ConsumerGroups, "consumer groups"
-	if q.Owner != "" {
-		feature, what = release.GroupOwners, "owners of consumer groups"
-	}
-	if !feature.In(p.releaseLevel.Load()) {
-		return r, fmt.Errorf("%w: %s need release level %d: upgrade all servers, and run `cluster finalize`",
-			kv.ErrDenied, what, feature.Level())
-	}
 	var stored []byte
 	next := command.Group{Name: q.Group}
 	err = p.scanGroups(apply.GroupKey(q.Group), apply.GroupKey(q.Group+"\x00"), func(_, value []byte, h record.Header) error {

@@ -2,10 +2,8 @@ package shard
 
 import (
 	"slices"
-	"sync"
 	"sync/atomic"
 
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/deferred"
 )
@@ -17,7 +15,6 @@ type rewriter struct {
 	p        *Shard
 	stepping atomic.Bool
 	turn     int // guarded by stepping
-	warning  sync.Once
 }
 
 // push proposes a step if one is due, without blocking. It is called after each batch of applied entries has
@@ -40,7 +37,7 @@ func (r *rewriter) push() {
 
 func (r *rewriter) stepOf(rule *deferred.Rule) command.Rewrite {
 	keeps := r.p.machine.keepsFor.Load()
-	return command.Rewrite{Forget: keeps != nil && !keeps.Owns(rule.Lower), Short: release.ShortRewrites.In(r.p.releaseLevel.Load()), Prefix: rule.Prefix()}
+	return command.Rewrite{Forget: keeps != nil && !keeps.Owns(rule.Lower), Short: true, Prefix: rule.Prefix()}
 }
 
 // next chooses one of the due rules in round-robin order, or returns nil. Rules with Owed set get three out
@@ -51,7 +48,7 @@ func (r *rewriter) next(rules *deferred.Rules) *deferred.Rule {
 		if !slots.Owns(rule.Lower) {
 			return keeps == nil || keeps.Owns(rule.Lower) // the split may be retried
 		}
-		return r.awaitsRoll(rules, rule) || r.awaitsLevel(rules, rule) || r.awaitsSpace(rules, rule)
+		return r.awaitsRoll(rules, rule) || r.awaitsSpace(rules, rule)
 	})
 	if len(all) == 0 {
 		return nil
@@ -91,23 +88,6 @@ func (r *rewriter) awaitsRoll(rules *deferred.Rules, rule *deferred.Rule) bool {
 	}
 	first, _ := rules.Oldest(rule.Prefix())
 	return first.Reserves()
-}
-
-// awaitsLevel reports whether the next step of a rule's pass must wait until the cluster's release level is
-// raised. Below release.StampedRules, the step would destroy any rule of another hash key that has the same
-// version. Reads remain correct while the pass is delayed.
-func (r *rewriter) awaitsLevel(rules *deferred.Rules, rule *deferred.Rule) bool {
-	if release.StampedRules.In(r.p.releaseLevel.Load()) {
-		return false
-	}
-	if first, _ := rules.Oldest(rule.Prefix()); !rules.SharesVersion(first) {
-		return false
-	}
-	r.warning.Do(func() {
-		r.p.machine.log.Warn(
-			"some large hash keys of this restored table cannot be written until the upgrade is completed with cluster finalize")
-	})
-	return true
 }
 
 // OwesChanges reports whether a deferred large write still has record changes to add to the change feed.

@@ -14,7 +14,6 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
@@ -89,7 +88,8 @@ func TestEveryMomentOfALargeChangeCanBeRestored(t *testing.T) {
 			s.KeepChanges(true)
 			s.write(fieldsOf("h"))
 			var before []*solo
-			for range 4 {
+			const steps = 10
+			for range steps + 1 {
 				before = append(before, s.restoring())
 			}
 			s.write(change)
@@ -107,7 +107,7 @@ func TestEveryMomentOfALargeChangeCanBeRestored(t *testing.T) {
 			check(s.restoring(), nil)
 			for i, restored := range before {
 				check(restored, &ReplaySteps{Changes: s.replay})
-				require.Equal(t, i < 3, s.step())
+				require.Equal(t, i < steps, s.step())
 			}
 			s.write(&kv.Put{Key: key.AppendStored(nil, []byte("h"), []byte("later")), Value: []byte("v")})
 			want = expiries(t, s.Shard, "h")
@@ -287,16 +287,13 @@ func TestALockKeepsTheFieldsWhoseExpiryItRemoves(t *testing.T) {
 	check(s, map[uint32]int{0: manyFields})
 }
 
-func TestStepsAreShortOnceAllServersKnowThem(t *testing.T) {
-	for level, want := range map[int32]int{release.ShortRewrites.Level() - 1: 3, release.ShortRewrites.Level(): 10} {
-		s := newSolo(t)
-		s.SetReleaseLevel(level)
-		s.KeepChanges(true)
-		s.write(fieldsOf("h"), lazily("h", object.Delete, 0, 0))
-		steps := 0
-		for s.step() {
-			steps++
-		}
-		require.Equal(t, want, steps)
+func TestStepsAreShort(t *testing.T) {
+	s := newSolo(t)
+	s.KeepChanges(true)
+	s.write(fieldsOf("h"), lazily("h", object.Delete, 0, 0))
+	steps := 0
+	for s.step() {
+		steps++
 	}
+	require.Equal(t, 10, steps)
 }

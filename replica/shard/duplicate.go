@@ -84,7 +84,7 @@ func (p *Shard) NoteSent(duplication uint64, cursor []byte, done func(error)) {
 	p.propose(command.KindSent, command.Sent{Duplication: duplication, Cursor: cursor}.AppendTo(nil), done)
 }
 
-// Restamp corrects the times of writes through the raft log. The cluster must be at release level 1.
+// Restamp corrects the times of writes through the raft log.
 func (p *Shard) Restamp(r command.Restamp, done func(error)) {
 	p.propose(command.KindRestamp, r.AppendTo(nil), done)
 }

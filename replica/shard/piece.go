@@ -106,13 +106,13 @@ func (c *comparison) resumesAt() uint32 {
 // replica proposes.
 func (p *Shard) SetReleaseLevel(level int32) { p.releaseLevel.Store(level) }
 
+// entryLevel returns the release level of the entries that the replica proposes.
+func (p *Shard) entryLevel() int32 { return max(p.releaseLevel.Load(), release.Minimum) }
+
 // markerFrom returns the body of the log entry that starts the next piece (slot range) of a replica comparison.
 // The argument is the first slot of the piece. If the shard does not own that slot, the piece starts at the
 // shard's first slot instead.
 func (p *Shard) markerFrom(from uint32) []byte {
-	if !release.ComparedPieces.In(p.releaseLevel.Load()) {
-		return nil
-	}
 	owned := p.Slots()
 	if from < owned.From || from >= owned.To {
 		from = owned.From

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/faulty"
@@ -22,7 +21,6 @@ func inPieces(t *testing.T) *solo {
 	s := reporting(t)
 	s.members.known.Store(&membership{})
 	s.o.CompareRate = unlimited{}
-	s.SetReleaseLevel(release.ComparedPieces.Level())
 	s.figures.stats.SizeBytes = testPieces * pieceBytes
 	for i := range 100 {
 		s.write(putOf(strconv.Itoa(i), "v"))
@@ -134,10 +132,4 @@ func TestALeaderThatHasMissedAPieceBeginsAnew(t *testing.T) {
 		time.Sleep(compareAgain)
 		require.Equal(t, testPieces, s.finishComparison())
 	})
-}
-
-func TestPiecesWaitForTheirReleaseLevel(t *testing.T) {
-	s := inPieces(t)
-	s.SetReleaseLevel(release.ComparedPieces.Level() - 1)
-	require.Empty(t, s.markerFrom(0))
 }

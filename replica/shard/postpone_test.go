@@ -16,7 +16,6 @@ import (
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine/mem"
 )
@@ -120,7 +119,6 @@ func TestWaitingWritesDoNotOvertakePostponedOnes(t *testing.T) {
 			c.put(0, name, strings.Repeat("v", 1<<20))
 		}
 		_, p := c.leader(0)
-		p.SetReleaseLevel(release.Latest)
 		p.KeepChanges(true)
 		p.KeepDetails(setting.Changes{Keep: time.Hour, OldValues: true})
 		const writes = 40
@@ -219,7 +217,6 @@ func TestLargeOldValuesKeepPipelinedWritesInOrder(t *testing.T) {
 			c.put(0, name, strings.Repeat("v", 1<<20))
 		}
 		_, p := c.leader(0)
-		p.SetReleaseLevel(release.Latest)
 		p.KeepChanges(true)
 		p.KeepDetails(setting.Changes{Keep: time.Hour, OldValues: true})
 		sums := make([]chan int64, 200)

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/internal/overload"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/engine/mem"
@@ -245,7 +246,10 @@ func TestLeaderStampsItsClockAndSettingsIntoTheEntry(t *testing.T) {
 		p.count("n")
 		_, e, err := decodeEntry(p.entries[0])
 		require.NoError(t, err)
-		require.Equal(t, command.Header{Kind: command.KindWrites, StampMS: soloStartMS, DefaultTTL: 60, Follow: true}, e.Header)
+		require.Equal(t, command.Header{
+			Kind: command.KindWrites, StampMS: soloStartMS, DefaultTTL: 60, Follow: true,
+			Level: release.Minimum, Allowance: allowance(),
+		}, e.Header)
 	})
 }
 

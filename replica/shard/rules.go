@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
 )
@@ -35,7 +34,7 @@ func (p *Shard) SweptRules() *kv.SweptRules {
 
 // RetiresDrops reports whether a sweep that ends now removes the drops that it has swept, even in a duplicated table.
 func (p *Shard) RetiresDrops() bool {
-	return release.ForgottenRules.In(p.releaseLevel.Load()) && !p.SweptRules().Full()
+	return !p.SweptRules().Full()
 }
 
 // ForgetRules proposes to forget the swept rules that are no longer needed, if there are any. delivered returns the
@@ -47,7 +46,7 @@ func (p *Shard) RetiresDrops() bool {
 func (p *Shard) ForgetRules(delivered func() uint64) {
 	s := &p.machine.swept
 	st := s.state.Load()
-	if st == nil || !release.ForgottenRules.In(p.releaseLevel.Load()) || p.mayRetrySplit() || !p.hasSpaceFor(true) {
+	if st == nil || p.mayRetrySplit() || !p.hasSpaceFor(true) {
 		return
 	}
 	oldest := st.OldestOutlived(p.NowMS())

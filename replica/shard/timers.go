@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
@@ -19,8 +18,7 @@ const (
 	timersLagSec = 10
 )
 
-// KeepDetails configures whether the change feed records old values and expiries; see also KeepChanges. Call
-// it after SetReleaseLevel.
+// KeepDetails configures whether the change feed records old values and expiries; see also KeepChanges.
 func (p *Shard) KeepDetails(c setting.Changes) {
 	var d command.Details
 	if c.OldValues {
@@ -29,7 +27,7 @@ func (p *Shard) KeepDetails(c setting.Changes) {
 	if c.Expiries {
 		d |= command.Expiries
 	}
-	if c.Keep == 0 || !release.ChangeDetails.In(p.releaseLevel.Load()) {
+	if c.Keep == 0 {
 		d = 0
 	}
 	p.details.Store(uint32(d))

@@ -83,7 +83,6 @@ type Work struct {
 	indexes *index.Runner
 	sweeps  *sweep.Runner
 	tasks   *tasks.Set // status of the work on each replica
-	level   int32      // see SetReleaseLevel
 
 	// compactions that free space; the state is true if the whole replica is compacted
 	relieving  *jobs.Group[*Replica, bool]
@@ -117,12 +116,6 @@ func New(o Options) *Work {
 func (w *Work) Close() {
 	w.o.Jobs.Close()
 	w.Duplicates.Close()
-}
-
-// SetReleaseLevel sets the cluster's release level for the following calls of Tick.
-func (w *Work) SetReleaseLevel(level int32) {
-	w.level = level
-	w.Duplicates.SetReleaseLevel(level)
 }
 
 // targets lists the work that each background runner should be doing. In every round, each runner receives
@@ -240,7 +233,7 @@ func (w *Work) maintainLeader(r *Replica, t *table.Table, all *targets) {
 		low := func() bool { return r.Disk.Low() || w.o.LogDisk.Low() || r.DiskLow() }
 		idle := func() bool { return !w.o.Jobs.Busy() && r.FollowersKeepUp() }
 		all.indexes = append(all.indexes, index.Target{
-			Shard: r.Shard, Want: want, Level: w.level, DiskLow: low, Idle: idle, Task: w.task(tasks.Index, r),
+			Shard: r.Shard, Want: want, DiskLow: low, Idle: idle, Task: w.task(tasks.Index, r),
 		})
 	}
 	r.forgetRules(t)

@@ -1,7 +1,6 @@
 package admin_test
 
 import (
-	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -9,35 +8,25 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/client/admin/clustercopy"
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/test/cluster"
 )
 
 // A levelSample is the value of a setting, and the release level that a cluster needs to store it.
 type levelSample struct {
-	level              int32
-	model, name, value string
+	level       int32
+	name, value string
 }
 
 // levelSamples covers every setting that can need a release level, and every member of its JSON form.
 var levelSamples = []levelSample{
-	{0, "bins", setting.IndexesName, `[{"name":"a","set":"s","bin":"b","type":"numeric","of":"list","context":"khAA"}]`},
-	{0, "bins", setting.IndexesName, `[{"name":"a","type":"numeric","exp":"Bw=="}]`},
-	{13, "bins", setting.IndexesName, `[{"name":"a","type":"numeric","exp":"Bw==","revised":true,"source":"Nw=="}]`},
-	{14, "bins", setting.IndexesName, `[{"name":"a","type":"numeric","corrected_exp":"Bw==","revised":true}]`},
-	{9, "records", setting.RecordIndexesName, `[{"name":"a","paths":["b"],"sort_key_prefix":"c"}]`},
-	{10, "records", setting.RecordIndexesName, `[{"name":"a","paths":["b[*]"]}]`},
-	{0, "records", setting.DuplicateTo,
+	{0, setting.IndexesName, `[{"name":"a","set":"s","bin":"b","type":"numeric","of":"list","context":"khAA"}]`},
+	{0, setting.IndexesName, `[{"name":"a","type":"numeric","exp":"Bw=="}]`},
+	{13, setting.IndexesName, `[{"name":"a","type":"numeric","exp":"Bw==","revised":true,"source":"Nw=="}]`},
+	{14, setting.IndexesName, `[{"name":"a","type":"numeric","corrected_exp":"Bw==","revised":true}]`},
+	{0, setting.RecordIndexesName, `[{"name":"a","paths":["b"],"sort_key_prefix":"c"}]`},
+	{0, setting.DuplicateTo,
 		`[{"id":1,"metas":["a:1"],"table":"t","certs":"c","paused":true,"pegasus_id":2,"no_copy":true}]`},
-	{9, "bins", setting.DuplicateTo, `[{"id":1,"metas":["a:1"],"table":"t","paused":true,"name":"n","filter":"ww=="}]`},
-	{2, "records", setting.RedisDatabase, "1"},
-	{9, "records", setting.KeepOldValues, "true"},
-	{9, "records", setting.ReportExpiries, "true"},
-	{9, "records", setting.LeaderZones, "east"},
-	{10, "records", setting.ChargeWork, "true"},
+	{0, setting.DuplicateTo, `[{"id":1,"metas":["a:1"],"table":"t","paused":true,"name":"n","filter":"ww=="}]`},
 }
 
 // settingsWithoutLevel are safe in any cluster: a release either honours such a setting, or rejects its name.
@@ -53,7 +42,8 @@ var settingsWithoutLevel = strings.Fields(`
 	replica.rocksdb_block_cache_enabled replica.rocksdb_iteration_threshold_time_ms replica.slow_query_threshold
 	replica.split.validate_partition_hash replica.write_throttling replica.write_throttling_by_size
 	rocksdb.usage_scenario rocksdb.write_buffer_size storage.bulk_load storage.compression storage.key_order
-	storage.model storage.python_shards storage.restored_from storage.shards user_specified_compaction`)
+	storage.model storage.python_shards storage.restored_from storage.shards user_specified_compaction
+	changes.expiries changes.old_values redis.database placement.leader_zones replica.charge_work`)
 
 // If this test fails for a new setting or member, decide which level it needs in setting.ReleaseLevel.
 func TestEverySettingHasAReleaseLevel(t *testing.T) {
@@ -76,76 +66,4 @@ func TestEverySettingHasAReleaseLevel(t *testing.T) {
 			require.Contains(t, values[name], `"`+member+`":`)
 		}
 	}
-}
-
-// The receivers here would reject the settings themselves, but servers of earlier releases may not. The sender must
-// therefore notice the receiver's level.
-func TestNoSettingEntersAClusterBelowItsLevel(t *testing.T) {
-	latest := version.Level
-	t.Cleanup(func() { version.Level = latest })
-	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
-		ctx := t.Context()
-		start := func(name string, level int32) (*cluster.Cluster, *admin.Admin) {
-			version.Level = level
-			c := w.Start(cluster.Options{Name: name, Replicas: 1, Zones: []string{"east"}})
-			return c, admin.New(c.Connect())
-		}
-		_, from := start("source", latest)
-		for i, s := range levelSamples {
-			options := admin.CreateOptions{Partitions: 2, Replicas: 1, Model: s.model, Envs: map[string]string{s.name: s.value}}
-			_, err := from.CreateTable(ctx, fmt.Sprint("t", i), options)
-			require.NoError(t, err, s)
-		}
-		backup, err := from.StartBackup(ctx, admin.BackupOptions{To: "file:saved"})
-		require.NoError(t, err)
-		_, err = from.WaitBackup(ctx, admin.DefaultPlan, backup)
-		require.NoError(t, err)
-
-		for level := int32(1); level <= latest; level++ {
-			atEdge := func(s levelSample) bool { return s.level == level || s.level == level+1 }
-			if !slices.ContainsFunc(levelSamples, atEdge) {
-				continue
-			}
-			receiver, to := start(fmt.Sprint("level", level), level)
-			for i, s := range levelSamples {
-				if !atEdge(s) {
-					continue
-				}
-				table := fmt.Sprint("t", i)
-				// A duplication and a copy omit the settings that refer to the source cluster.
-				refused := s.level > level && s.name != setting.DuplicateTo && s.name != setting.LeaderZones
-				expect := func(err error, refusal bool, reason string) {
-					t.Helper()
-					if refusal {
-						require.ErrorContains(t, err, reason, s)
-					} else {
-						require.NoError(t, err, s)
-					}
-				}
-
-				if s.model == "records" {
-					_, _, err := (&clustercopy.Copy{From: from, To: to, Only: []string{table}}).Plan(ctx)
-					expect(err, refused, fmt.Sprint("the target is at level ", level))
-				}
-
-				d, err := from.PlanDuplication(ctx, table, admin.Destination{Metas: receiver.Metas()})
-				require.NoError(t, err)
-				err = from.AddDuplication(ctx, d, receiver.ClientOptions()...)
-				expect(err, refused, fmt.Sprint("the other cluster is at level ", level))
-
-				// A restore omits a setting above its level, unless the setting has left indexes in the files.
-				plan, err := to.PlanRestore(ctx, admin.RestoreOptions{From: "file:saved", Table: table, As: table + "restored"})
-				if err == nil {
-					err = to.Restore(ctx, plan, true)
-				}
-				expect(err, refused && strings.HasSuffix(s.name, ".indexes"), "need release level")
-			}
-			tables, err := to.ListTables(ctx, admin.StatusAvailable)
-			require.NoError(t, err)
-			for _, table := range tables {
-				needed, name := setting.HighestLevel(table.Envs)
-				require.LessOrEqual(t, needed, level, "%s of %s", name, table.Name)
-			}
-		}
-	})
 }

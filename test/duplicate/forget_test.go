@@ -11,11 +11,9 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/toolapi"
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/cluster"
 )
 
@@ -30,29 +28,6 @@ func startSites(t *testing.T, w *cluster.World, model string, shards ...int) (si
 
 func (s *site) duplicateTo(other *site, flags string) {
 	s.run("dup add %s --to %s %s", table, other.MetaList(), flags)
-}
-
-// startAtOldLevel makes new clusters keep the rules of duplicated tables for ever, until upgrade is called.
-func startAtOldLevel(t *testing.T) {
-	version.Level = release.ForgottenRules.Level() - 1
-	t.Cleanup(func() { version.Level = release.Latest })
-}
-
-func (s *site) upgrade() {
-	for _, name := range s.Names() {
-		s.Stop(name)
-	}
-	version.Level = release.Latest
-	for _, name := range s.Names() {
-		s.Restart(name)
-	}
-	s.WaitReady()
-	s.Eventually("the cluster is finalized", func() error {
-		if output, status := s.try("cluster finalize"); status != 0 {
-			return fmt.Errorf("status %d: %s", status, output)
-		}
-		return nil
-	})
 }
 
 func (s *site) awaitOutput(command, want string) {
@@ -80,34 +55,7 @@ func (s *site) awaitDelivery() {
 	})
 }
 
-// Each wipe arrives as one rule from each sending shard, and a shard has room for 1,000 pending rules.
-func TestStandbyThatIsFullOfWipesRecoversWhenItIsFinalized(t *testing.T) {
-	startAtOldLevel(t)
-	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
-		sites := startSites(t, w, "records", 16, 1)
-		a, b := sites[0], sites[1]
-		a.duplicateTo(b, "")
-		a.put(table, "hour139/old")
-		b.awaitRecords(table, "hour139/old")
-		for i := range 140 { // the full copy alone then has twice as many rules as may be pending
-			require.NoError(t, a.wipe(table, fmt.Sprintf("hour%03d/", i)))
-		}
-		a.put(table, "later")
-		pass(36*time.Hour, sites...)
-		a.awaitOutput("dup ls -o wide", "limit on pending wipes")
-		b.awaitOutput("doctor -o json", "until the upgrade is finalized")
-
-		b.upgrade()
-		a.awaitDelivery()
-		b.awaitRecords(table, "later")
-		b.awaitSweeps()
-		pass(day+time.Hour, sites...)
-		b.awaitNoRules()
-	})
-}
-
 func TestRefusalsNameTheLimit(t *testing.T) {
-	startAtOldLevel(t)
 	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
 		sites := startSites(t, w, "records", 1, 1)
 		a, b := sites[0], sites[1]
@@ -129,7 +77,6 @@ func TestRefusalsNameTheLimit(t *testing.T) {
 			return err
 		}), "limit on pending wipes or truncations")
 
-		a.upgrade()
 		a.awaitSweeps()
 		require.NoError(t, a.wipe(table, "one more"))
 		require.NoError(t, a.truncate("sets", "one more"))

@@ -28,7 +28,7 @@ func (r *request) Open(p *kv.Part) eval.Base { return hashKey{r: r, name: p.Hash
 func (r *request) evaluator(name []byte, w kv.Write) *eval.Evaluator {
 	r.beginTTLs(w)
 	if r.h.Reroutes {
-		kv.UseOwnRules(w, release.Latest)
+		kv.UseOwnRules(w)
 	}
 	return &eval.Evaluator{Store: hashKey{r: r, name: name}, Rules: eval.RulesOf(w, release.Latest)}
 }

@@ -3,7 +3,6 @@
 package gatetest
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -89,8 +88,6 @@ type Options struct {
 	Engines engine.Opener
 	// Patience is route.Options.Patience and gate.Options.FeedPatience.
 	Patience time.Duration
-	// ReleaseLevel, if set, is the cluster's level instead of the highest.
-	ReleaseLevel int32
 	// KeepsLeases starts each shard with a lease that outlasts any pause. Otherwise a lease lasts 20 ms. Without one, a
 	// read waits for apply, and a query asks that shard separately. It excludes Follows and DiskFull.
 	KeepsLeases bool
@@ -120,8 +117,6 @@ type Node struct {
 	gone         bool
 	split, child bool // see Split and OpenChild
 	leader       string
-
-	finalizedMS int64
 }
 
 // Start returns a node whose shards are ready. It ends with the test.
@@ -233,8 +228,8 @@ func (n metas) Call(_ context.Context, _, _ string, arg, result frame.Message) e
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	resp := result.(*arion.SyncResponse)
-	resp.Err, resp.Version, resp.ReleaseLevel = base.ErrorCodeOf(code.OK), n.config.Version, cmp.Or(n.o.ReleaseLevel, version.Level)
-	resp.FinalizedMs = new(n.finalizedMS)
+	resp.Err, resp.Version = base.ErrorCodeOf(code.OK), n.config.Version
+	resp.ReleaseLevel = version.Level
 	resp.Position, resp.Judged = &arion.CatalogPosition{}, arg.(*arion.SyncRequest).Obeyed
 	if level, ok := n.config.Envs[setting.AuditName]; ok {
 		resp.Audited = []*arion.AuditedTable{{TableID: Table, Name: n.config.Name, Audit: level}}
@@ -263,14 +258,6 @@ func (n metas) Call(_ context.Context, _, _ string, arg, result frame.Message) e
 		resp.Replicas[0].SplitAt, resp.Replicas[0].SplitAttempt = SplitSlot, 1
 	}
 	return nil
-}
-
-// Finalize raises the release level to the highest, and returns once that is in force.
-func (n *Node) Finalize() {
-	n.Change(func(*arion.TableConfig) {
-		n.o.ReleaseLevel = version.Level
-		n.finalizedMS = n.Clock.Now().UnixMilli()
-	})
 }
 
 // SplitSlot is the first that Split takes away.

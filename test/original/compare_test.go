@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/bins"
-	"github.com/arionkv/arion/kv/release"
 )
 
 const filteredOut = 27
@@ -101,7 +100,7 @@ func TestIndexesKnowWhichExpressionsWereCorrected(t *testing.T) {
 		}
 		corrected++
 		index := bins.Index{Expression: string(expression)}
-		index.AdoptRules(release.OriginalResults.Level())
+		index.AdoptRules()
 		require.True(t, index.Corrected, "%v", &exchange{Command: c})
 	}
 	require.NotZero(t, corrected)

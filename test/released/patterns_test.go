@@ -3,7 +3,6 @@ package released
 import (
 	"encoding/base64"
 	"fmt"
-	"testing"
 
 	"github.com/stretchr/testify/require"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/test/tier"
 )
 
 const (
@@ -92,30 +90,4 @@ func (s *site) checkPatterns(c *client.Client) {
 	s.requireLetters(c, "city", "SãoPaulo", 7, 8)
 	s.putName(c, "city", "Zürich")
 	s.requireLetters(c, "city", "Zürich", 5, 6)
-}
-
-func TestIndexOfLevel13KeepsItsResults(t *testing.T) {
-	tier.Deep(t)
-	inOwnNetwork(t, func() {
-		s, want := unpackFixture(t, "testdata/f6495787/stopped.tar.gz")
-		c, _ := s.openFixture(want)
-		require.Equal(t, 13, s.level())
-		s.shell("create names --model bins")
-		s.createLetterIndex(c, "letters13")
-		s.putName(c, "before", "São Paulo!")
-
-		s.shell("cluster finalize")
-		s.eventually("the servers to learn the level", func() error {
-			s.putName(c, "after", "Zürich")
-			if s.lettersOf(c, "after") != "Zürich" {
-				return errDifferent
-			}
-			return nil
-		})
-		s.createLetterIndex(c, "letters13") // has no effect
-		s.createLetterIndex(c, "letters14")
-		s.requireLetters(c, "before", "SoPaulo", 7, 8)
-		s.requireLetters(c, "after", "Zürich", 5, 6)
-		require.Equal(t, want.AtEnd["shop by age"], s.byAge("shop"))
-	})
 }

@@ -85,7 +85,7 @@ func (s *site) checkCacheRestores(want expected) {
 	}
 }
 
-// checkOldRecordsAreKeys gives a table of the fixture to Redis's clients, which needs a finalized cluster.
+// checkOldRecordsAreKeys gives a table of the fixture to Redis's clients.
 func (s *site) checkOldRecordsAreKeys() {
 	s.shell("use users; envs set redis.database 9")
 	require.Equal(s.t, []string{"+OK", ":8", "+OK"}, s.redis(9, `HINCRBY "user 1.02" visits 1`))

@@ -23,6 +23,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/embedded"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/tier"
 )
@@ -70,14 +71,17 @@ func writtenAt(t *testing.T, archive string) time.Time {
 // checkFixtures compares every record, restores the backups, imports the files, and goes on working with the old data.
 func checkFixtures(t *testing.T, archives ...string) {
 	for _, archive := range archives {
-		name := strings.TrimSuffix(strings.TrimPrefix(archive, "testdata/"), ".tar.gz")
-		t.Run(name, func(t *testing.T) {
+		t.Run(fixtureName(archive), func(t *testing.T) {
 			inOwnNetwork(t, func() {
 				s, want := unpackFixture(t, archive)
 				s.checkFixture(want)
 			})
 		})
 	}
+}
+
+func fixtureName(archive string) string {
+	return strings.TrimSuffix(strings.TrimPrefix(archive, "testdata/"), ".tar.gz")
 }
 
 // fixturesExpire is shortly before the first certificate or TTL in any fixture ends.
@@ -106,6 +110,7 @@ func (s *site) openFixture(want expected) (*client.Client, func(syscall.Signal))
 	s.requireCopy(copied, want.AtBackup["users"])
 
 	end := s.start("onebox", "--dir", "onebox") // as make run does
+	require.Equal(s.t, release.Minimum, s.level())
 	c := s.connect()
 	s.hasCache = want.AtEnd[cachePart] != nil
 	got := s.contents(c)
@@ -153,7 +158,6 @@ func (s *site) checkFixture(want expected) {
 	}
 	s.shell("recall gone")
 	require.Equal(s.t, want.Dropped, s.records(c, "gone"))
-	s.shell("cluster finalize")
 	s.checkOldRecordsAreKeys()
 	s.checkWorkGoesOn(c)
 	users := s.records(c, "users")
@@ -275,14 +279,17 @@ func (s *site) checkSecured(token string, users []string) {
 
 // startServers starts the directories of the onebox as separate servers.
 func (s *site) startServers(flags ...string) (stop func()) {
-	script := func(args ...string) {
-		cmd := exec.Command(filepath.Join(checkout, "scripts/cluster.sh"), append(args, "--dir", s.path("onebox"))...)
-		cmd.Dir, cmd.Env = s.dir, append(slices.Concat(os.Environ(), s.env), "ARION="+s.program)
-		out, err := cmd.CombinedOutput()
-		require.NoError(s.t, err, "%s", out)
-	}
-	stop = func() { script("stop") }
+	stop = func() { s.script("stop") }
 	s.t.Cleanup(stop)
-	script(append(flags, "start", "--metas", "1", "--meta-port", strconv.Itoa(metaPort), "--replica-port", strconv.Itoa(replicaPort))...)
+	s.script(append(flags, "start", "--metas", "1",
+		"--meta-port", strconv.Itoa(metaPort), "--replica-port", strconv.Itoa(replicaPort))...)
 	return stop
+}
+
+// script runs scripts/cluster.sh on the directories of the onebox.
+func (s *site) script(args ...string) {
+	cmd := exec.Command(filepath.Join(checkout, "scripts/cluster.sh"), append(args, "--dir", s.path("onebox"))...)
+	cmd.Dir, cmd.Env = s.dir, append(slices.Concat(os.Environ(), s.env), "ARION="+s.program)
+	out, err := cmd.CombinedOutput()
+	require.NoError(s.t, err, "%s", out)
 }

@@ -24,11 +24,15 @@ import (
 
 var lastRelease = flag.String("released.last", "", "the program of the last release; see make test-upgrade")
 
-// TestRollingUpgrade takes the steps of docs/operating/upgrading.md with a running cluster of the last release.
-func TestRollingUpgrade(t *testing.T) {
+func needLastRelease(t *testing.T) {
 	if *lastRelease == "" {
 		t.Skip("needs a build of the last release; make test-upgrade makes one")
 	}
+}
+
+// TestRollingUpgrade takes the steps of docs/operating/upgrading.md with a running cluster of the last release.
+func TestRollingUpgrade(t *testing.T) {
+	needLastRelease(t)
 	present := cluster.Binary(t)
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Metas: 3, Binary: *lastRelease})
 	operator := &site{t: t, dir: p.Dir, program: present}
@@ -39,7 +43,11 @@ func TestRollingUpgrade(t *testing.T) {
 	shell("create texts --model bins")
 	shell("create counters -p 8 -e storage.shards=4")
 	c := cluster.Connect(t, p.Metas())
-	load := startCounting(t, c.Table("counters"), p)
+	var addresses []string
+	for _, name := range p.Replicas() {
+		addresses = append(addresses, p.Addr(name))
+	}
+	load := startCounting(t, c.Table("counters"), addresses)
 
 	shell("create orders -p 8 -e storage.shards=4; index create orders by_total total")
 	for total := range 10 {
@@ -101,13 +109,13 @@ type counting struct {
 }
 
 // startCounting increments through the Go client, and over HTTP at each server, which forwards to the others.
-func startCounting(t *testing.T, table *client.Table, p *cluster.Processes) *counting {
+func startCounting(t *testing.T, table *client.Table, addresses []string) *counting {
 	load := &counting{t: t}
 	for i := range 16 {
 		key := fmt.Sprint("counter", i)
 		c := &counter{incr: func(ctx context.Context) (int64, error) { return table.Incr(ctx, []byte(key), []byte("n"), 1) }}
 		if i%2 == 1 {
-			url := fmt.Sprintf("http://%s/api/v1/tables/counters/records/%s/n/increment", p.Addr(p.Replicas()[i%len(p.Replicas())]), key)
+			url := fmt.Sprintf("http://%s/api/v1/tables/counters/records/%s/n/increment", addresses[i%len(addresses)], key)
 			c.incr = func(ctx context.Context) (int64, error) { return incrOverHTTP(ctx, url) }
 		}
 		load.counters = append(load.counters, c)

@@ -9,8 +9,6 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // A crossing is one column of the table at work. The table of records has two shards, on the servers low and high.
@@ -41,20 +39,13 @@ func newCrossing(l *lab) *crossing {
 	x := &crossing{lab: l, from: tablePair{place{s, "hashes"}, place{s, "counters"}}}
 	x.to = x.from
 	l.command(s, "set_meta_level steady")
-	details := ""
-	if release.ChangeDetails.In(version.Level) {
-		details = ",changes.old_values=true,changes.expiries=true"
-	}
+	const details = ",changes.old_values=true,changes.expiries=true"
 	l.command(s, "create hashes -r 1 -e storage.shards=2,changes.keep=86400,changes.archive=%s%s", s.backups(), details)
 	l.command(s, "create counters -r 1 --model bins -e storage.shards=1,changes.keep=86400,changes.archive=%s", s.backups())
 	x.low, x.high = x.leader(x.from.records, 0), x.leader(x.from.records, 1)
 	x.equal("the shards have different servers", true, x.low != x.high)
-	if release.Queries.In(version.Level) {
-		l.succeeds(s.admin.CreateIndex(l.ctx, x.from.records.name, valueIndex))
-	}
-	if release.Arrays.In(version.Level) {
-		l.succeeds(s.admin.CreateIndex(l.ctx, x.from.records.name, elementIndex))
-	}
+	l.succeeds(s.admin.CreateIndex(l.ctx, x.from.records.name, valueIndex))
+	l.succeeds(s.admin.CreateIndex(l.ctx, x.from.records.name, elementIndex))
 	l.succeeds(l.index(&table{place: x.from.bins, model: bins}, nil))
 	return x
 }

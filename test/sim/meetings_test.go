@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/internal/version"
 )
 
 // These tests have features meet in ways that the table of crossings has no cell for.
@@ -19,23 +18,6 @@ func meet(t *testing.T, s scale, experiment func(*crossing)) {
 	var journal strings.Builder
 	err := inLab(t, 1, s, &journal, func(l *lab) { experiment(newCrossing(l)) })
 	require.NoError(t, err, "journal:\n%s", &journal)
-}
-
-// atLevel7 has clusters begin at the level of release 0.8, and returns their upgrade.
-func atLevel7(t *testing.T) (upgrade func(*crossing)) {
-	latest := version.Level
-	version.Level = 7
-	t.Cleanup(func() { version.Level = latest })
-	return func(x *crossing) {
-		version.Level = latest
-		s := x.from.records.site
-		for _, name := range s.Names() {
-			s.Stop(name)
-			x.succeeds(s.start(name))
-		}
-		x.succeeds(x.must(s, "cluster finalize"))
-		x.sleep(3 * time.Second)
-	}
 }
 
 func TestExpiryWritesAllFieldsOnBothSidesOfTheLimit(t *testing.T) {
@@ -119,37 +101,6 @@ func TestDuplicateOfALostClusterCannotTellOfUnknownIDs(t *testing.T) {
 		mend()
 		x.sleep(2 * settleTime)
 		x.equal("it is done once it has arrived", true, x.done(there, "1000.unsent"))
-	})
-}
-
-func TestTransactionsFromLevel7LeaveIDsInDoubt(t *testing.T) {
-	upgrade := atLevel7(t)
-	meet(t, realScale, func(x *crossing) {
-		version.Level = 8
-		there := x.duplicateTo(x.from.records, x.startSite("b", 1, 1))
-		x.sleep(settleTime)
-		x.save()
-		x.payAgain("9000.old")
-		x.sleep(time.Second)
-		x.cannotTell(there, "9000.old")
-		upgrade(x)
-		x.cannotTell(x.restoreTo(x.from.records, time.Now()), "9000.old")
-		x.equal("the upgraded sender has copied the receipt", true, x.done(there, "9000.old"))
-	})
-}
-
-func TestBackupFromLevel7RestoresWholeBeforeAndAfterFinalizing(t *testing.T) {
-	upgrade := atLevel7(t)
-	meet(t, tinyScale, func(x *crossing) {
-		check := x.plantLocks()
-		x.byBackup()()
-		x.sleep(formerLife + settleTime)
-		check(kept)
-		upgrade(x)
-		for _, x.to.records = range []place{x.to.records, x.restoreTo(x.from.records, time.Time{})} {
-			x.sleep(settleTime)
-			check(kept)
-		}
 	})
 }
 

@@ -49,7 +49,8 @@ var planted = []mutant{
 		{"client/wipe.go", "ok && slot > 0 {", "!MUTANT && ok && slot > 0 {"},
 	}},
 	{"backups-tear-transactions", []edit{
-		{"meta/backups/cut.go", "return release.WholeRestores.In(state.Settings.ReleaseLevel)", "return !MUTANT && release.WholeRestores.In(state.Settings.ReleaseLevel)"},
+		{"meta/backups/make.go", "if !t.HasTransactions() &&", "if (MUTANT || !t.HasTransactions()) &&"},
+		{"meta/backups/make.go", "(t.HasTransactions() ||", "(!MUTANT && t.HasTransactions() ||"},
 	}},
 	{"commit-ignores-a-fence", []edit{
 		{"replica/apply/keystep.go", "o.txns.Monitors[s.ID]; fenced ||", "o.txns.Monitors[s.ID]; !MUTANT && fenced ||"},

@@ -9,9 +9,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv/expr"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/linear"
 )
 
@@ -23,9 +21,6 @@ var (
 
 // indexRecords starts the build of an index, which goes on beside the next steps. If the table has all, it drops one.
 func (r *run) indexRecords(at place) error {
-	if !release.Queries.In(version.Level) {
-		return errSkipped
-	}
 	return r.within(settleBound, "command succeeds", func() error {
 		a := at.site.admin
 		switch declared, err := a.Indexes(r.ctx, at.name); {

@@ -54,8 +54,7 @@ func (b *box) offerRedis(ctx context.Context, a *admin.Admin) error {
 	if !slices.ContainsFunc(tables, func(t admin.Table) bool { return t.Envs[setting.RedisDatabase] != "" }) {
 		err := a.SetEnvs(ctx, redisTable, map[string]string{setting.RedisDatabase: "0"})
 		if errors.Is(err, client.ErrTableNotFound) || errors.Is(err, client.ErrInvalidArgument) {
-			// The table does not exist, or the directory is from an older release and its upgrade is not finalized
-			// yet.
+			// The table does not exist, or has another data model.
 			b.log.WithError(err).Info("table " + redisTable + " is not available to Redis clients")
 			return nil
 		}

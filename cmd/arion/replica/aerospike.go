@@ -41,7 +41,7 @@ func (s *Server) aerospike(deps Deps, endpoint *arion.NodeEndpoint) *aerospike.F
 		Change: s.changeAccess, EditIndexes: s.editIndexes, EditDuplications: s.editDuplications, SetSetting: s.setSetting, TLS: s.node.Trust.Dialer(), Env: deps.Env,
 		Modules: s.host.Modules, PutModule: func(file, source string) error { return s.commandMeta("udf.put", file, source) },
 		Refresh: s.host.Poke, JobsDir: filepath.Join(s.cfg.Node.Dir, "jobs"),
-		Rules: s.latestRules, ReleaseLevel: s.host.LevelForRequests, ConfirmedLevel: s.host.ReleaseLevel,
+		Rules:    s.latestRules,
 		MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Log: deps.Log.WithField("component", "aerospike"),
 	})
 }

@@ -286,7 +286,6 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.ordered = oxia.New(oxia.Options{
 		Gate: s.gate, Router: s.router, Inventory: s.local, Env: deps.Env, Clock: s.clock, Self: endpoint.RPCAddress,
 		MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Log: deps.Log.WithField("component", "oxia"),
-		Upgraded: func() bool { return s.host.LevelForRequests() >= 1 },
 	})
 	prepareLua(s.cfg.ScriptMemory(), deps.Log.WithField("component", "lua"))
 	redisFront := redis.New(redis.Options{

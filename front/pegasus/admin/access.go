@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -11,8 +10,6 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/rpc"
-	"github.com/arionkv/arion/kv/release"
-	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 )
 
@@ -45,9 +42,6 @@ func (s *front) refusal(who *auth.Caller, need needs.Need, q any) error {
 	if !s.Guard.Restricts(who) {
 		return nil
 	}
-	if !release.CheckedChanges.In(s.Group.State().Settings.ReleaseLevel) && exportsData(q) {
-		need.Want |= acl.Read
-	}
 	if _, lists := q.(*admin.ConfigurationListAppsRequest); lists && s.Guard.MayAnywhere(who, need.Want) {
 		return nil // hideTables filters the reply
 	}
@@ -68,20 +62,6 @@ func (s *front) refusal(who *auth.Caller, need needs.Need, q any) error {
 		}
 	}
 	return nil
-}
-
-// exportsData reports whether a request configures archiving or duplication, which send a table's data
-// elsewhere. It matters only during an upgrade: a leader that runs an older release relies on this server to
-// require the read right for such requests.
-func exportsData(q any) bool {
-	sends := func(env string) bool { return env == setting.ArchiveChanges || env == setting.DuplicateTo }
-	switch q := q.(type) {
-	case *admin.ConfigurationUpdateAppEnvRequest:
-		return slices.ContainsFunc(q.Keys, sends)
-	case *admin.ConfigurationCreateAppRequest:
-		return q.Options != nil && slices.ContainsFunc(slices.Collect(maps.Keys(q.Options.Envs)), sends)
-	}
-	return false
 }
 
 // tablesOf returns the names of the tables on which a request requires rights. If the request names no table,

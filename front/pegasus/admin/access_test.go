@@ -13,7 +13,6 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/dispatch"
 	"github.com/arionkv/arion/test/metatest"
 )
@@ -23,23 +22,6 @@ func (l *leader) guard(role, tables string) {
 	rules, err := acl.ParseRules(fmt.Sprintf(`{"users":{"ann":{"grants":[{"tables":%q,"role":%q}],"from":["127.0.0.0/8"]}}}`, tables, role))
 	require.NoError(l.T, err)
 	l.Guard = auth.NewGuard(true, func() *acl.Rules { return rules })
-}
-
-// A leader of an earlier release would let an operator, who may not read records, have them sent elsewhere.
-func TestDuringAnUpgradeSendingRecordsAwayNeedsTheRightToRead(t *testing.T) {
-	for role, reads := range map[string]bool{"operator": false, "owner": true} {
-		l := newLeader(t, 0)
-		l.guard(role, "*")
-		who, need := l.Guard.Connected(from{ip: "127.0.0.1"}), needs.Calls[frame.RPCUpdateAppEnv]
-		for env, allowed := range map[string]bool{"default_ttl": true, setting.ArchiveChanges: reads, setting.DuplicateTo: reads} {
-			for _, q := range []any{
-				&admin.ConfigurationUpdateAppEnvRequest{AppName: "a", Keys: []string{"business.info", env}},
-				&admin.ConfigurationCreateAppRequest{AppName: "a", Options: &admin.CreateAppOptions{Envs: map[string]string{env: "x"}}},
-			} {
-				require.Equal(t, allowed, l.refusal(who, need, q) == nil, "%s sets %s by %T", role, env, q)
-			}
-		}
-	}
 }
 
 func TestRightsOnATableAreNoneOnTheCluster(t *testing.T) {

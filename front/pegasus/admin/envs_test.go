@@ -62,8 +62,9 @@ func TestOnlyANewCompactionOrdersTheDefaultTTL(t *testing.T) {
 	in := func(seconds int64) string { return strconv.FormatInt(now+seconds, 10) }
 
 	require.False(t, set(setting.DefaultTTLName, "1000"))
-	require.False(t, set(setting.CompactOnce, in(100)), "before the upgrade is finalized")
-	l.Catalog.Settings.ReleaseLevel = 1
+	l.Must(&catalog.UpdateEnvs{
+		Name: "a", Op: catalog.EnvSet, Keys: []string{setting.CompactOnce}, Values: []string{in(100)},
+	})
 	require.False(t, set("business.info", "x"), "the compaction is of the former release")
 	require.False(t, set(setting.CompactOnce, in(100)), "the same one again")
 	require.False(t, set(setting.CompactOnce, in(-3600)), "copied from another cluster")

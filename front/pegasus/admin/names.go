@@ -13,18 +13,11 @@ import (
 // match listed nodes to catalog entries by name, and the client dials a server by name if it cannot use the
 // IPv4 address. Routes that contain only IPv4 addresses are sent without these fields, which would double
 // their size.
-//
-// Clients of release 1.1.0 dial any host name in a reply that has one entry per partition, even if they
-// cannot resolve it. Such a reply therefore includes names only if no leader has an IPv4 address.
 func needsHostPorts(reply frame.Message) bool {
 	switch r := reply.(type) {
 	case *admin.ConfigurationListNodesResponse:
 		return true
 	case *admin.QueryCfgResponse:
-		ledAtIPv4 := func(p *admin.PartitionConfiguration) bool { return !p.Primary.IsZero() }
-		if r.EntryOf == nil && slices.ContainsFunc(r.Partitions, ledAtIPv4) {
-			return false
-		}
 		return slices.ContainsFunc(r.Partitions, func(p *admin.PartitionConfiguration) bool {
 			return isNotIPv4(p.HpPrimary) || slices.ContainsFunc(p.HpSecondaries, isNotIPv4)
 		})

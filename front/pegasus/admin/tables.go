@@ -154,7 +154,9 @@ func (s *front) startCompaction(ctx context.Context, state *catalog.State, q *ad
 	if q.TargetLevel != nil && *q.TargetLevel != -1 {
 		return invalid("target_level must be -1: the level is chosen automatically from the data size")
 	}
-	err = s.StartCompaction(ctx, state, t, api.Compaction{TriggerUnixSec: q.TriggerTime, Bottommost: q.GetBottommost(), MaxRunning: q.GetMaxRunningCount()})
+	err = s.StartCompaction(ctx, t, api.Compaction{
+		TriggerUnixSec: q.TriggerTime, Bottommost: q.GetBottommost(), MaxRunning: q.GetMaxRunningCount(),
+	})
 	if err == nil {
 		r.HintMsg = "succeed"
 	}

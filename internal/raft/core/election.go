@@ -152,7 +152,6 @@ func (c *Core) followed(m *proto.Message) {
 	switch {
 	case m.Term < c.state.Term:
 	case m.Kind == proto.MsgHeartbeat:
-		c.promiseFormerRelease(m)
 		c.promise()
 		fallthrough
 	case m.Kind == proto.MsgAppend:

@@ -29,9 +29,8 @@ const (
 	// LeaseMarginTicks is the number of ticks by which a lease is shorter than the election timeout.
 	LeaseMarginTicks   = 3
 	promiseMarginTicks = 2
-	// DefaultPromise is how long a replica with the default settings promises not to vote. Leaders of earlier
-	// releases rely on their own settings without announcing them, so they are always promised at least this
-	// long.
+	// DefaultPromise is how long a replica with the default settings promises not to vote. A raft directory
+	// records only longer promises.
 	DefaultPromise = 300 * time.Millisecond
 	// maxReads limits the number of reads that are waiting for a quorum or for the state machine.
 	maxReads = 1 << 16
@@ -87,15 +86,6 @@ func (c *Core) ownLease() time.Duration {
 }
 
 func (c *Core) promise() { c.promiseFor(PromiseOf(c.cfg.Tick, c.cfg.ElectionTicks)) }
-
-// promiseFormerRelease handles a heartbeat m from a leader that runs an earlier release. In that case, this
-// replica promises not to vote for another leader until DefaultPromise has elapsed. Other heartbeats are
-// ignored.
-func (c *Core) promiseFormerRelease(m *proto.Message) {
-	if m.HeartbeatInterval() == 0 {
-		c.promiseFor(DefaultPromise)
-	}
-}
 
 // promiseFor promises not to vote for d. It never shortens an existing promise, even if events arrive with
 // out-of-order timestamps.

@@ -32,7 +32,6 @@ var rewrite = flag.Bool("rewrite", false, "replace the expected output in testda
 //	hold-apply ID, release-apply ID
 //	hold-commits ID, release-commits ID   stop and resume the calls of ReleaseCommits
 //	settings ID ELECTION HEARTBEAT   restart with these numbers of ticks
-//	former ID                  state no more than an earlier release does
 //	status
 func TestScripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
@@ -162,8 +161,6 @@ func (s *script) runOn(n *node, words []string, other uint64) {
 		s.losing[n.id] = true
 	case "delivering":
 		n.delivering = true
-	case "former":
-		n.former = true
 	case "unfit":
 		n.Unfit = true
 	case "lose-entry":

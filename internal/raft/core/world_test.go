@@ -65,9 +65,7 @@ type node struct {
 	// election and heartbeat are its settings at the next start, in ticks.
 	election, heartbeat int
 	longestPromise      time.Duration
-	// former makes it state as little as an earlier release does.
-	former     bool
-	delivering bool
+	delivering          bool
 
 	disk           disk
 	machine, saved state
@@ -211,9 +209,6 @@ func (w *world) collect(n *node) {
 		var m proto.Message
 		_, err := m.Decode(e.AppendTo(nil))
 		w.require(err == nil, "%v", err)
-		if n.former {
-			asFormerRelease(&m)
-		}
 		w.network = append(w.network, packet{Message: m})
 	}
 	for _, e := range out.Snapshots {
@@ -240,15 +235,6 @@ func (w *world) collect(n *node) {
 		a.Token.(func(Answer))(a)
 	}
 	w.checkLeases()
-}
-
-func asFormerRelease(m *proto.Message) {
-	switch m.Kind {
-	case proto.MsgAppend, proto.MsgHeartbeat, proto.MsgPulse:
-		m.SetHeartbeatInterval(0)
-	case proto.MsgHeartbeatReply, proto.MsgPulseReply:
-		m.Index, m.LogTerm, m.Saving = 0, 0, false
-	}
 }
 
 func (w *world) destroy(n *node) {

@@ -106,7 +106,6 @@ type Request struct {
 	Filter  *bins.Filter // nil: none
 	Ops     []bins.Op    // that read
 	NowMS   uint64       // Unix time in milliseconds
-	Level   int32        // the cluster's release level, which selects the rules
 }
 
 // ErrUndecided is wrapped around the error of bins.Filter.Decide.
@@ -117,7 +116,7 @@ var ErrOpUndecided = errors.New("failed to evaluate an operation")
 
 // Read answers a request for an existing record; the caller has checked expiry and drops. The
 // results alias the record. A refusal is reported in out.Code. The error is ErrMalformed if the row is
-// damaged. From release.OriginalResults on it may also be ErrUndecided, in which case out.Code is FilteredOut,
+// damaged. It may also be ErrUndecided, in which case out.Code is FilteredOut,
 // or ErrOpUndecided, in which case out.Code is that of the operation.
 func Read(rec *kv.Record, q *Request) (out kv.Operated, err error) {
 	r, err := Decode(rec.Value)
@@ -125,7 +124,7 @@ func Read(rec *kv.Record, q *Request) (out kv.Operated, err error) {
 		return out, err
 	}
 	out.Generation, out.Expire = r.Generation, r.Expiry(rec.Expire)
-	env := func() bins.Env { return r.env(q.Key, rec, q.NowMS, q.Level) }
+	env := func() bins.Env { return r.env(q.Key, rec, q.NowMS, release.Minimum) }
 	var undecided error
 	out.Code = r.suits(q.Set, q.UserKey, func() bool {
 		match := true
@@ -134,14 +133,14 @@ func Read(rec *kv.Record, q *Request) (out kv.Operated, err error) {
 		}
 		return match
 	})
-	if undecided != nil && release.OriginalResults.In(q.Level) {
+	if undecided != nil {
 		return out, fmt.Errorf("%w: %w", ErrUndecided, undecided)
 	}
 	if out.Code == bins.OK && len(q.Ops) > 0 {
 		var status bins.Status
 		out.Results, status, undecided = bins.Read(r.Bins, q.Ops, env())
 		out.Code, out.Subcode = status.Code, status.Subcode
-		if undecided != nil && release.OriginalResults.In(q.Level) {
+		if undecided != nil {
 			return out, fmt.Errorf("%w: %w", ErrOpUndecided, undecided)
 		}
 	}

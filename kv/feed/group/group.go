@@ -40,7 +40,7 @@ type state struct {
 	User    string            `json:"user,omitempty"` // see Caller.scope
 	Ranges  Ranges            `json:"ranges"`
 	Workers map[string]member `json:"workers,omitempty"`
-	// Owner, if not empty, is the only user whose workers may join. It requires release.GroupOwners.
+	// Owner, if not empty, is the only user whose workers may join.
 	Owner string `json:"owner,omitempty"`
 
 	// Older releases drop the following fields when they rewrite the state, which is harmless.

@@ -1,0 +1,109 @@
+package released
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/release"
+	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/tier"
+)
+
+// fixtureBelowMinimum was written at the level below release.Minimum, at which the last release still runs.
+const fixtureBelowMinimum = "testdata/f6495787/stopped.tar.gz"
+
+func TestEveryFixtureOpensWithANodeMissing(t *testing.T) {
+	tier.Deep(t)
+	t.Parallel()
+	archives, err := filepath.Glob("testdata/*/*.tar.gz")
+	require.NoError(t, err)
+	for _, archive := range archives {
+		t.Run(fixtureName(archive), func(t *testing.T) {
+			inOwnNetwork(t, func() {
+				s, want := unpackFixture(t, archive)
+				s.env = append(s.env, "ARION_META_SUSPECT_AFTER=2s")
+				s.startServers("--convert", "--replicas", "2")
+				require.Equal(t, release.Minimum, s.level())
+				c := s.connect()
+				require.Equal(t, want.AtEnd["users"], s.records(c, "users"))
+				require.Equal(t, want.AtEnd["shop"], s.binRecords(c, "shop"))
+				require.Equal(t, want.AtEnd["jobs"], s.orderedRecords(c, "jobs"))
+				require.NoError(t, c.Table("users").Set(t.Context(), []byte("new"), nil, []byte("user")))
+				s.script("add", "--convert") // the missing node returns
+			})
+		})
+	}
+}
+
+// startBelowMinimum starts a cluster of the last release whose previous upgrade was never finalized.
+func startBelowMinimum(t *testing.T) (*site, expected) {
+	s, want := unpackFixture(t, fixtureBelowMinimum)
+	s.program = *lastRelease
+	s.startServers()
+	require.Equal(t, release.Minimum-1, s.level())
+	return s, want
+}
+
+func TestRollingUpgradeFromBelowTheMinimumLevel(t *testing.T) {
+	needLastRelease(t)
+	addresses := []string{replicaAddr, fmt.Sprint("127.0.0.1:", replicaPort+1), fmt.Sprint("127.0.0.1:", replicaPort+2)}
+	for _, first := range []string{"meta", "replica"} {
+		t.Run(first+" servers first", func(t *testing.T) {
+			s, want := startBelowMinimum(t)
+			s.shell("create counters -p 8 -e storage.shards=4")
+			c := s.connect()
+			load := startCounting(t, c.Table("counters"), addresses)
+
+			s.program = cluster.Binary(t)
+			restartMeta := func() {
+				s.script("restart", "meta1")
+				load.awaitProgress("after the restart of meta1")
+			}
+			if first == "meta" {
+				restartMeta()
+			}
+			for i, address := range addresses {
+				name := fmt.Sprint("replica", i+1)
+				ctx, cancel := context.WithTimeout(t.Context(), patience)
+				err := admin.New(c).RestartNode(ctx, address, func() error { s.script("restart", name); return nil })
+				cancel()
+				require.NoError(t, err)
+				require.Equal(t, release.Minimum, s.level())
+				load.awaitProgress("after the restart of " + name)
+			}
+			if first == "replica" {
+				restartMeta()
+			}
+			load.stop()
+			require.Equal(t, want.AtEnd["users"], s.records(c, "users"))
+		})
+	}
+}
+
+func TestRollingUpgradeKeepsDuplicatingToTheLastRelease(t *testing.T) {
+	needLastRelease(t)
+	old, _ := startBelowMinimum(t)
+	p := cluster.StartProcesses(t, cluster.ProcessOptions{Metas: 1, Replicas: 1})
+	sender := &site{t: t, dir: p.Dir, program: cluster.Binary(t)}
+	shell := func(script string) {
+		sender.run("shell", "--meta", strings.Join(p.Metas(), ","), "--yes", "--timeout", "1m", "-e", script)
+	}
+	c := old.connect()
+	arrives := func(hashKey string) {
+		old.eventually(hashKey+" to arrive", func() error {
+			_, err := c.Table("sent").Get(t.Context(), []byte(hashKey), []byte("k"))
+			return err
+		})
+	}
+	shell("create sent -p 2 -r 1; use sent; set copied k v; dup add sent --to " + metaAddr)
+	arrives("copied")
+	shell("use sent; set followed k v 3600")
+	arrives("followed")
+	require.Equal(t, release.Minimum-1, old.level())
+}
