@@ -44,20 +44,19 @@ func (t *Table[V]) Transact(ctx context.Context, f func(tx Tx[V]) error) error {
 
 // Get reads a value, taking the transaction's own writes into account. It returns client.ErrNotFound if the
 // record does not exist.
-func (tx Tx[V]) Get(ctx context.Context, hashKey, sortKey string) (V, error) {
-	value, _, err := tx.get(ctx, hashKey, sortKey)
-	return value, err
+func (tx Tx[V]) Get(ctx context.Context, hashKey, sortKey string) (zero V, _ error) {
+	r, err := tx.getRecord(ctx, hashKey, sortKey)
+	if err != nil {
+		return zero, err
+	}
+	return tx.t.decode(hashKey, sortKey, r.Value)
 }
 
-func (tx Tx[V]) get(ctx context.Context, hashKey, sortKey string) (value V, expires time.Time, err error) {
+func (tx Tx[V]) getRecord(ctx context.Context, hashKey, sortKey string) (client.Versioned, error) {
 	if tx.err != nil {
-		return value, expires, tx.err
+		return client.Versioned{}, tx.err
 	}
-	r, err := tx.raw.GetRecord(ctx, []byte(hashKey), []byte(sortKey))
-	if err == nil {
-		value, err = tx.t.decode(hashKey, sortKey, r.Value)
-	}
-	return value, r.Expires, err
+	return tx.raw.GetRecord(ctx, []byte(hashKey), []byte(sortKey))
 }
 
 // Set writes a value without a TTL. The table's default TTL applies, if it has one.
@@ -75,19 +74,23 @@ func (tx Tx[V]) Del(hashKey, sortKey string) { tx.raw.Del([]byte(hashKey), []byt
 
 // Update is like Table.Update, but runs as part of the transaction. The record keeps its expiry time.
 func (tx Tx[V]) Update(ctx context.Context, hashKey, sortKey string, change func(old V, found bool) (V, error)) (zero V, _ error) {
-	value, expires, err := tx.get(ctx, hashKey, sortKey)
+	old, err := tx.getRecord(ctx, hashKey, sortKey)
 	if err != nil && !errors.Is(err, client.ErrNotFound) {
 		return zero, err
 	}
-	if value, err = change(value, err == nil); err != nil {
-		return zero, err
-	}
-	data, err := tx.t.encode(hashKey, sortKey, value)
+	changed := false
+	value, data, err := tx.t.change(hashKey, sortKey, old.Value, err == nil, func(v V, found bool) (V, error) {
+		v, err := change(v, found)
+		changed = err == nil
+		return v, err
+	})
 	if err != nil {
-		tx.raw.Abort(err)
+		if changed { // the write is invalid
+			tx.raw.Abort(err)
+		}
 		return zero, err
 	}
-	tx.raw.SetUntil([]byte(hashKey), []byte(sortKey), data, expires)
+	tx.raw.SetUntil([]byte(hashKey), []byte(sortKey), data, old.Expires)
 	return value, nil
 }
 

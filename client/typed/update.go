@@ -11,8 +11,11 @@ import (
 
 // Update reads a value, calls change with it, writes the result, and returns the new value. If the record
 // does not exist, change receives the zero value and found is false. The record keeps its expiry time. The
-// hash key must not be empty. The whole value is re-encoded, so any document fields that V does not have are
-// lost; UpdateFields preserves them.
+// hash key must not be empty.
+//
+// In a JSON document, only what change has changed is written. Members that V does not have, and the text of unchanged
+// values, stay as they are, and an absent member stays absent while its field has the zero value. What V does not keep
+// of an array's element stays with that element. If it is not clear which element that is, Update fails with ErrCodec.
 //
 // If another writer changes the record in the meantime, change is called again with the newer value, so it
 // should have no side effects. If change returns an error, nothing is written and Update returns that error
@@ -42,19 +45,10 @@ func (t *Table[V]) Update(ctx context.Context, hashKey, sortKey string, change f
 func (t *Table[V]) tryUpdate(ctx context.Context, hashKey, sortKey string, change func(V, bool) (V, error)) (value V, written bool, err error) {
 	hash, sort := []byte(hashKey), []byte(sortKey)
 	old, err := t.raw.GetRecord(client.WithMaxAge(ctx, 0), hash, sort)
-	found := err == nil
-	if found {
-		value, err = t.decode(hashKey, sortKey, old.Value)
-	} else if errors.Is(err, client.ErrNotFound) {
-		err = nil
-	}
-	if err != nil {
+	if err != nil && !errors.Is(err, client.ErrNotFound) {
 		return value, false, err
 	}
-	if value, err = change(value, found); err != nil {
-		return value, false, err
-	}
-	data, err := t.encode(hashKey, sortKey, value)
+	value, data, err := t.change(hashKey, sortKey, old.Value, err == nil, change)
 	if err != nil {
 		return value, false, err
 	}
@@ -64,8 +58,7 @@ func (t *Table[V]) tryUpdate(ctx context.Context, hashKey, sortKey string, chang
 }
 
 // UpdateFields is like client.Table.Update for a JSON value, and always returns the new value. Unlike Update,
-// it needs only one round trip, never conflicts, and preserves document fields that V does not have. If it
-// fails with ErrCodec, the update has still been applied.
+// it needs only one round trip, and never conflicts. If it fails with ErrCodec, the update has still been applied.
 func (t *Table[V]) UpdateFields(ctx context.Context, hashKey, sortKey string, u client.Update) (zero V, _ error) {
 	r, err := t.raw.Update(ctx, []byte(hashKey), []byte(sortKey), t.rawUpdate(u))
 	if err != nil {
