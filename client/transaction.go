@@ -48,7 +48,6 @@ type Transaction struct {
 	conditions []ConditionError
 	mutated    []Key
 	err        error
-	named      bool // the ID was set by WithID, so another program may have used it
 	// inDoubt is set if the last Commit had an unknown outcome. Only a verdict from the servers can resolve it.
 	inDoubt atomic.Bool
 }
@@ -98,7 +97,6 @@ func (x *Transaction) Then(hashKey []byte, mutations ...Mutation) *Transaction {
 		mutation, err := m.mutation(opTransaction.name, x.t.name)
 		x.err = cmp.Or(x.err, err)
 		x.builder.Do(hashKey, mutation)
-		x.builder.WrittenAs(m.written)
 		x.mutated = append(x.mutated, Key{hashKey, m.put.SortKey})
 	}
 	return x
@@ -110,7 +108,6 @@ func (x *Transaction) Then(hashKey []byte, mutations ...Mutation) *Transaction {
 // ErrInvalidArgument. An error other than ErrConditionFailed does not show whether an earlier Transaction
 // with the ID was committed. The ID must be 1 to 128 bytes long, and is ignored for a read-only transaction.
 func (x *Transaction) WithID(id string) *Transaction {
-	x.named = true
 	if x.builder.ID = id; id == "" {
 		x.reject("the id is empty")
 	}
@@ -142,30 +139,17 @@ var (
 // error. In that case, call Commit again or [Table.TransactionOutcome] within TransactionIDLifetime.
 //
 // If a condition is false, the error matches ErrConditionFailed and wraps a *ConditionError. A transaction
-// that exceeds the limits fails with ErrTooLarge. Commit fails with ErrNotSupported on Apache Pegasus, on
-// older Arion servers, and on a cluster whose upgrade has not been finalized.
+// that exceeds the limits fails with ErrTooLarge. Commit fails with ErrNotSupported on Apache Pegasus.
 func (x *Transaction) Commit(ctx context.Context) (TransactionResult, error) {
-	defer x.t.c.work.begin().end()
-	r, err := x.prepare(x.builder.Parts).wait(ctx)
-	if e, failed := errors.AsType[*Error](err); failed && e.Code == code.InvalidParameters && x.hasFormerEncoding() {
-		return x.prepare(x.builder.PartsAsWritten()).wait(ctx)
-	}
-	return r, err
+	return x.prepare().wait(ctx)
 }
-
-// hasFormerEncoding reports whether a client of release 0.11 may already have sent this transaction in a
-// different encoding. The servers would then reject the ID as belonging to another transaction.
-func (x *Transaction) hasFormerEncoding() bool { return x.named && x.builder.PartsAsWritten() != nil }
 
 // CommitAsync is the asynchronous version of Commit.
 func (x *Transaction) CommitAsync(ctx context.Context) *Deferred[TransactionResult] {
-	if x.hasFormerEncoding() {
-		return writeInBackground(ctx, x.t, x.Commit)
-	}
-	return x.prepare(x.builder.Parts).async(ctx, x.t.c)
+	return x.prepare().async(ctx, x.t.c)
 }
 
-func (x *Transaction) prepare(parts []kv.Part) prepared[TransactionResult] {
+func (x *Transaction) prepare() prepared[TransactionResult] {
 	if err := cmp.Or(x.err, x.check()); err != nil {
 		return prepared[TransactionResult]{err: err}
 	}
@@ -179,14 +163,11 @@ func (x *Transaction) prepare(parts []kv.Part) prepared[TransactionResult] {
 	for i := range x.builder.Parts {
 		slot = min(slot, x.builder.Parts[i].Slot())
 	}
-	sent := kv.Transaction{ID: x.builder.ID, Parts: parts}
+	sent := kv.Transaction{ID: x.builder.ID, Parts: x.builder.Parts}
 	request := &arion.TransactRequest{Table: x.t.name, Transaction: sent.AppendTo(nil)}
 	p := prepare(x.t, spec, key.HashIn(slot), frame.RPCArionTransact, request, x.decode).living(kv.TTLsOf(&kv.KeyStep{Parts: x.builder.Parts}))
 	p.op.c.transactionID, p.op.c.maybe = id, x.inDoubt.Load()
 	p.op.then = func(r TransactionResult, err error) {
-		if err != nil {
-			err = p.op.c.blameLevel(err, (&kv.KeyStep{Parts: x.builder.Parts}).ReleaseLevel())
-		}
 		x.inDoubt.Store(IsUnknownOutcome(err))
 		p.op.d.fire(r, err)
 	}

@@ -103,17 +103,14 @@ func TestTransactionThatOnlyReadsHasNoUnknownOutcome(t *testing.T) {
 
 func TestServersWithoutTransactionsSaySo(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
-		for says, action := range map[string]fakekv.Action{
-			"Apache Pegasus":   {Error: code.HandlerNotFound.String()},
-			"cluster finalize": {Reply: &arion.TransactResponse{Err: base.ErrorCodeOf(code.NotImplemented), Hint: kv.Detail(kv.ErrTransactionLevel)}},
-		} {
-			s.Script(transactCalls, 0, action)
-			s.Script(fakekv.Match{RPC: "OUTCOME"}, 0, action)
-			for _, err := range []error{errOf(s.countBoth().Commit(t.Context())), errOf(s.tab.TransactionOutcome(t.Context(), "id"))} {
-				require.ErrorIs(t, err, client.ErrNotSupported)
-				require.ErrorContains(t, err, says)
-				require.False(t, client.IsUnknownOutcome(err))
-			}
+		action := fakekv.Action{Error: code.HandlerNotFound.String()}
+		s.Script(transactCalls, 0, action)
+		s.Script(fakekv.Match{RPC: "OUTCOME"}, 0, action)
+		ctx := t.Context()
+		for _, err := range []error{errOf(s.countBoth().Commit(ctx)), errOf(s.tab.TransactionOutcome(ctx, "id"))} {
+			require.ErrorIs(t, err, client.ErrNotSupported)
+			require.ErrorContains(t, err, "Apache Pegasus")
+			require.False(t, client.IsUnknownOutcome(err))
 		}
 	})
 }
@@ -273,18 +270,5 @@ func TestTxSeesItsOwnWrites(t *testing.T) {
 		require.Equal(t, 1, s.Count("RPC_ARION_GET"))
 		require.Equal(t, 1, s.Len("temp"))
 		require.Equal(t, time.Hour, must(s.tab.TTL(ctx, b("y"), b("n"))))
-	})
-}
-
-func TestARefusedIDIsTriedWithTheAmountsAsWritten(t *testing.T) {
-	simulate(t, func(t *testing.T, s *sim) {
-		reused := &arion.TransactResponse{Err: base.ErrorCodeOf(code.InvalidParameters), Hint: kv.Detail(kv.ErrIDReused)}
-		s.Script(transactCalls, 1, fakekv.Action{Reply: reused})
-		for _, repeated := range []bool{false, true} { // the first leaves the receipt that release 0.11 would
-			x := s.tab.Transaction().WithID("pay").Then(b("x"), client.UpdateMutation(nil, "n -= 19.90"))
-			r, err := x.Commit(t.Context())
-			require.NoError(t, err)
-			require.Equal(t, repeated, r.Repeated)
-		}
 	})
 }

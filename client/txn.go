@@ -12,7 +12,6 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Txn reads and changes records of one hash key in one atomic step:
@@ -161,10 +160,6 @@ func prepareTxn[T any](t *Table, spec *opSpec, txn *kv.Txn, decode func(*pending
 	request := &arion.TxnRequest{Txn: txn.AppendTo(make([]byte, 0, txn.Size()))}
 	p := prepare(t, spec, txn.Hash(), frame.RPCArionTxn, request, decode).living(kv.TTLsOf(txn))
 	p.op.c.writesElse = slices.ContainsFunc(txn.Else, func(m kv.Mutation) bool { return m.Kind != kv.KindGet })
-	level := txn.ReleaseLevel()
-	if release.Queries.In(level) {
-		p.op.then = func(v T, err error) { p.op.d.fire(v, p.op.c.blameLevel(err, level)) }
-	}
 	return p
 }
 

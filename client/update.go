@@ -3,13 +3,11 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Update describes a change to some fields of a JSON value, in the language of docs/reference/expressions.md:
@@ -107,7 +105,7 @@ func UpdateMutation(sortKey []byte, actions string, args ...any) Mutation {
 	if err != nil {
 		return Mutation{kind: kv.KindPatch, err: err}
 	}
-	return Mutation{put: Put{SortKey: sortKey, Value: u.Encoded()}, kind: kv.KindPatch, written: u.AsWritten()}
+	return Mutation{put: Put{SortKey: sortKey, Value: u.Encoded()}, kind: kv.KindPatch}
 }
 
 // optionalFilter parses and encodes a filter. It returns nil if no filter is given.
@@ -129,23 +127,4 @@ func (c *pendingCall) faulted(f object.Fault) *Error {
 		e.Kind = ErrTooLarge
 	}
 	return e
-}
-
-var errNoExpressions = expressionsNeed(release.Queries.Level())
-
-func expressionsNeed(level int32) error {
-	return fmt.Errorf("these expressions need release level %d: upgrade all servers, then run cluster finalize", level)
-}
-
-// blameLevel improves the error of a write whose expressions need a higher release level than the cluster
-// has. The servers reject such a write as malformed, so blameLevel replaces that with ErrNotSupported and the
-// required level.
-func (c *pendingCall) blameLevel(err error, needed int32) error {
-	e, ok := errors.AsType[*Error](err)
-	tooNew := release.Queries.In(needed) && c.snap != nil && c.snap.Level < needed
-	if ok && e.Code == code.InvalidParameters && tooNew && c.wrongModel() == nil &&
-		(e.Cause == nil || e.Cause.Error() != kv.Detail(kv.ErrIDReused)) {
-		e.Kind, e.Cause = ErrNotSupported, expressionsNeed(needed)
-	}
-	return err
 }

@@ -6,9 +6,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/idl/pegasus/base"
-	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
@@ -39,20 +36,5 @@ func TestUpdateNamesItsFault(t *testing.T) {
 		_, err := s.tab.Update(t.Context(), b("h"), nil, client.Update{Set: `a += 1`})
 		require.ErrorIs(t, err, client.ErrInvalidArgument)
 		require.ErrorContains(t, err, "not a number")
-	})
-}
-
-func TestOlderServersRefuseExpressions(t *testing.T) {
-	simulate(t, func(t *testing.T, s *sim) {
-		ctx, h := t.Context(), b("h")
-		s.refuse(frame.RPCArionTxn, 0, code.InvalidParameters)
-		s.reply(frame.RPCArionTransact, &arion.TransactResponse{Err: base.ErrorCodeOf(code.InvalidParameters), Hint: "malformed"})
-		for _, err := range []error{
-			errOf(s.tab.Update(ctx, h, h, client.Update{Set: `a = 1`})),
-			errOf(s.tab.Transaction().If(h, client.Matches(h, `a = 1`)).Commit(ctx)),
-		} {
-			require.ErrorIs(t, err, client.ErrNotSupported)
-			require.ErrorContains(t, err, "release level 9")
-		}
 	})
 }
