@@ -80,7 +80,6 @@ type Mutation struct {
 	delta   int64     // of an increment
 	keeps   bool      // the expiry; see ReplaceMutation
 	err     error     // of the text of an update
-	written []byte    // see expr.Update.AsWritten
 }
 
 // PutMutation writes a record; ttl 0 is the table's default TTL, or else none.
@@ -131,6 +130,10 @@ func (t *Table) checkCheck(spec *opSpec, hashKey []byte, c Check, ttl time.Durat
 	}
 	if c.Type < NoCheck || c.Type > IntGreater {
 		return expiry{}, invalid(spec.name, t.name, "unknown check type %d", c.Type)
+	}
+	if c.Type == NoCheck && len(c.Operand) > 0 {
+		return expiry{}, invalid(spec.name, t.name,
+			"the check has an operand, but no type; set its Type, for example to BytesEqual")
 	}
 	return checkTTL(spec.name, t.name, ttl)
 }

@@ -108,6 +108,9 @@ func (s *Scanner) Resume(c Cursor) (*Scanner, error) {
 	if err := decodeCursor(string(c), s.t.name, &d); err != nil {
 		return nil, invalid("scan", s.t.name, "cursor: %w", err)
 	}
+	if err := s.checkArguments(); err != nil {
+		return nil, err
+	}
 	if what := d.conflictWith(s); what != "" {
 		return nil, invalid("scan", s.t.name, "the cursor comes from a scan with a different %s", what)
 	}
@@ -170,6 +173,11 @@ func (d *cursorData) moveBounds(r *Range) bool {
 }
 
 func (t *Table) scannerAt(d *cursorData) *Scanner {
+	for _, f := range []*Filter{&d.Bounds.Filter, &d.Options.SortKeys, &d.Options.HashKeys} {
+		if f.Type == NoFilter { // a stored cursor may have a pattern that its scan ignored
+			f.Pattern = nil
+		}
+	}
 	s := &Scanner{t: t.pinnedTo(d.Number).forResumedRead(), origin: t, o: d.Options,
 		ordered: d.ordered(), hashKey: d.HashKey, bounds: d.Bounds, slots: d.Slots, ended: d.Ended}
 	s.where, _ = expr.DecodeFilter(d.Where) // check has tested it

@@ -210,6 +210,11 @@ func (m *recordModel) readOne(ctx context.Context, h, s string) {
 
 func (m *recordModel) readRange(ctx context.Context, h, _ string) {
 	r, in := m.someRange(h)
+	if r.Filter.Type == client.NoFilter && len(r.Filter.Pattern) > 0 {
+		_, err := m.tab.MultiGetRange(ctx, m.lend(h), client.RangeOptions{Range: r})
+		require.ErrorIs(m.t, err, client.ErrInvalidArgument)
+		return
+	}
 	scanner := m.tab.Scan(m.lend(h), r, client.ScanOptions{PageSize: 1 + m.rnd.IntN(4), NoPrefetch: m.rnd.IntN(2) == 0})
 	got := must(await(m, m.tab.MultiGetRangeAsync(ctx, m.lend(h), client.RangeOptions{Range: r, Reverse: m.rnd.IntN(2) == 0})))
 	var scanned []client.Record

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"time"
 
@@ -49,13 +50,21 @@ const (
 	MatchPostfix
 )
 
-// Filter passes keys that match. An empty pattern matches all.
+// Filter passes keys that match. An empty pattern matches all. A pattern without a type is ErrInvalidArgument.
 type Filter struct {
 	Type    FilterType
 	Pattern []byte
 }
 
-func (f Filter) ok() bool { return f.Type >= NoFilter && f.Type <= MatchPostfix }
+func (f Filter) check() error {
+	switch {
+	case f.Type < NoFilter || f.Type > MatchPostfix:
+		return fmt.Errorf("unknown filter type %d", f.Type)
+	case f.Type == NoFilter && len(f.Pattern) > 0:
+		return fmt.Errorf("the filter has the pattern %.64q, but no type; set its Type, for example to MatchPrefix", f.Pattern)
+	}
+	return nil
+}
 
 // Range selects sort keys of one hash key. The zero value selects them all: from
 // Start, inclusive, to Stop, exclusive, as in a slice expression.
@@ -114,8 +123,8 @@ func (t *Table) MultiGetRangeAsync(ctx context.Context, hashKey []byte, o RangeO
 }
 
 func (t *Table) multiGetRange(spec *opSpec, hashKey []byte, o RangeOptions) prepared[Records] {
-	if !o.Filter.ok() {
-		return prepared[Records]{err: invalid(spec.name, t.name, "unknown filter type %d", o.Filter.Type)}
+	if err := o.Filter.check(); err != nil {
+		return prepared[Records]{err: invalid(spec.name, t.name, "%w", err)}
 	}
 	if err := checkKey(spec.name, t.name, hashKey, true); err != nil {
 		return prepared[Records]{err: err}

@@ -54,7 +54,7 @@ func TestReverseScanIsTheForwardScanBackwards(t *testing.T) {
 				r.Stop = key()
 			}
 			o := client.ScanOptions{PageSize: rnd.IntN(4), NoValue: flag(), Expiry: flag(), NoPrefetch: flag(), Reuse: flag()}
-			if filter := (client.Filter{Type: client.FilterType(rnd.IntN(4)), Pattern: key()}); flag() {
+			if filter := (client.Filter{Type: client.FilterType(1 + rnd.IntN(3)), Pattern: key()}); flag() {
 				r.Filter = filter
 			} else if flag() {
 				o.SortKeys = filter

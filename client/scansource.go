@@ -1,6 +1,10 @@
 package client
 
-import "github.com/arionkv/arion/kv/key"
+import (
+	"cmp"
+
+	"github.com/arionkv/arion/kv/key"
+)
 
 // This file contains the half of Scanner that fetches pages. Only one fetch runs at a time, and it owns s.at
 // and s.source. A fetch does not use any caller's context, so if Next is cancelled, the page remains
@@ -59,8 +63,8 @@ func (s *Scanner) isClosed() bool {
 
 func (s *Scanner) checkArguments() error {
 	const op = "scan"
-	if !s.o.SortKeys.ok() || !s.o.HashKeys.ok() || !s.bounds.Filter.ok() {
-		return invalid(op, s.t.name, "unknown filter type")
+	if err := cmp.Or(s.o.SortKeys.check(), s.o.HashKeys.check(), s.bounds.Filter.check()); err != nil {
+		return invalid(op, s.t.name, "%w", err)
 	}
 	if s.o.Reverse && !s.ordered {
 		return invalid(op, s.t.name, "only the records of one hash key can be scanned in reverse")

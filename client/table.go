@@ -190,9 +190,10 @@ func decodeTTL(c *pendingCall, body []byte) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	if n < 0 {
+	if n == -1 {
 		return NoTTL, nil
 	}
+	n = int64(uint32(n))                   // beyond 68 years, the protocol's 32 bits wrap around
 	if release.WriteIDs.In(c.snap.Level) { // such servers round the end of a TTL up, and count the present second as whole
 		n = max(n-1, 1)
 	}
