@@ -300,7 +300,7 @@ func (ch *chain) catchPanic(err *error) {
 	owner := ch.owner
 	ch.mu.Unlock()
 	if owner != nil {
-		owner.cfg.hooks.logf(LevelWarn, "panic in callback", "panic", p, "stack", string(stack))
+		owner.cfg.hooks.alert("panic in callback", "panic", p, "stack", string(stack))
 	}
 }
 

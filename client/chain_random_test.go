@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"strings"
 	"sync/atomic"
@@ -105,9 +106,11 @@ func (s *sim) createFaultyTables() {
 // checkRandomProgram holds the error of a program against what the servers have stored, in both directions.
 func checkRandomProgram(t *testing.T, s *sim, rnd *rand.Rand) {
 	workers := client.WithCallbackWorkers(oneOf(rnd, 0, 4))
-	p := &program{t: t, rnd: rnd, c: s.open(t, noRetries, workers).Client(), writePercent: oneOf(rnd, 0, 20, 50)}
+	quiet := client.WithLogger(client.SlogLogger(slog.New(slog.DiscardHandler)))
+	p := &program{t: t, rnd: rnd, c: s.open(t, noRetries, workers, quiet).Client(), writePercent: oneOf(rnd, 0, 20, 50)}
 	root, before := p.draw(4), s.Applied("INCR")
 	d := root.start(t.Context())
+	client.Gather(d) // takes the error over, for which Drain would otherwise run the garbage collector
 	if strings.Contains(root.text, "Async(") {
 		synctest.Wait() // until its first call, Drain does not know of that function
 	}

@@ -40,8 +40,8 @@ type Client struct {
 	exec  *executor
 	pool  *mux.Pool
 	metas *route.Metas
-	// mismatch is why a pinned client has last refused a server. It is nil once a server has been admitted.
-	mismatch atomic.Pointer[mux.PinError]
+	// mismatch is why the client has last refused a server. It is nil once a server has been admitted.
+	mismatch atomic.Pointer[route.MismatchError]
 	// starting limits the asynchronous functions that have yet to make their first call.
 	starting *limit.Limiter
 
@@ -68,9 +68,8 @@ type Client struct {
 // An element may also be a list with commas, as a onebox prints it after READY.
 // It returns as soon as one of them has answered anything, and fails if none
 // does before ctx ends or, without a deadline, within the meta time-out. From then on
-// the client finds meta servers that replace these by itself. It sends nothing to a server of
-// another cluster, unless that cluster has taken the place of its own at these addresses. WithClusterID rules
-// that out too.
+// the client finds meta servers that replace these by itself. It stays with the cluster that it has
+// reached, and sends nothing to a server of another cluster; see ErrOtherCluster.
 func Open(ctx context.Context, metas []string, opts ...Option) (*Client, error) {
 	cfg := defaults()
 	for _, o := range opts {
@@ -137,18 +136,16 @@ func newClient(cfg config, metas []string) *Client {
 	}
 	c.pool = mux.NewPool(mux.Options{
 		Lanes: cfg.connections, DialTimeout: cfg.timeouts.Dial, TLS: cfg.tls, Dial: cfg.dial, Greet: greet,
-		Cluster:   cfg.pinnedCluster,
-		Admit:     c.admit,
+		Admit: c.admit, VerifyAnew: cfg.pinned,
 		PingAfter: cfg.pingAfter, PingTimeout: cfg.pingTimeout, IdlePing: idlePing, IdleTimeout: idleTimeout,
 		BreakerFailures: cfg.breakerFailures, BreakerPause: cfg.breakerMin, BreakerPauseMax: cfg.breakerMax,
 		OnConnect: h.onConnect, OnDisconnect: c.onDisconnect, OnBreaker: h.onBreaker,
 	}, c.wheel)
 	c.metas = route.NewMetas(c.pool, metas)
-	c.metas.OnSwitch = h.onClusterSwitch
 	if cfg.pinned && cfg.knownCluster != cfg.pinnedCluster {
-		c.metas.Resume(cfg.pinnedCluster, nil)
+		c.metas.Resume(cfg.pinnedCluster, nil, true)
 	} else {
-		c.metas.Resume(cfg.knownCluster, cfg.knownMetas)
+		c.metas.Resume(cfg.knownCluster, cfg.knownMetas, cfg.pinned)
 	}
 	return c
 }
@@ -177,6 +174,11 @@ func withDefaultTimeout(ctx context.Context, timeout time.Duration) (context.Con
 func (c *Client) Close() error {
 	if c.closed.Swap(true) {
 		return nil
+	}
+	inDrain := c.unhandled.drains.Add(1) > 1
+	defer c.unhandled.drains.Add(-1)
+	if !inDrain { // Drain flushes by itself
+		defer c.unhandled.flush()
 	}
 	// 1. Every outstanding call holds an armed timer; waking them fails them all,
 	//    wherever they stand. Calls that begin later fail by themselves.

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/expr"
@@ -35,7 +37,8 @@ type ConsumeOptions struct {
 	Args       []any
 	Departures bool
 	// OnError, if set, is called each time the handler fails, with the attempt number starting at 1. If OnError
-	// returns an error, Consume returns that error, and the change is delivered to another worker.
+	// returns an error, Consume returns that error, and the change is delivered to another worker. Without OnError,
+	// repeated failures are logged.
 	OnError func(c Change, attempt int, err error) error
 }
 
@@ -45,10 +48,12 @@ const (
 	// groupRequestTimeout is the timeout of a worker's request. It is short enough to allow several requests within
 	// one lease.
 	groupRequestTimeout = group.Lease / 3
+	// quietFailures is the number of consecutive failures that a worker does not log.
+	quietFailures = 2
 )
 
 // Consume runs one worker of a consumer group until ctx is done or the feed fails permanently, for example
-// with ErrChangesLost. It returns the reason for stopping. The workers of a group divide the table's slots
+// with ErrChangesLost or ErrOtherCluster. It returns the reason for stopping. The workers of a group divide the table's slots
 // among themselves, and the cluster stores their positions. Workers need only the read right on the table,
 // and keep retrying through any outage.
 //
@@ -72,12 +77,20 @@ func (t *Table) Consume(ctx context.Context, o ConsumeOptions, handle func(conte
 	}
 	w := &worker{t: t, o: o, filter: filter, handle: handle, name: cmp.Or(o.Worker, "worker") + "-" + rand.Text()[:10]}
 	defer w.leave(ctx)
+	failures, rarely := 0, rate.Sometimes{Interval: maxHandlerPause}
 	for t.endOfFeed(ctx) == nil {
 		err := w.claim(ctx)
 		if transient(err) {
+			failures++
+			if failures > quietFailures {
+				rarely.Do(func() {
+					t.c.cfg.hooks.alert("a consumer cannot reach its group", "table", t.name, "group", o.Group, "error", err)
+				})
+			}
 			wait.Sleep(ctx, changesRetry)
 			continue
 		}
+		failures = 0
 		if err == nil {
 			err = w.shift(ctx)
 		}
@@ -274,6 +287,9 @@ func (w *worker) deliver(reading, owning context.Context, c *Change) (done bool,
 			if err := w.o.OnError(*c, attempt, err); err != nil {
 				return false, err
 			}
+		} else if attempt > quietFailures {
+			w.t.c.cfg.hooks.alert("a consumer is blocked, because its handler keeps failing",
+				"table", w.t.name, "group", w.o.Group, "change", c.ID(), "attempt", attempt, "error", err)
 		}
 		if !backoff.Wait(reading) {
 			break

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/arionkv/arion/client/internal/route"
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -254,6 +255,9 @@ func (f *follower) advance(r *changesReply) {
 
 // transient reports whether a call may succeed later. All calls of feeds and workers may be repeated.
 func transient(err error) bool {
+	if route.IsReplaced(err) {
+		return false
+	}
 	return anyError(err, (*Error).isTransient) || errors.Is(err, ErrServer) || errors.Is(err, ErrStorage)
 }
 

@@ -2,9 +2,12 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -102,12 +105,8 @@ type RouteHook interface {
 	OnRoute(table string, took time.Duration, err error)
 }
 
-// ClusterHook is told when the client switches to another cluster, which has replaced the client's own at the
-// configured addresses. The arguments are cluster IDs. WithClusterID prevents such a switch.
-type ClusterHook interface{ OnClusterSwitch(from, to int64) }
-
 // UnhandledHook is told about the error of a Deferred that no errback has handled and nobody has read. That is certain
-// only once the Deferred is unreachable, so the report comes after a garbage collection, or from Client.Drain.
+// only once the Deferred is unreachable, so the report comes after a garbage collection, or from Drain or Close.
 // Then, Chain and the gathering functions take an error over from the Deferreds for which they wait.
 // A read that finds no record, and the end of a scan, are not reported.
 type UnhandledHook interface{ OnUnhandled(err error) }
@@ -122,10 +121,11 @@ type hooks struct {
 	conn    []ConnHook
 	breaker []BreakerHook
 	route   []RouteHook
-	cluster []ClusterHook
 
 	unhandled []UnhandledHook
 	ignored   []Hook // these implement no hook interface
+
+	defaultRate *rate.Limiter // of the messages to slog.Default
 }
 
 func (h *hooks) add(hook Hook) {
@@ -135,7 +135,7 @@ func (h *hooks) add(hook Hook) {
 	}
 	kinds := []bool{
 		traces, collect(&h.call, hook), collect(&h.retry, hook), collect(&h.hedge, hook), collect(&h.conn, hook),
-		collect(&h.breaker, hook), collect(&h.route, hook), collect(&h.cluster, hook), collect(&h.unhandled, hook),
+		collect(&h.breaker, hook), collect(&h.route, hook), collect(&h.unhandled, hook),
 	}
 	if hook != nil && !slices.Contains(kinds, true) {
 		h.ignored = append(h.ignored, hook)
@@ -151,22 +151,33 @@ func collect[H any](list *[]H, hook Hook) bool {
 	return ok
 }
 
-// warnOfIgnored reports the values that implement no hook. That is a mistake in the program, so the warning goes to
-// the default logger of package slog if the client has no Logger.
+// warnOfIgnored reports the values that implement no hook, which is a mistake in the program.
 func (h *hooks) warnOfIgnored() {
-	log := h.log
-	if log == nil {
-		log = SlogLogger(nil)
-	}
 	for _, hook := range h.ignored {
-		log.Log(LevelWarn, "client.WithHooks ignores a value that implements no hook interface; "+
+		h.alert("client.WithHooks ignores a value that implements no hook interface; "+
 			"check its method signatures, and whether they need a pointer", "type", fmt.Sprintf("%T", hook))
+	}
+}
+
+// A client without a Logger writes up to alertBurst messages to slog.Default, and then one in each alertEvery.
+const (
+	alertBurst = 10
+	alertEvery = 10 * time.Second
+)
+
+// alert logs a failure that the program would otherwise not notice. Without a Logger, it goes to slog.Default.
+func (h *hooks) alert(message string, fields ...any) {
+	switch {
+	case h.log != nil:
+		logTo(h.log, LevelWarn, message, fields)
+	case h.defaultRate.Allow():
+		logTo(SlogLogger(nil), LevelWarn, message, fields)
 	}
 }
 
 func (h *hooks) logf(l Level, message string, fields ...any) {
 	if h.log != nil {
-		h.log.Log(l, message, fields...)
+		logTo(h.log, l, message, fields)
 	}
 }
 
@@ -182,7 +193,11 @@ func (h *hooks) onConnect(node string, took time.Duration, err error) {
 }
 
 func (h *hooks) onDisconnect(node string, err error) {
-	h.logf(LevelInfo, "connection closed", "node", node, "error", err)
+	if errors.Is(err, ErrClosed) {
+		h.logf(LevelInfo, "connection closed", "node", node)
+	} else {
+		h.logf(LevelInfo, "connection closed", "node", node, "error", err)
+	}
 	for _, x := range h.conn {
 		x.OnDisconnect(node, err)
 	}
@@ -192,13 +207,6 @@ func (h *hooks) onBreaker(node string, open bool) {
 	h.logf(LevelWarn, "circuit breaker changed state", "node", node, "open", open)
 	for _, x := range h.breaker {
 		x.OnBreaker(node, open)
-	}
-}
-
-func (h *hooks) onClusterSwitch(from, to int64) {
-	h.logf(LevelWarn, "switched to another cluster", "from", from, "to", to)
-	for _, x := range h.cluster {
-		x.OnClusterSwitch(from, to)
 	}
 }
 

@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/arionkv/arion/client/internal/route"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/mux"
 )
 
 // ErrOtherCluster is the cause of a failed call to a server that belongs to a different cluster than the
-// client's.
+// client's. A client never moves to another cluster. If its cluster was replaced, close it and open a new one.
 var ErrOtherCluster = mux.ErrOtherCluster
 
 // majorityWait is the maximum time that Open waits for more meta servers to respond, if the first responses
@@ -24,35 +25,36 @@ const majorityWait = time.Second
 func (c *Client) ClusterID() int64 { return c.metas.Cluster() }
 
 // WithKnownCluster gives a new client the ClusterID and MetaServers of an earlier client. The new client can
-// then find that cluster even if its meta servers are no longer at the addresses passed to Open. Unlike those
-// addresses, an address in metas is used only while it belongs to the same cluster. The option has no effect
-// if id is 0.
+// then find that cluster even if its meta servers are no longer at the addresses passed to Open. It sends nothing to
+// another cluster. The option has no effect if id is 0.
 func WithKnownCluster(id int64, metas []string) Option {
 	return func(c *config) { c.knownCluster, c.knownMetas = id, metas }
 }
 
+func (c toolClient) FinalCluster() int64 { return c.metas.FinalCluster() }
+
 // WithClusterID pins the client to the cluster with the given ID, as returned by ClusterID. The client then
-// sends requests only to servers that report this ID, and never switches to a cluster that replaces its own.
+// sends requests only to servers that report this ID, so that Open too fails at another cluster.
 // If a call reaches no such server, it fails with an error that matches ErrOtherCluster and includes both
 // IDs. Open fails if id is not positive.
 func WithClusterID(id int64) Option {
 	return func(c *config) { c.pinned, c.pinnedCluster = true, id }
 }
 
-func (c *Client) admit(addr string, server *arion.MetasResponse, unconfirmed bool) bool {
+func (c *Client) admit(addr string, server *arion.MetasResponse, unconfirmed bool) error {
 	c.mismatch.Store(nil)
 	return c.metas.Admit(addr, server, unconfirmed)
 }
 
 func (c *Client) onDisconnect(addr string, err error) {
-	if mismatch, ok := errors.AsType[*mux.PinError](err); ok {
+	if mismatch, ok := errors.AsType[*route.MismatchError](err); ok {
 		c.mismatch.Store(mismatch)
 	}
 	c.cfg.hooks.onDisconnect(addr, err)
 }
 
 // withMismatch adds the latest cluster ID mismatch, if any, to the cause of a timeout. This explains why a
-// pinned client found no server. cause may be nil.
+// call found no server. cause may be nil.
 func (c *Client) withMismatch(cause error) error {
 	mismatch := c.mismatch.Load()
 	switch {
@@ -69,7 +71,7 @@ func (c *Client) join(ctx context.Context) error {
 	ctx, cancel := c.metaContext(ctx)
 	defer cancel()
 	err := c.reach(ctx, c.metas.Known())
-	if errors.Is(err, mux.ErrOtherCluster) { // another cluster may have replaced the one given to WithKnownCluster
+	if errors.Is(err, mux.ErrOtherCluster) && c.ClusterID() == 0 { // the name service may yet confirm a cached address
 		c.metas.Learn(ctx)
 		err = c.reach(ctx, c.metas.Known())
 	}

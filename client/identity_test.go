@@ -1,7 +1,9 @@
 package client_test
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -39,39 +41,48 @@ func TestOpenChecksThePinnedClusterID(t *testing.T) {
 	})
 }
 
-func TestNoCallOfAPinnedClientReachesAnotherCluster(t *testing.T) {
-	simulate(t, func(t *testing.T, s *sim) {
-		ctx := t.Context()
-		s.OrderedSteps("ordered")
-		s.becomeCluster(111)
-		pinned, free := s.open(t, client.WithClusterID(111)), s.open(t)
-		require.NoError(t, pinned.Set(ctx, b("h"), nil, nil))
-		s.becomeCluster(222)
+func TestNoCallReachesAnotherCluster(t *testing.T) {
+	for want, options := range map[string][]client.Option{
+		"its id is 222, but the client is pinned to 111":  {client.WithClusterID(111)},
+		"if that cluster was replaced, reopen the client": nil,
+	} {
+		simulate(t, func(t *testing.T, s *sim) {
+			ctx := t.Context()
+			s.OrderedSteps("ordered")
+			s.becomeCluster(111)
+			tab := s.open(t, options...)
+			require.NoError(t, tab.Set(ctx, b("h"), nil, nil))
+			s.becomeCluster(222)
 
-		requests := s.Script(fakekv.Match{}, 0, fakekv.Action{})
-		for handle, receiver := range handles {
-			for _, call := range callsOf(handle, receiver(pinned)) {
-				ctx := within(t, time.Second)
-				require.False(t, client.IsUnknownOutcome(errorOf(t.Context(), call.start(ctx, pinned))), call)
+			requests := s.Script(fakekv.Match{}, 0, fakekv.Action{})
+			for handle, receiver := range handles {
+				for _, call := range callsOf(handle, receiver(tab)) {
+					ctx := within(t, time.Second)
+					require.False(t, client.IsUnknownOutcome(errorOf(t.Context(), call.start(ctx, tab))), call)
+				}
 			}
-		}
-		for _, err := range []error{
-			pinned.Set(ctx, b("h"), nil, nil),
-			pinned.Client().Table("unused").Set(ctx, b("h"), nil, nil),
-			errOf(toolapi.OfClient(pinned.Client()).QueryRouting(ctx, "temp")),
-			errOf(pinned.Client().Dial(ctx, s.Node(0).Addr())),
-		} {
-			require.ErrorIs(t, err, client.ErrOtherCluster)
-			require.ErrorContains(t, err, "its id is 222, but the client is pinned to 111")
-		}
-		require.Zero(t, requests.Hits())
-		require.EqualValues(t, 111, pinned.Client().ClusterID())
+			ignore := func(context.Context, client.Change) error { return nil }
+			known := client.WithKnownCluster(toolapi.OfClient(tab.Client()).FinalCluster(), nil)
+			again := append(slices.Clone(options), known, client.WithDialer(s.net.Dial))
+			for _, err := range []error{
+				tab.Set(ctx, b("h"), nil, nil),
+				tab.Client().Table("unused").Set(ctx, b("h"), nil, nil),
+				errOf(toolapi.OfClient(tab.Client()).QueryRouting(ctx, "temp")),
+				errOf(tab.Client().Dial(ctx, s.Node(0).Addr())),
+				tab.Consume(within(t, time.Minute), client.ConsumeOptions{Group: "g"}, ignore),
+				errOf(client.Open(ctx, s.Metas(), again...)),
+			} {
+				require.ErrorIs(t, err, client.ErrOtherCluster)
+				require.ErrorContains(t, err, want)
+			}
+			require.Zero(t, requests.Hits())
+			require.EqualValues(t, 111, tab.Client().ClusterID())
 
-		require.NoError(t, free.Set(ctx, b("h"), nil, nil))
-		require.EqualValues(t, 222, free.Client().ClusterID())
-		s.becomeCluster(111)
-		require.NoError(t, pinned.Set(ctx, b("h"), nil, nil))
-	})
+			require.NoError(t, s.open(t).Set(ctx, b("h"), nil, nil))
+			s.becomeCluster(111)
+			require.NoError(t, tab.Set(ctx, b("h"), nil, nil))
+		})
+	}
 }
 
 type warnings chan string
@@ -80,19 +91,6 @@ func (w warnings) Log(level client.Level, message string, fields ...any) {
 	if level == client.LevelWarn {
 		w <- fmt.Sprint(message, " ", fields)
 	}
-}
-
-func TestSwitchingClustersLogsBothIDs(t *testing.T) {
-	simulate(t, func(t *testing.T, s *sim) {
-		s.becomeCluster(111)
-		logged := make(warnings, 100)
-		tab := s.open(t, client.WithLogger(logged))
-		require.Empty(t, logged, "the first choice is not a switch")
-		s.becomeCluster(222)
-		require.NoError(t, tab.Set(t.Context(), b("h"), nil, nil))
-		require.Len(t, logged, 1)
-		require.Equal(t, "switched to another cluster [from 111 to 222]", <-logged)
-	})
 }
 
 // Open connections stay with their server when a name or a proxy starts to lead elsewhere.

@@ -9,6 +9,8 @@ import (
 	"net"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/arionkv/arion/auth/cert"
 )
 
@@ -111,6 +113,8 @@ func defaults() config {
 		breakerFailures: 3,
 		breakerMin:      100 * time.Millisecond,
 		breakerMax:      time.Second,
+
+		hooks: hooks{defaultRate: rate.NewLimiter(rate.Every(alertEvery), alertBurst)},
 	}
 }
 
@@ -201,7 +205,8 @@ func WithDialer(dial func(ctx context.Context, network, addr string) (net.Conn, 
 	return func(c *config) { c.dial = dial }
 }
 
-// WithLogger sets where the client's few log lines go; the default is nowhere.
+// WithLogger sets where the client's few log lines go. Without it, only failures that the program would not notice are
+// logged, to slog.Default and at a limited rate.
 func WithLogger(l Logger) Option { return func(c *config) { c.hooks.log = l } }
 
 // WithHooks adds hooks. Open logs a warning for a value that implements none of the hook interfaces.

@@ -17,8 +17,8 @@ import (
 // unreachable.
 type unhandledFailures struct {
 	hooks *hooks
-	// Once closed is set, nothing more is logged, because a program may dispose of its logger after Close.
-	// Logging continues while Drain is running; drains counts those calls.
+	// Once closed is set, the program's logger gets nothing more, because the program may dispose of it after Close.
+	// Logging continues while Drain or Close is running; drains counts those calls.
 	closed *atomic.Bool
 	drains atomic.Int32
 
@@ -34,10 +34,10 @@ type unreadFailure struct {
 	cleanup runtime.Cleanup
 }
 
-// watch starts tracking the error of a chain. It returns nil if there is no logger or hook to report to, or
-// if the error is not worth reporting.
+// watch starts tracking the error of a chain. It returns nil if the error is not worth reporting. The failure of a mere
+// read is reported only to the program's own logger or hook.
 func (u *unhandledFailures) watch(ch *chain) *unreadFailure {
-	if u.hooks.log == nil && len(u.hooks.unhandled) == 0 {
+	if u.hooks.log == nil && len(u.hooks.unhandled) == 0 && !ch.hasEffects {
 		return nil
 	}
 	if errors.Is(ch.err, ErrCanceled) && !IsUnknownOutcome(ch.err) && !ch.hasEffects {
@@ -95,8 +95,8 @@ func (u *unhandledFailures) report(f *unreadFailure) {
 	if !watched {
 		return
 	}
-	if u.drains.Load() > 0 || !u.closed.Load() {
-		u.hooks.logf(LevelWarn, "unhandled failure of a Deferred", "error", f.err)
+	if u.hooks.log == nil || u.drains.Load() > 0 || !u.closed.Load() {
+		u.hooks.alert("unhandled failure of a Deferred", "error", f.err)
 	}
 	for _, hook := range u.hooks.unhandled {
 		hook.OnUnhandled(f.err)

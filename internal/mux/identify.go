@@ -2,7 +2,6 @@ package mux
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -91,38 +90,16 @@ func (i *identifier) OnReply(_ uint32, r Reply) {
 // checkCluster returns an error that matches ErrOtherCluster if requests must not be sent to the server.
 func (c *Conn) checkCluster(server *arion.MetasResponse) error {
 	p := c.node.pool
-	if p.opts.Cluster != 0 && server.ClusterID != p.opts.Cluster {
-		return &PinError{Pinned: p.opts.Cluster, Found: server.ClusterID}
-	}
-	admitted := p.opts.Admit(c.node.addr, server, c.Unconfirmed())
-	switch {
-	case admitted:
-		return nil
-	case c.Unconfirmed():
+	err := p.opts.Admit(c.node.addr, server, c.Unconfirmed())
+	if err != nil && c.Unconfirmed() {
 		p.confirmLater(*c.dialled.Load())
 		return errUnconfirmed
 	}
-	return ErrOtherCluster
+	return err
 }
 
 // Unconfirmed is Target.Unconfirmed for a connection on which the server has replied.
 func (c *Conn) Unconfirmed() bool { return c.dialled.Load().Unconfirmed() }
-
-// PinError reports that a server's cluster id does not match Options.Cluster. It wraps ErrOtherCluster.
-type PinError struct {
-	Pinned int64
-	Found  int64 // 0 if the server reports no cluster
-}
-
-func (e *PinError) Unwrap() error { return ErrOtherCluster }
-
-func (e *PinError) Error() string {
-	if e.Found == 0 {
-		return fmt.Sprintf("the client is pinned to cluster %d, but the server reports no cluster id: "+
-			"it has not joined a cluster, denies access, or is not an Arion server", e.Pinned)
-	}
-	return fmt.Sprintf("%v: its id is %d, but the client is pinned to %d", ErrOtherCluster, e.Found, e.Pinned)
-}
 
 // decodeIdentity decodes the reply to the identity request. The response is empty if the server did not
 // report a cluster.
@@ -154,21 +131,4 @@ func (p *Pool) KeepCluster(id int64) {
 			c.fail(ErrOtherCluster, 0)
 		}
 	}
-}
-
-// Recheck runs Options.Admit on the server that addr currently resolves to, and returns nil if the server is
-// admitted. It opens a separate connection, because existing connections stay attached to the old server when
-// a host name's IP address changes.
-func (p *Pool) Recheck(ctx context.Context, addr string) error {
-	known, own := p.Node(addr), newNode(p, addr)
-	known.mu.Lock()
-	own.name, own.reachable = known.name, known.reachable // dial in the same way as the pooled node
-	own.foreign = known.foreign
-	known.mu.Unlock()
-	c, err := own.Conn(0)
-	if err != nil {
-		return err
-	}
-	defer c.fail(errIdle, 0)
-	return c.ping(ctx)
 }

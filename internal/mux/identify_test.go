@@ -48,7 +48,12 @@ func (m *member) serve(nc net.Conn) {
 
 func admitFirstCluster(o *Options) {
 	o.PingAfter = time.Hour
-	o.Admit = func(_ string, server *arion.MetasResponse, _ bool) bool { return server.ClusterID <= 1 }
+	o.Admit = func(_ string, server *arion.MetasResponse, _ bool) error {
+		if server.ClusterID > 1 {
+			return ErrOtherCluster
+		}
+		return nil
+	}
 }
 
 func TestEachConnectionAsksForTheClusterOnce(t *testing.T) {

@@ -34,11 +34,11 @@ type Options struct {
 	// log in. If it fails, the queued requests fail as not sent.
 	Greet func(context.Context, net.Conn) error
 	// Admit, if set, judges each new connection by what the server says of its cluster; see identify.go. ClusterID is
-	// 0 if the server does not tell. After false, the queued requests fail as not sent. It must not block.
-	// unconfirmed is the result of Target.Unconfirmed.
-	Admit func(addr string, server *arion.MetasResponse, unconfirmed bool) bool
-	// Cluster, unless 0, is the id that a server must report before Admit is asked. It has no effect without Admit.
-	Cluster int64
+	// 0 if the server does not tell. After an error, which must match ErrOtherCluster, the queued requests fail as
+	// not sent. It must not block. unconfirmed is the result of Target.Unconfirmed.
+	Admit func(addr string, server *arion.MetasResponse, unconfirmed bool) error
+	// VerifyAnew keeps Verify from relying on an open connection.
+	VerifyAnew bool
 
 	PingAfter   time.Duration // silence under load before asking
 	PingTimeout time.Duration // silence after asking before giving up

@@ -58,7 +58,7 @@ var ErrNoAnswer = errors.New("the server did not report its cluster")
 func (p *Pool) Verify(ctx context.Context, t Target) error {
 	n := p.Node(t.node)
 	// Behind a proxy, even the same endpoint may lead to another server, so a pinned pool always connects again.
-	if c := n.lanes[0].Load(); c != nil && p.opts.Cluster == 0 {
+	if c := n.lanes[0].Load(); c != nil && !p.opts.VerifyAnew {
 		dialled := c.dialled.Load()
 		if dialled != nil && dialled.sameEndpoint(t) && c.ping(ctx) == nil {
 			return nil
@@ -102,7 +102,7 @@ func (n *Node) connectTo(t Target) (c *Conn, pooled bool) {
 }
 
 // confirmLater is called when a server at an unconfirmed target has been rejected. If the name service confirms the
-// address after all, the server is judged again. Otherwise a client could never follow a name to a new cluster while
+// address after all, the server is judged again. Otherwise a client could never choose its cluster while
 // the name service is slow, since no dial waits for a slow lookup.
 func (p *Pool) confirmLater(t Target) {
 	n := p.Node(t.node)

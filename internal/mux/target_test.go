@@ -61,7 +61,7 @@ func TestVerifyReusesAConnectionOnlyIfItHasTheSameEndpoint(t *testing.T) {
 		tunnel := server(t, m.serve)
 		p := testPool(t, func(o *Options) {
 			admitFirstCluster(o)
-			o.Cluster = c.pinned
+			o.VerifyAnew = c.pinned != 0
 			o.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
 				return DefaultDial(ctx, network, tunnel)
 			}

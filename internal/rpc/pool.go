@@ -96,12 +96,13 @@ func NewPool(o PoolOptions) *Pool {
 	return p
 }
 
-func (p *Pool) admit(_ string, server *arion.MetasResponse, _ bool) bool {
+func (p *Pool) admit(_ string, server *arion.MetasResponse, _ bool) error {
 	own := p.opts.Cluster()
-	if own == 0 || server.ClusterID == 0 {
-		return !p.opts.RequireID
+	unknown := own == 0 || server.ClusterID == 0
+	if (unknown && p.opts.RequireID) || (!unknown && server.ClusterID != own) {
+		return mux.ErrOtherCluster
 	}
-	return server.ClusterID == own
+	return nil
 }
 
 func (p *Pool) connected(addr string, _ time.Duration, err error) {

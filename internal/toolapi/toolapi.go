@@ -30,6 +30,9 @@ type Client interface {
 	QueryRouting(ctx context.Context, table string) (*admin.QueryCfgResponse, error)
 	// KnownMetaServers returns the addresses of the meta servers that the client uses, without sending a request.
 	KnownMetaServers() []string
+	// FinalCluster is like ClusterID, but returns 0 while the cluster has had no nodes, since the client may still choose
+	// another one.
+	FinalCluster() int64
 }
 
 // OfClient returns the calls of a *client.Client.

@@ -38,7 +38,7 @@ type link struct {
 	// These function fields hide the client's types. Otherwise every package that can reach a Runner would
 	// compile the client's generic methods again.
 	table   func(name string) remote
-	cluster func() int64 // changes if the client switches to a cluster that has replaced the original one
+	cluster func() int64
 	end     context.CancelFunc
 
 	// The following fields are guarded by endpoint.mu.
@@ -59,7 +59,7 @@ func endpointKey(d *setting.Duplication) string {
 
 // table returns the destination table of a duplication, and the identity of the table's cluster. It connects to
 // that cluster on first use. The last argument identifies the cluster that the sender has used so far, if any.
-// That cluster is normally used again; see survey.choose.
+// That cluster is used again, unless it is gone and another one has most of the configured addresses.
 //
 // The method returns an error if the client is connected to one cluster but the configured addresses now lead to
 // another; see survey.check.
@@ -80,6 +80,9 @@ func (r *Runner) table(ctx context.Context, d *setting.Duplication, known metaGr
 	if err != nil {
 		return nil, known, err
 	}
+	if found.check(wanted.cluster, d.Metas) != nil && e.isGone(ctx, wanted) {
+		wanted = metaGroup{cluster: found.majority(), left: wanted.cluster}
+	}
 	l := e.find(wanted.cluster)
 	if l == nil {
 		c, err := client.Open(ctx, wanted.trusted(d.Metas),
@@ -94,6 +97,17 @@ func (r *Runner) table(ctx context.Context, d *setting.Duplication, known metaGr
 		return nil, known, err
 	}
 	return l.table(d.Table), now, nil
+}
+
+// isGone reports whether none of a cluster's meta servers responds.
+func (e *endpoint) isGone(ctx context.Context, g metaGroup) bool {
+	if l := e.find(g.cluster); l != nil {
+		g = e.groupOf(l, g)
+	}
+	responds := func(addr string) bool {
+		return takeSurvey(ctx, []string{addr}, e.options).answers[g.cluster] > 0
+	}
+	return !slices.ContainsFunc(g.metas, responds) && ctx.Err() == nil
 }
 
 // endpointOf returns the duplication's endpoint, creating it on first use.
@@ -184,7 +198,7 @@ func addLink(e *endpoint, c *client.Client, running *sync.WaitGroup) *link {
 }
 
 // groupOf returns the current identity and meta servers of l's cluster. The wanted parameter is the cluster for
-// which l was found or opened. The link may since have switched to a cluster that replaced it.
+// which l was found or opened. Its ID is 0 if the cluster had reported none.
 func (e *endpoint) groupOf(l *link, wanted metaGroup) metaGroup {
 	now := wanted
 	if id := l.cluster(); id != wanted.cluster {

@@ -47,21 +47,19 @@ const (
 func TestClientsStayWithTheirCluster(t *testing.T) {
 	seeds := seed.Rand(t)
 	memnet.Run(t, func(t *testing.T, _ *memnet.Network) {
-		var failed, switched int
+		var failed int
 		for range *histories {
 			h := randomHistory(cmp.Or(*onlyOne, seeds.Uint64()))
 			h.run(t)
-			switched += min(len(h.rules.joined)-1, 1)
-			if len(h.rules.violations) == 0 {
+			if len(h.violations) == 0 {
 				continue
 			}
 			failed++
-			t.Errorf("-history %d (%s): %s", h.seed, h.kind, h.rules.violations[0])
+			t.Errorf("-history %d (%s): %s", h.seed, h.kind, h.violations[0])
 			if failed <= 3 {
 				t.Log("\n" + strings.Join(h.events, "\n"))
 			}
 		}
-		t.Logf("of %d histories, %d failed, and the client switched clusters in %d", *histories, failed, switched)
 		time.Sleep(time.Minute) // the last lookups must time out before virtual time ends
 	})
 }
@@ -81,6 +79,8 @@ type history struct {
 	kind   string
 	byName bool // the client is configured with host names
 	calls  []call
+
+	configured []string // the addresses that the client is given
 }
 
 // A call uses one kind of connection. If it takes an address, it is given that of a replica server.
@@ -103,15 +103,10 @@ func randomHistory(seed uint64) *history {
 
 func newHistory(kind string, byName bool, shapes ...shape) *history {
 	h := &history{world: newWorld(shapes), kind: kind, byName: byName}
-	h.rules = &rules{
-		world: h.world, pinned: h.kind == pinnedClient, joined: []*cluster{h.clusters[0]},
-		answers: map[resolution]time.Time{}, holds: map[*cluster]map[string]bool{},
-		warnings: map[[2]int64]bool{}, clusterID: func() int64 { return 1 },
-	}
 	for _, meta := range h.clusters[0].metas {
-		h.rules.configured = append(h.rules.configured, h.addressOf(meta))
+		h.configured = append(h.configured, h.addressOf(meta))
 	}
-	h.logf("the client is configured with %v", h.rules.configured)
+	h.logf("the client is configured with %v", h.configured)
 	return h
 }
 
@@ -143,11 +138,9 @@ func (h *history) run(t *testing.T) {
 			h.startCall(t.Context(), &running)
 		}
 		time.Sleep(pick[time.Duration](h.random, 0, 50, 400, 1200, 4000) * time.Millisecond)
-		h.locked(h.rules.observe)
 	}
 	running.Wait()
 	h.finish(t.Context(), origins)
-	h.locked(h.rules.checkWarnings)
 }
 
 // startCall starts a random call. The call may fail, but the servers check where it arrives.
@@ -165,24 +158,21 @@ func (h *history) try(ctx context.Context, c call, addr string) error {
 	return err
 }
 
-// finish ends the faults in one of several ways, and checks that the client recovers.
+// finish may replace the cluster for a while. It then ends the faults, and checks that the client recovers.
 func (h *history) finish(ctx context.Context, origins []netip.Addr) {
 	home, other := h.clusters[0], h.clusters[1]
-	follows := h.kind == plainClient || h.kind == duplication
 	dns := pick(h.random, healthyDNS, slowDNS, verySlowDNS)
 	if h.kind == duplication && dns == verySlowDNS { // without a cache, every connection attempt would time out
 		dns = slowDNS
 	}
-	if follows && h.random.IntN(3) == 0 {
+	if h.random.IntN(3) == 0 {
 		h.locked(func() { h.replace(home, other, origins, dns) })
-		h.expectRecovery(ctx, other)
-		return
+		for _, c := range slices.Repeat(h.calls, 3) {
+			_ = h.try(ctx, c, h.addressOf(home.node)) // the servers check where the call arrives
+		}
 	}
 	h.locked(func() {
 		h.setDNS(dns)
-		if follows { // a client that has switched twice may stay with its third cluster while that responds
-			h.stopAllBut(home)
-		}
 		for i, s := range home.servers() {
 			h.start(s, origins[i])
 		}
@@ -191,7 +181,7 @@ func (h *history) finish(ctx context.Context, origins []netip.Addr) {
 	if h.kind == duplication {
 		return
 	}
-	for _, addr := range h.rules.configured { // the client must know these addresses before DNS fails
+	for _, addr := range h.configured { // the client must know these addresses before DNS fails
 		h.expectSuccess(ctx, h.callNamed("NodeCall"), addr)
 	}
 	h.locked(func() {
@@ -236,19 +226,13 @@ func (h *history) expectRecovery(ctx context.Context, c *cluster) {
 	for _, call := range h.calls {
 		h.expectSuccess(ctx, call, h.addressOf(c.node))
 	}
-	h.locked(func() {
-		h.rules.observe()
-		if h.rules.current() != c {
-			h.rules.violate("the client ends in cluster %d, not %d", h.rules.current().id, c.id)
-		}
-	})
 }
 
 func (h *history) expectSuccess(ctx context.Context, c call, addr string) {
 	deadline := time.Now().Add(recoveryTimeout)
 	for h.try(ctx, c, addr) != nil {
 		if time.Now().After(deadline) {
-			h.locked(func() { h.rules.violate("%s does not recover", c.name) })
+			h.locked(func() { h.violate("%s does not recover", c.name) })
 			return
 		}
 		time.Sleep(time.Second)
@@ -272,26 +256,20 @@ func (h *history) open(t *testing.T) (closeClient func()) {
 		}}}
 		return pool.Close
 	}
-	options := []client.Option{client.WithDialer(dial), client.WithHooks(h)}
+	options := []client.Option{client.WithDialer(dial)}
 	switch h.kind {
 	case pinnedClient:
 		options = append(options, client.WithClusterID(1))
 	case duplication:
 		options = append(options, client.WithDialer(h.dialUncached), client.WithKnownCluster(1, nil))
 	}
-	c, err := client.Open(t.Context(), h.rules.configured, options...)
+	c, err := client.Open(t.Context(), h.configured, options...)
 	require.NoError(t, err)
-	h.locked(func() { h.rules.clusterID = c.ClusterID })
 	h.calls = pooledCalls(c)
 	if h.kind != duplication {
 		h.calls = append(h.calls, separateCalls(c)...)
 	}
 	return func() { require.NoError(t, c.Close()) }
-}
-
-// OnClusterSwitch implements client.ClusterHook.
-func (h *history) OnClusterSwitch(from, to int64) {
-	h.locked(func() { h.rules.warned(from, to) })
 }
 
 // pooledCalls returns the calls that use the client's own connections.

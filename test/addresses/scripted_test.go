@@ -20,8 +20,7 @@ func scripted(t *testing.T, kind string, script func(t *testing.T, h *history, o
 		h := newHistory(kind, true, shape{metas: 1, named: true}, shape{metas: 1, named: true})
 		defer h.open(t)()
 		script(t, h, h.clusters[0], h.clusters[1])
-		h.locked(h.rules.checkWarnings)
-		require.Empty(t, h.rules.violations, strings.Join(h.events, "\n"))
+		require.Empty(t, h.violations, strings.Join(h.events, "\n"))
 	})
 }
 
@@ -40,12 +39,6 @@ func TestCachedAddressOfADeletedNameIsNotFollowed(t *testing.T) {
 			err := h.try(t.Context(), h.callNamed("Dial"), own.metas[0].name())
 			require.ErrorIs(t, err, client.ErrOtherCluster, dns.name)
 			require.ErrorContains(t, err, "the name service has not confirmed")
-
-			h.locked(func() {
-				h.setDNS(verySlowDNS)
-				h.point(own.metas[0].host, other.metas[0].ip)
-			})
-			h.expectRecovery(t.Context(), other)
 		})
 	}
 }
@@ -79,30 +72,6 @@ func TestLateAnswerConfirmsAServerThatSpeaksOnlyHTTP(t *testing.T) {
 			require.Equal(t, dns.answers, get() == nil, dns.name)
 		})
 	}
-}
-
-func TestAddressThatAnotherClusterHasLeftDoesNotCountForIt(t *testing.T) {
-	memnet.Run(t, func(t *testing.T, _ *memnet.Network) {
-		defer time.Sleep(time.Minute) // for the last lookups
-		h := newHistory(plainClient, false, shape{metas: 3}, shape{metas: 3})
-		defer h.open(t)()
-		own, other := h.clusters[0], h.clusters[1]
-		after := func(event func()) {
-			h.locked(event)
-			for range 5 {
-				_ = h.try(t.Context(), h.callNamed("QueryRouting"), "") // fails once all meta servers are down
-				require.NoError(t, h.try(t.Context(), h.callNamed("Set"), ""))
-				time.Sleep(5 * time.Second)
-			}
-			require.Equal(t, own.id, h.rules.clusterID(), strings.Join(h.events, "\n"))
-		}
-		after(func() { h.start(other.metas[0], own.metas[0].ip) })
-		after(func() { h.start(other.metas[0], h.newIP()) })
-		after(func() {
-			h.start(other.metas[1], own.metas[1].ip)
-			h.stop(own.metas[2])
-		})
-	})
 }
 
 func TestForwardingAvoidsAServerWithoutAClusterID(t *testing.T) {

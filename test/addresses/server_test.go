@@ -19,7 +19,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 )
 
-// A server reports its cluster, accepts every write, and passes each request to the rules. All clusters have the same
+// A server reports its cluster, accepts every write, and reports each request to the world. All clusters have the same
 // table, with the same id. A server is much cheaper than one of package fakekv, and can change its address.
 type server struct {
 	world   *world
@@ -32,8 +32,7 @@ type server struct {
 	noRPC   bool // it closes every connection that does not speak HTTP, as a reverse proxy does
 	noID    bool // it reports no cluster id, as it does before it gets its first replica
 	ip      netip.Addr
-	moved   bool                   // it has had another IP address
-	conns   map[net.Conn]time.Time // when each was opened
+	conns   map[net.Conn]bool // when each was opened
 }
 
 func (s *server) name() string { return fmt.Sprint(s.host, ":", s.port) }
@@ -51,11 +50,11 @@ func (s *server) closeConnections() {
 	for nc := range s.conns {
 		nc.Close()
 	}
-	s.conns = map[net.Conn]time.Time{}
+	s.conns = map[net.Conn]bool{}
 }
 
 func (s *server) accept(nc net.Conn) {
-	s.conns[nc] = time.Now()
+	s.conns[nc] = true
 	go func() {
 		s.serve(nc)
 		nc.Close()
@@ -74,11 +73,11 @@ func (s *server) serve(nc net.Conn) {
 		}
 		switch {
 		case bytes.Equal(head, []byte("GET ")):
-			s.world.locked(func() { s.world.rules.reached(s, "an HTTP request") })
+			s.world.locked(func() { s.world.reached(s, "an HTTP request") })
 			_, _ = io.WriteString(nc, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
 			return
 		case aerospike.Detect(head):
-			s.world.locked(func() { s.world.rules.reached(s, "a request of Bins") })
+			s.world.locked(func() { s.world.reached(s, "a request of Bins") })
 			success := new(aerospike.Message).Frame()
 			aerospike.EndFrame(success, 0)
 			_, _ = nc.Write(success)
@@ -131,7 +130,7 @@ func (s *server) answer(rpc string) frame.Message {
 	case rpc == frame.RPCArionPing, strings.HasPrefix(rpc, "-"): // the client has withdrawn the latter
 		return &base.Blob{}
 	}
-	s.world.rules.reached(s, rpc)
+	s.world.reached(s, rpc)
 	if rpc != frame.RPCQueryConfig {
 		return rrdb.NewUpdateResponse()
 	}

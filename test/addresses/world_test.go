@@ -38,13 +38,13 @@ type world struct {
 	clusters []*cluster
 	started  time.Time
 
-	mu      sync.Mutex
-	records map[string]netip.Addr
-	dns     dnsMode
-	delays  map[netip.Addr]time.Duration // of the next connection attempt to an IP address
-	lastIP  netip.Addr
-	rules   *rules
-	events  []string
+	mu         sync.Mutex
+	records    map[string]netip.Addr
+	dns        dnsMode
+	delays     map[netip.Addr]time.Duration // of the next connection attempt to an IP address
+	lastIP     netip.Addr
+	violations []string
+	events     []string
 }
 
 type cluster struct {
@@ -117,7 +117,6 @@ func (w *world) start(s *server, ip netip.Addr) {
 		w.stop(other)
 	}
 	s.closeConnections()
-	s.moved = s.moved || (s.ip.IsValid() && s.ip != ip)
 	s.running, s.ip = true, ip
 	w.records[s.host] = ip
 	w.logf("%s starts at %v", s.host, ip)
@@ -197,7 +196,6 @@ func (w *world) lookup(ctx context.Context, _, host string) ([]netip.Addr, error
 	if ctx.Err() != nil || !mode.answers || !found {
 		return nil, &net.DNSError{Err: "no answer", Name: host, IsNotFound: mode.answers && !found}
 	}
-	w.rules.resolved(host, ip)
 	return []netip.Addr{ip}, nil
 }
 
@@ -218,9 +216,8 @@ func (w *world) dialUncached(ctx context.Context, network, address string) (net.
 func (w *world) connect(ctx context.Context, _, address string) (net.Conn, error) {
 	at := netip.MustParseAddrPort(address)
 	var delay time.Duration
-	var configured []string
 	w.locked(func() {
-		delay, configured = w.delays[at.Addr()], w.rules.leadingTo(at)
+		delay = w.delays[at.Addr()]
 		delete(w.delays, at.Addr())
 	})
 	if delay > 0 {
@@ -235,7 +232,6 @@ func (w *world) connect(ctx context.Context, _, address string) (net.Conn, error
 	if s == nil || s.port != at.Port() {
 		return nil, syscall.ECONNREFUSED
 	}
-	w.rules.found(s.cluster, configured)
 	near, far := memnet.Pipe()
 	s.accept(far)
 	return &clientConn{Conn: near}, nil
@@ -252,4 +248,16 @@ func (c *clientConn) IsOpen() bool { return !c.closed.Load() }
 func (c *clientConn) Close() error {
 	c.closed.Store(true)
 	return c.Conn.Close()
+}
+
+// reached checks the only rule: no request arrives at a cluster other than the client's first.
+func (w *world) reached(s *server, request string) {
+	if s.cluster != w.clusters[0] {
+		w.violate("%s reached %s", request, s.host)
+	}
+}
+
+func (w *world) violate(format string, args ...any) {
+	w.violations = append(w.violations, fmt.Sprintf(format, args...))
+	w.logf("VIOLATION: "+format, args...)
 }

@@ -144,7 +144,7 @@ func TestOneMetaAddressDoesNotChangeTheCluster(t *testing.T) {
 	})
 }
 
-func TestClientFollowsAClusterThatReplacesItsOwn(t *testing.T) {
+func TestClientDoesNotFollowAClusterThatReplacesItsOwn(t *testing.T) {
 	for name, tc := range map[string]struct {
 		metas  int
 		passed []string
@@ -162,8 +162,12 @@ func TestClientFollowsAClusterThatReplacesItsOwn(t *testing.T) {
 					n.prod.PowerOff(server)
 				}
 				n.pass(tc.passed...)
-				n.requireReaches(idle, "staging")
-				n.requireReaches(n.open(n.prod.Metas(), known), "staging")
+				err := idle.Table("records").Set(t.Context(), []byte("owner"), nil, []byte("stray"))
+				require.ErrorIs(t, err, client.ErrOtherCluster)
+				require.ErrorContains(t, err, "reopen the client")
+				_, err = client.Open(t.Context(), n.prod.Metas(), known, client.WithDialer(n.dial))
+				require.ErrorIs(t, err, client.ErrOtherCluster)
+				n.requireReaches(n.open(n.prod.Metas()), "staging")
 			})
 		})
 	}
@@ -179,20 +183,5 @@ func TestLearntMetaAddressesDoNotChooseTheCluster(t *testing.T) {
 			n.pass(passed...)
 			n.requireReaches(n.open(given, known), "prod")
 		}
-	})
-}
-
-func TestClientReturnsFromAStranger(t *testing.T) {
-	runNeighbours(t, 1, func(t *testing.T, n *neighbours) {
-		c := n.open(n.prod.Metas())
-		n.pass("meta1", "replica1")
-		n.requireReaches(c, "staging")
-		time.Sleep(30 * time.Second)
-
-		n.mu.Lock()
-		n.passed = nil // the connections stay open, as when a name service catches up
-		n.mu.Unlock()
-		time.Sleep(5 * time.Second)
-		n.requireReaches(c, "prod")
 	})
 }

@@ -1,36 +1,22 @@
 package route
 
 import (
-	"context"
-	"net/netip"
+	"errors"
+	"fmt"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/mux"
 )
 
-// A client stays connected to one cluster, even if its servers' addresses are reassigned to other servers.
-// Only the meta server addresses that the caller has given determine which cluster that is, and any one of
-// them may have been reassigned too. The rules are:
+// A client stays with one cluster, even if its servers' addresses are reassigned to other servers.
 //
-//   - Initially, the client chooses the cluster that has the largest number of the given addresses. Until
-//     that cluster has responded on a majority of them, any cluster that does respond on a majority replaces
-//     it.
-//   - Another cluster replaces it immediately if it has all known meta server addresses, as a recreated
-//     cluster does.
-//   - Otherwise, another cluster needs a majority of the given addresses, and no meta server of the current
-//     cluster may be responding.
-//   - A host name can lead to a different cluster while its former IP address is still cached. The cluster
-//     that the client has left, or a cluster that itself advertises the given name, therefore only needs to
-//     respond on a majority of the given addresses.
-//   - A cluster without nodes never replaces another. Its meta servers may merely have lost their data
-//     directories, while the nodes of the current cluster are still serving.
-//   - A cached IP address that the name service has not confirmed may lead only to the current cluster. What any
-//     other server reports there is ignored.
+// It chooses the cluster that has the largest number of the meta server addresses that the caller has given. A cluster
+// "has" an address if it has responded there, or if it lists the address among its meta servers and no other cluster
+// has responded there.
 //
-// A cluster "has" an address if it has responded on that address, or if it lists the address among its meta
-// servers and no other cluster has responded there.
+// The choice is final once that cluster has nodes. Meta servers without nodes may merely have lost their data
+// directories, and get their former cluster ID back when the catalog is rebuilt.
 
 // A claim holds the latest information that a server reported about the cluster to which it belongs.
 type claim struct {
@@ -39,36 +25,33 @@ type claim struct {
 	hasNodes bool
 }
 
-func (c claim) advertisesName(addr string) bool {
-	numeric, _ := netip.ParseAddrPort(addr)
-	return !numeric.IsValid() && slices.Contains(c.metas, addr)
+// MismatchError reports that a server does not belong to the client's cluster. It wraps mux.ErrOtherCluster.
+type MismatchError struct {
+	own, found int64 // found is 0 if the server reports no cluster
+	pinned     bool
+	replaced   bool // see IsReplaced
 }
 
-// If the client may have chosen the wrong cluster, it probes its configured meta server addresses again. It does
-// so at intervals of recheckEvery, until recheckFor has passed.
-const (
-	recheckFor   = 10 * time.Minute
-	recheckEvery = 2 * time.Second
-)
+func (e *MismatchError) Unwrap() error { return mux.ErrOtherCluster }
 
-// recheck probes the configured meta server addresses again if the client has recently switched clusters, or
-// chose its cluster without a majority of those addresses. It reports whether further rechecks are needed.
-func (m *Metas) recheck(ctx context.Context) bool {
-	m.mu.Lock()
-	doubtful := m.left != 0 || !m.confirmed
-	given, recent := slices.Clone(m.addrs[:m.given]), doubtful && time.Since(m.chosenAt) < recheckFor
-	m.mu.Unlock()
-	if !recent {
-		return false
+func (e *MismatchError) Error() string {
+	switch {
+	case e.found == 0:
+		return fmt.Sprintf("the client is pinned to cluster %d, but the server reports no cluster id: "+
+			"it has not joined a cluster, denies access, or is not an Arion server", e.own)
+	case e.pinned:
+		return fmt.Sprintf("%v: its id is %d, but the client is pinned to %d", mux.ErrOtherCluster, e.found, e.own)
 	}
-	ctx, cancel := context.WithTimeout(ctx, learnTimeout)
-	defer cancel()
-	var calls sync.WaitGroup
-	for _, addr := range given {
-		calls.Go(func() { _ = m.pool.Recheck(ctx, addr) }) // the reply is processed by Admit
-	}
-	calls.Wait()
-	return true
+	return fmt.Sprintf("%v: its id is %d, but the client stays with cluster %d; if that cluster was replaced, reopen "+
+		"the client", mux.ErrOtherCluster, e.found, e.own)
+}
+
+// IsReplaced reports whether err was caused by a cluster that has taken the place of the client's: it has nodes and
+// responds at a given address, while no meta server of the client's cluster responds. Any other mismatch, such as
+// a node's former address, is likely to heal.
+func IsReplaced(err error) bool {
+	mismatch, ok := errors.AsType[*MismatchError](err)
+	return ok && mismatch.replaced
 }
 
 // Cluster returns the ID of the client's cluster, or 0 if it is unknown.
@@ -78,76 +61,70 @@ func (m *Metas) Cluster() int64 {
 	return m.cluster
 }
 
-// Resume initialises m with the cluster ID and meta servers of an earlier client. It does nothing if cluster
-// is 0. It must be called before any other method.
-func (m *Metas) Resume(cluster int64, metas []string) {
-	m.cluster, m.confirmed = cluster, cluster != 0
+// FinalCluster is like Cluster, but returns 0 while the choice may still change.
+func (m *Metas) FinalCluster() int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.final {
+		return 0
+	}
+	return m.cluster
+}
+
+// Resume initialises m with the cluster ID and meta servers of an earlier client. It does nothing if cluster is 0.
+// If pinned is set, servers that report no ID are rejected too. It must be called before any other method.
+func (m *Metas) Resume(cluster int64, metas []string, pinned bool) {
+	m.cluster, m.final, m.pinned = cluster, cluster != 0, pinned
 	if cluster != 0 && len(metas) > 0 {
 		m.adopt(metas, metas, true)
 	}
 }
 
-// Admit implements mux.Options.Admit. A server that does not report a cluster ID is admitted, unless its address is
-// unconfirmed.
-func (m *Metas) Admit(addr string, server *arion.MetasResponse, unconfirmed bool) bool {
+// Admit implements mux.Options.Admit. A server that does not report a cluster ID is admitted, unless m is pinned.
+// A cached address that the name service has not confirmed may lead only to the client's cluster.
+func (m *Metas) Admit(addr string, server *arion.MetasResponse, unconfirmed bool) error {
 	said := claim{server.ClusterID, server.Metas[:min(len(server.Metas), maxMetas)], len(server.Servers) > 0}
 	m.mu.Lock()
 	if unconfirmed && said.cluster != m.cluster {
 		m.mu.Unlock()
-		return false
+		return mux.ErrOtherCluster
 	}
 	if said.cluster == 0 {
 		delete(m.claims, addr)
-		m.mu.Unlock()
-		return true
+	} else {
+		m.claims[addr] = said
 	}
-	m.claims[addr] = said
-	if said.cluster == m.cluster && slices.Contains(m.addrs, addr) {
-		m.replies++
+	if m.mayChooseLocked(said) && slices.Contains(m.addrs[:m.given], addr) && 2*m.countLocked(said) > m.given {
+		m.chooseAndUnlock(said)
+		return nil
 	}
-	m.confirmed = m.confirmed || m.hasMajorityLocked(m.cluster)
-	decides := said.cluster != m.cluster && m.decidesLocked(addr, said)
-	if decides && (said.hasNodes || m.cluster == 0) {
-		m.joinAndUnlock(said.cluster)
-		return true
+	defer m.mu.Unlock()
+	switch {
+	case m.cluster == 0 || (said.cluster == 0 && !m.pinned):
+		return nil
+	case said.cluster == m.cluster:
+		m.final = m.final || said.hasNodes
+		return nil
 	}
-	foreign := m.cluster != 0 && said.cluster != m.cluster && !decides
-	m.mu.Unlock()
-	if foreign {
-		m.troubled()
-	}
-	return !foreign
+	m.troubled()
+	return &MismatchError{own: m.cluster, found: said.cluster, pinned: m.pinned, replaced: m.isReplacedLocked()}
 }
 
-// forgetRivalAt is called when no server responds at addr. If another cluster has responded there earlier, the address
-// no longer counts towards that cluster's majority.
-func (m *Metas) forgetRivalAt(addr string) {
+func (m *Metas) mayChooseLocked(said claim) bool {
+	return !m.final && said.cluster != 0 && said.cluster != m.cluster
+}
+
+func (m *Metas) isReplacedLocked() bool {
+	isOwn := func(addr string) bool { return m.claims[addr].cluster == m.cluster }
+	hasNodes := func(addr string) bool { return m.claims[addr].hasNodes }
+	return !slices.ContainsFunc(m.addrs, isOwn) && slices.ContainsFunc(m.addrs[:m.given], hasNodes)
+}
+
+// forget is called when no server responds at addr.
+func (m *Metas) forget(addr string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.cluster != 0 && m.claims[addr].cluster != m.cluster {
-		delete(m.claims, addr)
-	}
-}
-
-// decidesLocked reports whether the client should choose the cluster that the server at addr has just reported.
-func (m *Metas) decidesLocked(addr string, said claim) bool {
-	given := m.addrs[:m.given]
-	switch {
-	case !slices.Contains(given, addr):
-		return false
-	case m.cluster == 0:
-		return 2*m.countLocked(said, given) > len(given)
-	case (!m.confirmed || said.cluster == m.left || said.advertisesName(addr)) &&
-		m.hasMajorityLocked(said.cluster):
-		return true
-	}
-	return m.countLocked(said, m.addrs) == len(m.addrs)
-}
-
-// hasMajorityLocked reports whether the servers at a majority of the configured addresses have reported the
-// given cluster ID.
-func (m *Metas) hasMajorityLocked(cluster int64) bool {
-	return 2*m.countLocked(claim{cluster: cluster}, m.addrs[:m.given]) > m.given
+	delete(m.claims, addr)
 }
 
 // Undecided reports whether some servers have reported their cluster IDs, but the client has not chosen a
@@ -158,54 +135,29 @@ func (m *Metas) Undecided() bool {
 	return m.cluster == 0 && len(m.claims) > 0
 }
 
-// Settle chooses a cluster based on the replies so far, unless one has already been chosen.
+// Settle chooses the cluster that has the most given addresses according to the replies so far, unless the choice is
+// final. In a tie, it keeps the current cluster, or else takes the one whose address is listed first.
 func (m *Metas) Settle() {
 	m.mu.Lock()
-	best, count := m.rivalLocked()
-	if m.cluster != 0 || count == 0 {
-		m.mu.Unlock()
-		return
-	}
-	m.joinAndUnlock(best.cluster)
-}
-
-// followSuccessor switches to a cluster that has replaced the client's cluster, if there is one. It is called
-// when no meta server of the client's cluster responds.
-//
-// The new cluster may have fewer meta servers than the client has configured addresses. A majority of the new
-// cluster's meta servers is then sufficient, unless nodes of the old cluster are still responding.
-func (m *Metas) followSuccessor(nodesAnswer bool) {
-	m.mu.Lock()
-	best, count := m.rivalLocked()
-	size := m.given
-	if !nodesAnswer {
-		size = min(size, len(best.metas))
-	}
-	if !best.hasNodes || 2*count <= size {
-		m.mu.Unlock()
-		return
-	}
-	m.joinAndUnlock(best.cluster)
-}
-
-// rivalLocked finds the cluster that the most configured meta server addresses lead to, ignoring the client's
-// current cluster. It returns that cluster and the number of those addresses. In a tie, it chooses the cluster
-// whose address is listed first.
-func (m *Metas) rivalLocked() (best claim, most int) {
-	given := m.addrs[:m.given]
-	for _, addr := range given {
-		said, known := m.claims[addr]
-		count := m.countLocked(said, given)
-		if known && said.cluster != m.cluster && count > most {
+	best := claim{cluster: m.cluster}
+	most := m.countLocked(best)
+	for _, addr := range m.addrs[:m.given] {
+		said := m.claims[addr]
+		count := m.countLocked(said)
+		if said.cluster != 0 && count > most {
 			best, most = said, count
 		}
 	}
-	return best, most
+	if !m.mayChooseLocked(best) {
+		m.mu.Unlock()
+		return
+	}
+	m.chooseAndUnlock(best)
 }
 
-// countLocked returns how many of addrs belong to the cluster that the claim describes.
-func (m *Metas) countLocked(said claim, addrs []string) (count int) {
-	for _, addr := range addrs {
+// countLocked returns how many of the given addresses belong to the cluster that the claim describes.
+func (m *Metas) countLocked(said claim) (count int) {
+	for _, addr := range m.addrs[:m.given] {
 		there, answered := m.claims[addr]
 		if (answered && there.cluster == said.cluster) || (!answered && slices.Contains(said.metas, addr)) {
 			count++
@@ -214,20 +166,9 @@ func (m *Metas) countLocked(said claim, addrs []string) (count int) {
 	return count
 }
 
-// joinAndUnlock switches to the given cluster, and closes the connections to all other clusters.
-func (m *Metas) joinAndUnlock(cluster int64) {
-	former := m.cluster
-	if cluster == m.left {
-		m.left = 0
-	} else if m.cluster != 0 {
-		m.left = m.cluster
-		m.troubled()
-	}
-	m.chosenAt = time.Now()
-	m.cluster, m.confirmed = cluster, m.hasMajorityLocked(cluster)
+// chooseAndUnlock chooses a cluster, and closes the connections to all other clusters.
+func (m *Metas) chooseAndUnlock(said claim) {
+	m.cluster, m.final = said.cluster, said.hasNodes
 	m.mu.Unlock()
-	m.pool.KeepCluster(cluster)
-	if former != 0 && m.OnSwitch != nil {
-		m.OnSwitch(former, cluster)
-	}
+	m.pool.KeepCluster(said.cluster)
 }

@@ -41,14 +41,10 @@ func (m *Metas) Follow(ctx context.Context) {
 		case <-time.After(learnGap):
 		}
 		m.Learn(ctx)
-		pause := learnEvery
-		if m.recheck(ctx) {
-			pause = recheckEvery
-		}
 		select {
 		case <-ctx.Done():
 		case <-m.trouble:
-		case <-time.After(pause):
+		case <-time.After(learnEvery):
 		}
 	}
 }
@@ -61,13 +57,13 @@ func (m *Metas) troubled() {
 }
 
 // Learn discovers the current meta servers, adds them to the set, and returns those that respond. It returns
-// nil if no server reports them, as is the case with Apache Pegasus and earlier Arion releases.
+// nil if no server reports them, as is the case with Apache Pegasus.
 //
 // An address is added only after the server at that address has reported the same cluster ID, because from
 // behind a tunnel or a NAT the address may lead to a different cluster.
 func (m *Metas) Learn(ctx context.Context) []string {
 	m.mu.Lock()
-	servers, replies := slices.Clone(m.servers), m.replies
+	servers := slices.Clone(m.servers)
 	m.mu.Unlock()
 	asked := m.order()
 	if slices.ContainsFunc(asked, func(addr string) bool { return strings.HasPrefix(addr, mux.Local) }) {
@@ -78,11 +74,9 @@ func (m *Metas) Learn(ctx context.Context) []string {
 	for _, r := range told {
 		named = append(named, r.Metas...)
 	}
-	nodesAnswer := false
 	if len(told) < len(asked) {
 		rand.Shuffle(len(servers), func(i, j int) { servers[i], servers[j] = servers[j], servers[i] })
 		for _, r := range m.ask(ctx, servers[:min(len(servers), serversAsked)]) {
-			nodesAnswer = true
 			named = append(named, r.Metas...)
 		}
 	}
@@ -92,12 +86,6 @@ func (m *Metas) Learn(ctx context.Context) []string {
 	found := m.ask(ctx, slices.DeleteFunc(slices.Clone(named), func(addr string) bool { return slices.Contains(asked, addr) }))
 	members := slices.DeleteFunc(slices.Clone(named), func(addr string) bool { return told[addr] == nil && found[addr] == nil })
 	if len(members) == 0 {
-		m.mu.Lock()
-		silent := len(told) == 0 && m.replies == replies // a meta server may have returned while others were being asked
-		m.mu.Unlock()
-		if silent && ctx.Err() == nil {
-			m.followSuccessor(nodesAnswer)
-		}
 		return nil
 	}
 	m.adopt(members, named, len(told) == 0)
@@ -138,7 +126,7 @@ func (m *Metas) ask(ctx context.Context, addrs []string) map[string]*arion.Metas
 				reply, err = c.Call(ctx, request)
 			}
 			if err != nil && !errors.Is(err, mux.ErrOtherCluster) {
-				m.forgetRivalAt(addr)
+				m.forget(addr)
 			}
 			if err != nil || !reply.OK() || wire.Decode(reply.Body, &answers[i]) != nil {
 				answers[i].ClusterID = 0
@@ -147,7 +135,7 @@ func (m *Metas) ask(ctx context.Context, addrs []string) map[string]*arion.Metas
 			// Since connecting, the server may have joined a cluster or gained its first node. The answer is applied
 			// immediately, because it may be out of date by the time that the slowest server has answered.
 			if answers[i].ClusterID != 0 {
-				m.Admit(addr, &answers[i], c.Unconfirmed())
+				_ = m.Admit(addr, &answers[i], c.Unconfirmed())
 			}
 		})
 	}
@@ -179,6 +167,7 @@ func (m *Metas) noteLeaders(r *admin.QueryCfgResponse) {
 
 // noteServersLocked adds replica servers to the cache, which keeps only the most recently reported ones.
 func (m *Metas) noteServersLocked(addrs ...string) {
+	m.final = m.final || (m.cluster != 0 && len(addrs) > 0)
 	for _, addr := range addrs[:min(len(addrs), maxServers)] {
 		m.servers = append(slices.DeleteFunc(m.servers, func(known string) bool { return known == addr }), addr)
 	}

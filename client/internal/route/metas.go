@@ -34,9 +34,6 @@ const (
 
 // Metas is the set of meta servers, in the order to ask them.
 type Metas struct {
-	// OnSwitch, if set before the first use, is called when another cluster has replaced the client's cluster.
-	OnSwitch func(from, to int64)
-
 	pool *mux.Pool
 
 	mu    sync.Mutex
@@ -49,12 +46,10 @@ type Metas struct {
 	trouble chan struct{} // signalled when a meta server has failed
 
 	// See identity.go.
-	cluster   int64 // 0 = not known yet
-	confirmed bool  // it has answered at most of the given addresses
-	left      int64 // the cluster that it has replaced, or 0
-	chosenAt  time.Time
-	replies   int              // counts how often its meta servers have reported its ID
-	claims    map[string]claim // by address, of the servers that have named their cluster
+	cluster int64            // 0 = not known yet
+	final   bool             // the client stays with this cluster
+	pinned  bool             // the caller has named the cluster
+	claims  map[string]claim // by address, of the servers that have named their cluster
 }
 
 // NewMetas makes the set; addrs must not be empty.
