@@ -32,6 +32,7 @@ type Options struct {
 	Client []client.Option
 	// OnError, if set, is called with each error that interrupts following, which is retried a
 	// second later. It runs on the goroutine that Close waits for, and so must not call Close.
+	// Without it, such errors go to slog.Default, at most once a minute.
 	OnError func(error)
 	// OnProgress, if set, is called every five seconds while Open waits, with the number of records
 	// and changes that the writer has received since it connected.

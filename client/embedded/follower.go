@@ -7,13 +7,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/internal/route"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/kv/key"
 )
@@ -49,6 +53,8 @@ type follower struct {
 const (
 	// retryPause follows an error.
 	retryPause = time.Second
+	// logEvery is the minimum time between two errors in slog.Default.
+	logEvery = time.Minute
 	// markEvery is how often the cursor is appended to the log and UpTo advances. syncEvery is how
 	// often the log is synced, and bounds what must be fetched again after a power loss.
 	markEvery = time.Second
@@ -64,13 +70,14 @@ func (f *follower) lastError() error {
 // run follows the table and reconnects after errors, until the Reader is closed or an error is
 // hopeless.
 func (f *follower) run() {
+	rarely := rate.Sometimes{Interval: logEvery}
 	for f.ctx.Err() == nil {
 		var err error
 		if f.w.removed() {
 			err = f.reopen()
 		}
 		if err == nil {
-			err = f.follow()
+			err = explainReplaced(f.w.dir, f.follow())
 		}
 		if f.ctx.Err() != nil {
 			return
@@ -83,6 +90,8 @@ func (f *follower) run() {
 		}
 		if f.o.OnError != nil {
 			f.o.OnError(err)
+		} else {
+			rarely.Do(func() { slog.Warn("an embedded copy is not being updated", "table", f.table, "error", err) })
 		}
 		select {
 		case <-f.ctx.Done():
@@ -123,7 +132,7 @@ func (f *follower) hopeless(err error) bool {
 	if f.serving() {
 		return false
 	}
-	if errors.Is(err, client.ErrInvalidArgument) { // as a cursor of another table is
+	if errors.Is(err, client.ErrInvalidArgument) || route.IsReplaced(err) { // the copy is of another table or cluster
 		return true
 	}
 	none := f.w.load(untilAt) == 0
@@ -139,7 +148,7 @@ func (f *follower) hopeless(err error) bool {
 func (f *follower) follow() error {
 	received := field(f.w.current, receivedAt)
 	atomic.StoreUint64(received, 0) // a copy that keeps starting over does not advance
-	c, err := client.Open(f.ctx, f.metas, f.o.Client...)
+	c, stored, err := f.connect(f.ctx, f.w.dir)
 	if err != nil {
 		return err
 	}
@@ -150,8 +159,11 @@ func (f *follower) follow() error {
 		}
 	}
 	p := progress{target: time.Now(), synced: time.Now()}
+	if stored == 0 {
+		p.unstored = c
+	}
 	if f.w.cursor != "" && !f.serving() { // a new copy has no backlog from before its start
-		p.target = f.present(f.ctx, p.target)
+		p.target = f.present(f.ctx, f.w.dir, p.target)
 	}
 	options := client.ChangesOptions{Cursor: client.ChangesCursor(f.w.cursor), Mirror: true}
 	changes, err := c.Table(f.table).Changes(f.ctx, options)
@@ -180,6 +192,7 @@ func (f *follower) follow() error {
 type progress struct {
 	target         time.Time // a copy that is newer is marked at once; at first, when following began
 	marked, synced time.Time
+	unstored       *client.Client // set until the id of its cluster has been stored
 }
 
 // checkpoint runs between pages, where the feed's cursor matches exactly what was applied. It saves
@@ -200,6 +213,12 @@ func (f *follower) checkpoint(changes *client.Changes, p *progress) error {
 	}
 	if f.w.removed() {
 		return errRemoved
+	}
+	if p.unstored != nil && p.unstored.ClusterID() != 0 {
+		if err := storeCluster(f.w.dir, p.unstored.ClusterID()); err != nil {
+			return err
+		}
+		p.unstored = nil
 	}
 	p.marked = now
 	f.w.show()

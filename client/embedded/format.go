@@ -21,6 +21,7 @@ import (
 // same.
 //
 //	lock      held by the process that writes
+//	cluster   the id of the cluster, in decimal; only the process that writes reads it
 //	current   4 KB, mapped by everybody:
 //	          "ARIONEMB" │ format u64 │ generation u64 │ until u64: Unix ms up to which it is complete
 //	          and for who writes next: boot u64 │ end of the log u64 │ live bytes u64 │ place of the last position u64

@@ -27,7 +27,7 @@ import (
 
 // Open follows a table into a directory, and returns once the copy has caught up with what
 // had been written when it was called. Where waiting is of no use, it fails at once: the
-// directory has a copy of another table, or none, and there is no such table, the login
+// directory has a copy of another table or cluster, or none, and there is no such table, the login
 // fails or the disk runs full.
 //
 // ctx bounds only the waiting; the copy follows the table until Close. If this machine's clock is
@@ -38,7 +38,7 @@ func Open(ctx context.Context, metas []string, table, dir string, o Options) (*R
 	f.deadline = time.Now().Add(o.StartTimeout)
 	defer reportProgress(dir, o.OnProgress)()
 	began := time.Now()
-	target := sync.OnceValue(func() time.Time { return f.present(ctx, began) })
+	target := sync.OnceValue(func() time.Time { return f.present(ctx, dir, began) })
 	for {
 		w, err := openWriterOf(dir, table)
 		if err == nil {
@@ -166,10 +166,10 @@ func (f *follower) begin(r *Reader, run func()) {
 // present returns the time that a copy must pass to have everything written so far: local, or the
 // shards' clock if that is later. It gives up after clockTimeout, so that one shard that is down
 // does not keep the others from being followed.
-func (f *follower) present(ctx context.Context, local time.Time) time.Time {
+func (f *follower) present(ctx context.Context, dir string, local time.Time) time.Time {
 	ctx, cancel := context.WithTimeout(ctx, min(clockTimeout, f.o.StartTimeout/2))
 	defer cancel()
-	c, err := client.Open(ctx, f.metas, f.o.Client...)
+	c, _, err := f.connect(ctx, dir)
 	if err != nil {
 		return local
 	}

@@ -82,11 +82,11 @@ func openWriter(dir string) (w *writer, err error) {
 	if dir, err = filepath.Abs(dir); err != nil { // as for readers
 		return nil, err
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := makeDirectory(dir); err != nil {
 		return nil, err
 	}
 	w = &writer{dir: dir, boot: bootID()}
-	if w.lock, err = os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o644); err != nil {
+	if w.lock, err = os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, fileMode); err != nil {
 		return nil, err
 	}
 	if err := syscall.Flock(int(w.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
@@ -98,6 +98,7 @@ func openWriter(dir string) (w *writer, err error) {
 	if err != nil {
 		return nil, errors.Join(err, w.close())
 	}
+	w.restrict()
 	return w, nil
 }
 
@@ -109,7 +110,7 @@ func (w *writer) openCurrent() error {
 		head := make([]byte, currentSize)
 		copy(head, currentMagic)
 		binary.LittleEndian.PutUint64(head[8:], formatNumber)
-		if err := os.WriteFile(path+".new", head, 0o644); err != nil {
+		if err := os.WriteFile(path+".new", head, fileMode); err != nil {
 			return err
 		}
 		if err := os.Rename(path+".new", path); err != nil {
@@ -305,7 +306,7 @@ func (w *writer) begin(n, logSize, slots uint64) error {
 // create makes a sparse file of its final size that begins with head. Readers map a file once and
 // as a whole, so it cannot grow later.
 func create(path string, head []byte, size int64) (*os.File, error) {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o644)
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_RDWR, fileMode)
 	if err != nil {
 		return nil, err
 	}
