@@ -13,6 +13,7 @@ import (
 	"math"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -32,6 +33,8 @@ type Options struct {
 	Router *route.Router
 	// Now returns the cluster time, which is used to compute expiry times from TTLs.
 	Now func() time.Time
+	// ClusterID returns the id of the server's cluster, or 0 while it is unknown. If it is nil, the id is always unknown.
+	ClusterID func() int64
 	// MaxBytes limits the total memory used by all requests and responses in progress.
 	MaxBytes int64
 	// Admin, if set, handles the requests that create, list and drop tables and indexes.
@@ -47,6 +50,8 @@ type Handler struct {
 	memory *semaphore.Weighted
 	admin  http.Handler
 
+	clusterID func() int64
+
 	maxBytes int64 // capacity of the memory semaphore
 	uploads  uploads
 
@@ -58,6 +63,10 @@ type Handler struct {
 func New(o Options) *Handler {
 	maxBytes := max(o.MaxBytes, 2*maxBody) // the largest request must fit
 	h := &Handler{gate: o.Gate, router: o.Router, now: o.Now, admin: o.Admin, maxBytes: maxBytes}
+	h.clusterID = o.ClusterID
+	if h.clusterID == nil {
+		h.clusterID = func() int64 { return 0 }
+	}
 	h.gateway = gateway.New(o.Gate, o.Router, maxBytes)
 	h.memory = semaphore.NewWeighted(maxBytes)
 	o.Router.Answer(feedTopic, h.answerFeedCall)
@@ -97,8 +106,15 @@ func (r *request) serve(ctx context.Context) error {
 	if err := refuseWebPages(r.http, r.gate.Guard().On()); err != nil {
 		return err
 	}
+	cluster := r.clusterID()
+	if err := checkCluster(r.http.Header, cluster); err != nil {
+		return err
+	}
 	if err := r.authenticate(); err != nil {
 		return err
+	}
+	if cluster != 0 {
+		r.w.Header().Set(clusterHeader, strconv.FormatInt(cluster, 10))
 	}
 	var slot auth.Slot // a request in progress counts towards its user's connection limit
 	if err := r.gate.Guard().Occupy(&slot, r.who); err != nil {

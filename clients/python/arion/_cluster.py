@@ -158,8 +158,6 @@ def _failure_of(response: Response, server: Server) -> errors.ArionError:
         kind = errors.Unavailable if response.status >= 500 or response.status == 429 else errors.ArionError
         error = kind(message)
         error.code = "internal" if response.status >= 500 else ""
-    if error.code in ("invalid", "no_resource", "wrong_method") and not response.header(b"arion-release"):
-        return errors.NotSupported(f"{server.address} runs Arion 0.11 or earlier, which is too old for this client")
     return error
 
 
@@ -181,6 +179,7 @@ class Call:
         self._name = self.cluster.servers.current  # index of the address used by the last attempt
         self._server = self.cluster.servers.names[self._name].given
         self._unfit: frozenset[int] = frozenset()  # addresses at which a retry cannot succeed
+        self._foreign: frozenset[Server] = frozenset()  # servers of another cluster
 
     def complete(self, request: Request) -> Steps[Response]:
         return self.parsed(request, lambda response: response)
@@ -226,11 +225,15 @@ class Call:
             name.expire()
             self._note_failure(cause)
             raise errors.Unavailable(f"{self._server}: {cause}") from cause
+        self.cluster.servers.note_cluster(response)
         if response.status < 300:
             return response
         error = _failure_of(response, self._server)
         if error.code == "wrong_server" or isinstance(error, errors.NotSupported):
             self._unfit |= {self._name}
+        if isinstance(error, errors.OtherCluster):
+            self._foreign |= {self._server}
+            name.expire()
         self.in_doubt |= self.writes and error.code in DOUBTFUL_CODES
         raise error
 
@@ -248,7 +251,7 @@ class Call:
             patience = quick * 2**self._timeouts
         if method != "GET":
             headers += f"Content-Length: {len(body)}\r\n"
-        headers += cluster.authorization
+        headers += cluster.authorization + cluster.servers.cluster_header
         head = f"{method} /api/v1/{target} HTTP/1.1\r\nHost: {self._server.address}\r\n{headers}\r\n"
         deadline = min(self.deadline, time.monotonic() + timeout * 2**self._timeouts)
         return Send(self._server, head.encode() + body, deadline, patience, connect_timeout)
@@ -263,6 +266,8 @@ class Call:
         self.in_doubt |= self.writes and not isinstance(cause, NotSent)
 
     def may_retry(self, error: errors.ArionError) -> bool:
+        if isinstance(error, errors.OtherCluster):
+            return len(self._foreign) < self.cluster.servers.count()
         if self._name in self._unfit:
             return len(self._unfit) < len(self.cluster.servers.names)
         return isinstance(error, TRANSIENT)
@@ -354,8 +359,7 @@ class Write(Call):
             sender, sequence, sent_ms = self._id
             # A failed batch can be resumed later, so its id gets the maximum lifetime.
             life = MAX_ID_SECONDS if self._batch else math.ceil(cluster.timeout)
-            # Arion 0.12 servers look up an earlier outcome only if the retry parameter is present.
-            params += f"&write_id={sender}.{sequence + self.skipped}.{sent_ms}.{life}&retry"
+            params += f"&write_id={sender}.{sequence + self.skipped}.{sent_ms}.{life}"
         return (yield from super().attempt(request.with_params(params)))
 
     def may_retry(self, error: errors.ArionError) -> bool:

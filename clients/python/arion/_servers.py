@@ -10,7 +10,7 @@ from contextlib import suppress
 from urllib.parse import urlsplit
 
 from ._pool import MAX_IDLE_SECONDS
-from ._transport import NotSent, Resolve, Server, Steps
+from ._transport import NotSent, Resolve, Response, Server, Steps
 from .errors import InvalidArgument
 
 DEFAULT_PORT = 34801
@@ -75,6 +75,14 @@ class Servers:
             raise InvalidArgument("at least one replica server address is required")
         self.current = secrets.randbelow(len(self.names))  # A random start spreads clients over the servers.
         self.clock_offset = 0.0  # cluster time minus time.monotonic()
+        self.cluster_header = ""  # keeps all requests with the first cluster that has reported its id
+
+    def note_cluster(self, response: Response) -> None:
+        if self.cluster_header:
+            return
+        cluster_id = response.header(b"arion-cluster-id")
+        if cluster_id and cluster_id.strip().isdigit():
+            self.cluster_header = f"Arion-Cluster-Id: {int(cluster_id)}\r\n"
 
     def count(self) -> int:
         return sum(len(name.servers) or 1 for name in self.names)

@@ -96,6 +96,10 @@ class Unavailable(ArionError):
     """No server completed the request within the timeout."""
 
 
+class OtherCluster(ArionError):
+    """The servers belong to another cluster than the one that the client first reached. Connect again to use it."""
+
+
 class UnknownOutcome(ArionError):
     """The write may or may not have been applied. For a transaction, call `Table.transaction_done` to find out."""
 
@@ -117,6 +121,7 @@ class PartialError(ArionError):
 _BY_CODE: dict[str, type[ArionError]] = {
     "invalid": InvalidArgument,
     "wrong_server": InvalidArgument,
+    "other_cluster": OtherCluster,
     "unauthenticated": Denied,
     "forbidden": Denied,
     "denied_by_table": Denied,

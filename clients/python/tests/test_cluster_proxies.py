@@ -8,12 +8,10 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-import pytest
 from conftest import Proxy
 from test_cluster import Cluster, wait_until
 
 import arion
-from arion._cluster import Request
 
 # Apart from its paths, nginx has its default settings.
 NGINX = """
@@ -103,9 +101,7 @@ def losing_replies(server: str, lost: list[bytes]) -> Iterator[str]:
             relay.shutdown()
 
 
-def test_counters_stay_exact_behind_nginx_and_haproxy(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    with_params = Request.with_params  # The servers must not need to be told of a retry.
-    monkeypatch.setattr(Request, "with_params", lambda self, params: with_params(self, params.removesuffix("&retry")))
+def test_counters_stay_exact_behind_nginx_and_haproxy(tmp_path: Path) -> None:
     c, enough = Cluster(tmp_path / "cluster"), threading.Event()
     lost: dict[str, list[bytes]] = {"nginx": [], "haproxy": []}
     writers: list[Writer] = []

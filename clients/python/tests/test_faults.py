@@ -2,6 +2,7 @@ import asyncio
 import http.client
 import json
 import multiprocessing
+import re
 import socket
 import threading
 import time
@@ -76,22 +77,44 @@ def test_a_throttle_only_slows_a_batch(arion_client: Client) -> None:
     assert batch.execute() == [1] * 100 + [2] * 100
 
 
-def test_dead_silent_and_old_servers_are_passed_over(
-    arion_table: Table, arion_servers: list[str], proxy: Proxy
-) -> None:
-    proxy.meddle = lambda request, reply: reply_of(404, {"code": "no_resource", "error": ""})
+def test_dead_and_silent_servers_are_passed_over(arion_table: Table, arion_servers: list[str]) -> None:
     with socket.socket() as dead, socket.create_server(("127.0.0.1", 0)) as silent:
         dead.bind(("127.0.0.1", 0))
         bad = [f"127.0.0.1:{s.getsockname()[1]}" for s in (dead, silent)]
-        db = arion.connect([*bad, proxy.address, arion_servers[0]])
+        db = arion.connect([*bad, arion_servers[0]])
         db._cluster.servers.current = 0
         assert db.table(arion_table.name).incr("h", "n") == 1
         with pytest.raises(arion.Unavailable):
             arion.connect(bad, timeout=0.2).table("t").incr("h", "n")
         with pytest.raises(arion.Unavailable):
             asyncio.run(arion.aio.connect(bad, timeout=0.2).table("t").get("h", "n"))
-    with pytest.raises(arion.NotSupported, match="too old"):
-        proxy.connect().table("t").incr("h", "n")
+
+
+def test_a_client_stays_with_its_first_cluster(arion_table: Table, proxy: Proxy) -> None:
+    proxy.meddle = lambda request, reply: re.sub(rb"Arion-Cluster-Id: \d+", b"Arion-Cluster-Id: 7", reply)
+    db = proxy.connect()
+    db.table(arion_table.name).get("h", "n")
+    proxy.meddle = lambda request, reply: reply
+    for client in db, db.with_timeout(5):
+        t = client.table(arion_table.name)
+        with pytest.raises(arion.OtherCluster, match="reopen the client"):
+            t.incr("h", "n")
+        with pytest.raises(arion.OtherCluster):
+            t.get("h", "n")
+    assert proxy.connect().table(arion_table.name).incr("h", "n") == 1
+
+
+def test_a_server_of_another_cluster_is_passed_over(arion_table: Table, arion_servers: list[str], proxy: Proxy) -> None:
+    proxy.meddle = lambda request, reply: reply_of(421, {"code": "other_cluster", "error": ""})
+    db = arion.connect([proxy.address, arion_servers[0]])
+    db._cluster.servers.current = 0
+    assert db.table(arion_table.name).incr("h", "n") == 1
+
+
+def test_servers_need_not_report_their_cluster(arion_table: Table, proxy: Proxy) -> None:
+    proxy.meddle = lambda request, reply: re.sub(rb"Arion-Cluster-Id: \d+\r\n", b"", reply)
+    t = proxy.connect().table(arion_table.name)
+    assert [t.incr("h", "n"), t.incr("h", "n")] == [1, 2]
 
 
 def test_a_wrong_clock_is_corrected(arion_table: Table) -> None:

@@ -94,6 +94,7 @@ func (s *Server) http(deps Deps) http.Handler {
 		http.HandlerFunc(s.dataVersion))
 	options := httpapi.Options{
 		Gate: s.gate, Router: s.router, Now: s.clock.Now, MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes),
+		ClusterID: s.host.ClusterID,
 	}
 	if pages, ok := deps.Console.(interface{ TableAPI() http.Handler }); ok {
 		options.Admin = pages.TableAPI()
