@@ -91,10 +91,20 @@ func (s *Scanner) cursorLocked() cursorData {
 		Number: s.t.pin.number.Load(), Where: s.where.Encoded(), TokenTable: s.tokenTable}
 }
 
+func (d *cursorData) decode(c Cursor, table string) error {
+	err := decodeCursor(string(c), table, d)
+	for _, f := range []*Filter{&d.Bounds.Filter, &d.Options.SortKeys, &d.Options.HashKeys} {
+		if f.Type == NoFilter { // a stored cursor may have a pattern that its scan ignored
+			f.Pattern = nil
+		}
+	}
+	return err
+}
+
 // ResumeScan makes a scanner that goes on at a cursor of this table, with the cursor's range and filters.
 func (t *Table) ResumeScan(c Cursor) (*Scanner, error) {
 	var d cursorData
-	if err := decodeCursor(string(c), t.name, &d); err != nil {
+	if err := d.decode(c, t.name); err != nil {
 		return nil, invalid("scan", t.name, "cursor: %w", err)
 	}
 	return t.scannerAt(&d), nil
@@ -105,7 +115,7 @@ func (t *Table) ResumeScan(c Cursor) (*Scanner, error) {
 // such as the present time may move between pages. The new scanner delivers values and expiry times if s does.
 func (s *Scanner) Resume(c Cursor) (*Scanner, error) {
 	var d cursorData
-	if err := decodeCursor(string(c), s.t.name, &d); err != nil {
+	if err := d.decode(c, s.t.name); err != nil {
 		return nil, invalid("scan", s.t.name, "cursor: %w", err)
 	}
 	if err := s.checkArguments(); err != nil {
@@ -173,11 +183,6 @@ func (d *cursorData) moveBounds(r *Range) bool {
 }
 
 func (t *Table) scannerAt(d *cursorData) *Scanner {
-	for _, f := range []*Filter{&d.Bounds.Filter, &d.Options.SortKeys, &d.Options.HashKeys} {
-		if f.Type == NoFilter { // a stored cursor may have a pattern that its scan ignored
-			f.Pattern = nil
-		}
-	}
 	s := &Scanner{t: t.pinnedTo(d.Number).forResumedRead(), origin: t, o: d.Options,
 		ordered: d.ordered(), hashKey: d.HashKey, bounds: d.Bounds, slots: d.Slots, ended: d.Ended}
 	s.where, _ = expr.DecodeFilter(d.Where) // check has tested it

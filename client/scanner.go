@@ -142,7 +142,7 @@ type pageRequest struct {
 // Scan makes a scanner over the records of a hash key, in order of the sort key.
 // A record must pass the filters of both r and o. It does no I/O; a bad argument is reported by the first Next.
 func (t *Table) Scan(hashKey []byte, r Range, o ScanOptions) *Scanner {
-	if o.SortKeys.Type == NoFilter {
+	if o.SortKeys.Type == NoFilter && len(o.SortKeys.Pattern) == 0 {
 		o.SortKeys, r.Filter = r.Filter, Filter{}
 	}
 	return &Scanner{t: t.Pinned(), origin: t, o: o.owned(), ordered: true, hashKey: clone(hashKey), bounds: r.owned()}

@@ -23,7 +23,8 @@ type defaultLog struct {
 }
 
 func captureDefaultLog(t *testing.T) *defaultLog {
-	out, logger, writer, flags := new(defaultLog), slog.Default(), log.Writer(), log.Flags()
+	out, logger := new(defaultLog), slog.Default()
+	writer, flags := log.Writer(), log.Flags()
 	slog.SetDefault(slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{AddSource: true})))
 	t.Cleanup(func() {
 		slog.SetDefault(logger)
@@ -105,13 +106,15 @@ func TestHandlerThatKeepsFailingIsLogged(t *testing.T) {
 
 func TestArgumentsThatWouldBeIgnoredAreRejected(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
-		ctx, h, untyped := t.Context(), b("h"), client.Filter{Pattern: b("p")}
+		ctx, h := t.Context(), b("h")
+		untyped := client.Filter{Pattern: b("p")}
 		scan := func(r client.Range, o client.ScanOptions) error { return errOf(s.tab.Scan(h, r, o).Next(ctx)) }
 		for i, err := range []error{
 			errOf(s.tab.MultiGetRange(ctx, h, client.RangeOptions{Range: client.Range{Filter: untyped}})),
 			scan(client.Range{Filter: untyped}, client.ScanOptions{}),
 			scan(client.Range{}, client.ScanOptions{SortKeys: untyped}),
 			scan(client.Range{}, client.ScanOptions{HashKeys: untyped}),
+			errOf(must(s.tab.Scan(h, client.Range{Filter: untyped}, client.ScanOptions{}).Where("a = 1")).Next(ctx)),
 			errOf(s.tab.CheckAndSet(ctx, h, client.Check{Operand: b("v")}, client.Put{})),
 		} {
 			require.ErrorIs(t, err, client.ErrInvalidArgument, i)
