@@ -53,9 +53,9 @@ const (
 )
 
 // Consume runs one worker of a consumer group until ctx is done or the feed fails permanently, for example
-// with ErrChangesLost or ErrOtherCluster. It returns the reason for stopping. The workers of a group divide the table's slots
-// among themselves, and the cluster stores their positions. Workers need only the read right on the table,
-// and keep retrying through any outage.
+// with ErrChangesLost or ErrOtherCluster. It returns the reason for stopping.
+// The workers of a group divide the table's slots among themselves, and the cluster stores their positions. Workers
+// need only the read right on the table, and keep retrying through any outage.
 //
 // handle is called with one change at a time. The changes of a hash key arrive in order, and include any
 // details that the table records. If handle fails, the change is retried indefinitely. Meanwhile the worker's

@@ -51,7 +51,8 @@ func (t *Table[V]) merge(stored, before, after []byte) ([]byte, error) {
 	if bytes.Equal(stored, before) {
 		return after, nil
 	}
-	s, b, a := parseDocument(stored), parseDocument(before), parseDocument(after)
+	s := parseDocument(stored)
+	b, a := parseDocument(before), parseDocument(after)
 	if s == nil || b == nil || a == nil {
 		return after, nil
 	}

@@ -74,7 +74,8 @@ func (m *Metas) FinalCluster() int64 {
 // Resume initialises m with the cluster ID and meta servers of an earlier client. It does nothing if cluster is 0.
 // If pinned is set, servers that report no ID are rejected too. It must be called before any other method.
 func (m *Metas) Resume(cluster int64, metas []string, pinned bool) {
-	m.cluster, m.final, m.pinned = cluster, cluster != 0, pinned
+	m.cluster, m.final = cluster, cluster != 0
+	m.pinned = pinned
 	if cluster != 0 && len(metas) > 0 {
 		m.adopt(metas, metas, true)
 	}
