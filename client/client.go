@@ -40,7 +40,8 @@ type Client struct {
 	exec  *executor
 	pool  *mux.Pool
 	metas *route.Metas
-	// mismatch is why the client has last refused a server. It is nil once a server has been admitted.
+	// mismatch is why the client has last refused a server, if it is pinned or its cluster was replaced. It is nil once
+	// a server has been admitted.
 	mismatch atomic.Pointer[route.MismatchError]
 	// starting limits the asynchronous functions that have yet to make their first call.
 	starting *limit.Limiter
@@ -139,7 +140,7 @@ func newClient(cfg config, metas []string) *Client {
 		Admit: c.admit, VerifyAnew: cfg.pinned,
 		PingAfter: cfg.pingAfter, PingTimeout: cfg.pingTimeout, IdlePing: idlePing, IdleTimeout: idleTimeout,
 		BreakerFailures: cfg.breakerFailures, BreakerPause: cfg.breakerMin, BreakerPauseMax: cfg.breakerMax,
-		OnConnect: h.onConnect, OnDisconnect: c.onDisconnect, OnBreaker: h.onBreaker,
+		OnConnect: h.onConnect, OnDisconnect: h.onDisconnect, OnBreaker: h.onBreaker,
 	}, c.wheel)
 	c.metas = route.NewMetas(c.pool, metas)
 	if cfg.pinned && cfg.knownCluster != cfg.pinnedCluster {

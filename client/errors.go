@@ -326,6 +326,8 @@ func (c *pendingCall) errorLocked(err error) *Error {
 		if e.Kind == ErrTimeout {
 			// What kept it from succeeding says more than that time passed.
 			e.Cause = c.t.c.withMismatch(c.lastErr)
+		} else if errors.Is(e.Kind, ErrUnavailable) {
+			e.Cause = c.t.c.withMismatch(err)
 		}
 	}
 	if e.Unknown {

@@ -42,19 +42,17 @@ func WithClusterID(id int64) Option {
 }
 
 func (c *Client) admit(addr string, server *arion.MetasResponse, unconfirmed bool) error {
-	c.mismatch.Store(nil)
-	return c.metas.Admit(addr, server, unconfirmed)
-}
-
-func (c *Client) onDisconnect(addr string, err error) {
-	if mismatch, ok := errors.AsType[*route.MismatchError](err); ok {
-		c.mismatch.Store(mismatch)
+	err := c.metas.Admit(addr, server, unconfirmed)
+	mismatch, _ := errors.AsType[*route.MismatchError](err)
+	if !c.cfg.pinned && !route.IsReplaced(err) { // one stray address does not explain the failures at others
+		mismatch = nil
 	}
-	c.cfg.hooks.onDisconnect(addr, err)
+	c.mismatch.Store(mismatch)
+	return err
 }
 
-// withMismatch adds the latest cluster ID mismatch, if any, to the cause of a timeout. This explains why a
-// call found no server. cause may be nil.
+// withMismatch adds the latest cluster ID mismatch, if any, to the cause of a failure to reach a server. cause may be
+// nil.
 func (c *Client) withMismatch(cause error) error {
 	mismatch := c.mismatch.Load()
 	switch {
