@@ -32,7 +32,7 @@ func TestStreams(t *testing.T) {
 	}
 	run("temp", "set a b c", "")
 	records, notes := run("temp", "export - -F csv", "")
-	require.Equal(t, "hash_key,sort_key,value,expires\na,b,c,\n", records)
+	require.Equal(t, "hash_key,sort_key,value,expires,base64_columns\na,b,c,,\n", records)
 	require.Contains(t, notes, `1 record of "temp" exported`)
 	run("copy", "import - -F csv", records)
 	value, _ := run("copy", "get a b", "")

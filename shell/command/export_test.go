@@ -64,7 +64,7 @@ func TestOverwrittenExportHoldsOnlyTheSelection(t *testing.T) {
 		s.ok("batch_set k a 1 k ab 2 k b 1 l a 1")
 		s.ok("export x.csv")
 		s.ok("export x.csv --overwrite -h prefix -x k -s prefix -y a -v exact -z 1")
-		require.Equal(t, "hash_key,sort_key,value,expires\nk,a,1,\n", s.read("x.csv"))
+		require.Equal(t, "hash_key,sort_key,value,expires,base64_columns\nk,a,1,,\n", s.read("x.csv"))
 	})
 }
 
@@ -121,12 +121,16 @@ func TestExportedStreamHoldsNothingButRecords(t *testing.T) {
 	})
 }
 
-func TestExportWarnsOfAnEndingThatItDoesNotKnow(t *testing.T) {
+func TestExportChecksTheFileExtension(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok("set k s v")
-		require.Contains(t, s.ok("export x.ods"), "the file contains JSON Lines")
-		require.Contains(t, s.read("x.ods"), `{"hash_key":`)
-		for _, rest := range []string{"x", "x.JSONL.gz", "x.txt --format csv"} {
+		s.rejects(map[string]string{"export x.ods": "cannot write .ods files", "export x.xls.gz": "cannot write .xls"})
+		require.NoFileExists(t, "x.ods")
+		for _, name := range []string{"x.dump", "x.2031-03-02", "x.json"} {
+			require.Contains(t, s.ok("export "+name), name+" as JSON Lines")
+			require.Contains(t, s.read(name), `{"hash_key":`)
+		}
+		for _, rest := range []string{"x", "x.JSONL.gz", "x.txt --format csv", "x.ods --format jsonl"} {
 			require.NotContains(t, s.ok("export "+rest), "JSON Lines")
 		}
 	})
@@ -154,7 +158,7 @@ func TestFailedExportLeavesTheEarlierFile(t *testing.T) {
 
 		require.NoError(t, os.Link("x.csv", "hard.csv"))
 		s.ok("export x.csv --overwrite --hash_prefix none")
-		require.Equal(t, "hash_key,sort_key,value,expires\n", s.read("hard.csv"))
+		require.Equal(t, "hash_key,sort_key,value,expires,base64_columns\n", s.read("hard.csv"))
 		left, err := filepath.Glob("*.partial")
 		require.NoError(t, err)
 		require.Empty(t, left)

@@ -37,7 +37,7 @@ func TestCombinedFiltersAgainstAModel(t *testing.T) {
 			}
 			var want []string
 			for _, r := range records {
-				want = append(want, strings.Join(r, ",")+",")
+				want = append(want, strings.Join(r, ",")+",,")
 			}
 			exported := func(flags string) []string { return strings.Fields(s.ok("export - -F csv" + flags))[1:] }
 			all := exported("")

@@ -29,7 +29,7 @@ func TestImportCountsEachLineOnce(t *testing.T) {
 	s.fill("k", 40, "v")
 	s.ok("export x.csv")
 	s.ok("clear_data -f")
-	s.write("x.csv", s.read("x.csv")+"no record\nold,s,v,2020-01-01T00:00:00Z\n")
+	s.write("x.csv", s.read("x.csv")+"no record\nold,s,v,2020-01-01T00:00:00Z,\n")
 	resume := s.interrupt("import x.csv")
 	require.Contains(t, s.ends(ExitFailed, "import x.csv"+resume),
 		`40 records imported into "temp", 1 already expired, 1 rejected`)

@@ -14,7 +14,7 @@ import (
 
 func TestExpiryTimesSurviveRoundTrips(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
-		const file = "hash_key,sort_key,value,expires\nk,s,v,2040-05-06T07:08:09Z\n"
+		const file = "hash_key,sort_key,value,expires,base64_columns\nk,s,v,2040-05-06T07:08:09Z,\n"
 		s.write("x.csv", file)
 		s.ok("import x.csv")
 		for _, name := range []string{"x.jsonl", "x.bin.zst", "x.tsv.gz", "x.csv"} {
@@ -120,7 +120,7 @@ func TestOrderedTablesSurviveAFile(t *testing.T) {
 				s.ok(fmt.Sprintf("set /q/%d =%d --partition_key queue", i, i))
 			}
 			s.ok("set /lock me --ephemeral 1m")
-			require.Regexp(t, `(?s)^9 records .*ephemeral.*: 1 .ephemeral-skipped.$`, s.ok("export "+file))
+			require.Regexp(t, `(?s)^9 records .*ephemeral.*: 1$`, s.ok("export "+file))
 			require.EqualValues(t, 9, s.object("import --table same " + file)["written"])
 			for i := range source {
 				require.ElementsMatch(t, permanentPuts(source[i]), permanentPuts(target[i]))

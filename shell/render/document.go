@@ -133,8 +133,8 @@ func (r *pickedResult) withMembers(row []any) []any {
 	return row
 }
 
-// storedText is a string taken from inside a record's value. CSV output escapes it in the same way as a whole
-// value.
+// storedText is a string taken from inside a record's value. Unlike other strings, it keeps the spaces and
+// joiners of non-Latin scripts when it is printed.
 type storedText string
 
 // JSONCell converts valid JSON to a cell of a result row. Numbers keep their exact text, and empty input

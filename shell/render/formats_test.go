@@ -6,13 +6,14 @@ import (
 	"encoding/csv"
 	"encoding/json"
 	"regexp"
+	"strings"
 	"testing"
 	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/arionkv/arion/shell/parse"
+	"github.com/arionkv/arion/shell/cells"
 )
 
 // What is printed for programs is read back by the usual parsers.
@@ -37,11 +38,13 @@ func FuzzParsersReadTheOutput(f *testing.F) {
 		require.NoError(t, yaml.Unmarshal(output(YAML), &fromYAML))
 		require.Equal(t, []row{fromJSON}, fromYAML)
 
-		cells, err := csv.NewReader(bytes.NewReader(output(CSV))).ReadAll()
+		rows, err := csv.NewReader(bytes.NewReader(output(CSV))).ReadAll()
 		require.NoError(t, err)
-		field, err := parse.Field(cells[1][1])
-		require.NoError(t, err)
-		require.Equal(t, string(value), string(field))
+		want := strings.ReplaceAll(cells.Defuse(string(value)), "\r\n", "\n") // as encoding/csv reads it
+		if !cells.IsText(value) {
+			want = "b64:" + base64.StdEncoding.EncodeToString(value)
+		}
+		require.Equal(t, want, rows[1][1])
 	})
 }
 

@@ -5,23 +5,34 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/arionkv/arion/shell/parse"
 )
 
-func TestNoCSVCellBeginsAFormula(t *testing.T) {
+func TestCSVIsPlainAndHasNoFormulas(t *testing.T) {
 	for value, want := range map[string]string{
-		"=1+1": `\x3D1+1`, "+A1": `\x2BA1`, "-2+3": `\x2D2+3`, "@SUM(1)": `\x40SUM(1)`, "＝1": `\xEF\xBC\x9D1`, "\t=1": `\t=1`, "a;=1": `a;\x3D1`, "a; =1": `a; \x3D1`,
-		"-2": "-2", "+1.5": "+1.5", "-1e-9": "-1e-9", "1;-2": "1;-2", "a=b": "a=b", "ada@example.org": "ada@example.org", "C:\new": `\x43:\new`,
+		"=1+1": "'=1+1", "+49 30 1234": "'+49 30 1234", "a;=1": "a;'=1", "-2": "-2", `C:\new`: `C:\new`,
+		"a\nb": "\"a\nb\"", "\u00a0é": "\"\u00a0é\"", "\x00\xff": "b64:AP8=", "\x1b[2J": "b64:G1sySg==",
 	} {
-		out, _ := printed(t, Printer{Format: CSV}, Shape{Columns: Columns("v")}, Summary{}, []any{Bytes(value)})
-		require.Equal(t, "v\n"+want+"\n", out)
-		back, err := parse.Field(want)
-		require.NoError(t, err)
-		require.Equal(t, value, string(back))
+		for _, cell := range []any{Bytes(value), storedText(value), value} {
+			out, _ := printed(t, Printer{Format: CSV}, Shape{Columns: Columns("v", "n")}, Summary{}, []any{cell, -1})
+			require.Equal(t, "v,n\n"+want+",-1\n", out)
+		}
 	}
-	out, _ := printed(t, Printer{Format: CSV}, Shape{Columns: Columns("table", "n")}, Summary{}, []any{"=cmd", -1})
-	require.Equal(t, "table,n\n\\x3Dcmd,-1\n", out)
+}
+
+func TestCSVOfRecordsListsItsBase64Cells(t *testing.T) {
+	shape := Shape{Columns: Columns("hash_key", "sort_key", "value")}
+	chosen := View{Columns: []string{"hash_key", "value"}}
+	row := []any{Bytes("\xff"), Bytes("a\rb"), Bytes("\u009b")}
+	for want, p := range map[string]Printer{
+		"hash_key,sort_key,value,base64_columns\n/w==,\"a\rb\",\u009b,hash_key\n":          {},
+		"hash_key,sort_key,value,base64_columns\n/w==,YQ1i,wps=,hash_key sort_key value\n": {Terminal: true},
+		"hash_key,sort_key,value\nhex:ff,hex:610d62,hex:c29b\n":                            {Bytes: Hex},
+		"hash_key,value\nb64:/w==,\u009b\n":                                                {View: chosen},
+	} {
+		p.Format = CSV
+		out, _ := printed(t, p, shape, Summary{}, row)
+		require.Equal(t, want, out)
+	}
 }
 
 func TestJSONHoldsNoTerminalControls(t *testing.T) {

@@ -1,9 +1,7 @@
 package render
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/csv"
 	"fmt"
 	"regexp"
 	"strings"
@@ -64,7 +62,7 @@ func (r *lineResult) Done(s Summary) error {
 			return err
 		}
 	case r.count == 0 && len(r.shape.Columns) > 0 && r.p.Format == CSV:
-		if _, err := r.p.Out.Write(appendCSVHeader(nil, r.shape.Columns)); err != nil {
+		if _, err := r.p.Out.Write(appendCSV(nil, r.p.csvHeader(r.shape.Columns))); err != nil {
 			return err
 		}
 	case s.Code != "" && r.p.Format != JSONL:
@@ -99,50 +97,8 @@ func appendObject(buf []byte, columns []Column, row []any) []byte {
 	return append(buf, '}')
 }
 
-func appendCSVHeader(buf []byte, columns []Column) []byte {
-	names := make([]string, len(columns))
-	for i, c := range columns {
-		names[i] = c.Name
-	}
-	return appendCSV(buf, names)
-}
-
-func appendCSVRow(p *Printer, buf []byte, columns []Column, row []any, first bool) []byte {
-	if first {
-		buf = appendCSVHeader(buf, columns)
-	}
-	cells := make([]string, len(row))
-	for i, value := range row {
-		cells[i] = p.csvCell(value)
-	}
-	return appendCSV(buf, cells)
-}
-
-// csvCell is cell, made safe for spreadsheets.
-func (p *Printer) csvCell(value any) string {
-	if b, ok := value.(Bytes); ok && cmp.Or(p.Bytes, Quoted) == Quoted {
-		return CSVField(b)
-	}
-	if text, ok := value.(storedText); ok && p.Bytes != Raw {
-		return CSVField([]byte(text))
-	}
-	return defuse(p.cell(value))
-}
-
-// appendCSV appends one row. A single empty cell is quoted, because readers skip blank lines.
-func appendCSV(buf []byte, cells []string) []byte {
-	if len(cells) == 1 && cells[0] == "" {
-		return append(buf, `""`+"\n"...)
-	}
-	var text bytes.Buffer
-	w := csv.NewWriter(&text)
-	_ = w.Write(cells) // a bytes.Buffer takes everything
-	w.Flush()
-	return append(buf, text.Bytes()...)
-}
-
 // cell writes a value without quotes of the shell's own: nothing for what is not
-// there, and keys and values as import reads them.
+// there, and keys and values with escapes.
 func (p *Printer) cell(value any) string {
 	switch v := value.(type) {
 	case nil:

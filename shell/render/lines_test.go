@@ -64,10 +64,3 @@ func TestFieldsKeepTheSpacesOfOtherScripts(t *testing.T) {
 		require.Equal(t, want, new(Printer).Text(JSONCell([]byte(field))))
 	}
 }
-
-func TestRawKeepsTheBackslashesOfAFieldInCSV(t *testing.T) {
-	for form, want := range map[ByteForm]string{Quoted: `CORP\\kiosk`, Raw: `CORP\kiosk`} {
-		p := Printer{Bytes: form}
-		require.Equal(t, want, p.csvCell(storedText(`CORP\kiosk`)))
-	}
-}

@@ -1,62 +1,56 @@
 package transfer
 
 import (
-	"github.com/arionkv/arion/internal/plural"
-	"github.com/arionkv/arion/shell/render"
-	"github.com/arionkv/arion/shell/warn"
+	"bufio"
+	"encoding/csv"
+	"io"
+
+	"github.com/arionkv/arion/shell/cells"
 )
 
-// csvCells encodes the cells of an exported CSV file, and counts the cells that need a warning.
-type csvCells struct {
-	plain             bool // write cells without escapes
-	escaped, formulas int64
+// csvWriter is the RowWriter for CSV and TSV. It writes no header of its own.
+type csvWriter struct {
+	cells.Style
+	out *csv.Writer
 }
 
-// WithoutEscapes makes a CSV writer write all cells unescaped. Call it before the first write. It has no
-// effect on other writers.
-func WithoutEscapes(w Writer) {
-	if cells, ok := w.(interface{ dropEscapes() }); ok {
-		cells.dropEscapes()
+func newCSVWriter(f Format, w io.Writer) *csvWriter {
+	// csv.NewWriter uses this bufio.Writer directly, so its Flush also flushes the buffer.
+	c := &csvWriter{out: csv.NewWriter(bufio.NewWriterSize(w, writeBuffer))}
+	if f == TSV {
+		c.out.Comma = '\t'
+	}
+	return c
+}
+
+// SetCSVStyle chooses the style of a new writer's cells. It has no effect on formats other than CSV and TSV.
+func SetCSVStyle(w Writer, style cells.Style) {
+	var rows RowWriter
+	switch w := w.(type) {
+	case *tabularWriter:
+		rows = w.RowWriter
+	case *FieldWriter:
+		rows = w.probe
+	}
+	if c, ok := rows.(*csvWriter); ok {
+		c.Style = style
 	}
 }
 
-// WarningsOf returns a writer's warnings about data that it has changed or omitted.
-func WarningsOf(w Writer) []warn.Warning {
-	if warner, ok := w.(interface{ Warnings() []warn.Warning }); ok {
-		return warner.Warnings()
-	}
-	return nil
-}
-
-func (c *csvCells) dropEscapes() { c.plain = true }
-
-func (c *csvCells) csvText(b []byte) string {
-	if c.plain {
-		text := string(b)
-		if render.MayBeFormula(text) {
-			c.formulas++
+func (w *csvWriter) Write(texts []string) error {
+	row := make([]string, len(texts))
+	for i, text := range texts {
+		if text != NullCell {
+			row[i] = w.Cell(text)
 		}
-		return text
 	}
-	text := render.CSVField(b)
-	if text != string(b) {
-		c.escaped++
-	}
-	return text
+	return w.out.Write(row)
 }
 
-// Warnings reports how many cells were escaped or, without escapes, how many a spreadsheet might evaluate as
-// formulas.
-func (c *csvCells) Warnings() []warn.Warning {
-	switch {
-	case c.escaped > 0:
-		return []warn.Warning{warn.EscapesWritten.Newf(
-			`escapes such as \\, \n or \x2B were written in %s, and only import decodes them; `+
-				"--no_escapes writes plain CSV for other programs", plural.Count(c.escaped, "cell"))}
-	case c.formulas > 0:
-		return []warn.Warning{warn.FormulaExported.Newf(
-			"a spreadsheet may run a formula in %s; an export to .xlsx keeps such text safe",
-			plural.Count(c.formulas, "cell"))}
-	}
-	return nil
+// End flushes the rows. CSV has no footer, so more rows may follow.
+func (w *csvWriter) End() error {
+	w.out.Flush()
+	return w.out.Error()
 }
+
+func (*csvWriter) Close() error { return nil }

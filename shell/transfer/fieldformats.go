@@ -1,36 +1,18 @@
 package transfer
 
 import (
-	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"strings"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/arionkv/arion/shell/cells"
 	"github.com/arionkv/arion/shell/render"
 )
 
 // This file writes the rows of a FieldWriter in each format.
-
-func (w *FieldWriter) writeCSV(columns []Column, places []int) error {
-	texts := make([]string, len(columns))
-	for i, c := range columns {
-		texts[i] = w.csvText([]byte(c.Name))
-	}
-	out, err := newCSVWriter(w.format, w.out, texts)
-	if err != nil {
-		return err
-	}
-	err = w.eachRow(func() error {
-		for i, at := range places {
-			texts[i] = w.csvText(w.cells[at].text)
-		}
-		return out.csv.Write(texts)
-	})
-	return errors.Join(err, out.End())
-}
 
 func (w *FieldWriter) writeJSON(columns []Column, places []int) error {
 	out := newJSONLWriter(w.out)
@@ -65,30 +47,56 @@ func (c fieldCell) encode(to *jsontext.Encoder, name string) (err error) {
 	return errors.Join(err, to.WriteToken(jsontext.String(name)), to.WriteValue(value))
 }
 
+// needsList reports whether the file needs the column cells.Base64Column, which makes import decode its cells. That is
+// also the case if import would otherwise misinterpret the header.
+func (w *FieldWriter) needsList(names []string) bool {
+	if w.encoded || slices.ContainsFunc(names, cells.IsBase64Column) {
+		return true
+	}
+	changes := func(name string) bool { return w.changes([]byte(name)) }
+	return !w.format.HasFooter() && (cells.HasEscapes(names) || slices.ContainsFunc(names, changes))
+}
+
 func (w *FieldWriter) writeTable(columns []Column, places []int) error {
-	if w.encoded {
-		columns = append(columns, Column{Name: w.unusedName(base64Column)})
+	var names []string
+	for _, c := range columns {
+		names = append(names, c.Name)
+	}
+	hasList := w.needsList(names)
+	if hasList {
+		names = append(names, w.unusedName(cells.Base64Column))
+		columns = append(columns, Column{Name: names[len(places)]})
 	}
 	out, err := newRowWriter(w.format, w.out, columns)
 	if err != nil {
 		return err
 	}
+	if c, ok := out.(*csvWriter); ok {
+		c.Style = w.probe.(*csvWriter).Style
+		for i, name := range names {
+			if !c.Prints([]byte(name)) { // a header cannot be in base64
+				names[i] = render.SafeText(name)
+			}
+		}
+		if err := c.Write(names); err != nil {
+			return err
+		}
+	}
 	texts := make([]string, len(columns))
 	err = w.eachRow(func() error {
-		var encoded []string
+		var encoded cells.Base64List
 		for i, at := range places {
 			switch c := w.cells[at]; {
 			case !c.set:
 				texts[i] = NullCell
-			case needsBase64(out, c.text):
-				texts[i] = base64.StdEncoding.EncodeToString(c.text)
-				encoded = append(encoded, columns[i].Name)
+			case hasList && needsBase64(out, c.text):
+				texts[i] = encoded.Encode(names[i], c.text)
 			default:
 				texts[i] = string(c.text)
 			}
 		}
-		if w.encoded {
-			texts[len(places)] = strings.Join(encoded, " ")
+		if hasList {
+			texts[len(places)] = encoded.String()
 		}
 		return out.Write(texts)
 	})

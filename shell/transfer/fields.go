@@ -15,34 +15,41 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/arionkv/arion/kv/expr"
-	"github.com/arionkv/arion/shell/warn"
+	"github.com/arionkv/arion/shell/cells"
 )
 
 // AllFields is the field name that selects all top-level fields of the documents.
 const AllFields = "*"
 
-// maxFieldColumns is the maximum number of field columns in an export. It guards against documents that use
-// data as member names. docs/reference/limits.md documents this limit.
+// maxFieldColumns is the maximum number of columns that AllFields adds to an export. It guards against documents
+// that use data as member names. docs/reference/limits.md documents this limit.
 const maxFieldColumns = 2000
+
+// fewFields is the number of fields up to which searching a document for each is faster than decoding all its members.
+const fewFields = 8
+
+// fieldPath is a field that the user has named.
+type fieldPath struct {
+	*expr.Paths
+	isMember bool // the path is the top-level member with the column's name
+}
 
 // FieldWriter exports the fields of JSON documents as columns. The header needs the names and types of all
 // fields, so the records are spooled to a temporary file until End is called.
 type FieldWriter struct {
-	csvCells
 	format Format
 	out    io.Writer
-	paths  *expr.Paths // the explicitly named fields, which come first; nil if there are none
-	named  int
+	paths  []fieldPath // the explicitly named fields, which come first
+	listed int         // the number of columns that do not depend on the documents
 	all    bool
 	spool  *os.File
 	held   Writer // writes to spool
-	// probe is used to test whether the format can store a string unchanged. It is nil for formats that can
-	// store any string.
+	// probe is used to test whether the format can store a string unchanged. It is nil for JSON Lines.
 	probe RowWriter
 
 	columns []fieldColumn // the record's own columns, followed by the fields
 	places  map[string]int
-	encoded bool // some cell needs base64
+	encoded bool // import would have to decode some cell
 	members memberReader
 	cells   []fieldCell
 }
@@ -58,6 +65,7 @@ const (
 
 type fieldColumn struct {
 	Column
+	given  string // the name of the type that the user has chosen, if any
 	filled bool
 	// inexact is true if a float64 cannot represent one of the column's numbers exactly.
 	inexact bool
@@ -77,30 +85,43 @@ func NewFieldWriter(f Format, out io.Writer, fields []string) (_ *FieldWriter, e
 	if f == Binary {
 		return nil, errors.New("the binary format has no columns; use csv, xlsx, parquet or jsonl")
 	}
-	for _, name := range recordHeader {
+	for _, name := range cells.RecordColumns {
 		w.columns = append(w.columns, fieldColumn{Column: Column{Name: name}})
 	}
-	var paths []string
-	for _, path := range fields {
-		path = pathOfName(path)
-		if path != AllFields && !slices.Contains(paths, path) {
-			paths = append(paths, path)
-			w.placeOf(columnName(path))
+	for _, text := range fields {
+		if text == AllFields {
+			continue
 		}
-	}
-	w.named = len(paths)
-	if len(w.places) < w.named {
-		return nil, errors.New("two of the fields would have the same column name")
-	}
-	if w.named > 0 {
-		if w.paths, err = expr.ParsePaths(paths...); err != nil {
+		if err := w.addPath(pathOfName(text)); err != nil {
 			return nil, err
 		}
 	}
+	w.listed = len(w.columns)
 	if err := w.open(); err != nil {
 		return nil, errors.Join(err, w.Close())
 	}
 	return w, nil
+}
+
+// addPath adds a column for a path, unless the path already has one.
+func (w *FieldWriter) addPath(text string) error {
+	path, err := expr.ParsePaths(text)
+	if err != nil {
+		return err
+	}
+	name := columnName(text)
+	if at, exists := w.places[name]; exists {
+		if !bytes.Equal(w.paths[at-firstFieldPlace].Encoded(), path.Encoded()) {
+			return errors.New("two of the fields would have the same column name")
+		}
+		return nil
+	}
+	if w.placeOf(name) == maxColumns {
+		return errColumns
+	}
+	member, _ := expr.ParsePaths("$value[" + strconv.Quote(name) + "]") // nil, and so different, if it is invalid
+	w.paths = append(w.paths, fieldPath{path, bytes.Equal(path.Encoded(), member.Encoded())})
+	return nil
 }
 
 // pathOfName converts a column name to a field path if the name is in double quotes, or if it contains a space
@@ -128,7 +149,7 @@ func columnName(path string) string {
 }
 
 func (w *FieldWriter) open() (err error) {
-	if w.format.HasFooter() {
+	if w.format != JSONL {
 		if w.probe, err = newRowWriter(w.format, io.Discard, []Column{{Name: "probe"}}); err != nil {
 			return err
 		}
@@ -153,31 +174,50 @@ func (w *FieldWriter) split(r Record) error {
 	w.cells = append(w.cells[:0], make([]fieldCell, len(w.columns))...)
 	w.cells[hashKeyPlace] = fieldCell{text: r.HashKey, set: true}
 	w.cells[sortKeyPlace] = fieldCell{text: r.SortKey, set: true}
+	value := jsontext.Value(r.Value)
+	decodes := (w.all || len(w.paths) > fewFields) && value.Kind() == '{' && value.IsValid()
 	row := expr.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value}
-	for i := range w.named {
-		w.cells[firstFieldPlace+i] = cellOfJSON(expr.Extract(w.paths, i, row))
+	for i, path := range w.paths {
+		if !decodes || !path.isMember {
+			w.cells[firstFieldPlace+i] = cellOfJSON(expr.Extract(path.Paths, 0, row))
+		}
 	}
-	if !w.all {
-		return nil
-	}
-	if !r.Expires.IsZero() {
+	if w.all && !r.Expires.IsZero() {
 		w.cells[expiresPlace] = fieldCell{text: r.Expires.UTC().AppendFormat(nil, time.RFC3339), set: true}
 	}
-	if value := jsontext.Value(r.Value); value.Kind() != '{' || !value.IsValid() {
+	if w.all && !decodes {
 		w.cells[valuePlace] = fieldCell{text: r.Value, set: true}
-		return nil
 	}
-	return w.members.each(bytes.TrimSpace(r.Value), func(name string, value []byte) error {
-		at := w.placeOf(name)
-		if len(w.places) > maxFieldColumns {
-			return fmt.Errorf("the documents have more than %d different fields; list the fields to export", maxFieldColumns)
+	if decodes {
+		if err := w.members.each(bytes.TrimSpace(r.Value), w.setMember); err != nil {
+			return err
 		}
-		if at == len(w.cells) {
-			w.cells = append(w.cells, fieldCell{})
-		}
-		w.cells[at] = cellOfJSON(value)
+	}
+	return w.convertCells()
+}
+
+func (w *FieldWriter) setMember(name string, value []byte) error {
+	at, exists := w.places[name]
+	switch {
+	case !w.all && (!exists || !w.paths[at-firstFieldPlace].isMember):
 		return nil
-	})
+	case !exists && len(w.columns)-w.listed == maxFieldColumns:
+		return fmt.Errorf("the documents have more than %d different fields; list the fields to export", maxFieldColumns)
+	case !exists:
+		at, w.cells = w.placeOf(name), append(w.cells, fieldCell{})
+	}
+	w.cells[at] = cellOfJSON(value)
+	return nil
+}
+
+// convertCells applies the types that the user has chosen to w.cells.
+func (w *FieldWriter) convertCells() (err error) {
+	for i := 0; i < w.listed && err == nil; i++ {
+		if w.columns[i].given != "" && w.cells[i].set {
+			w.cells[i].text, err = w.columns[i].convert(w.cells[i].text)
+		}
+	}
+	return err
 }
 
 func cellOfJSON(value []byte) fieldCell {
@@ -194,43 +234,27 @@ func cellOfJSON(value []byte) fieldCell {
 // Write implements Writer.
 func (w *FieldWriter) Write(r Record) error {
 	if err := w.split(r); err != nil {
-		return err
+		return fmt.Errorf("a record with the key %.60q: %w", r.HashKey, err)
 	}
 	for i, c := range w.cells {
-		if c.set {
-			w.columns[i].widen(c)
-			w.encoded = w.encoded || w.probe != nil && needsBase64(w.probe, c.text)
+		if !c.set {
+			continue
 		}
+		if w.columns[i].given == "" {
+			w.columns[i].widen(c)
+		}
+		w.columns[i].filled = true
+		w.encoded = w.encoded || w.changes(c.text)
 	}
 	return w.held.Write(r)
 }
 
-// widen changes the column's type, if necessary, so that it can represent cell and all earlier cells without
-// loss.
-func (c *fieldColumn) widen(cell fieldCell) {
-	kind := TextColumn
-	switch jsontext.Value(cell.json).Kind() {
-	case 't', 'f':
-		kind = BoolColumn
-	case '0':
-		kind = FloatColumn
-		if _, err := strconv.ParseInt(string(cell.text), 10, 64); err == nil {
-			kind = IntegerColumn
-		}
-		f, err := strconv.ParseFloat(string(cell.text), 64)
-		c.inexact = c.inexact || err != nil || !keepsDigits(string(cell.text), f)
+// changes reports whether text must be written in base64 or with an apostrophe.
+func (w *FieldWriter) changes(text []byte) bool {
+	if c, ok := w.probe.(*csvWriter); ok {
+		return !c.Prints(text) || c.Cell(string(text)) != string(text)
 	}
-	switch {
-	case !c.filled || c.Type == kind:
-		c.Type, c.filled = kind, true
-	case c.Type.IsNumber() && kind.IsNumber():
-		c.Type = FloatColumn
-	default:
-		c.Type = TextColumn
-	}
-	if c.Type == FloatColumn && c.inexact {
-		c.Type = TextColumn
-	}
+	return w.probe != nil && needsBase64(w.probe, text)
 }
 
 // Flush does nothing, because no output is written until End.
@@ -269,13 +293,10 @@ func (w *FieldWriter) End() error {
 		return err
 	}
 	columns, places := w.header()
-	switch {
-	case w.format.HasFooter():
-		return w.writeTable(columns, places)
-	case w.format == JSONL:
+	if w.format == JSONL {
 		return w.writeJSON(columns, places)
 	}
-	return w.writeCSV(columns, places)
+	return w.writeTable(columns, places)
 }
 
 // eachRow reads the spooled records. For each one, it fills w.cells and calls write.
@@ -304,15 +325,14 @@ func (w *FieldWriter) eachRow(write func() error) error {
 	}
 }
 
-// Warnings reports the requested fields that no record has, and the number of cells that were escaped for
-// CSV.
-func (w *FieldWriter) Warnings() (all []warn.Warning) {
-	for _, c := range w.columns[firstFieldPlace : firstFieldPlace+w.named] {
+// EmptyFields returns the names of the requested fields for which no record had a value.
+func (w *FieldWriter) EmptyFields() (names []string) {
+	for _, c := range w.columns[firstFieldPlace:w.listed] {
 		if !c.filled {
-			all = append(all, warn.FieldWithoutValues.Newf("no exported record has a value in the field %.60q", c.Name))
+			names = append(names, c.Name)
 		}
 	}
-	return append(all, w.csvCells.Warnings()...)
+	return names
 }
 
 // Close removes the temporary files.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/toolapi"
+	"github.com/arionkv/arion/shell/cells"
 )
 
 // OrderedParts holds the parts of an ordered table's record other than its key and value.
@@ -40,8 +41,6 @@ func OrderedRecord(r toolapi.Placed[client.OrderedRecord]) Record {
 	return Record{HashKey: []byte(r.Record.Key), Value: r.Record.Value, Ordered: parts}
 }
 
-var orderedHeader = []string{"key", "value", "indexes", "partition_key", "partitions"}
-
 // orderedRecord converts a row to a record for a table with the ordered model.
 func (m *mapper) orderedRecord(r *row) (record Record, err error) {
 	var blank bool
@@ -63,7 +62,7 @@ func (m *mapper) orderedRecord(r *row) (record Record, err error) {
 			return record, err
 		}
 	}
-	return record, m.checkUnused(r, strings.Join(orderedHeader, ", "))
+	return record, m.checkUnused(r, strings.Join(cells.OrderedColumns, ", "))
 }
 
 // orderedParts reads the index and partition columns of an export into parts. It ignores the metadata columns

@@ -1,20 +1,12 @@
 package transfer
 
 import (
-	"bytes"
-	"encoding/base64"
 	"fmt"
 	"io"
-	"strings"
-	"unicode/utf8"
+	"slices"
+
+	"github.com/arionkv/arion/shell/cells"
 )
-
-// base64Column is the name of the last column of an exported workbook or Parquet file. These formats have the
-// same columns as CSV but no escapes, so that other programs see the text unchanged. Binary values are
-// written in base64, and this column lists the affected cells of each row. Unlike file metadata, the column
-// survives when another program edits the file.
-
-const base64Column = "base64_columns"
 
 // Column describes a column for a RowWriter.
 type Column struct {
@@ -35,6 +27,8 @@ const (
 	IntegerColumn
 	FloatColumn
 	BoolColumn
+	InstantColumn // like TimeColumn, but stored in microseconds rather than milliseconds
+	DateColumn    // as in 2031-03-02
 )
 
 // IsNumber reports whether t is a numeric type.
@@ -44,7 +38,7 @@ func (t ColumnType) IsNumber() bool { return t == IntegerColumn || t == FloatCol
 // characters is written in base64.
 const NullCell = "\x00"
 
-// RowWriter writes a workbook or a Parquet file. Close releases its resources, but does not close the output.
+// RowWriter writes a CSV file, a workbook or a Parquet file. Close releases its resources, but not the output.
 type RowWriter interface {
 	io.Closer
 	// Keeps reports whether text can be written and read back unchanged.
@@ -55,12 +49,18 @@ type RowWriter interface {
 	End() error
 }
 
+// tabularWriter writes whole records as rows.
 type tabularWriter struct {
 	RowWriter
 	header []string
 }
 
+// newRowWriter returns a writer for a file with the given columns. Only a workbook and a Parquet file get their
+// header from it.
 func newRowWriter(f Format, out io.Writer, columns []Column) (RowWriter, error) {
+	if !f.HasFooter() {
+		return newCSVWriter(f, out), nil
+	}
 	create := libraries.NewWorkbook
 	if f == Parquet {
 		create = libraries.NewParquet
@@ -71,7 +71,8 @@ func newRowWriter(f Format, out io.Writer, columns []Column) (RowWriter, error) 
 	return create(out, columns)
 }
 
-func newTabularWriter(f Format, out io.Writer, header []string) (Writer, error) {
+func newTabularWriter(f Format, out io.Writer, names []string, resume bool) (Writer, error) {
+	header := append(slices.Clone(names), cells.Base64Column)
 	var columns []Column
 	for _, name := range header {
 		c := Column{Name: name}
@@ -80,7 +81,10 @@ func newTabularWriter(f Format, out io.Writer, header []string) (Writer, error) 
 		}
 		columns = append(columns, c)
 	}
-	rows, err := newRowWriter(f, out, append(columns, Column{Name: base64Column}))
+	rows, err := newRowWriter(f, out, columns)
+	if err == nil && !f.HasFooter() && !resume {
+		err = rows.Write(header)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -88,28 +92,31 @@ func newTabularWriter(f Format, out io.Writer, header []string) (Writer, error) 
 }
 
 func (w *tabularWriter) Write(r Record) error {
-	cells, err := r.cells()
+	values, err := r.cells()
 	if err != nil {
 		return err
 	}
-	var texts, encoded []string
-	for i, b := range cells {
-		if needsBase64(w.RowWriter, b) || i == 0 && r.isKeyless() {
-			b = base64.StdEncoding.AppendEncode(nil, b)
-			encoded = append(encoded, w.header[i])
+	texts := make([]string, 0, len(w.header))
+	var encoded cells.Base64List
+	for i, b := range values {
+		if needsBase64(w.RowWriter, b) || (i == 0 && r.isKeyless()) {
+			texts = append(texts, encoded.Encode(w.header[i], b))
+		} else {
+			texts = append(texts, string(b))
 		}
-		texts = append(texts, string(b))
 	}
-	if err := w.RowWriter.Write(append(texts, strings.Join(encoded, " "))); err != nil {
+	if err := w.RowWriter.Write(append(texts, encoded.String())); err != nil {
 		return fmt.Errorf("a record with the key %.60q: %w", r.HashKey, err)
 	}
 	return nil
 }
 
-func (w *tabularWriter) Flush() error { return nil }
-
-func needsBase64(w RowWriter, b []byte) bool { return !isText(b) || !w.Keeps(b) }
-
-func isText(b []byte) bool {
-	return utf8.Valid(b) && !bytes.ContainsFunc(b, func(r rune) bool { return r < ' ' && r != '\t' && r != '\n' && r != '\r' })
+// Flush does nothing for a format with a footer, which cannot be resumed.
+func (w *tabularWriter) Flush() error {
+	if c, ok := w.RowWriter.(*csvWriter); ok {
+		return c.End()
+	}
+	return nil
 }
+
+func needsBase64(w RowWriter, b []byte) bool { return !cells.IsText(b) || !w.Keeps(b) }

@@ -72,7 +72,7 @@ func TestDocumentedLayouts(t *testing.T) {
 	body = binary.LittleEndian.AppendUint32(body, crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)))
 	for format, want := range map[Format]string{
 		JSONL:  `{"hash_key":{"utf8":"h"},"sort_key":{"utf8":"s,"},"value":{"b64":"/w=="},"expires":"1970-01-01T00:05:00Z"}` + "\n",
-		CSV:    "hash_key,sort_key,value,expires\n" + `h,"s,",\xFF,1970-01-01T00:05:00Z` + "\n",
+		CSV:    "hash_key,sort_key,value,expires,base64_columns\n" + `h,"s,",/w==,1970-01-01T00:05:00Z,value` + "\n",
 		Binary: "ARIONEXP\x01\x00" + string(body) + "\x00" + "\x01\x00\x00\x00\x00\x00\x00\x00",
 	} {
 		require.Equal(t, want, string(exportOf(t, format, record)))

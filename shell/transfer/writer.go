@@ -3,13 +3,13 @@ package transfer
 import (
 	"bufio"
 	"bytes"
-	"encoding/csv"
 	"encoding/json"
 	"io"
 	"strconv"
 	"time"
 	"unicode/utf8"
 
+	"github.com/arionkv/arion/shell/cells"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -29,17 +29,13 @@ const writeBuffer = 1 << 20
 // NewWriter returns a Writer for a table with the records model. If resume is true, it continues an existing
 // file and writes no header.
 func NewWriter(f Format, w io.Writer, resume bool) (Writer, error) {
-	switch {
-	case f == Binary:
+	switch f {
+	case Binary:
 		return newBinaryWriter(w, resume)
-	case f == JSONL:
+	case JSONL:
 		return newJSONLWriter(w), nil
-	case f.HasFooter():
-		return newTabularWriter(f, w, recordHeader)
-	case resume:
-		return newCSVWriter(f, w, nil)
 	}
-	return newCSVWriter(f, w, recordHeader)
+	return newTabularWriter(f, w, cells.RecordColumns, resume)
 }
 
 // NewOrderedWriter returns a Writer for a table with the ordered model. The binary format is not supported
@@ -48,10 +44,7 @@ func NewOrderedWriter(f Format, w io.Writer) (Writer, error) {
 	if f == JSONL {
 		return newJSONLWriter(w), nil
 	}
-	if f.HasFooter() {
-		return newTabularWriter(f, w, orderedHeader)
-	}
-	return newCSVWriter(f, w, orderedHeader)
+	return newTabularWriter(f, w, cells.OrderedColumns, false)
 }
 
 // JSON returns the value to marshal for the record's line in a JSON Lines file.
@@ -117,45 +110,11 @@ func (w *jsonlWriter) Write(r Record) error {
 func (w *jsonlWriter) Flush() error { return w.out.Flush() }
 func (w *jsonlWriter) End() error   { return w.out.Flush() }
 
-var recordHeader = []string{"hash_key", "sort_key", "value", "expires"}
-
-type csvWriter struct {
-	csvCells
-	csv *csv.Writer
-}
-
-func newCSVWriter(f Format, w io.Writer, header []string) (*csvWriter, error) {
-	// csv.NewWriter uses this bufio.Writer directly, so its Flush also flushes the buffer.
-	c := &csvWriter{csv: csv.NewWriter(bufio.NewWriterSize(w, writeBuffer))}
-	if f == TSV {
-		c.csv.Comma = '\t'
-	}
-	if header == nil {
-		return c, nil
-	}
-	return c, c.csv.Write(header)
-}
-
-func (w *csvWriter) Write(r Record) error {
-	cells, err := r.cells()
-	if err != nil {
-		return err
-	}
-	texts := make([]string, len(cells))
-	for i, b := range cells {
-		texts[i] = w.csvText(b)
-	}
-	if r.isKeyless() && !w.plain {
-		texts[0] = "hex:"
-	}
-	return w.csv.Write(texts)
-}
-
 // isKeyless reports whether both keys are empty. An exported row must mark that explicitly, or import would
 // reject it.
 func (r Record) isKeyless() bool { return len(r.HashKey)+len(r.SortKey) == 0 }
 
-// cells returns the record's cells, in the column order of recordHeader or orderedHeader.
+// cells returns the record's cells, in the column order of cells.RecordColumns or cells.OrderedColumns.
 func (r Record) cells() (_ [][]byte, err error) {
 	var expires, indexes, partitions []byte
 	if r.Ordered == nil {
@@ -172,10 +131,3 @@ func (r Record) cells() (_ [][]byte, err error) {
 	}
 	return [][]byte{r.HashKey, r.Value, indexes, []byte(r.Ordered.PartitionKey), partitions}, err
 }
-
-func (w *csvWriter) Flush() error {
-	w.csv.Flush()
-	return w.csv.Error()
-}
-
-func (w *csvWriter) End() error { return w.Flush() }

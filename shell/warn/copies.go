@@ -21,17 +21,3 @@ var (
 	TargetNotEmpty = Define("target-not-empty",
 		"The target of a copy had records that may not be in the source.")
 )
-
-// Codes of exports.
-var (
-	EphemeralSkipped = Define("ephemeral-skipped",
-		"Ephemeral records are not exported.")
-	EscapesWritten = Define("escapes-written",
-		"An export wrote escapes that only `import` decodes.")
-	ExportIncomplete = Define("export-incomplete",
-		"An export stopped early, and left the target file unchanged.")
-	FormulaExported = Define("formula-exported",
-		"A spreadsheet may run an exported cell as a formula.")
-	JSONLinesWritten = Define("json-lines-written",
-		"An export wrote JSON Lines, although the file's extension suggests another format.")
-)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -14,14 +13,11 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/internal/textfile"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/walk"
-	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // fileVerbs returns the export and import commands.
@@ -47,6 +43,8 @@ func fileVerbs() []cli.Verb {
 func exportFlags(f *pflag.FlagSet) {
 	f.StringP("format", "F", "", "jsonl, csv, tsv, xlsx, parquet or binary; default: inferred from the file extension")
 	f.StringArray("fields", nil, "write these fields of JSON documents as columns, such as id,user.name; '*' = all")
+	f.StringArray("types", nil,
+		"parquet with --fields: COLUMN=TYPE,…, where TYPE is text, integer, number, bool, time or date")
 	noEscapesFlag(f)
 	walk.TableFilterFlags(f)
 	walk.Flags(f)
@@ -54,35 +52,7 @@ func exportFlags(f *pflag.FlagSet) {
 }
 
 func noEscapesFlag(f *pflag.FlagSet) {
-	f.Bool("no_escapes", false, "csv: do not escape cells, even those that a spreadsheet would evaluate as formulas")
-}
-
-// applyNoEscapes turns off escaping in the new writer w if --no_escapes is set.
-func applyNoEscapes(c *cli.Run, w transfer.Writer) {
-	if c.FlagOn("no_escapes") {
-		transfer.WithoutEscapes(w)
-	}
-}
-
-// exportFormat returns the format of an export, and checks that the flags are valid for that format.
-func exportFormat(c *cli.Run) (transfer.Format, error) {
-	format, err := fileFormat(c, transfer.FormatOf(c.Text(0)))
-	if err == nil && c.FlagOn("no_escapes") && format != transfer.CSV && format != transfer.TSV {
-		return "", cli.Usagef("--no_escapes applies only to csv and tsv, but the format is " + string(format))
-	}
-	return format, err
-}
-
-// fileFormat returns the format given by --format, or fallback if the flag is not set.
-func fileFormat(c *cli.Run, fallback transfer.Format) (transfer.Format, error) {
-	if !c.Flags.Changed("format") {
-		return fallback, nil
-	}
-	f, err := transfer.ParseFormat(c.FlagText("format"))
-	if err != nil {
-		return "", cli.Usagef("--format: " + err.Error())
-	}
-	return f, nil
+	f.Bool("no_escapes", false, "csv: write no apostrophe before cells that a spreadsheet would run as formulas")
 }
 
 // exporter writes the pages of all scanners to one output, in order of arrival. Its exported fields are saved
@@ -90,11 +60,8 @@ func fileFormat(c *cli.Run, fallback transfer.Format) (transfer.Format, error) {
 type exporter struct {
 	mu     sync.Mutex
 	file   *output // nil when writing to standard output
-	out    transfer.Writer
+	out    *exportWriter
 	fields []string // the value of --fields
-	// packed compresses the data that out writes. Each page is a separate compressed stream, so that a resumed
-	// export can append to the file.
-	packed *textfile.Compressor
 	// Bytes is the length of the file after the last complete page. A resumed export truncates the file to this
 	// length to remove any partially written page.
 	Bytes int64 `json:"bytes"`
@@ -125,6 +92,13 @@ func (e *exporter) checkForm(c *cli.Run, format transfer.Format) error {
 				", but this release uses a different format for that extension; start the export again")
 		}
 	}
+	if format == transfer.CSV || format == transfer.TSV {
+		form += " without escapes"
+		if c.Flags.Changed("resume") && e.Form != form {
+			return cli.Usagef("--resume: an earlier release started writing " + path +
+				" with backslash escapes, which this release does not write; start the export again")
+		}
+	}
 	e.Form = form
 	return nil
 }
@@ -137,6 +111,9 @@ func runExport(ctx context.Context, c *cli.Run) error {
 	}
 	if format.HasFooter() && c.Flags.Changed("resume") {
 		return cli.Usagef("an export in the format " + string(format) + " cannot be resumed; start the export again")
+	}
+	if path == cli.StdStream && c.Flags.Changed("resume") {
+		return cli.Usagef("an export to standard output cannot be resumed; only exports to files can be resumed")
 	}
 	fields, err := exportedFields(c)
 	if err != nil {
@@ -155,29 +132,35 @@ func runExport(ctx context.Context, c *cli.Run) error {
 	if err := e.checkForm(c, format); err != nil {
 		return err
 	}
-	if path == cli.StdStream {
-		return exportStream(ctx, c, format, w, e)
-	}
-	if format.HasFooter() || len(fields) > 0 {
+	if format.HasFooter() || len(fields) > 0 || path == cli.StdStream {
 		w.Path = "" // not resumable, so write no resume file
 	}
-	if err := e.writeFile(ctx, w, format); err != nil {
+	if path == cli.StdStream {
+		err = e.run(ctx, w, format, c.Session.Printer.Out)
+	} else {
+		err = e.writeFile(ctx, w, format)
+	}
+	if err != nil {
 		return err
 	}
-	var size int64
-	if info, err := os.Stat(path); err == nil {
-		size = info.Size()
+	if columns, ok := e.out.Writer.(*transfer.FieldWriter); ok {
+		for _, name := range columns.EmptyFields() {
+			c.Note(fmt.Sprintf("no exported record has a value in the field %.60q", name))
+		}
 	}
-	return c.DoneWithWarnings(render.Summary{
-		Text:   fmt.Sprintf("%s of %s exported to %s, %s", plural.Count(w.State.Records, "record"), cli.Quoted(c.Session.Table), path, render.HumanBytes(size)),
-		Fields: []render.Field{{Name: "records", Value: w.State.Records}, {Name: "file", Value: path}, {Name: "bytes", Value: size}},
-	}, append(endingWarnings(c), transfer.WarningsOf(e.out)...))
+	return finishExport(c, w.State.Records)
 }
 
-func exportedFields(c *cli.Run) (fields []string, _ error) {
-	for _, list := range c.FlagList("fields") {
-		fields = append(fields, expr.SplitList(list)...)
+// splitLists returns the items of a repeatable flag that takes comma-separated lists.
+func splitLists(c *cli.Run, flag string) (items []string) {
+	for _, list := range c.FlagList(flag) {
+		items = append(items, expr.SplitList(list)...)
 	}
+	return items
+}
+
+func exportedFields(c *cli.Run) ([]string, error) {
+	fields := splitLists(c, "fields")
 	switch {
 	case len(fields) == 0 && c.Flags.Changed("fields"):
 		return nil, cli.Usagef("--fields is empty: give it a value or omit it")
@@ -187,13 +170,17 @@ func exportedFields(c *cli.Run) (fields []string, _ error) {
 	return fields, nil
 }
 
-func (e *exporter) newWriter(c *cli.Run, format transfer.Format) (transfer.Writer, error) {
+func (e *exporter) newWriter(c *cli.Run, format transfer.Format, to io.Writer) (transfer.Writer, error) {
 	if len(e.fields) == 0 {
-		return transfer.NewWriter(format, e.packed, c.Flags.Changed("resume"))
+		return transfer.NewWriter(format, to, c.Flags.Changed("resume"))
 	}
-	w, err := transfer.NewFieldWriter(format, e.packed, e.fields)
+	w, err := transfer.NewFieldWriter(format, to, e.fields)
 	if err != nil {
 		return nil, cli.Usagef("--fields: " + err.Error())
+	}
+	if err := w.SetTypes(splitLists(c, "types")); err != nil {
+		removeTemporary(w)
+		return nil, cli.Usagef("--types: " + err.Error())
 	}
 	return w, nil
 }
@@ -216,47 +203,9 @@ func (e *exporter) writeFile(ctx context.Context, w *walk.Walk, format transfer.
 		_ = e.file.Sync() // a resumed export detects a file that is too short
 	}
 	if e.file.keep && e.Staged != "" {
-		c.PrintWarnings(warn.ExportIncomplete.New(
-			c.Text(0) + " is unchanged; the records exported so far are in " + e.Staged))
+		c.Note(c.Text(0) + " is unchanged; the records exported so far are in " + e.Staged)
 	}
 	return err
-}
-
-// endingWarnings returns a warning if the file's extension, such as .ods, does not match a supported format,
-// in which case the file is written as JSON Lines.
-func endingWarnings(c *cli.Run) []warn.Warning {
-	if c.Flags.Changed("format") || !transfer.HasUnknownEnding(c.Text(0)) {
-		return plainJSONWarnings(c)
-	}
-	return []warn.Warning{warn.JSONLinesWritten.New(
-		"the file contains JSON Lines, because export does not recognise its extension; use .xlsx for " +
-			"spreadsheets, or choose a format with --format")}
-}
-
-// plainJSONWarnings returns a warning if a .json file is written as JSON Lines, because readers expect such a
-// file to contain a single JSON value.
-func plainJSONWarnings(c *cli.Run) []warn.Warning {
-	if textfile.Ending(c.Text(0)) != ".json" || !strings.EqualFold(cmp.Or(c.FlagText("format"), "json"), "json") {
-		return nil
-	}
-	return []warn.Warning{warn.JSONLinesWritten.New(
-		"the file contains JSON Lines, which parsers that expect a single JSON value reject; read it line " +
-			"by line (lines=True in pandas), and use the extension .jsonl to avoid this warning")}
-}
-
-// exportStream exports to standard output. The summary goes to standard error, so that the output contains
-// only records.
-func exportStream(ctx context.Context, c *cli.Run, format transfer.Format, w *walk.Walk, e *exporter) error {
-	if c.Flags.Changed("resume") {
-		return cli.Usagef("an export to standard output cannot be resumed; only exports to files can be resumed")
-	}
-	w.Path = "" // not resumable, so write no resume file
-	if err := e.run(ctx, w, format, c.Session.Printer.Out); err != nil {
-		return err
-	}
-	c.Say("%s of %s exported", plural.Count(w.State.Records, "record"), cli.Quoted(c.Session.Table))
-	c.PrintWarnings(transfer.WarningsOf(e.out)...)
-	return nil
 }
 
 // open creates the output file, or with --resume reopens it at the saved length.
@@ -276,36 +225,22 @@ func (e *exporter) open(c *cli.Run) (*output, error) {
 	return file, nil
 }
 
-func createExport(path string, overwrite bool) (*output, error) {
-	file, err := createOutput(path, overwrite)
-	if errors.Is(err, os.ErrExist) {
-		return nil, cli.Usagef(path + " exists; --overwrite replaces it")
-	}
-	if err != nil {
-		return nil, cli.Usagef(err.Error())
-	}
-	return file, nil
-}
-
 // run writes all records of the table scan w to the output. A resumed export does not write the header again, so
 // run flushes the header and saves the output's length before it scans the first page. The format's end marker
 // is written only if the export completes.
 func (e *exporter) run(ctx context.Context, w *walk.Walk, format transfer.Format, to io.Writer) (err error) {
-	if e.packed, err = textfile.NewCompressor(to, w.Command.Text(0)); err != nil {
+	create := func(to io.Writer) (transfer.Writer, error) { return e.newWriter(w.Command, format, to) }
+	if e.out, err = newExportWriter(w.Command, to, create); err != nil {
 		return err
 	}
-	if e.out, err = e.newWriter(w.Command, format); err != nil {
-		return err
-	}
-	defer removeTemporary(e.out)
-	applyNoEscapes(w.Command, e.out)
+	defer e.out.close()
 	if err := e.page(ctx, nil); err != nil {
 		return err
 	}
 	if err := w.Run(ctx, e.page); err != nil {
 		return err
 	}
-	return errors.Join(e.out.End(), e.packed.Flush())
+	return e.out.End()
 }
 
 // page appends rows to the output. It flushes before it returns, so that the walk's cursor never
@@ -319,7 +254,7 @@ func (e *exporter) page(_ context.Context, rows []client.Row) error {
 			return err
 		}
 	}
-	if err := errors.Join(e.out.Flush(), e.packed.Flush()); err != nil || e.file == nil {
+	if err := e.out.Flush(); err != nil || e.file == nil {
 		return err
 	}
 	at, err := e.file.Seek(0, io.SeekCurrent)

@@ -2,21 +2,16 @@ package bulk
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/internal/plural"
-	"github.com/arionkv/arion/internal/textfile"
 	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/records"
-	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // This file exports tables with the bins and ordered models. Such a table is read in a single scan that has
@@ -26,7 +21,6 @@ import (
 type scanExport struct {
 	newWriter func(io.Writer) (transfer.Writer, error)
 	scan      func(write func(transfer.Record) error) error
-	warnings  []warn.Warning // scan may append to this slice
 }
 
 // exportScan runs the export e. If it fails, the partial file is removed, because it could be mistaken for a
@@ -35,11 +29,10 @@ func exportScan(c *cli.Run, e *scanExport) error {
 	path := c.Text(0)
 	if path == cli.StdStream {
 		n, err := writeScan(c, e, c.Session.Printer.Out)
-		if err == nil {
-			c.Say("%s of %s exported", plural.Count(n, "record"), cli.Quoted(c.Session.Table))
-			c.PrintWarnings(e.warnings...)
+		if err != nil {
+			return err
 		}
-		return err
+		return finishExport(c, n)
 	}
 	file, err := createExport(path, c.FlagOn("overwrite"))
 	if err != nil {
@@ -53,22 +46,15 @@ func exportScan(c *cli.Run, e *scanExport) error {
 	if err := file.commit(); err != nil {
 		return err
 	}
-	return c.DoneWithWarnings(render.Summary{
-		Text: fmt.Sprintf("%s of %s exported to %s", plural.Count(n, "record"), cli.Quoted(c.Session.Table), path), Fields: []render.Field{{Name: "records", Value: n}, {Name: "file", Value: path}},
-	}, e.warnings)
+	return finishExport(c, n)
 }
 
-func writeScan(c *cli.Run, e *scanExport, to io.Writer) (n int, err error) {
-	packed, err := textfile.NewCompressor(to, c.Text(0))
+func writeScan(c *cli.Run, e *scanExport, to io.Writer) (n int64, err error) {
+	w, err := newExportWriter(c, to, e.newWriter)
 	if err != nil {
 		return 0, err
 	}
-	w, err := e.newWriter(packed)
-	if err != nil {
-		return 0, err
-	}
-	defer removeTemporary(w)
-	applyNoEscapes(c, w)
+	defer w.close()
 	bar := c.Progress("records")
 	defer bar.End()
 	err = e.scan(func(r transfer.Record) error {
@@ -79,8 +65,7 @@ func writeScan(c *cli.Run, e *scanExport, to io.Writer) (n int, err error) {
 	if err != nil {
 		return n, err
 	}
-	e.warnings = append(transfer.WarningsOf(w), e.warnings...)
-	return n, errors.Join(w.End(), packed.Flush())
+	return n, w.End()
 }
 
 func binsExportFlags(f *pflag.FlagSet) {
@@ -89,6 +74,14 @@ func binsExportFlags(f *pflag.FlagSet) {
 
 // runBinsExport exports the records of all sets as JSON Lines.
 func runBinsExport(ctx context.Context, c *cli.Run) error {
+	format, err := exportFormat(c)
+	if err != nil {
+		return err
+	}
+	if format != transfer.JSONL {
+		return cli.Usagef("bins export writes only JSON Lines, because no other format preserves the types of bins; " +
+			"use the extension .jsonl")
+	}
 	b, err := records.ConnectBins(ctx, c)
 	if err != nil {
 		return err
@@ -100,12 +93,6 @@ func runBinsExport(ctx context.Context, c *cli.Run) error {
 			return b.Scan(ctx, "", 0, func(r *client.BinRecord) error { return write(transfer.Record{Bins: r}) })
 		},
 	}
-	if transfer.FormatOf(c.Text(0)) != transfer.JSONL || transfer.HasUnknownEnding(c.Text(0)) {
-		e.warnings = append(e.warnings,
-			warn.JSONLinesWritten.New(
-				"the file contains JSON Lines despite its extension, because no other format preserves the types of bins"))
-	}
-	e.warnings = append(e.warnings, plainJSONWarnings(c)...)
 	return exportScan(c, e)
 }
 
@@ -130,7 +117,6 @@ func runOrderedExport(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	e := &scanExport{newWriter: func(w io.Writer) (transfer.Writer, error) { return transfer.NewOrderedWriter(format, w) }}
-	e.warnings = endingWarnings(c)
 	e.scan = func(write func(transfer.Record) error) error {
 		ephemeral := 0
 		for r, err := range toolapi.OfOrdered(o).ScanPlaced(ctx) {
@@ -144,8 +130,7 @@ func runOrderedExport(ctx context.Context, c *cli.Run) error {
 			}
 		}
 		if ephemeral > 0 {
-			e.warnings = append(e.warnings, warn.EphemeralSkipped.Newf(
-				"ephemeral records belong to their sessions and are not exported: %d", ephemeral))
+			c.Note(fmt.Sprintf("ephemeral records belong to their sessions and are not exported: %d", ephemeral))
 		}
 		return nil
 	}

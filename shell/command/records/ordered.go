@@ -180,9 +180,6 @@ func orderedRecords(c *cli.Run, alone int, line func(p *render.Printer, row []an
 		if noValue {
 			value = nil
 		}
-		if c.Session.Printer.Format == render.CSV { // escape the key so that import can read it back
-			r.Key = render.CSVField([]byte(r.Key))
-		}
 		return c.Result.Row(r.Key, value, r.Version, r.Modifications, r.Written.UTC().Format(time.RFC3339Nano), r.Identity, r.Ephemeral)
 	}
 }

@@ -43,6 +43,8 @@ var columnNodes = map[transfer.ColumnType]parquetgo.Node{
 	transfer.TimeColumn:    parquetgo.Timestamp(parquetgo.Millisecond),
 	transfer.IntegerColumn: parquetgo.Int(64),
 	transfer.FloatColumn:   parquetgo.Leaf(parquetgo.DoubleType),
+	transfer.InstantColumn: parquetgo.Timestamp(parquetgo.Microsecond),
+	transfer.DateColumn:    parquetgo.Date(),
 	transfer.BoolColumn:    parquetgo.Leaf(parquetgo.BooleanType),
 }
 
@@ -95,6 +97,12 @@ func valueOfCell(kind transfer.ColumnType, text string) (parquetgo.Value, error)
 	case transfer.TimeColumn:
 		t, err := time.Parse(time.RFC3339, text)
 		return parquetgo.Int64Value(t.UnixMilli()), err
+	case transfer.InstantColumn:
+		t, err := time.Parse(time.RFC3339, text)
+		return parquetgo.Int64Value(t.UnixMicro()), err
+	case transfer.DateColumn:
+		t, err := time.Parse(time.DateOnly, text)
+		return parquetgo.Int32Value(int32(t.Unix() / secondsPerDay)), err
 	case transfer.IntegerColumn:
 		n, err := strconv.ParseInt(text, 10, 64)
 		return parquetgo.Int64Value(n), err

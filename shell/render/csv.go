@@ -1,0 +1,87 @@
+package render
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/csv"
+	"encoding/json"
+	"slices"
+
+	"github.com/arionkv/arion/shell/cells"
+)
+
+// csvHeader returns the names of the CSV columns. A result with whole records gets the extra column of an export, so
+// that import reads it back exactly. Columns that the user has chosen are printed without it, unless import would
+// then decode backslashes.
+func (p *Printer) csvHeader(columns []Column) []string {
+	names := make([]string, len(columns))
+	for i, c := range columns {
+		names[i] = c.Name
+	}
+	hasRecords := slices.Contains(names, "value") &&
+		(slices.Contains(names, "hash_key") || slices.Contains(names, "modifications"))
+	if cmp.Or(p.Bytes, Quoted) == Quoted && ((hasRecords && len(p.View.Columns) == 0) || cells.HasEscapes(names)) {
+		return append(names, cells.Base64Column)
+	}
+	return names
+}
+
+// appendCSVRow writes text as it is. Other bytes are in base64, and are marked by the row's last cell if the header
+// has a column for that, and otherwise by the prefix b64:.
+func appendCSVRow(p *Printer, buf []byte, columns []Column, row []any, first bool) []byte {
+	header := p.csvHeader(columns)
+	if first {
+		buf = appendCSV(buf, header)
+	}
+	style, hasList := cells.Style{Terminal: p.obeysControls()}, len(header) > len(columns)
+	texts := make([]string, len(row), len(header))
+	var encoded cells.Base64List
+	for i, value := range row {
+		switch b, isText := p.csvText(value); {
+		case !isText:
+			texts[i] = p.cell(value)
+		case style.Prints(b):
+			texts[i] = string(b)
+		case hasList:
+			texts[i] = encoded.Encode(header[i], b)
+		default:
+			texts[i] = string(Base64.Append(nil, b))
+		}
+	}
+	if hasList {
+		texts = append(texts, encoded.String())
+	}
+	return appendCSV(buf, texts)
+}
+
+// csvText returns the bytes of a value that may contain any character. It returns false for other values, and for
+// keys and values if a flag has chosen their form.
+func (p *Printer) csvText(value any) ([]byte, bool) {
+	switch v := value.(type) {
+	case Bytes:
+		return v, cmp.Or(p.Bytes, Quoted) == Quoted
+	case storedText:
+		return []byte(v), true
+	case json.RawMessage:
+		return v, true
+	case string:
+		return []byte(v), true
+	}
+	return nil, false
+}
+
+// appendCSV appends one row. A single empty cell is quoted, because readers skip blank lines.
+func appendCSV(buf []byte, texts []string) []byte {
+	if len(texts) == 1 && texts[0] == "" {
+		return append(buf, `""`+"\n"...)
+	}
+	row := make([]string, len(texts))
+	for i, text := range texts {
+		row[i] = cells.Defuse(text)
+	}
+	out := bytes.NewBuffer(buf)
+	w := csv.NewWriter(out)
+	_ = w.Write(row) // a bytes.Buffer takes everything
+	w.Flush()
+	return out.Bytes()
+}
