@@ -369,8 +369,8 @@ func other(err error, verb string) render.Failure {
 			"ARION_CERT; if the CA was replaced, create a new certificate with arion cert client"
 	case errors.Is(err, client.ErrOtherCluster):
 		f.Code, f.Exit = "UNREACHABLE", ExitUnreachable
-		f.Try = "check --meta before you retry; after replacing a pinned cluster, change --cluster-id or the " +
-			"profile's --pin_cluster_id"
+		f.Try = "check --meta before you retry; if the cluster was replaced, restart the shell, and change any " +
+			"--cluster-id or --pin_cluster_id"
 	case errors.Is(err, context.DeadlineExceeded):
 		f.Code, f.Exit, f.Try = "TIMED_OUT", ExitUnreachable, "check --meta; node list shows which nodes are alive"
 	case errors.Is(err, client.ErrUnavailable):

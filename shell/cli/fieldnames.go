@@ -49,7 +49,7 @@ func (s *Session) completeField(table, text string) []string {
 func (s *Session) sampleFields(table string) []string {
 	ctx, cancel := context.WithTimeout(context.Background(), sampleWait)
 	defer cancel()
-	conn, err := client.Open(ctx, s.Metas, s.options(s.Proof)...)
+	conn, err := client.Open(ctx, s.Metas, append(s.options(s.Proof), s.sameCluster())...)
 	if err != nil {
 		return nil // completion ignores errors
 	}

@@ -29,7 +29,7 @@ func (c *Run) SavedProfile(name string) (*profile.Profile, error) {
 // unchanged.
 func (s *Session) Adopt(p *profile.Profile) {
 	s.Close()
-	s.Enabled = false
+	s.cluster, s.Enabled = 0, false
 	s.Profile, s.Metas = p, p.Metas
 	s.Proof = Proof{Cert: p.Cert, ClusterID: s.ClusterID}
 	// an explicit --cluster-id still applies after the switch

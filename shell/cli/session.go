@@ -14,6 +14,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/profile"
@@ -82,6 +83,7 @@ type Session struct {
 	Output Output
 
 	Client   *client.Client
+	cluster  int64  // that Client has reached; a new Client stays with it
 	scope    *scope // nil between commands
 	last     lastCall
 	trace    trace
@@ -158,6 +160,7 @@ func (s *Session) Stops(status int) bool {
 func (s *Session) Close() {
 	clear(s.models)
 	if s.Client != nil {
+		s.cluster = s.reachedCluster()
 		s.Client.Close()
 		s.Client = nil
 	}
@@ -250,7 +253,7 @@ func (s *Session) Connect(ctx context.Context) (*client.Client, error) {
 	if len(s.Metas) == 0 {
 		return nil, Usagef("no meta server given; start the shell with --meta HOST:PORT")
 	}
-	c, err := s.Open(ctx, s.Metas, s.Proof)
+	c, err := s.Open(ctx, s.Metas, s.Proof, s.sameCluster())
 	if err != nil {
 		return nil, err
 	}
@@ -258,17 +261,31 @@ func (s *Session) Connect(ctx context.Context) (*client.Client, error) {
 	return c, nil
 }
 
+// reachedCluster returns the ID of the cluster with which the session stays, or 0.
+func (s *Session) reachedCluster() int64 {
+	if s.Client == nil {
+		return s.cluster
+	}
+	return toolapi.OfClient(s.Client).FinalCluster()
+}
+
+func (s *Session) sameCluster() client.Option {
+	return client.WithKnownCluster(s.reachedCluster(), nil)
+}
+
 // Open connects to a cluster. The caller must close the client.
 //
 // The client's timeouts are set here and cannot be changed later. They limit each step of a verb that sets no
 // deadline of its own, such as multi_del_range or a scan of an ordered table.
-func (s *Session) Open(ctx context.Context, metas []string, proof Proof) (*client.Client, error) {
+func (s *Session) Open(
+	ctx context.Context, metas []string, proof Proof, more ...client.Option,
+) (*client.Client, error) {
 	if proof.Refusal != nil {
 		return nil, Usagef(proof.Refusal.Error())
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
-	return client.Open(ctx, metas, s.CommandOptions(proof)...)
+	return client.Open(ctx, metas, append(s.CommandOptions(proof), more...)...)
 }
 
 // CommandOptions returns the options for a client that runs commands.
