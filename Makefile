@@ -195,7 +195,7 @@ test-spared: setup-test ## use the race detector on the long concurrent tests th
 
 .PHONY: setup-console
 setup-console: ## install the prerequisites of the console tests
-	@scripts/bootstrap.sh chromium fonts-inter $$(command -v npm >/dev/null || echo npm)
+	@scripts/bootstrap.sh chromium fonts-inter curl python3-httptools $$(command -v npm >/dev/null || echo npm)
 	@scripts/unpack-servers.sh prometheus
 	@scripts/fetch-axe.sh
 
