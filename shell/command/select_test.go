@@ -46,7 +46,7 @@ func TestSelectSpellsAQuery(t *testing.T) {
 			{`select id where status in ("done","x") and id > -1`, "id 3"},
 			{`select id where status like "d%" and by is null`, "id 3"},
 			{`select 'id from temp where status = ?' --arg done`, "id 3"},
-			{`select * from other`, "hash_key,sort_key,value"},
+			{`select * from other`, "hash_key,sort_key,value,base64_columns"},
 			{`query --scan --order_by 'minutes desc' --limit 1 --columns value.id`, "value.id 3"},
 			{`query --scan --group_by status --count`, "status,count(*) done,1 open,2"},
 			{`query --scan --aggregate 'min(id), max(id)'`, "min(id),max(id) 1,3"},
@@ -212,7 +212,7 @@ func TestMembersAsColumns(t *testing.T) {
 		s.kv.Put("temp", []byte("k"), []byte("s"), []byte(`{"y":{"2024":[5]},"01":7,"it's":1,"(":2,"a,b":3,"t":"\t\\t"}`))
 		for column, want := range map[string]string{
 			"value.y.2024[0]": "5", "value.y[2024]": "[5]", "value.01": "7", "value.it's": "1", "value.(": "2",
-			`value["a,b"]`: "3", "value.t": `\t\\t`,
+			`value["a,b"]`: "3", "value.t": "\"\t\\t\"",
 		} {
 			_, row, _ := strings.Cut(s.ok("scan -o csv --columns "+strconv.Quote(column+",sort_key")), "\n")
 			assert.Equal(t, want+",s", row, column)

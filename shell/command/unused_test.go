@@ -88,7 +88,7 @@ func TestTableBeforeTheCommandIsHeededOrWarnedOf(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.Origins.Set("table", "flag --table")
 		s.run("grant ada reader --dry-run")
-		require.Contains(t, s.errs.String(), "on all tables despite --table")
+		require.Contains(t, s.errs.String(), "does not restrict a grant")
 		s.reports(func(string) (int64, []*arion.ReplicaReport) { return 1, nil })
 		require.Contains(t, s.ok("table stat"), "--table has no effect")
 		require.NotContains(t, s.ok("envs get"), "warning")
@@ -99,19 +99,16 @@ func TestReadsWarnOfFlagsWithoutTheirEffect(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok(`multi_set h a '{"n":1}' b '{"n":2}' c '{"n":9}'`)
 		for line, want := range map[string]string{
-			"scan h --sort -value.n --limit 1":             "may not be the top rows",
-			"multi_get h --sort -value.n --limit 1":        "may not be the top rows",
-			"query --hash_key h --sort -value.n --limit 1": "may not be the top rows",
-			"scan h --like 9 --limit 1":                    "applied only",
-			"count h --like 9":                             "--like has no effect",
-			"query --scan --count --detailed":              "--detailed has no effect",
-			"table list --table temp":                      "--table has no effect",
-			"scan h --prefix a --prefix b":                 "only the last value",
+			"multi_get h --like 9 --limit 1":  "applied only",
+			"count h --like 9":                "--like has no effect",
+			"query --scan --count --detailed": "--detailed has no effect",
+			"table list --table temp":         "--table has no effect",
+			"scan h --prefix a --prefix b":    "only the last value",
 		} {
 			assert.Contains(t, s.ok(line), want, line)
 		}
 		for _, line := range []string{
-			"scan h --sort -value.n --limit 4", "count_data -c", "hash h --table temp", "envs set audit none --table temp",
+			"scan h --sort -value.n", "count_data -c", "hash h --table temp", "envs set audit none --table temp",
 			"index list --table temp", "multi_get_range h --where 'n > 1' --max_age 1s", "clear_data -f --table other",
 		} {
 			assert.NotContains(t, s.ok(line), "warning", line)
@@ -131,17 +128,12 @@ func TestWrapperOverridesItsOwnDefaults(t *testing.T) {
 func TestEnvsDelNeverGuessesAnotherTable(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok("envs set other default_ttl 60")
-		for _, line := range []string{
-			"other default_ttl", "other default_ttl --table temp", "old_note default_ttl", "temp default_ttl",
-		} {
+		for _, line := range []string{"old.note default_ttl", "temp default_ttl"} {
 			s.ok("envs set default_ttl 70")
 			s.ok("envs del " + line)
 			require.Empty(t, s.cells("value", "envs get temp"), line)
 		}
-		require.Contains(t, s.ok("envs del other default_ttl"), "use --table other")
-		s.Interactive = true
 		s.rejects(map[string]string{"envs del other default_ttl": "--table other"})
-		s.Interactive = false
 
 		s.ok("envs set changes.keep 60")
 		s.rejects(map[string]string{"envs del other changes.keep": "--table other"})

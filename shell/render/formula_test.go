@@ -2,6 +2,7 @@ package render
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -29,9 +30,10 @@ func TestCSVOfRecordsListsItsBase64Cells(t *testing.T) {
 		"hash_key,sort_key,value\nhex:ff,hex:610d62,hex:c29b\n":                            {Bytes: Hex},
 		"hash_key,value\nb64:/w==,\u009b\n":                                                {View: chosen},
 	} {
-		p.Format = CSV
-		out, _ := printed(t, p, shape, Summary{}, row)
-		require.Equal(t, want, out)
+		var out strings.Builder
+		p.Format, p.Out = CSV, &out
+		require.NoError(t, p.Begin(shape).Row(row...))
+		require.Equal(t, want, out.String())
 	}
 }
 

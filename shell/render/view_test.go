@@ -37,7 +37,7 @@ func TestFormatsOfARow(t *testing.T) {
 		"table":           {Printer{Format: Table}, "key         size\n\"a,\\x1B\"  2.0 KB\n"},
 		"wide and exact":  {Printer{Format: Wide, Exact: true}, "key       size  note\n\"a,\\x1B\"  2048  -\n"},
 		"narrow screen":   {Printer{Format: Table, Width: 15}, "--- row 1\nkey  : \"a,\\x1B\"\nsize : 2.0 KB\n"},
-		"csv is not cut":  {Printer{Format: CSV, Cut: 1}, "key,size,note\n\"a,\\x1B\",2048,\n"},
+		"csv is not cut":  {Printer{Format: CSV, Cut: 1}, "key,size,note\nb64:YSwb,2048,\n"},
 		"jsonl":           {Printer{Format: JSONL}, `{"key":{"utf8":"a,\u001b"},"size":2048,"note":null}` + "\n"},
 		"yaml":            {Printer{Format: YAML}, "- key: {\"utf8\":\"a,\\u001b\"}\n  size: 2048\n  note: null\n"},
 		"raw to a pipe":   {Printer{Format: Plain}, "a,\x1b\t2048\t\n"},
