@@ -216,7 +216,7 @@ func fetched(c *cli.Run, n int, noun, pegasusNoun string, complete bool) render.
 	n = c.Shown(n)
 	plain, ending := plural.Count(n, noun), "fetch completed."
 	if !complete {
-		plain, ending = plain+"; the limit was reached", "fetch not completed."
+		plain, ending = plain+"; a limit was reached, so use scan to read the rest", "fetch not completed."
 	}
 	return cli.SummaryWith(c.Wording(plain, fmt.Sprintf("%d %s got, %s", n, pegasusNoun, ending)), "completed", complete)
 }
