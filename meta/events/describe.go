@@ -169,7 +169,9 @@ func (d *describer) settings(c catalog.Command) {
 	case *catalog.SetLevel:
 		d.note(kindSetting, "cluster", "meta level set to %s (was %s)", c.Level, d.state.Settings.Level)
 	case *catalog.RaiseRelease:
-		d.note(kindSetting, "cluster", "%s %d", finalizedText, c.Level)
+		d.settings(&catalog.RaiseReleaseWithout{Level: c.Level})
+	case *catalog.RaiseReleaseWithout:
+		d.note(kindSetting, "cluster", "upgrade finalized at release level %d", c.Level)
 	case *catalog.ChangePlan:
 		if d.actor != "" { // otherwise a backup notes its progress
 			d.note(kindSetting, "cluster", "backup plan %s changed", c.Name)
