@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/arionkv/arion/kv/release"
 )
 
 var codeWipesNearLimit = newCode("wipes-near-limit",
@@ -17,8 +15,6 @@ const wipeRulesWarning = 0.5
 // wipeRuleUsage is the usage of a table's fullest shard, as a fraction of the limit for each stage of a rule.
 type wipeRuleUsage struct {
 	pending, swept float64
-	// unfinalized is set if the cluster's release level does not let duplicated tables forget their rules.
-	unfinalized bool
 }
 
 // wipeRules reports the tables that are approaching a limit on wipes and truncations, and what the rules wait for.
@@ -32,7 +28,6 @@ func (d *doctor) wipeRules() {
 			} else {
 				u.pending = max(u.pending, s.Value)
 			}
-			u.unfinalized = !release.ForgottenRules.In(int32(n.Metrics.Sum("arion_cluster_release_level")))
 			tables[s.Labels["table"]] = u
 		}
 	}
@@ -47,9 +42,6 @@ func (d *doctor) wipeRules() {
 		case u.swept > wipeRulesWarning:
 			warn(u.swept, "that are less than a day old, or that a duplication has not delivered",
 				"dup ls "+table+"; resume a duplication that is paused or behind, or remove it with dup rm")
-		case u.pending > wipeRulesWarning && u.unfinalized:
-			warn(u.pending, "that a duplicated table cannot forget until the upgrade is finalized",
-				"upgrade all servers; cluster finalize")
 		case u.pending > wipeRulesWarning:
 			warn(u.pending, "whose records have not been deleted yet",
 				"wait for the sweep that deletes them, which needs free disk space; node disk")

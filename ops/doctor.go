@@ -444,7 +444,7 @@ func (d *doctor) logSyncs() {
 		if slow.Count >= fewSlow && 100*slow.Count > slow.Of {
 			d.find(codeDiskSyncSlow, Warning, subject, "its disk syncs are slow, which delays every write",
 				fmt.Sprintf("syncs during the check: %s", slow),
-				"check the disk; to measure its latency: arion bench --sync-dir DIRECTORY")
+				"check the disk; arion bench --sync-dir DIRECTORY")
 		}
 	}
 	if len(silent) > 0 {
