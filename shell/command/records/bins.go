@@ -233,7 +233,7 @@ func runBinsOperate(ctx context.Context, c *cli.Run) error {
 	case "keep":
 		w.KeepTTL = true
 	default:
-		if w.TTL, err = parseTTL(c, "ttl", text); err != nil {
+		if w.TTL, err = cli.TTL("ttl", text); err != nil {
 			return err
 		}
 	}
