@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/expr"
@@ -77,15 +75,14 @@ func (t *Table) Consume(ctx context.Context, o ConsumeOptions, handle func(conte
 	}
 	w := &worker{t: t, o: o, filter: filter, handle: handle, name: cmp.Or(o.Worker, "worker") + "-" + rand.Text()[:10]}
 	defer w.leave(ctx)
-	failures, rarely := 0, rate.Sometimes{Interval: maxHandlerPause}
+	failures, logged := 0, time.Time{}
 	for t.endOfFeed(ctx) == nil {
 		err := w.claim(ctx)
 		if transient(err) {
 			failures++
-			if failures > quietFailures {
-				rarely.Do(func() {
-					t.c.cfg.hooks.alert("a consumer cannot reach its group", "table", t.name, "group", o.Group, "error", err)
-				})
+			if failures > quietFailures && time.Since(logged) >= maxHandlerPause {
+				logged = time.Now()
+				t.c.cfg.hooks.alert("a consumer cannot reach its group", "table", t.name, "group", o.Group, "error", err)
 			}
 			wait.Sleep(ctx, changesRetry)
 			continue

@@ -5,9 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
-
-	"golang.org/x/time/rate"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -125,7 +124,7 @@ type hooks struct {
 	unhandled []UnhandledHook
 	ignored   []Hook // these implement no hook interface
 
-	defaultRate *rate.Limiter // of the messages to slog.Default
+	alerts *alertBudget
 }
 
 func (h *hooks) add(hook Hook) {
@@ -159,18 +158,31 @@ func (h *hooks) warnOfIgnored() {
 	}
 }
 
-// A client without a Logger writes up to alertBurst messages to slog.Default, and then one in each alertEvery.
-const (
-	alertBurst = 10
-	alertEvery = 10 * time.Second
-)
+// maxAlerts is the number of messages per minute that a client without a Logger writes to slog.Default.
+const maxAlerts = 10
+
+type alertBudget struct {
+	mu    sync.Mutex
+	since time.Time
+	used  int
+}
+
+func (b *alertBudget) take() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if time.Since(b.since) >= time.Minute {
+		b.since, b.used = time.Now(), 0
+	}
+	b.used++
+	return b.used <= maxAlerts
+}
 
 // alert logs a failure that the program would otherwise not notice. Without a Logger, it goes to slog.Default.
 func (h *hooks) alert(message string, fields ...any) {
 	switch {
 	case h.log != nil:
 		logTo(h.log, LevelWarn, message, fields)
-	case h.defaultRate.Allow():
+	case h.alerts.take():
 		logTo(SlogLogger(nil), LevelWarn, message, fields)
 	}
 }

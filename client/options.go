@@ -9,8 +9,6 @@ import (
 	"net"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/arionkv/arion/auth/cert"
 )
 
@@ -114,7 +112,7 @@ func defaults() config {
 		breakerMin:      100 * time.Millisecond,
 		breakerMax:      time.Second,
 
-		hooks: hooks{defaultRate: rate.NewLimiter(rate.Every(alertEvery), alertBurst)},
+		hooks: hooks{alerts: new(alertBudget)},
 	}
 }
 

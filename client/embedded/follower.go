@@ -14,8 +14,6 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/internal/route"
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -70,7 +68,7 @@ func (f *follower) lastError() error {
 // run follows the table and reconnects after errors, until the Reader is closed or an error is
 // hopeless.
 func (f *follower) run() {
-	rarely := rate.Sometimes{Interval: logEvery}
+	var logged time.Time
 	for f.ctx.Err() == nil {
 		var err error
 		if f.w.removed() {
@@ -90,8 +88,9 @@ func (f *follower) run() {
 		}
 		if f.o.OnError != nil {
 			f.o.OnError(err)
-		} else {
-			rarely.Do(func() { slog.Warn("an embedded copy is not being updated", "table", f.table, "error", err) })
+		} else if time.Since(logged) >= logEvery {
+			logged = time.Now()
+			slog.Warn("an embedded copy is not being updated", "table", f.table, "error", err)
 		}
 		select {
 		case <-f.ctx.Done():

@@ -2,10 +2,7 @@ package typed
 
 import (
 	"bytes"
-	"errors"
-	"io"
-
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json"
 )
 
 // A node is a parsed JSON value that remembers its exact text.
@@ -25,64 +22,59 @@ type member struct {
 func (n *node) isObject() bool { return n.text[0] == '{' }
 func (n *node) isArray() bool  { return n.text[0] == '[' }
 func (n *node) isString() bool { return n.text[0] == '"' }
-func (n *node) isNumber() bool { return jsontext.Value(n.text).Kind() == '0' }
+func (n *node) isNumber() bool { return n.text[0] == '-' || ('0' <= n.text[0] && n.text[0] <= '9') }
 
 // equals compares the texts of two values. other may be nil.
 func (n *node) equals(other *node) bool { return other != nil && bytes.Equal(n.text, other.text) }
 
-// parseDocument returns nil unless data is one JSON value. It accepts what encoding/json accepts.
+// parseDocument returns nil unless data is one JSON value.
 func parseDocument(data []byte) *node {
-	d := jsontext.NewDecoder(bytes.NewReader(data), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-	n, err := parseNode(d, data)
-	if err != nil {
+	if !json.Valid(data) {
 		return nil
 	}
-	if _, err := d.ReadToken(); !errors.Is(err, io.EOF) {
-		return nil
+	p := parser{data, json.NewDecoder(bytes.NewReader(data))}
+	p.tokens.UseNumber()
+	return p.value()
+}
+
+// A parser reads valid JSON.
+type parser struct {
+	data   []byte
+	tokens *json.Decoder
+}
+
+// next returns a token and its text.
+func (p parser) next() (json.Token, []byte) {
+	start := p.tokens.InputOffset()
+	token, _ := p.tokens.Token() // cannot fail for valid JSON
+	return token, bytes.TrimLeft(p.data[start:p.tokens.InputOffset()], ",: \t\r\n")
+}
+
+func (p parser) value() *node {
+	n := new(node)
+	_, n.text = p.next()
+	if !n.isObject() && !n.isArray() {
+		return n
 	}
+	start := p.tokens.InputOffset() - 1
+	for p.tokens.More() {
+		if n.isArray() {
+			n.elements = append(n.elements, p.value())
+		} else {
+			p.member(n)
+		}
+	}
+	p.next() // the closing bracket
+	n.text = p.data[start:p.tokens.InputOffset()]
 	return n
 }
 
-func parseNode(d *jsontext.Decoder, data []byte) (*node, error) {
-	kind := d.PeekKind()
-	if kind != '{' && kind != '[' {
-		text, err := d.ReadValue()
-		end := int(d.InputOffset())
-		return &node{text: data[end-len(text) : end]}, err
+func (p parser) member(object *node) {
+	name, quoted := p.next()
+	m := member{name.(string), quoted, p.value()}
+	if object.byName == nil {
+		object.byName = map[string]*node{}
 	}
-	if _, err := d.ReadToken(); err != nil {
-		return nil, err
-	}
-	start := d.InputOffset() - 1
-	n := new(node)
-	for d.PeekKind() != '}' && d.PeekKind() != ']' {
-		child, err := parseNode(d, data)
-		if err == nil && kind == '{' {
-			err = n.parseMember(d, data, child.text)
-		}
-		if err != nil {
-			return nil, err
-		}
-		if kind == '[' {
-			n.elements = append(n.elements, child)
-		}
-	}
-	_, err := d.ReadToken()
-	n.text = data[start:d.InputOffset()]
-	return n, err
-}
-
-// parseMember reads the value that follows a name, and adds the member to n.
-func (n *node) parseMember(d *jsontext.Decoder, data, quoted []byte) error {
-	value, err := parseNode(d, data)
-	if err != nil {
-		return err
-	}
-	name, _ := jsontext.AppendUnquote(nil, quoted) // replaces invalid UTF-8, as encoding/json does
-	if n.byName == nil {
-		n.byName = map[string]*node{}
-	}
-	n.members = append(n.members, member{string(name), quoted, value})
-	n.byName[string(name)] = value
-	return nil
+	object.members = append(object.members, m)
+	object.byName[m.name] = m.value
 }
