@@ -116,6 +116,9 @@ func byArion(name string, servers *rig.Cluster, table string) contestant {
 // byPeer is a contestant that package peer drives.
 func byPeer(name string, drive peer.Driver, database int, addrs ...string) contestant {
 	return contestant{name, func(ctx context.Context, o peer.Options) (*load.Result, error) {
+		if o.ValueSize > load.MaxValue {
+			return nil, fmt.Errorf("a value can have at most %d bytes (got %d)", load.MaxValue, o.ValueSize)
+		}
 		o.Addrs, o.Database = addrs, database
 		return drive(ctx, o)
 	}}

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"bufio"
 	"encoding/binary"
 	"io"
 	"net"
@@ -9,7 +10,41 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/bench/load"
 )
+
+// A load sends each record once, whatever the window.
+func TestPipelineLoads(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer l.Close()
+	go func() {
+		for {
+			nc, err := l.Accept()
+			if err != nil {
+				return
+			}
+			go acknowledge(nc)
+		}
+	}()
+	o := Options{Workload: "load", Records: 1000, ValueSize: 8, InFlight: 16, Addrs: []string{l.Addr().String()}}
+	for _, o.Connections = range []int{1, 3} {
+		r, err := Redis(t.Context(), o)
+		require.NoError(t, err)
+		require.Equal(t, int64(1000), r.Operations)
+	}
+}
+
+// acknowledge answers OK to every command. A command has the same encoding as a reply that is an array.
+func acknowledge(nc net.Conn) {
+	defer nc.Close()
+	for in := bufio.NewReader(nc); load.ReadReply(in) == nil; {
+		if _, err := io.WriteString(nc, "+OK\r\n"); err != nil {
+			return
+		}
+	}
+}
 
 func TestPipelineReportsABrokenServer(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
