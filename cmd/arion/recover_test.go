@@ -21,6 +21,7 @@ import (
 	"github.com/arionkv/arion/meta"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/listing"
 )
 
 // lostMetas writes m.toml, the settings of one of three meta servers on ports where nobody listens.
@@ -109,7 +110,7 @@ func commandsTo(t *testing.T, c *fakekv.Cluster, server *fakekv.Node, text strin
 		var q admin.Command
 		assert.NoError(t, frame.Decode(args, &q))
 		lines <- q.Cmd + " " + strings.Join(q.Arguments, " ")
-		return &base.String{V: text}
+		return &base.String{V: listing.Typed(q.Cmd, text)}
 	}})
 	return lines
 }
