@@ -156,6 +156,11 @@ func nextCommandsExist(t *testing.T, text string) {
 		}
 		for _, part := range strings.Split(next, ";") {
 			words := strings.Fields(part)
+			if words[0] == "to" { // a purpose, followed by a colon and the command
+				_, step, found := strings.Cut(part, ": ")
+				require.True(t, found, "the advice %q names no command", part)
+				words = strings.Fields(step)
+			}
 			switch words[0] {
 			case "look", "check", "raise", "free", "start", "data", "arion", "bring", "if":
 				continue
