@@ -22,8 +22,6 @@ func ttlOf(c *cli.Run, n int) (time.Duration, error) {
 	return cli.TTL("ttl_in_seconds", c.Optional(n, "0"))
 }
 
-func parseTTL(_ *cli.Run, name, text string) (time.Duration, error) { return cli.TTL(name, text) }
-
 // isTTL reports whether arg is an optional TTL rather than the name of the next step. Every TTL starts with a
 // digit, and no step name does.
 func isTTL(arg string) bool {
