@@ -48,7 +48,7 @@ func (t *Table) forQuery(q *Query) *Table {
 // read across hash keys, because the current page may then omit records.
 func (c *pendingCall) checkExtent(present acl.Extent) error {
 	first := c.t.extent
-	if c.snap == nil || !release.Extents.In(c.snap.Level) || first == nil { // older servers do not report an extent
+	if c.snap == nil || !release.Extents.In(c.snap.Level) || first == nil { // Apache Pegasus reports no extent
 		return nil
 	}
 	if first.Load() == nil {

@@ -96,7 +96,7 @@ func partlyWiped(e Error) error {
 	return &e
 }
 
-// wipeRefusal returns the reason for which a server has rejected a wipe as busy. Earlier servers send none.
+// wipeRefusal returns the reason for which a server has rejected a wipe as busy. The reply may lack one.
 func wipeRefusal(body []byte) string {
 	var reason base.String
 	if len(body) == 0 || wire.Decode(body, &reason) != nil {

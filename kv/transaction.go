@@ -9,7 +9,6 @@ import (
 
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // The limits of a Transaction.
@@ -39,8 +38,6 @@ const (
 
 // Errors that a transaction can return. In each case, the transaction has changed nothing.
 var (
-	ErrTransactionLevel = fmt.Errorf("%w: transactions across hash keys need release level %d: upgrade all servers, then run cluster finalize",
-		ErrInvalid, release.Transactions.Level())
 	ErrContended = fmt.Errorf("%w: other transactions have held the hash key for too long", ErrBusy)
 	ErrIDReused  = fmt.Errorf("%w: the id has been used for a different transaction, so this one needs another id", ErrInvalid)
 )

@@ -51,21 +51,14 @@ func NodeLoads(before, now *Cluster) []NodeLoad {
 	return all
 }
 
-// nodeLoad compares two scrapes of one node. A server of an earlier release does not count the failed
-// requests of all protocols, so its Failed comes from the RPC layer alone.
+// nodeLoad compares two scrapes of one node.
 func nodeLoad(before, now metrics.Set) NodeLoad {
-	const calls, failures = "arion_rpc_requests_total", "arion_replica_failed_requests_total"
 	l := NodeLoad{
-		Load: loadOf(func(op string) float64 { return metrics.Rate(before, now, requests, "operation", op) }),
-		// Calls with an unknown name are clients' liveness probes and do not count as failures.
-		Failed: max(0, metrics.Rate(before, now, calls)-metrics.Rate(before, now, calls, "code", "ERR_OK")-
-			metrics.Rate(before, now, calls, "name", "unknown", "code", "ERR_HANDLER_NOT_FOUND")),
+		Load:    loadOf(func(op string) float64 { return metrics.Rate(before, now, requests, "operation", op) }),
+		Failed:  metrics.Rate(before, now, "arion_replica_failed_requests_total"),
 		ReadP99: quantileOf(0.99, before, now, "read"), WriteP99: quantileOf(0.99, before, now, "write"),
 		CPU:    metrics.Rate(before, now, "process_cpu_seconds_total"),
 		Memory: math.NaN(),
-	}
-	if now.Has(failures) {
-		l.Failed = metrics.Rate(before, now, failures)
 	}
 	if !now.At.IsZero() {
 		l.Memory = now.Sum("process_resident_memory_bytes")

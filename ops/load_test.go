@@ -19,7 +19,7 @@ arion_rpc_requests_total{name="unknown",code="ERR_HANDLER_NOT_FOUND"} %d
 arion_replica_requests_total{operation="get"} %d
 arion_replica_requests_total{operation="ttl"} %d
 arion_replica_requests_total{operation="put"} %d
-arion_rpc_requests_total{name="RPC_RRDB_RRDB_PUT",code="ERR_BUSY"} %d
+arion_replica_failed_requests_total %d
 arion_replica_request_duration_seconds_bucket{kind="read",le="0.001"} %d
 arion_replica_request_duration_seconds_bucket{kind="read",le="+Inf"} %d
 `

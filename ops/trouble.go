@@ -26,8 +26,8 @@ const (
 func (c *Cluster) CodeOf(s Stuck) TroubleCode { return c.troubleCode(s.Table, s.Shard, s.Reason) }
 
 // troubleCode returns the TroubleCode that the meta servers have sent for a shard. If they have sent no code, it
-// is derived from the given description of the problem. Codes are missing if the meta servers are older than
-// release 1.2, or if they have omitted the shard from a long list.
+// is derived from the given description of the problem. The meta servers omit the codes of some shards if the
+// list is long.
 func (c *Cluster) troubleCode(table, shard int32, text string) TroubleCode {
 	switch code := c.TroubleCodes[fmt.Sprintf("%d.%d", table, shard)]; {
 	case code != "":

@@ -158,7 +158,7 @@ func changesRules(command uint8) bool {
 const askRules = "arion-rules"
 
 // awaitRules waits briefly for a change to reach all servers, so that the client's next command is judged by it.
-// Servers of an earlier release answer with an error, and are not waited for.
+// A server that answers with an error is not waited for.
 func (s *session) awaitRules() {
 	if latest, err := s.front.o.Rules(); err == nil {
 		want := hashOfRules(latest)

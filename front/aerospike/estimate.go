@@ -58,7 +58,7 @@ func (s *session) smallestLookup(table int32, lookups []lookup) int {
 	command := fmt.Sprintf("%s:table=%d;lookups=%s", askSmallest, table, asJSON(lookups))
 	answer, _ := f.ask(shards[i].Leader, command, time.Now().Add(probeWait))
 	position, err := strconv.Atoi(answer)
-	if err != nil || position < 0 || position >= len(lookups) { // an earlier release does not know the command
+	if err != nil || position < 0 || position >= len(lookups) {
 		return 0
 	}
 	return position

@@ -170,7 +170,7 @@ func (s simulation) measureUse() (u use) {
 
 func TestNodesOnOneMachineAreIdleOnlyWithQuotas(t *testing.T) {
 	for usage, splits := range map[arion.NodeUsage]bool{
-		{Capacity: 8}: false, {Capacity: 1}: true, {Capacity: 8, Confined: true}: true,
+		{Capacity: 8}: false, {Capacity: 1, Confined: true}: true, {Capacity: 8, Confined: true}: true,
 	} {
 		capacity := usage.Capacity
 		f := splittable(t)

@@ -46,9 +46,7 @@ func (t *Tracker) Usage(id int64) Usage {
 	u := Usage{Processors: float64(n.disk.Processors), Unfit: n.usage.Unfit, MaxShards: int(n.usage.MaxShards)}
 	if n.usage.Capacity > 0 {
 		u.Processors, u.Utilisation, u.Measured = n.usage.Capacity, n.usage.Used/n.usage.Capacity, true
-		// Older servers do not report Confined. Their quota can only be detected if the processor count was
-		// rounded up from it.
-		u.Confined = n.usage.Confined || n.usage.Capacity < float64(n.disk.Processors)
+		u.Confined = n.usage.Confined
 	}
 	if !n.strained.IsZero() {
 		u.Strained = t.now().Sub(n.strained)

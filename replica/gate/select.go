@@ -16,7 +16,7 @@ import (
 // StageOfSelect returns the Stage of one of the requests that make up a query. The stages are chosen so that
 // rate limits count the whole query only once.
 //
-// The stage normally follows from q.Turn. That field is not set by scanners, or by clients of earlier releases.
+// The stage normally follows from q.Turn. That field is not set by scanners.
 // For their requests, the stage is inferred from the position at which the request reads.
 func StageOfSelect(q *kv.Select) Stage {
 	switch {

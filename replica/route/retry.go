@@ -79,8 +79,7 @@ func (c *Call) policy() retryPolicy {
 }
 
 // setStage sets the call's stage. A call that continues earlier work is retried if the leader rejects it as
-// busy. This also handles leaders of older releases, which ignore stages and may reject any call. Transaction
-// steps are not retried in this way, because it is better to release their locks.
+// busy. Transaction steps are not retried in this way, because it is better to release their locks.
 func (c *Call) setStage(stage gate.Stage) {
 	s := &c.state
 	s.request.Stage = stage

@@ -72,13 +72,11 @@ func isPlainIP(addr string) bool {
 
 // advertisedAddress asks the meta servers for the advertised address of the node that the user named, and
 // returns "" if there is no such node. It requests the node's drain status, because that is the only read-only
-// command that resolves names in every release. The request works whether or not the node is being drained.
+// command that resolves names. The request works whether or not the node is being drained.
 func advertisedAddress(ctx context.Context, a *admin.Admin, typed string) (string, error) {
 	status, err := admin.Call(ctx, a, metacmd.NodeDrainStatus, typed)
 	switch {
 	case errors.Is(err, client.ErrNotFound), errors.Is(err, client.ErrNotSupported):
-		return "", nil
-	case errors.Is(err, client.ErrServer): // older meta servers reject a command without an error code
 		return "", nil
 	case err != nil || len(status) != 1:
 		return "", err

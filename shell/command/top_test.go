@@ -31,7 +31,7 @@ func lookAt(t *testing.T, at time.Time, gets, puts int) *ops.Cluster {
 process_resident_memory_bytes 6.7e+07
 arion_rpc_requests_total{name="RPC_RRDB_RRDB_GET",code="ERR_OK"} %[1]d
 arion_rpc_requests_total{name="RPC_RRDB_RRDB_PUT",code="ERR_OK"} %[2]d
-arion_rpc_requests_total{name="RPC_RRDB_RRDB_PUT",code="ERR_BUSY"} %[3]d
+arion_replica_failed_requests_total %[3]d
 arion_replica_request_duration_seconds_bucket{kind="read",le="0.001"} %[1]d
 arion_replica_request_duration_seconds_bucket{kind="read",le="+Inf"} %[1]d
 arion_replica_request_duration_seconds_bucket{kind="write",le="0.001"} 0

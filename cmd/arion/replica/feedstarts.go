@@ -43,7 +43,7 @@ func (s *Server) answerFeedStarts(question []byte) []byte {
 }
 
 // askFeedStarts requests the oldest feed positions from another server. It returns nil if that server is
-// slow, is down, or runs an earlier release.
+// slow or down.
 func (s *Server) askFeedStarts(server string, tables map[int32]bool) (starts feedStarts) {
 	ctx, cancel := context.WithTimeout(context.Background(), feedStartsTimeout)
 	defer cancel()

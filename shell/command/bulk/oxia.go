@@ -95,8 +95,7 @@ func runCopyOxia(ctx context.Context, c *cli.Run) error {
 		summary = "1 record or change copied to " + cli.Quoted(t.Name())
 	}
 	if o.VersionsMayRecur {
-		summary += "; the table may reuse their version ids: to prevent that, copy again after `cluster finalize`, as a " +
-			"user who may write all keys"
+		summary += "; the table may reuse their version ids: to prevent that, copy again as a user who may write all keys"
 	}
 	return c.DoneWithWarnings(cli.SummaryWith(summary, "copied", total), warnings)
 }

@@ -28,7 +28,7 @@ func runStatus(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	summary := describeRepairs(status)
 	if c.Session.Printer.People() {
 		topology, err := admin.Call(ctx, a, metacmd.ZoneStatus)
-		checked := err == nil || errors.Is(err, client.ErrNotSupported) // older servers have no zones
+		checked := err == nil || errors.Is(err, client.ErrNotSupported) // Apache Pegasus has no zones
 		if !checked {
 			c.PrintWarnings(warn.ZonesUnchecked.New("the zones were not checked: " + err.Error()))
 		}
