@@ -27,7 +27,7 @@ var callOf = map[string]string{
 	"get-replica-count": frame.RPCGetMaxReplicaCount, "set-replica-count": frame.RPCSetMaxReplicaCount,
 	"get-atomic-idempotent": frame.RPCGetAtomicIdempotent, "set-atomic-idempotent": frame.RPCSetAtomicIdempotent,
 	"start-compaction": frame.RPCStartManualCompact, "query-compaction": frame.RPCQueryManualCompactStatus,
-	"double-partitions": frame.RPCStartPartitionSplit, "query-split": frame.RPCQueryPartitionSplit, "control-split": frame.RPCControlPartitionSplit,
+	"double-partitions": frame.RPCStartPartitionSplit,
 
 	"list-nodes": frame.RPCListNodes, "cluster-info": frame.RPCClusterInfo, "diagnose": frame.RPCDDDDiagnose,
 	"get-level": frame.RPCControlMeta, "set-level": frame.RPCControlMeta, "propose": frame.RPCProposeBalancer,

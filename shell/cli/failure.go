@@ -12,7 +12,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -308,15 +307,7 @@ func causeOf(e *admin.Error) string {
 // logIn is the advice for a caller who was denied access and presented no credentials.
 const logIn = "you are not logged in: set ARION_CERT or --cert to the directory of your certificate, or ARION_TOKEN to a token"
 
-// refusedAsAnonymous reports whether err is a permission error for a caller without credentials.
-func refusedAsAnonymous(err error) bool {
-	return strings.Contains(err.Error(), "the user "+acl.Anonymous+" lacks the right")
-}
-
 func remedy(err error) (exit int, try string) {
-	if errors.Is(err, client.ErrDenied) && refusedAsAnonymous(err) {
-		return ExitRefused, logIn
-	}
 	e, ok := errors.AsType[*client.Error](err)
 	if ok && e.Op == "wipe" && errors.Is(err, client.ErrBusy) {
 		return ExitBusy, "doctor shows whether earlier wipes are waiting for something; otherwise repeat the command"
@@ -469,8 +460,6 @@ func failureOfServer(e *admin.Refusal, verb string) render.Failure {
 	switch {
 	case errors.Is(e, client.ErrDenied):
 		f.Exit, f.Try = remedy(e)
-	case refusedAsAnonymous(e): // from a server that sends no codes
-		f.Try = logIn
 	case errors.Is(e, admin.ErrNotReady):
 		f.Try = "repeat the command in a moment; cluster metas shows which meta server leads"
 	case errors.Is(e, admin.ErrBusy):

@@ -55,7 +55,8 @@ func TestEveryLackOfRightsExitsWith5(t *testing.T) {
 		cause, try string
 	}{
 		{&admin.Refusal{Text: "the user shop lacks the right grant", Code: fault.Denied}, "shop lacks", "with grant"},
-		{&admin.Refusal{Text: "the user anonymous lacks the right grant", Code: fault.Denied}, "anonymous lacks", "ARION_CERT"},
+		{&admin.Refusal{Text: "the user anonymous lacks the right grant", Code: fault.Denied},
+			"anonymous lacks", "whoami shows"},
 		{&admin.Error{Op: "list-nodes", Kind: client.ErrDenied, Code: code.ACLDeny}, "you lack the right list on the cluster", "with grant"},
 		{&admin.Error{Op: "drop-table", Target: "users", Kind: client.ErrDenied, Code: code.ACLDeny}, "the right drop on the table users", "with grant"},
 		{&admin.Error{Op: "query-table", Target: "users", Kind: client.ErrDenied, Code: code.ACLDeny}, "you lack a right", "with grant"},

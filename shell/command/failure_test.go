@@ -42,8 +42,6 @@ func TestFailureOfAdmin(t *testing.T) {
 			Code: code.InvalidParameters}, "", ExitFailed, "cannot place the table", "-r sets"},
 		"not a table's name": {admin.Error{Op: "create-table", Kind: client.ErrInvalidArgument,
 			Code: code.InvalidParameters, Hint: "no name"}, "", ExitFailed, "no name", ""},
-		"not logged in": {admin.Error{Op: "list-tables", Kind: client.ErrDenied, Code: code.ACLDeny, Hint: "the user anonymous lacks the right list"}, "",
-			ExitRefused, "anonymous", "ARION_CERT"},
 		"no right": {admin.Error{Op: "list-tables", Kind: client.ErrDenied, Code: code.ACLDeny, Hint: "the user ada lacks the right list"}, "",
 			ExitRefused, "ada", "with grant"},
 		"never sent": {admin.Error{Op: "propose", Kind: client.ErrInvalidArgument, Cause: errors.New("no address")}, "",
