@@ -68,7 +68,8 @@ func (e *PanicError) Unwrap() error {
 }
 
 // NewDeferred makes a Deferred for others to wait on; fire gives it its result.
-// Only the first call of fire counts.
+// Only the first call of fire counts. The client cannot see the work behind this Deferred, so IsRetryable and
+// IsUnknownOutcome ignore its successful writes: make writes with the asynchronous calls, or inside [Async].
 func NewDeferred[T any]() (d *Deferred[T], fire func(T, error)) {
 	return NewDeferredWithCancel[T](nil)
 }
