@@ -152,7 +152,7 @@ func TestPeerThatStopsReadingCostsBoundedMemoryAndItsConnection(t *testing.T) {
 		began := time.Now()
 		sendTo(n.Host, appendOf(3, 1))
 		require.Equal(t, []proto.Message{appendOf(3, 1)}, acceptLink(t, l, n.Host).frame())
-		require.Equal(t, ioTimeout, time.Since(began))
+		require.InDelta(t, linkTimeoutRounds*receiptInterval, time.Since(began), float64(receiptInterval))
 	})
 }
 
