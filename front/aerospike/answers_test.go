@@ -53,7 +53,9 @@ func TestSketchOfLevel0LeavesWithoutItsCount(t *testing.T) {
 	atLevel0 := &kv.Operate{Key: appendStored(nil, []byte(digestOf("s", 1))), Set: []byte("s"), Ops: ops}
 	written := make(chan error, 1)
 	s.Host.Each(func(_, _ int32, r *host.Replica) { // the front would select the current rules
-		r.Write(atLevel0, func(_ kv.Outcome, err error) { written <- err })
+		if r.Slots().Owns(atLevel0.Key) {
+			r.Write(atLevel0, func(_ kv.Outcome, err error) { written <- err })
+		}
 	})
 	require.NoError(t, <-written)
 	scanned, _ := c.stream(scan("s"))

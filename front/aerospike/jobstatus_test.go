@@ -1,6 +1,7 @@
 package aerospike
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,6 +11,16 @@ func (p *fakePeers) jobThatIsDoneHere() *job {
 	j := &job{id: planID{"t", 7}, plan: planOfThree(16), worker: &session{front: p.Front}}
 	j.done.Store(new(error))
 	return j
+}
+
+// sayingOfShare answers as a node that knows only the share of one owner.
+func sayingOfShare(owner, state string) func(string) string {
+	return func(command string) string {
+		if strings.Contains(command, "owner="+owner) {
+			return state
+		}
+		return shareLost
+	}
 }
 
 func TestJobIsDoneOnlyWhenAllSharesAre(t *testing.T) {
@@ -24,8 +35,8 @@ func TestJobIsDoneOnlyWhenAllSharesAre(t *testing.T) {
 			{"ERROR:81:no", shareDone, "ERROR:81:no", "1"},
 			{silence, shareDone, "the server does not answer", "1"},
 		} {
-			p.restart("1", saying(tc.first))
-			p.restart("3", saying(tc.third))
+			p.restart("1", sayingOfShare("1", tc.first))
+			p.restart("3", sayingOfShare("3", tc.third))
 			state, at := p.jobThatIsDoneHere().wholeState()
 			require.Equal(t, []string{tc.want, tc.at}, []string{state, at}, tc)
 		}

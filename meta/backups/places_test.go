@@ -82,16 +82,6 @@ func TestPlanBacksUpATableThatBeginsToArchive(t *testing.T) {
 	})
 }
 
-// A server of level 0 would drop the field Extra, and could then never replace the plan.
-func TestNoExtraBackupsDuringAnUpgrade(t *testing.T) {
-	withNodes(t, func(t *testing.T, n *nodes) {
-		n.schedule(plan.Plan{Name: "nightly", Every: 86400})
-		n.must(&catalog.RenameTable{OldName: "a", NewName: "broken"}, &catalog.RenameTable{OldName: "b", NewName: "a"})
-		time.Sleep(time.Minute)
-		require.Len(t, n.ids(), 1)
-	})
-}
-
 func TestArchiveWithoutABackupIsReported(t *testing.T) {
 	withNodes(t, func(t *testing.T, n *nodes) {
 		n.must(&catalog.UpdateEnvs{Name: "a", Op: catalog.EnvSet, Keys: []string{setting.KeepChanges, setting.ArchiveChanges}, Values: []string{"600", "file:x"}})

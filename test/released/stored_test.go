@@ -109,6 +109,8 @@ func (s *site) openFixture(want expected) (*client.Client, func(syscall.Signal))
 	require.NoError(s.t, err)
 	s.requireCopy(copied, want.AtBackup["users"])
 
+	// Without this mark, the onebox would add a Redis database to the settings of the oldest fixtures.
+	require.NoError(s.t, os.WriteFile(s.path("onebox/redis-database"), nil, 0o600))
 	end := s.start("onebox", "--dir", "onebox") // as make run does
 	require.Equal(s.t, release.Minimum, s.level())
 	c := s.connect()
@@ -288,7 +290,9 @@ func (s *site) startServers(flags ...string) (stop func()) {
 
 // script runs scripts/cluster.sh on the directories of the onebox.
 func (s *site) script(args ...string) {
-	cmd := exec.Command(filepath.Join(checkout, "scripts/cluster.sh"), append(args, "--dir", s.path("onebox"))...)
+	script, err := filepath.Abs(filepath.Join(checkout, "scripts/cluster.sh"))
+	require.NoError(s.t, err)
+	cmd := exec.Command(script, append(args, "--dir", s.path("onebox"))...)
 	cmd.Dir, cmd.Env = s.dir, append(slices.Concat(os.Environ(), s.env), "ARION="+s.program)
 	out, err := cmd.CombinedOutput()
 	require.NoError(s.t, err, "%s", out)
