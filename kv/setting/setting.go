@@ -91,7 +91,7 @@ var All = []Setting{
 		"the records model, and requires changes.keep",
 		into(boolean, func(v *Values) *bool { return &v.Changes.OldValues })},
 	{DefaultTTLName, "seconds, 0 = none", "0",
-		"the TTL for records that are written without one; existing records get it at the next `compact start`",
+		"the TTL for records that are written without one",
 		into(number[uint32](0, maxInt32), func(v *Values) *uint32 { return &v.DefaultTTL })},
 	{DuplicateTo, "JSON list of objects with id, metas, table, certs, paused, pegasus_id, no_copy, name and filter", "",
 		"the tables in other clusters to which all changes are sent; set by `dup add`",
