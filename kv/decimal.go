@@ -1,11 +1,5 @@
 package kv
 
-import (
-	"slices"
-
-	"github.com/arionkv/arion/kv/release"
-)
-
 // Pegasus parses integers as C does, so 0120 is 80 and 0x10 is 16. Writes from Pegasus clients keep that
 // behaviour. Arion's own client always uses decimal, which its writes record with a flag in the raft log.
 
@@ -38,27 +32,6 @@ func UseDecimal(w Write) {
 }
 
 func (t Test) ofIntegers() bool { return t >= IfIntLess && t <= IfIntGreater }
-
-// ReleaseLevel implements version.Gated.
-func (t *Txn) ReleaseLevel() int32 {
-	level := levelOfDecimal(slices.ContainsFunc(t.If, func(c Condition) bool { return c.Decimal }))
-	switch {
-	case len(t.HashKey) == 0:
-		level = release.UnhashedUpdates.Level()
-	case MayFail(t.Then) || MayFail(t.Else):
-		level = release.TxnIncrements.Level()
-	case t.Lazy:
-		level = release.LazyWrites.Level()
-	}
-	return max(level, levelOfConditions(t.If), levelOfMutations(t.Then), levelOfMutations(t.Else))
-}
-
-func levelOfDecimal(used bool) int32 {
-	if used {
-		return release.Decimals.Level()
-	}
-	return 0
-}
 
 // secondFlag is the mask for the second-lowest bit of an encoded flags byte. The lowest bit is already used by
 // an older flag, such as Add.KeepExpire or Condition.Show.

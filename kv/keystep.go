@@ -7,7 +7,6 @@ import (
 
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // KeyStep is a write that performs one step of a Transaction in one shard. Each step belongs to one attempt to
@@ -133,23 +132,6 @@ func (s *KeyStep) Within(slots key.Slots) bool {
 		}
 	}
 	return !s.AtHome() || slots.Has(s.Home)
-}
-
-// ReleaseLevel implements version.Gated.
-func (s *KeyStep) ReleaseLevel() int32 {
-	level := release.Transactions.Level()
-	switch {
-	case max(len(s.Parts), len(s.Locked)) > MaxPipelineKeys:
-		level = release.Batches.Level()
-	case s.Lazy:
-		level = release.LazySteps.Level()
-	case s.Metered:
-		level = release.MeteredSteps.Level()
-	}
-	for i := range s.Parts {
-		level = max(level, levelOfConditions(s.Parts[i].If), levelOfMutations(s.Parts[i].Do))
-	}
-	return level
 }
 
 // LimitValues sets MaxValue; see Edit.LimitValues.

@@ -3,9 +3,6 @@ package kv
 import (
 	"encoding/binary"
 	"slices"
-
-	"github.com/arionkv/arion/kv/expr"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Mutation changes one record.
@@ -48,8 +45,6 @@ type mutationKind struct {
 	reads, returns              bool // depends on the existing record; returns a Got
 	changes, grows              bool // may change the record; may need more disk space
 	fails                       bool // may fail, depending on the stored value
-	// feature is the release feature that the cluster must support for this kind, or 0 for none.
-	feature release.Feature
 }
 
 var mutationKinds = [256]mutationKind{
@@ -59,7 +54,7 @@ var mutationKinds = [256]mutationKind{
 	KindGet:         {reads: true, returns: true},
 	KindExpire:      {expire: true, reads: true, changes: true},
 	KindAdd:         {expire: true, delta: true, reads: true, returns: true, changes: true, grows: true, fails: true},
-	KindPatch:       {value: true, limit: true, reads: true, changes: true, grows: true, fails: true, feature: release.Queries},
+	KindPatch:       {value: true, limit: true, reads: true, changes: true, grows: true, fails: true},
 }
 
 func (m *Mutation) kind() *mutationKind { return &mutationKinds[m.Kind] }
@@ -94,20 +89,6 @@ func CountKind(list []Mutation, kind Kind) (n int) {
 		}
 	}
 	return n
-}
-
-// levelOfMutations returns the minimum release level that supports all mutations in list.
-func levelOfMutations(list []Mutation) (level int32) {
-	for i := range list {
-		level = max(level, list[i].kind().feature.Level())
-		if list[i].Kind == KindPatch {
-			level = max(level, expr.EncodedLevel(list[i].Value))
-		}
-		if list[i].KeepExpiry {
-			level = max(level, release.KeptExpiry.Level())
-		}
-	}
-	return level
 }
 
 func spaceOf(mutations []Mutation) Space {

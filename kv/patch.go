@@ -5,7 +5,6 @@ import (
 
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Writes contain expressions from package expr in two places: in a Condition with the test IfMatch, and in a
@@ -35,18 +34,6 @@ func HasPatch(w Write) bool {
 		return slices.ContainsFunc(w.Parts, func(p Part) bool { return CountKind(p.Do, KindPatch) > 0 })
 	}
 	return false
-}
-
-func levelOfConditions(list []Condition) (level int32) {
-	for i := range list {
-		if list[i].Test == IfMatch {
-			level = max(level, expr.EncodedLevel(list[i].Operand))
-		}
-		if list[i].After != 0 {
-			level = max(level, release.OwnConditions.Level())
-		}
-	}
-	return level
 }
 
 // LimitValues sets Mutation.MaxValue on every patch in the Txn; see Edit.LimitValues.

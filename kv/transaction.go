@@ -58,24 +58,6 @@ type Transaction struct {
 	Pipeline bool
 	// Batch raises the limits to MaxBatchKeys and MaxBatchBytes. It is not encoded.
 	Batch bool
-
-	asWritten map[itemPlace][]byte // see PartsAsWritten
-}
-
-// PartsAsWritten returns a copy of the parts in which each update has its original encoding, before its numbers
-// were normalised; see TransactionBuilder.WrittenAs. It returns nil if no original encoding was recorded.
-//
-// Release 0.11 sent the original encodings. The fingerprint that is stored with the outcome of an earlier
-// transaction may therefore have been computed from those encodings.
-func (t *Transaction) PartsAsWritten() []Part {
-	if len(t.asWritten) == 0 {
-		return nil
-	}
-	parts := CloneParts(t.Parts)
-	for at, update := range t.asWritten {
-		parts[at.part].Do[at.index].Value = update
-	}
-	return parts
 }
 
 // Part is the portion of a Transaction that applies to one hash key. It contains either Ops, or If and Do.

@@ -44,18 +44,6 @@ func (b *TransactionBuilder) Do(hashKey []byte, m Mutation) {
 	b.Parts[i].Do = append(b.Parts[i].Do, m)
 }
 
-// WrittenAs records the expr.Update.AsWritten form of the most recently added mutation, which must be an
-// update. It does nothing if update is nil.
-func (b *TransactionBuilder) WrittenAs(update []byte) {
-	if update == nil {
-		return
-	}
-	if b.asWritten == nil {
-		b.asWritten = map[itemPlace][]byte{}
-	}
-	b.asWritten[b.mutations[len(b.mutations)-1]] = update
-}
-
 // LastChange returns the last mutation in list that may change the record with the given sort key, or nil if
 // there is none.
 func LastChange(list []Mutation, sortKey []byte) *Mutation {

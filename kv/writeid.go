@@ -28,8 +28,6 @@ type WriteID struct {
 }
 
 const (
-	// MaxIDLife is the maximum time for which a write is retried with the same ID.
-	MaxIDLife = KeepReceiptSec * time.Second
 	// MaxIDAheadMS is how far SentMS may be ahead of the shard's clock.
 	MaxIDAheadMS = 2_000
 	// MaxIDBehindMS is how far SentMS of a first attempt may be behind the shard's clock. An ID remains valid

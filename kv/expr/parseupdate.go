@@ -51,11 +51,11 @@ func (p *parser) update() (*Update, error) {
 	if err := p.finish(`a comma, "set", "remove", "append", "add" or the end`); err != nil {
 		return nil, err
 	}
-	encoded, asWritten := encodeNormalised(actions)
+	encoded := encodeNormalised(actions)
 	if err := checkSize(encoded, MaxUpdateBytes); err != nil {
 		return nil, err
 	}
-	return &Update{actions: actions, encoded: slices.Clip(encoded), asWritten: asWritten}, nil
+	return &Update{actions: actions, encoded: slices.Clip(encoded)}, nil
 }
 
 // orderRemovals puts higher array positions first if one removal would shift the position of another. It leaves a

@@ -10,9 +10,8 @@ import (
 
 // Update is a list of actions that change fields of a JSON value.
 type Update struct {
-	actions   []action
-	encoded   []byte
-	asWritten []byte
+	actions []action
+	encoded []byte
 }
 
 // verb is the type of an action. The values are stored on disk and must not change.

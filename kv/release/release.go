@@ -11,16 +11,8 @@ type Feature int32
 const (
 	// RedisDatabases lets a table have a Redis database number.
 	RedisDatabases Feature = 2
-	// Decimals lets a write request that integers are parsed as decimal only.
-	Decimals Feature = 3
-	// LazyWrites lets a write delete a large range, or set the expiry of a large hash key, at constant cost.
-	LazyWrites Feature = 4
 	// Transactions adds transactions across hash keys for the records model.
 	Transactions Feature = 4
-	// MeteredSteps charges an iteration in a transaction for the work that it actually does.
-	MeteredSteps Feature = 5
-	// LazySteps lets a transaction change the expiry of a large hash key at constant cost.
-	LazySteps Feature = 7
 	// EntryLevel records, in each log entry of a shard and in each restore, the release level at which it was
 	// created.
 	EntryLevel Feature = 8
@@ -35,10 +27,6 @@ const (
 	// RankedWipes makes a restore replay a wipe from another cluster only on records that are older than the
 	// wipe.
 	RankedWipes Feature = 8
-	// KeptExpiry lets an increment or a put leave a record without an expiry in a table that has a default TTL.
-	KeptExpiry Feature = 8
-	// TxnIncrements allows increments in a transaction on a single hash key.
-	TxnIncrements Feature = 8
 	// ConditionsFirst makes a transaction step test all its conditions before it applies any mutation.
 	ConditionsFirst Feature = 8
 	// WriteIDs makes a shard apply a write at most once, and store its outcome for retries.
@@ -69,8 +57,6 @@ const (
 	UnhashedUpdates Feature = 10
 	// CountedEntries counts index entries against the budgets of writes, deletes and background steps.
 	CountedEntries Feature = 11
-	// OwnConditions lets the condition of a write in a transaction see the transaction's earlier writes.
-	OwnConditions Feature = 11
 	// ElementWise makes null tests and grouped aggregates apply to each element of an array. It also lets a
 	// paused delete by filter finish with a sweep.
 	ElementWise Feature = 11

@@ -12,18 +12,12 @@ import (
 func TestLevelsNeverChange(t *testing.T) {
 	pinned := [...][]Feature{
 		2: {RedisDatabases},
-		3: {Decimals},
-		4: {LazyWrites, Transactions},
-		5: {MeteredSteps},
-		7: {LazySteps},
-		8: {
-			EntryLevel, StampedRules, ReadsDuringPasses, SharedReceipts, RankedWipes, KeptExpiry, TxnIncrements,
-			ConditionsFirst,
-		},
+		4: {Transactions},
+		8: {EntryLevel, StampedRules, ReadsDuringPasses, SharedReceipts, RankedWipes, ConditionsFirst},
 		9: {WriteIDs, WholeDefaultTTL, BoundedReads, Batches, ConsumerGroups, ChangeDetails, Queries},
 
 		10: {Scans, Arrays, ExactChanges, UnindexedDeletes, UnhashedUpdates},
-		11: {CountedEntries, OwnConditions, ElementWise},
+		11: {CountedEntries, ElementWise},
 		12: {Allowances, MeteredPatterns, CompletedPages, UserNumbers, Extents},
 		13: {Aerospike82, LastSecond, FewerDeltas},
 		14: {OriginalResults, ForgottenRules, ClockBackEntries},
