@@ -61,6 +61,8 @@ type node struct {
 	path      path
 	other     *path
 	constants []constant // sorted
+	// unequalToNull marks an "is not null" that was written as "!= null". It is not encoded; see Filter.Former.
+	unequalToNull bool
 }
 
 func compareConstants(a, b constant) int { return compare(a.value, b.value) }
@@ -193,6 +195,12 @@ func (f *Filter) Shape() string {
 }
 
 func (n *node) appendText(dst []byte, nested, masked bool) []byte {
+	if n.unequalToNull {
+		if !n.negated {
+			dst = append(dst, "not "...)
+		}
+		return fmt.Appendf(n.parts[1].path.appendText(dst), " != %s", n.parts[1].operandText(masked))
+	}
 	name := opNames[n.op]
 	if n.negated && n.op == opEqual && !n.differsFromNull() { // "!= null" would parse as "is not null"
 		name = "!="

@@ -44,15 +44,37 @@ func (n *node) elementWise() bool {
 	return n.op.testsNull()
 }
 
-// Former returns the filter as release 0.12.0 would have parsed it, so that cursors from that release are
-// still recognised. On a path with [*], that release parsed "is null" as "= null", and "is not null" as "!=
-// null".
+// Former returns the filter as an earlier release parsed it, so that the cursors of that release are still recognised.
+// Up to 1.3.0, "a != null" was "not a = null". On a path with [*], 0.12.0 parsed "is null" as "= null", and "is not
+// null" as "!= null". For a filter with both kinds of test, Former returns the reading of 1.3.0.
 func (f *Filter) Former() *Filter {
-	if f == nil || !f.top.elementWise() {
+	if f == nil {
+		return nil
+	}
+	top, changed := f.top.withPlainInequality()
+	if !changed && !f.top.elementWise() {
 		return f
 	}
-	top := f.top.former()
-	return &Filter{top: top, passes: f.passes, encoded: encodeFilter(&top)}
+	if !changed {
+		top = f.top.former()
+	}
+	return &Filter{top: top, passes: top.passes(), encoded: encodeFilter(&top)}
+}
+
+// withPlainInequality returns n with each "a != null" read as "not a = null", and reports whether there was one.
+func (n *node) withPlainInequality() (plain node, changed bool) {
+	if n.unequalToNull {
+		plain = n.parts[1]
+		plain.negated = n.negated
+		return plain, true
+	}
+	plain = *n
+	plain.parts = nil
+	for i := range n.parts {
+		part, partChanged := n.parts[i].withPlainInequality()
+		plain.parts, changed = append(plain.parts, part), changed || partChanged
+	}
+	return plain, changed
 }
 
 func (n *node) former() node {

@@ -9,13 +9,14 @@ import (
 func TestUnequalToNullMeansIsNotNull(t *testing.T) {
 	documents := []string{`{}`, `{"a":null}`, `{"a":1}`}
 	for text, want := range map[string][]bool{
-		`a != null`:               {false, false, true},
-		`a <> NULL`:               {false, false, true},
-		`not a = null`:            {true, false, true},
-		`not (a != null)`:         {false, true, false},
-		`not (not a != null)`:     {false, false, true},
-		`a[*] != null`:            {true, true, true},
-		`not b = 1 and a != null`: {false, false, true},
+		`a != null`:                    {false, false, true},
+		`a <> NULL`:                    {false, false, true},
+		`not a = null`:                 {true, false, true},
+		`not (a != null)`:              {false, true, false},
+		`not (not a != null)`:          {false, false, true},
+		`not (b = 1 or not a != null)`: {false, false, true},
+		`a[*] != null`:                 {true, true, true},
+		`not b = 1 and a != null`:      {false, false, true},
 	} {
 		f, err := ParseFilter(text)
 		require.NoError(t, err)

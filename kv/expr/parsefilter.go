@@ -109,7 +109,8 @@ func (p *parser) comparison(left path) node {
 			start := p.pos
 			n := p.against(node{op: c.op, negated: c.negated, path: left})
 			if n.differsFromNull() && !p.negated { // under "not", this reading would select more records
-				return p.orMissing(start, n)
+				n = p.orMissing(start, n)
+				n.unequalToNull = true
 			}
 			return n
 		}
