@@ -85,12 +85,17 @@ func trailingComment(words []parse.Word, dash, required int) warn.Warning {
 			return notAComment("--")
 		}
 	}
+	lastClose := -1
+	for i, w := range words {
+		if strings.HasSuffix(w.Text, "*/") {
+			lastClose = i
+		}
+	}
 	for i := required; i < len(words)-1; i++ {
-		closed := slices.ContainsFunc(words[i+1:], func(w parse.Word) bool { return strings.HasSuffix(w.Text, "*/") })
 		switch w := words[i]; {
 		case isBare(w) && w.Text == "//":
 			return notAComment("//")
-		case isBare(w) && strings.HasPrefix(w.Text, "/*") && closed:
+		case isBare(w) && strings.HasPrefix(w.Text, "/*") && i < lastClose:
 			return notAComment("/*")
 		}
 	}

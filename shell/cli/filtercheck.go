@@ -51,16 +51,18 @@ type filterCheck struct {
 	query   client.Query
 	where   *expr.Filter
 	terms   []expr.Term
-	updated []string // the paths that an update changes
+	update  *expr.Update // nil for a delete
+	updated []string     // the paths that the update changes
 	// brief limits each search to one short page. It is for reads, which must not become much slower.
 	brief bool
+	inUse map[string]bool // the results of isInUse
 	found []warn.Warning
 	err   error // of the first failed read
 }
 
 func (c *Run) newFilterCheck(q client.Query) *filterCheck {
 	where, _ := expr.ParseFilter(q.Where) // fails only for an empty filter, and a nil filter has no terms
-	return &filterCheck{c: c, query: q, where: where, terms: where.Terms()}
+	return &filterCheck{c: c, query: q, where: where, terms: where.Terms(), inUse: map[string]bool{}}
 }
 
 func (c *Run) continuesListing() bool { return c.Position != "" || c.Flags.Changed("cursor") }
@@ -88,14 +90,16 @@ func (c *Run) CheckRange(ctx context.Context, q client.Query) error {
 	return cmp.Or(f.err, c.refuse(f.found...))
 }
 
-// CheckChange checks a delete, or an update of the paths in updated. It returns a Refusal if the command would change
+// CheckChange checks an update or, if that is nil, a delete. It returns a Refusal if the command would change
 // records or fields that the user has probably not meant or, in strict mode, if there is any warning.
-func (c *Run) CheckChange(ctx context.Context, q client.Query, updated []string) error {
+func (c *Run) CheckChange(ctx context.Context, q client.Query, update *expr.Update) error {
 	if asWritten, err := c.isAsWritten(); asWritten || err != nil {
 		return cmp.Or(err, c.CheckStrict(nil))
 	}
 	f := c.newFilterCheck(q)
-	f.updated = updated
+	if update != nil {
+		f.update, f.updated = update, update.Targets()
+	}
 	f.checkNegations(ctx)
 	f.checkTimes(ctx)
 	f.checkTimelessBounds(ctx)
@@ -188,11 +192,12 @@ func (f *filterCheck) checkNegations(ctx context.Context) {
 	var unsuitable []string
 	for i, term := range f.terms {
 		isKey := term.Path == "$hash_key" || term.Path == "$sort_key"
-		if !term.IfMissing || isKey || overlaps(f.updated, term.Path) {
+		if !term.IfMissing || isKey {
 			continue
 		}
-		// A test such as "is null" asks for the records that lack the field, unless all records do.
-		if term.Presence && f.anyRecord(ctx, "exists("+term.Path+")") {
+		// A test such as "is null" asks for the records that lack the field, unless all records do. That too is
+		// intended in a backfill.
+		if term.Presence && (overlaps(f.updated, term.Path) || f.isInUse(ctx, term.Path)) {
 			continue
 		}
 		doubtful[i] = true
@@ -206,35 +211,93 @@ func (f *filterCheck) checkNegations(ctx context.Context) {
 		var cause expr.Outcome
 		isMeant := f.where.MatchWith(r, func(o expr.Outcome) bool {
 			isGap := (o.Missing && refusesMissing) || (o.OtherType && refusesType)
-			if o.Holds && isGap && doubtful[o.Term] {
+			if o.Holds && isGap && doubtful[o.Term] && !f.fillsGap(ctx, r, o) {
 				cause = o
 				return false
 			}
 			return o.Holds
 		})
 		if !isMeant {
-			f.found = append(f.found, f.explainGap(r, cause))
+			f.found = append(f.found, f.explainGap(ctx, r, cause))
 			return
 		}
 	}
 }
 
-func (f *filterCheck) explainGap(r expr.Row, o expr.Outcome) warn.Warning {
+// sample returns a few records, from which to suggest the name of a field.
+func (f *filterCheck) sample(ctx context.Context) []expr.Row {
+	brief := filterCheck{c: f.c, brief: true} // an error only costs the suggestion
+	return slices.Collect(brief.records(ctx, client.Query{HashKey: f.query.HashKey}))
+}
+
+// isInUse reports whether any record has the field.
+func (f *filterCheck) isInUse(ctx context.Context, path string) bool {
+	if _, known := f.inUse[path]; !known {
+		f.inUse[path] = f.anyRecord(ctx, "exists("+path+")")
+	}
+	return f.inUse[path]
+}
+
+// fillsGap reports whether the update is meant for a record in which a test has found no suitable value. That is so if
+// it sets a field that is missing or null, or gives the field the type that the test expects.
+func (f *filterCheck) fillsGap(ctx context.Context, r expr.Row, gap expr.Outcome) bool {
+	path := f.terms[gap.Term].Path
+	if !overlaps(f.updated, path) {
+		return false
+	}
+	updated, after := r, gap
+	updated.Value, _ = f.update.Apply(r) // after a fault there is no value, so the field is missing
+	f.where.MatchWith(updated, func(o expr.Outcome) bool {
+		if o.Term == gap.Term {
+			after = o
+		}
+		return o.Holds
+	})
+	if gap.OtherType {
+		return jsonAt(r, path) == "null" || (!after.Missing && !after.OtherType)
+	}
+	// A field that no record has may be misspelt twice, unless the update marks the records that it has changed.
+	isMisspelt := slices.ContainsFunc(pathsIn(r), func(known string) bool { return isTypo(path, known) })
+	return (!after.Holds && !isMisspelt) || f.isInUse(ctx, path)
+}
+
+func jsonAt(r expr.Row, path string) string {
+	parsed, _ := expr.ParsePaths(path) // the path comes from a parsed filter, so it is valid
+	return string(expr.Extract(parsed, 0, r))
+}
+
+func (f *filterCheck) explainGap(ctx context.Context, r expr.Row, o expr.Outcome) warn.Warning {
 	term := f.terms[o.Term]
 	selects := "the filter selects " + nameOf(r) + " only because "
+	stored := jsonAt(r, term.Path)
+	if o.OtherType && stored == "null" {
+		return warn.TypeMismatch.New(selects + "its " + term.Path + " is null").WithAdvice(
+			f.toExclude(term.Path + " is not null"))
+	}
 	if o.OtherType {
-		return warn.TypeMismatch.New(selects + "its " + term.Path + " has another type").WithAdvice(
-			"check the quotes around the value, use [*] for an array, or exclude such records with: and " + term.Suitable)
+		advice := "write the value in the filter with that type"
+		if strings.HasPrefix(stored, `"`) {
+			advice = "put the value in the filter in quotes"
+		} else if strings.HasPrefix(stored, "[") && !strings.Contains(term.Path, "[*]") {
+			advice = "write " + term.Path + "[*] to test the elements"
+		}
+		return warn.TypeMismatch.Newf("%sits %s has another type: it is %.60s; %s, or %s",
+			selects, term.Path, stored, advice, f.toExclude(term.Suitable))
 	}
 	w := warn.MissingField.New(selects + "it has no field " + term.Path)
-	if meant := similarPath(term.Path, f.c.Session.Table, pathsIn(r)); meant != "" {
+	known := pathsIn(append(f.sample(ctx), r)...)
+	if meant := similarPath(term.Path, f.c.Session.Table, known); meant != "" && !slices.Contains(known, term.Path) {
 		return w.WithAdvice("did you mean " + meant + "?")
 	}
 	if term.Presence {
 		return w.WithAdvice("no record has that field, so check its spelling")
 	}
-	return w.WithAdvice(fmt.Sprintf("exclude such records with: and exists(%s), or include them with: or %[1]s is null",
-		term.Path))
+	return w.WithAdvice(f.toExclude("exists(" + term.Path + ")"))
+}
+
+// toExclude advises a filter that also requires the test. That filter can only select fewer records.
+func (f *filterCheck) toExclude(test string) string {
+	return "to exclude such records, use the filter (" + f.query.Where + ") and " + test
 }
 
 func nameOf(r expr.Row) string {

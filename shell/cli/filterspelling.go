@@ -105,21 +105,19 @@ func (f *filterCheck) checkTargets(ctx context.Context) {
 	if len(fresh) == 0 {
 		return
 	}
-	inUse := map[string]bool{} // spellings that other records have
 	for r := range f.records(ctx, f.within(f.query.Where)) {
 		known := pathsIn(r)
 		for _, path := range fresh {
 			written, meant := respelling(arrayPosition.ReplaceAllString(path, "[*]"), f.c.Session.Table, known)
 			// If the command uses both spellings, as a rename does, both are intended.
-			if meant == "" || inUse[written] || slices.Contains(f.updated, meant) {
+			if meant == "" || slices.Contains(f.updated, meant) {
 				continue
 			}
-			if !f.anyRecord(ctx, "exists("+written+")") {
+			if !f.isInUse(ctx, written) {
 				f.found = append(f.found, warn.MisspeltField.Newf(
 					"no record has the field %s, but %s has %s; names must match exactly", written, nameOf(r), meant))
 				return
 			}
-			inUse[written] = true
 		}
 	}
 }
@@ -152,6 +150,16 @@ func sameField(a, b string) bool {
 	return letters(a) == letters(b) && structure.ReplaceAllString(a, "$1") == structure.ReplaceAllString(b, "$1")
 }
 
+// isTypo reports whether two long names differ by one slip. Names that differ in their first or last letter or in a
+// number, such as shipped and shipper, are usually different fields.
+func isTypo(a, b string) bool {
+	const shortest = 5
+	if min(len(a), len(b)) < shortest || strings.ContainsAny(a+b, "0123456789") {
+		return false
+	}
+	return a[0] == b[0] && a[len(a)-1] == b[len(b)-1] && EditDistance(a, b) == 1
+}
+
 // similarPath returns the known path that the user may have meant by an unknown one, or "".
 func similarPath(path, table string, known []string) string {
 	typed := letters(strings.TrimPrefix(strings.TrimPrefix(path, table+"."), "value."))
@@ -172,7 +180,7 @@ func (c *Run) ExplainNoMatch(ctx context.Context, q client.Query) {
 	}
 	f := c.newFilterCheck(q)
 	f.brief = true
-	sample := slices.Collect(f.records(ctx, client.Query{HashKey: q.HashKey}))
+	sample := f.sample(ctx)
 	if len(sample) == 0 {
 		return
 	}
@@ -180,7 +188,7 @@ func (c *Run) ExplainNoMatch(ctx context.Context, q client.Query) {
 	for _, term := range f.terms {
 		path := arrayPosition.ReplaceAllString(term.Path, "[*]")
 		at := slices.IndexFunc(known, func(other string) bool { return letters(other) == letters(path) })
-		if at >= 0 && !term.Presence && !slices.Contains(known, path) && !f.anyRecord(ctx, "exists("+term.Path+")") {
+		if at >= 0 && !term.Presence && !slices.Contains(known, path) && !f.isInUse(ctx, term.Path) {
 			c.PrintWarnings(warn.FieldWithoutValues.Newf("found no record with the field %s; did you mean %s?",
 				term.Path, known[at]))
 			return

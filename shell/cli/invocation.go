@@ -34,6 +34,8 @@ type Invocation struct {
 	// Result is nil until the verb has declared its columns. An invocation has at most one result, so that -o
 	// json prints a single object even if the verb fails after some rows.
 	Result render.Result
+	// sorted, if set, wraps the result when it is opened.
+	sorted *sortedPart
 	// rowErr is the first write error in Row. Done returns it.
 	rowErr error
 	// Exit is the exit status if the verb returns no error. It is non-zero after a negative answer such as "not
@@ -56,6 +58,9 @@ type Invocation struct {
 // aligned table.
 func (i *Invocation) Open(columns []render.Column, line func(*render.Printer, []any) string) render.Result {
 	i.Result = i.Session.Printer.Begin(render.Shape{Verb: i.Verb, Columns: columns, Line: line})
+	if i.sorted != nil {
+		i.sorted.Result, i.Result = i.Result, i.sorted
+	}
 	return i.Result
 }
 

@@ -37,7 +37,7 @@ func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 	// without the filters of the first run.
 	if err = cmp.Or(misuse, err, c.RefuseEmpty("resume"), c.refuseViewFlags(v), c.checkAccept()); err == nil {
 		c.PrintWarnings(warnings...)
-		err = cmp.Or(c.checkAmbiguity(v), c.refuseSortedPart(v))
+		err = cmp.Or(c.checkAmbiguity(v), c.guardSortedListing(v))
 	}
 	if err == nil {
 		if !c.HasChangeStatement() {

@@ -182,25 +182,6 @@ func (c *Run) usesTable(v *Verb) bool {
 // given total.
 func (c *Run) Shown(rows int) int { return rows - c.Session.Printer.View.Effect.Hidden }
 
-// refuseSortedPart calls RefuseSortedPart if the verb lists records.
-func (c *Run) refuseSortedPart(v *Verb) error {
-	listsRecords := v.Model != "" || c.Flags.Lookup("cursor") != nil
-	if !listsRecords || c.Flags.Changed("order_by") || strings.HasSuffix(c.Verb, "select") {
-		return nil
-	}
-	return c.RefuseSortedPart()
-}
-
-// RefuseSortedPart returns a Refusal if the command has both --sort and a limit. The first rows would look like the top
-// of the whole result, although the limit applies before --sort.
-func (c *Run) RefuseSortedPart() error {
-	if c.Session.Printer.View.Sort == "" || c.FlagInt("limit") <= 0 {
-		return nil
-	}
-	return c.refuse(warn.PartialResult.New("--sort would apply only to the rows before the limit; omit the limit, " +
-		"or get the top rows with select and order by"))
-}
-
 // warnOfPartialView warns if --sort or --like was applied to a result that a limit had cut short.
 func (c *Run) warnOfPartialView() {
 	view := c.Session.Printer.View
@@ -213,7 +194,7 @@ func (c *Run) warnOfPartialView() {
 	}
 	limit := c.FlagInt("limit")
 	cut := (c.incomplete && c.Session.Printer.Pager == nil) || (limit > 0 && view.Effect.Rows == limit)
-	if cut && view.Sort != "" && !c.Accepts(warn.PartialResult) {
+	if cut && view.Sort != "" && c.sorted == nil && !c.Accepts(warn.PartialResult) {
 		c.PrintWarnings(warn.PartialResult.New("--sort was applied only to the " + rows +
 			" before the limit, so these may not be the top rows; raise --limit, or use query --order_by"))
 	}

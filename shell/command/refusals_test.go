@@ -40,7 +40,7 @@ func TestChangeThatSelectsByAGapIsRefused(t *testing.T) {
 			`zip not between 1 and 20000`: {"type-mismatch", "zip has another type"},
 			`on != "true"`:                {"type-mismatch", "on has another type"},
 			`tags != "a"`:                 {"type-mismatch", "[*]"},
-			`note != "a"`:                 {"type-mismatch", "note has another type"},
+			`note != "a"`:                 {"type-mismatch", "and note is not null"},
 		} {
 			for _, verb := range []string{"delete", "clear_data", "update --set 'n = 1'"} {
 				assert.Contains(t, s.refuses(verb+" --yes --where '"+where+"'", want[0]), want[1])
@@ -75,6 +75,26 @@ func TestOneRecordWithoutTheFieldStopsAChange(t *testing.T) {
 		}
 		s.ok(`clear_data --yes --hash_prefix order --where 'status != "paid"'`)
 		require.Equal(t, 2, s.kv.Len("temp"))
+	})
+}
+
+func TestUpdateOfTheTestedFieldMustFillTheGap(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`multi_set h 1 '{"zip":"10115","status":"paid","total":null,"shipper":"a"}' 2 '{"zip":"2","note":"a"}'`)
+		assert.Contains(t, s.refuses(`update temp set zip = '0' where zip != 10115`, "type-mismatch"), `it is "10115"`)
+		s.refuses(`update temp set zip += 1 where zip != 10115`, "type-mismatch")
+		s.refuses(`update temp set state = 'x', zip = '0' where state != 'paid'`, "missing-field")
+		require.Contains(t, s.refuses(`delete from temp where zip = '2' or note != 'b' --yes`, "missing-field"),
+			`use the filter (zip = "2" or note != "b") and exists(note)`)
+		s.refuses(`update temp --remove zip --where 'zip != 10115'`, "type-mismatch")
+		assert.Contains(t, s.refuses(`update temp set staus = 'a' where staus != 'paid'`, "missing-field"), "mean status?")
+		assert.Contains(t, s.refuses(`delete from temp where Note is null --yes`, "missing-field"), "mean note?")
+		for _, change := range []string{
+			"zip = 10115 where zip != 10115", "total = 5 where total != 5", "migrated = true where migrated != true",
+			"shipped = true where shipped != true",
+		} {
+			assert.InDelta(t, 2, s.object("update temp set " + change + " --dry-run")["matched"], 0, change)
+		}
 	})
 }
 
@@ -181,6 +201,8 @@ func TestLimitCountsTheRowsThatLikeShows(t *testing.T) {
 		for _, line := range []string{"scan h", "query --hash_key h"} {
 			require.Equal(t, "c", s.cells("sort_key", line+" --like 9 --limit 1"))
 			require.Contains(t, s.ends(ExitRefused, line+" --sort -value --limit 1"), "[partial-result]")
+			require.Empty(t, s.out.String())
+			require.Equal(t, "c d b a", s.cells("sort_key", line+" --sort -value --limit 10"))
 			s.ok(line + " --sort -value --limit 1 --accept partial-result")
 		}
 		s.ends(ExitRefused, "select * from temp limit 1 --sort value")
@@ -197,5 +219,18 @@ func TestCommandLineReadsNoFileAsAKeyOrValue(t *testing.T) {
 			"set h k file:secret": "--literal", "get file:secret k": "< PATH", "scan --prefix file:secret": "--literal",
 		})
 		require.Equal(t, "b", s.cells("sort_key", "scan h --cursor file:cursor"))
+	})
+}
+
+func TestCursorOfRelease130ResumesAFilterWithUnequalToNull(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`multi_set h 0 '{"a":0}' 1 '{"a":1}' 2 '{}' 3 '{"a":3}'`)
+		// Release 1.3.0 printed these cursors after the first record.
+		for _, line := range []string{
+			"query --hash_key h --cursor EP7Mj90LAAcM0QABaDAAKs80Jg", "scan h --cursor EP7Mj90LAAICMJrVKa8",
+		} {
+			assert.Equal(t, "1 3", s.cells("sort_key", line+" --where 'a != null'"))
+			s.ends(ExitUsage, line+" --where 'b != null'")
+		}
 	})
 }

@@ -150,17 +150,21 @@ func (r *statementReader) abridge() string {
 	return text
 }
 
-// flagComment matches a comment that consists of one word, which may be the name of a flag.
-var flagComment = regexp.MustCompile(`^[ \t]*--[ \t]+([\w-]+)[ \t\r;]*(\n|$)`)
+// flagComment matches a comment that consists of one or two words, which may be the name of a flag.
+var flagComment = regexp.MustCompile(`^[ \t]*--[ \t]+(\w+(?:[- ]\w+)?)[ \t\r;]*(\n|$)`)
 
 // refuseFlagAsComment returns an error if the text continues with a comment such as "-- dry-run".
 func (s *scanner) refuseFlagAsComment() error {
 	match := flagComment.FindStringSubmatch(s.text[s.at:])
-	if match == nil || !slices.Contains(changeSwitches, strings.ReplaceAll(match[1], "-", "_")) {
+	if match == nil {
+		return nil
+	}
+	name := strings.NewReplacer("-", "_", " ", "_").Replace(strings.ToLower(match[1]))
+	if !slices.Contains(changeSwitches, name) {
 		return nil
 	}
 	return &SyntaxError{At: s.at, Text: fmt.Sprintf("this is a comment, but looks like the flag --%s; "+
-		"remove the space, or begin the comment with #", match[1])}
+		"write the flag without spaces, or begin the comment with #", name)}
 }
 
 // skipToWord skips spaces, comments and line breaks within a statement. It reports whether another word

@@ -45,6 +45,7 @@ func TestCommentThatNamesAFlagIsRefused(t *testing.T) {
 		"update t set n = 2 where n = 1; -- dry-run":   true,
 		"delete from t where n = 1\n-- dry_run\n":      true,
 		"delete from t where n = 1 -- after a dry-run": false,
+		"delete from t where n = 1 -- dry run":         true,
 		"delete from t where n = 1 -- old":             false,
 		"delete from t where n = 1 # dry-run":          false,
 	} {

@@ -51,9 +51,9 @@ type change struct {
 	run        func(*client.Table, client.Query, client.BulkOptions) (client.BulkResult, error)
 	// repeatable is set if the change is idempotent, so that running it again is safe.
 	repeatable bool
-	targets    []string // the paths that an update changes
-	cursor     string   // position from which to resume an update that stopped early
-	unfiltered bool     // the statement has no where clause
+	actions    *expr.Update // nil for a delete
+	cursor     string       // position from which to resume an update that stopped early
+	unfiltered bool         // the statement has no where clause
 }
 
 func runDeleteWhere(ctx context.Context, c *cli.Run) error {
@@ -86,7 +86,7 @@ func updateWhere(ctx context.Context, c *cli.Run, where string, actions *expr.Up
 		return t.UpdateWhere(ctx, q, client.Update{Set: actions.String()}, o)
 	}
 	return changeWhere(ctx, c, where, change{
-		verb: "update", done: "updated", run: run, repeatable: actions.Idempotent(), targets: actions.Targets(),
+		verb: "update", done: "updated", run: run, repeatable: actions.Idempotent(), actions: actions,
 	})
 }
 
@@ -140,7 +140,7 @@ func changeWhere(ctx context.Context, c *cli.Run, where string, ch change) error
 	if err != nil {
 		return err
 	}
-	if err := c.CheckChange(ctx, q, ch.targets); err != nil {
+	if err := c.CheckChange(ctx, q, ch.actions); err != nil {
 		return err
 	}
 	noteNamedIndex(c)

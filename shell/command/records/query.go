@@ -96,7 +96,7 @@ func (r *request) tooLarge(c *cli.Run, cause error) error {
 
 func showRequest(ctx context.Context, c *cli.Run, t *client.Table, r *request) error {
 	if len(r.OrderBy) == 0 {
-		if err := c.RefuseSortedPart(); err != nil {
+		if err := c.GuardSortedPart(); err != nil {
 			return err
 		}
 	}
