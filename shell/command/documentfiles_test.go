@@ -35,14 +35,14 @@ func TestImportInfersTypesOfWholeColumns(t *testing.T) {
 func TestGeneratedKeysKeepEveryRowOnce(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.write("x.csv", "id,n\n"+strings.Repeat("1,2\n", 100))
-		const line = "import x.csv --document --generate_keys -b 7"
+		const line = "import x.csv --document --generate_keys --types text -b 7"
 		require.Contains(t, s.ok(line+s.interrupt(line)), "the keys are generated")
 		s.ok(line)
 		require.Equal(t, 100, s.kv.Len("temp"))
 
 		s.write("x.csv", "Report\na,n\n1,2\n")
 		s.write("y.json", `[{"a":1},{"a":1}]`)
-		s.ok("import x.csv y.json --document --generate_keys")
+		s.ok("import x.csv y.json --document --generate_keys --types text")
 		require.Equal(t, 103, s.kv.Len("temp"))
 
 		s.write("y.json", "{\"n\":2,\"rows\":[{\"a\":1},\n{\"a\":2}]}\n")

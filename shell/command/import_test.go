@@ -320,6 +320,8 @@ func TestNewestChangeOfDynamoDBRemains(t *testing.T) {
 			s.write("deleted", `{"Metadata":{"WriteTimestampMicros":{"N":"9"}},"Keys":{"id": {"S": "a"}}}`)
 			s.write("new", `{"Metadata":{"WriteTimestampMicros":{"N":"10"}},"Keys":{"id":{"S":"a"}},"NewImage":{"id":{"S":"a"},"v":{"S":"shipped"}}}`)
 			line := "import " + files + " --hash_key_column id --spread"
+			require.Contains(t, s.ends(ExitRefused, line), "would not remove the attributes")
+			line += " --accept export-order"
 			s.failCallAfter("PUT", 0)
 			s.ok(line + s.advisedFlags(ExitBusy, line))
 			require.Equal(t, `"shipped"`, s.ok("get a v"))

@@ -24,7 +24,7 @@ func TestHeaderLineSettlesAnAmbiguousHeader(t *testing.T) {
 
 func TestAdoptedTypesWarnOfLostZeros(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
-		const adopted = " --types id=text,zip=number"
+		const adopted = " --hash_key_column id --types id=text,zip=number"
 		s.write("x.csv", "id,zip\na,10115\n")
 		require.Contains(t, s.ok(importDocuments), adopted)
 		s.write("x.csv", "id,zip\na,0\nb,+0.5\n")

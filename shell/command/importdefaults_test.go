@@ -80,6 +80,7 @@ func TestImportRefusesAnOpenDecimalSeparator(t *testing.T) {
 		}
 		for file, want := range map[string]string{
 			"id;v;w\na;1,250;2,5\n": "1.250", "id;v;w\na;1.200;2.5\n": "1.200", "id,v,w\na,\"1,250\",2.5\n": "1250",
+			"id;v;w\na;1.200;2,5\nb;3;1\n": "1200",
 		} {
 			s.write("x.csv", file)
 			s.ok(importByID)
@@ -97,7 +98,10 @@ func TestImportKeepsTheTypesOfTheTable(t *testing.T) {
 		s.ok(importByID + " --types zip=text")
 		require.Equal(t, `{"id":"b","zip":"10115","n":null,"later":5}`, s.ok("get b '' -o raw"))
 		s.write("x.csv", "id,n\nc,unknown\n")
-		s.refusesImport(importByID, "[type-conflict]")
+		s.refusesImport(importByID, `line 2 has "unknown", which --types n=number would change or reject`)
+		s.write("x.csv", "id,n,zip\nc,NA,NA\n")
+		s.ok(importByID)
+		require.Equal(t, `{"id":"c","n":null,"zip":"NA"}`, s.ok("get c '' -o raw"))
 	})
 }
 
@@ -138,6 +142,7 @@ func TestImportRefusesAGuessedKeyThatReplacesRecords(t *testing.T) {
 			s.write("x.csv", harmless)
 			s.ok(line + " --strict")
 		}
+		require.Contains(t, s.out.String(), "the table was not empty")
 		require.Equal(t, 5, s.kv.Len("temp"))
 		s.write("x.csv", "id,name\n9,Ada\n2,Bob\n")
 		s.refusesImport(line, `line 3 would replace a different record with the key "2"; --hash_key_column id confirms`)
@@ -206,9 +211,11 @@ func TestImportRefusesMistakenInput(t *testing.T) {
 		"a misspelt ignored field": {
 			user, importByID + " --ignore_columns pasword", `no row has the column "pasword"`, "--accept column-not-found",
 		},
-		"an ignored path":      {user, importByID + " --ignore_columns login.token", "login.token", ""},
+		"an ignored path":      {user, importByID + " --ignore_columns login.token", "only to top-level", ""},
 		"a misspelt TTL field": {user, importByID + " --ttl_column edn", `"edn" that --ttl_column names`, ""},
 		"a date with an hour":  {"id,v\na,2024030110\n", importByID + " --types v=time", "Unix seconds or dates", ""},
+		"no ignored field":     {user, importByID + " --ignore_columns ''", "is empty", ""},
+		"short rows":           {"id,a,b\n1,x\n2,x,y\n3,x\n", importByID, "2 of 3 rows have fewer", "--allow_short_rows"},
 		"a cut array":          {`{"id":1}` + "\n" + `[{"id":2},`, importByID, "is not closed", ""},
 	} {
 		scenario(t, name, func(t *testing.T, s *testShell) {
@@ -229,6 +236,7 @@ func TestStrictImportAcceptsOrdinaryFiles(t *testing.T) {
 		"years": {"country,2022,2023\na,1,2\n", "--document --hash_key_column country",
 			`{"country":"a","2022":1,"2023":2}`},
 		"unselected columns": {"id,n,m\na,1,2\n", "--hash_key_column id --value_column n", "1"},
+		"spaced numbers":     {"id n\n1 2.5\na 3\n", "--document", `{"id":"a","n":3}`},
 		"a backslash":        {"hash_key,sort_key,value\na,,CORP\\tom\n", "", `CORP\tom`},
 		"MongoDB":            {`{"_id":"a","n":{"$numberLong":"5"}}`, "--document", `{"_id":"a","n":5}`},
 		"a rare field":       {`{"id":"a"}` + "\n" + `{"id":"b","p":1}`, "--document --ignore_columns p", `{"id":"a"}`},

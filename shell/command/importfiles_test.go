@@ -96,7 +96,8 @@ func TestImportOfASnapshotIntoAFilledTable(t *testing.T) {
 func TestUnixTimeIsNoTTLOfAnImport(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.write("x.csv", "hash_key,value\na,1\n")
-		require.Contains(t, s.ends(ExitUsage, "import x.csv --ttl 2056701600"), "looks like a timestamp")
+		require.Contains(t, s.ends(ExitUsage, "import x.csv --ttl 2056701600"), "looks like the date")
+		require.Contains(t, s.ends(ExitUsage, "import x.csv --ttl 20310325"), "looks like the date")
 		require.Zero(t, s.kv.Len("temp"))
 		s.ok("import x.csv --ttl 2000000000")
 	})

@@ -15,7 +15,7 @@ func TestRowsWithoutTheirLastCells(t *testing.T) {
 			s.write("full.csv", "id,name,n,note\n1,Ada,,\n2,Bob,7,late\n3,\"C, D\",8,\n")
 			s.write("short.csv", "id,name,n,note\n1,Ada\n2,Bob,7,late\n3,\"C, D\",8\n")
 			s.ok("import full.csv --table other " + mapping)
-			require.Contains(t, s.ends(ExitFailed, "import short.csv --dry-run "+mapping), flag)
+			require.Contains(t, s.ends(ExitRefused, "import short.csv --dry-run "+mapping), flag)
 			require.NotContains(t, s.ok("import short.csv "+mapping+flag), "warning")
 			require.Equal(t, s.records("other"), s.records("temp"))
 		})

@@ -79,13 +79,7 @@ func TestStrictImportStopsBeforeItsFirstWrite(t *testing.T) {
 		cause, file, flags string
 		exit               int
 	}{
-		{"--header_line 2", "Staff\n" + rows, byID, ExitOK},
-		{"--header_line 3", "Station,Harbour\n\nsensor,level\nnorth,3\nsouth,4\n", "--document --types auto", ExitOK},
-		{"Windows-1252", rows + "3,Ren\xe9e\n", byID, ExitOK},
-		{"an earlier record", rows + "1,Cleo\n", byID, ExitOK},
 		{"looks like a total", rows + "Total,2\n", byID, ExitOK},
-		{"keys are generated", rows + "1,Cleo\n", "--document", ExitOK},
-		{"stored as text", "id,n\na,1\nb,2\n", "--document", ExitOK},
 		{"--allow_short_rows", rows + "3\n", byID, ExitFailed},
 	} {
 		scenario(t, c.cause, func(t *testing.T, s *testShell) {
@@ -104,18 +98,10 @@ func TestStrictImportStopsBeforeItsFirstWrite(t *testing.T) {
 		s.write("b.csv", "id,name\nTotal,2\n")
 		flags := s.stopsStrictly(line, "b.csv: line 2")
 		s.write("b.csv", "other,columns\n3,4\n")
-		s.ends(ExitFailed, line+flags)
+		s.ends(ExitUsage, line+flags)
 		require.Zero(t, s.kv.Len("temp"))
 		s.write("b.csv", "id,name\n3,Cleo\nTotal,3\n")
 		s.ok(line + flags)
-	})
-	scenario(t, "a guessed refresh", func(t *testing.T, s *testShell) {
-		s.write("x.csv", "id,amount\nann,10\nbob,20\n")
-		s.ok(importDocuments + " --strict")
-		s.write("x.csv", "id,amount\nann,5\ncy,7\ncy,8\ndee,9\n")
-		s.stopsStrictly(importDocuments+" --strict", "--generate_keys")
-		s.ok(importDocuments + " --strict --generate_keys")
-		require.Equal(t, 6, s.kv.Len("temp"))
 	})
 	scenario(t, "a pipe", func(t *testing.T, s *testShell) {
 		const line = "import - --strict -b 1 " + byID
@@ -129,7 +115,7 @@ func TestStrictImportStopsBeforeItsFirstWrite(t *testing.T) {
 		const line = "import x.csv -b 1 " + byID
 		s.write("x.csv", rows+"3\n4,Dan\nTotal,4\n")
 		resume := regexp.MustCompile(` --resume \S+`).FindString(s.ends(ExitFailed, line+" --max_errors 1"))
-		flags := s.stopsStrictly(line+resume+" --strict", "stops at 1 warning")
+		flags := s.stopsStrictly(line+resume+" --strict", "stops at 2 warnings")
 		s.ends(ExitFailed, line+resume+" --strict"+flags) // for the earlier reject
 		require.Equal(t, 4, s.kv.Len("temp"))
 	})

@@ -13,7 +13,7 @@ func TestJSONHasTheCodesOfWarnings(t *testing.T) {
 		s.write("x.csv", "id,n\na,x\nTotal,y\n")
 		result := s.object("import x.csv --spread --hash_key_column id")
 		require.Equal(t, []any{"line 3: the row looks like a total, but is stored like any other row"}, result["warnings"])
-		require.Equal(t, []any{"total-row"}, result["warning_codes"])
+		require.Equal(t, []any{"doubtful-row"}, result["warning_codes"])
 		require.NotContains(t, result, "exit")
 
 		s.ok("scan --count --limit 1 -o jsonl")
@@ -53,20 +53,5 @@ func TestEveryExpressionIsCheckedForEscapesInSingleQuotes(t *testing.T) {
 			s.ok(with(`\"a\\tb\"`))
 		}
 		require.NotContains(t, s.ok(`update h 1 --set "dir = 'C:\\temp'" --as_written`), "warning")
-	})
-}
-
-func TestAdviceOnNullNamesTheColumnsThatWouldLoseValues(t *testing.T) {
-	simulate(t, func(t *testing.T, s *testShell) {
-		advice := func(others string) string {
-			s.write("x.csv", "id,country,grade,size\na,DE,1,1\nb,FR,2,2\nc,IT,3,3\nd,ES,PK,4\ne,"+others+"\n")
-			out := s.ok("import x.csv --document --types auto --dry-run")
-			require.Contains(t, out, "--null 'PK'")
-			return out
-		}
-		require.Contains(t, advice("PK,5,5"), `caution: that also erases "PK" in "country", where`)
-		require.NotContains(t, advice("NL,5,5"), "caution")
-		require.NotContains(t, advice("NL,5,PK"), "caution", "PK marks a missing number in both columns")
-		require.NotContains(t, advice(`"PK",5,5`), "caution", "--null keeps a quoted cell")
 	})
 }

@@ -23,8 +23,10 @@ type csvRows struct {
 	// width is the number of cells in the first data row. It exceeds the header's width if the rows end with a
 	// delimiter and the header does not.
 	width int
-	cells []cell
-	row   row
+	// rows counts the data rows, and short those that have several cells, but too few.
+	rows, short int64
+	cells       []cell
+	row         row
 }
 
 func newCSVRows(in *textfile.Reader, m *mapper) (*csvRows, error) {
@@ -102,6 +104,9 @@ func (r *csvRows) next() (*row, error) {
 		return nil, io.EOF
 	}
 	whole, err := r.nextRow()
+	if errors.Is(err, io.EOF) {
+		r.checkShortRows()
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -169,7 +174,10 @@ func (r *csvRows) checkWidth(whole textfile.Piece) error {
 		r.pad(whole)
 		return nil
 	}
-	r.width = cmp.Or(r.width, n)
+	r.width, r.rows = cmp.Or(r.width, n), r.rows+1
+	if 1 < n && n < named {
+		r.short++
+	}
 	switch {
 	case len(r.m.ColumnNames) > 0 && (n < named || r.filled(whole.Text) > named):
 		return fmt.Errorf("it has %s, and --column_names has %s%s",
@@ -178,6 +186,15 @@ func (r *csvRows) checkWidth(whole textfile.Piece) error {
 		return fmt.Errorf("it has %s, the header has %d%s", plural.Count(n, "cell"), named, adviceOnWidth(n, named))
 	}
 	return nil
+}
+
+// checkShortRows refuses a file in which so many rows are short that they are its style, rather than damage.
+func (r *csvRows) checkShortRows() {
+	const oneIn = 20
+	if r.short > 1 && oneIn*r.short >= r.rows {
+		r.m.warnings.add(0, warn.ShortRows.Newf("%d of %d rows have fewer cells than the header; if only their last "+
+			"cells are missing, --allow_short_rows reads those as empty", r.short, r.rows))
+	}
 }
 
 // adviceOnWidth returns the advice to append to the error for a row with the wrong number of cells, or "" if

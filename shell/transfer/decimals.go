@@ -21,6 +21,8 @@ type separators struct {
 	openPoint, openComma string
 	// fractions is true if some number is not whole in any reading.
 	fractions bool
+	// plain is true if some number has no separator. A program that writes 52.520 would also write 3.000.
+	plain bool
 	// semicolons is true if a semicolon separates the cells, as is usual where 1.200 means 1200.
 	semicolons bool
 	// uneven is false while all cells consist of groups of three digits, as codes such as 356,064 do. manyGroups is
@@ -33,7 +35,7 @@ func (s *separators) observe(line int64, text []byte, delimiter byte) (number, b
 	n, withPoint := parseNumber(text, '.')
 	s.uneven = s.uneven || !isInThrees(text)
 	if withPoint && n.group == 0 && len(n.fraction) == 0 {
-		s.fractions = s.fractions || !n.isInteger()
+		s.plain, s.fractions = true, s.fractions || !n.isInteger()
 		return n, true
 	}
 	other, withComma := parseNumber(text, ',')
@@ -111,6 +113,8 @@ func (s *separators) decide(all convention, declared bool) (decimal byte, doubt 
 		return all.flag, ""
 	case s.openComma == "" && (s.openPoint == "" || onlyPoints || (!all.commas && !s.semicolons)):
 		return '.', ""
+	case s.openComma == "" && s.plain && onlyCommas:
+		return ',', ""
 	case s.openComma == "" || s.openPoint != "" || (!s.uneven && !declared):
 	case onlyPoints:
 		return '.', ""

@@ -24,8 +24,20 @@ const delimiters = ",;\t|"
 // maxPeekedLines limits the lines that are read ahead. It exceeds headRows, because a row may span several lines.
 const maxPeekedLines = 1000
 
-// spacedNames matches quoted names that are separated by spaces, as R's write.table writes them.
-var spacedNames = regexp.MustCompile(`^"[^"]+"( "[^"]+")+$`)
+var (
+	spacedNames   = regexp.MustCompile(`^"[^"]+"( "[^"]+")+$`)
+	spacedNumbers = regexp.MustCompile(`^[-+.\deE]+( [-+.\deE]+)+$`)
+)
+
+// isSpaced reports whether spaces may separate the cells: the first line has quoted names, as R's write.table writes
+// them, or has one word for each number in the second line.
+func isSpaced(lines []textfile.Piece) bool {
+	if spacedNames.Match(lines[0].Text) {
+		return true
+	}
+	return len(lines) > 1 && spacedNumbers.Match(lines[1].Text) &&
+		bytes.Count(lines[0].Text, []byte(" ")) == bytes.Count(lines[1].Text, []byte(" "))
+}
 
 // ParseDelimiter parses the value of --delimiter. It returns 0 for an empty value.
 func ParseDelimiter(text string) (byte, error) {
@@ -64,9 +76,6 @@ func firstLine(in *textfile.Reader, m *mapper) (line textfile.Piece, candidates 
 				return line, "", err
 			}
 		}
-	}
-	if candidates == delimiters && spacedNames.Match(line.Text) {
-		candidates += " "
 	}
 	return line, candidates, nil
 }
@@ -187,6 +196,9 @@ func chooseDialect(in *textfile.Reader, m *mapper) (best dialect, err error) {
 	if err != nil {
 		return best, err
 	}
+	if candidates == delimiters && isSpaced(lines) {
+		candidates += " "
+	}
 	var all []dialect
 	for _, delimiter := range []byte(candidates) {
 		all = append(all, newDialect(delimiter, headOf(lines, m.newSplitter(delimiter), candidates), m))
@@ -204,7 +216,7 @@ func chooseDialect(in *textfile.Reader, m *mapper) (best dialect, err error) {
 		return best, fmt.Errorf("line %d: both %q and %q could separate the columns; choose one with --delimiter",
 			best.header.line, best.delimiter, all[1].delimiter)
 	case best.header.width == 1 && names == 0 && m.guessesHeader() && !m.Header && best.head.hasOtherDelimiter():
-		return best, fmt.Errorf("the only column is %.60q; set the separator with --delimiter, or confirm a single "+
+		return best, fmt.Errorf("the only column is %.60q; set the separator, as in --delimiter space, or confirm a single "+
 			"column with --header", best.header.cell(0))
 	}
 	return best, nil

@@ -115,7 +115,7 @@ func (c *orderCheck) refusals() []warn.Warning {
 		return nil
 	}
 	return []warn.Warning{warn.SortKeyOrder.Newf("the sort keys from the column %.60q would be out of order: as text, "+
-		"%.40q comes before %.40q; --sort_key_type %s stores whole numbers as IntKey and times as TimeKey write them, "+
+		"%.40q comes before %.40q; --sort_key_type %s stores them in a form that sorts by value, "+
 		"and --sort_key_type %s keeps the text", example[0], example[1], example[2],
 		strings.Join(types, ","), strings.Join(slices.Repeat([]string{keyText}, len(types)), ","))}
 }

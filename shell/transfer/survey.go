@@ -141,7 +141,7 @@ func (c *surveyedColumn) kind() cellType {
 	switch {
 	case c.declared != "":
 		return c.declared
-	case cells+c.missing == 0:
+	case cells == 0 && (c.missing == 0 || (len(c.stored) > 0 && !slices.Contains(c.stored, typeText))):
 		return typeEmpty
 	case cells == 0:
 	case c.numbers == cells && !c.areMixed() && !c.areCodes():
@@ -224,8 +224,7 @@ func (s *Survey) concludeType(c *surveyedColumn, inferred *Inferred, found *warn
 	}
 	switch {
 	case kind != typeEmpty && len(c.stored) > 0 && !slices.Contains(c.stored, kind):
-		found.add(0, warn.TypeConflict.Newf("the column %.60q would be stored as %s, but the table's documents have "+
-			"%s in that field; add %s to match them", c.name, kind, c.stored[0], typesFlag(c.name, c.stored[0])))
+		found.add(0, c.conflict(kind))
 	case kind != typeText:
 	case c.suggested != "" && s.options.Document:
 		found.add(0, remark("the column %.60q is stored as text: %s; %s converts it",
@@ -234,6 +233,18 @@ func (s *Survey) concludeType(c *surveyedColumn, inferred *Inferred, found *warn
 		found.add(0, remark("the column %.60q is stored as text: %s", c.name,
 			cmp.Or(c.firstText, "its cells are not all numbers of one kind")))
 	}
+}
+
+// conflict returns the refusal for a column whose inferred type differs from that in the table's documents.
+func (c *surveyedColumn) conflict(kind cellType) warn.Warning {
+	w := warn.TypeConflict.Newf("the column %.60q would be stored as %s, but the table's documents have %s in that field",
+		c.name, kind, c.stored[0])
+	matching := typesFlag(c.name, c.stored[0])
+	if c.stored[0] == typeText || c.firstText == "" {
+		return w.WithAdvice("add " + matching + " to match them")
+	}
+	return w.WithAdvice(c.firstText + ", which " + matching + " would change or reject; " + typesFlag(c.name, typeText) +
+		" keeps it, but then import the earlier files again with that flag")
 }
 
 // binKind returns the column's type in a table of the bins model, which distinguishes integers from floats.
@@ -263,9 +274,15 @@ func (s *Survey) reportUnseen(found *warnings) {
 		seen[id] = seen[id] || w.seen
 	}
 	for _, w := range s.named {
-		if !seen[[2]string{w.flag, w.name}] {
-			found.add(0, warn.ColumnNotFound.Newf("no row has the column %q that %s names", w.name, w.flag))
+		if seen[[2]string{w.flag, w.name}] {
+			continue
 		}
+		refusal := warn.ColumnNotFound.Newf("no row has the column %q that %s names", w.name, w.flag)
+		if w.topLevel && strings.Contains(w.name, ".") {
+			refusal = refusal.WithAdvice("that flag applies only to top-level fields, so a nested field would be " +
+				"imported unchanged")
+		}
+		found.add(0, refusal)
 	}
 }
 

@@ -5,9 +5,6 @@ import (
 	"math"
 	"strconv"
 	"time"
-
-	"github.com/arionkv/arion/internal/plural"
-	"github.com/arionkv/arion/shell/warn"
 )
 
 // Many stores, including DynamoDB, use the name TTL for the time at which a record expires. Read as a
@@ -30,39 +27,21 @@ func looksLikeTime(text string) bool {
 	return err == nil && !isNever(text)
 }
 
-// IsMistakenTime reports whether a value of --ttl or of the ttl_seconds column is more likely a point in time
+// isMistakenTime reports whether a value of the ttl_seconds column is more likely a point in time
 // than a duration. It accepts exactly one or two billion seconds as durations, because scripts use those for
 // "practically never".
-func IsMistakenTime(text string) bool {
+func isMistakenTime(text string) bool {
 	return looksLikeTime(text) && text != "1000000000" && text != "2000000000"
 }
-
-// AdviceOnLongTTL explains how to write a very long TTL unambiguously.
-const AdviceOnLongTTL = "write a duration with its unit, as in 15000d"
 
 // ttlOf parses the text of a cell in the TTL column, and rejects values that look like timestamps.
 func (m *mapper) ttlOf(text string) (time.Duration, error) {
 	ttl, err := ParseTTL(text)
 	switch {
 	case err == nil && ttl < firstUnixTime*time.Second:
-	case IsMistakenTime(text), m.TTLColumn != "" && looksLikeTime(text):
-		return 0, fmt.Errorf("%s looks like a time and not like a duration; give the column to --expires_column, or %s", text, AdviceOnLongTTL)
+	case isMistakenTime(text), m.TTLColumn != "" && looksLikeTime(text):
+		return 0, fmt.Errorf("%s looks like a time and not like a duration; give the column to --expires_column, "+
+			"or write a duration with its unit, as in 15000d", text)
 	}
 	return ttl, err
-}
-
-// DoubtsOnTTL returns a warning if a TTL typed by the user is probably a Unix time or a date such as 20270131.
-func DoubtsOnTTL(text string) []warn.Warning {
-	n, err := strconv.ParseInt(text, 10, 32)
-	date, notDate := time.Parse("20060102", text)
-	meant := plural.Count(n/86400, "day")
-	switch {
-	case err == nil && IsMistakenTime(text):
-		date, meant = time.Unix(n, 0).UTC(), plural.Count(n/(365*86400), "year")
-	case notDate != nil || date.Year()/100 != 20:
-		return nil
-	}
-	return []warn.Warning{warn.TTLLikeDate.Newf(
-		"the TTL %d looks like the date %s, but means %s from now; specify the remaining time, such as 3600 or 7d",
-		n, date.Format(time.DateOnly), meant)}
 }

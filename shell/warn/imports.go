@@ -18,6 +18,8 @@ var (
 		"No flag names the key, and the column `id` is empty in some rows, or would replace different records.")
 	NullAsText = DefineRefusal("null-as-text",
 		"A cell has a database's marker for NULL, but the file is read as plain CSV.")
+	ShortRows = DefineRefusal("short-rows",
+		"Many rows have fewer cells than the header. If accepted, those rows are rejected.")
 	SortKeyOrder = DefineRefusal("sort-key-order",
 		"The sort keys are numbers or times, and would sort in another order as text.")
 	TableFormat = DefineRefusal("table-format",
@@ -39,6 +41,3 @@ var (
 	ValueChanged = Define("value-changed",
 		"A value does not fit its type exactly, and loses digits or leading zeros, or becomes null.")
 )
-
-// TTLLikeDate is a warning of the commands that take a TTL.
-var TTLLikeDate = Define("ttl-like-date", "A TTL looks like a date or a Unix time.")

@@ -72,6 +72,11 @@ func (m *importer) check(ctx context.Context) error {
 	if err := m.checkStoredRecords(ctx, pass); err != nil {
 		return err
 	}
+	return m.confirm(pass)
+}
+
+// confirm returns an error if a refusal, or in strict mode a warning or a rejected row, stops the import.
+func (m *importer) confirm(pass *checkedRows) error {
 	pass.ofFiles.add(m.findings.warnings...)
 	if pass.rejected > 0 {
 		pass.ofFiles.add(warn.RejectedRows.Newf("%s would be rejected, first %s",

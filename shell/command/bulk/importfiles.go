@@ -119,7 +119,7 @@ func (m *importer) advance() (more bool, err error) {
 	return true, nil
 }
 
-// resume continues an interrupted import. The input is not checked again, because the resume file has the plan.
+// resume continues an interrupted import. The resume file has the plan, so only a strict import checks again.
 func (m *importer) resume(ctx context.Context, path string) error {
 	if m.files[0] == cli.StdStream {
 		return cli.Usagef("an import from standard input cannot be resumed; only imports from files can be resumed")
@@ -135,6 +135,15 @@ func (m *importer) resume(ctx context.Context, path string) error {
 			if err != nil {
 				return err
 			}
+		}
+	}
+	if m.c.IsStrict() {
+		pass, err := m.checkRows(ctx)
+		if err != nil {
+			return err
+		}
+		if err := m.confirm(pass); err != nil {
+			return err
 		}
 	}
 	return m.skipDone()

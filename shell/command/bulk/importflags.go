@@ -130,6 +130,9 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 	if o.ColumnNames, _ = c.Flags.GetStringSlice("column_names"); c.Flags.Changed("column_names") && len(o.ColumnNames) == 0 {
 		return o, cli.Usagef("--column_names is empty: give it a value or omit it")
 	}
+	if c.Flags.Changed("ignore_columns") && len(o.Ignore) == 0 {
+		return o, cli.Usagef("--ignore_columns is empty: give it a value or omit it")
+	}
 	if o.Types, err = readTypes(c, &o); err != nil {
 		return o, cli.Usagef(err.Error())
 	}
@@ -153,9 +156,8 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 	if o.Delimiter, err = transfer.ParseDelimiter(delimiter); err != nil {
 		return o, cli.Usagef(err.Error())
 	}
-	if ttl := c.FlagText("ttl"); transfer.IsMistakenTime(ttl) {
-		return o, cli.Usagef("--ttl " + ttl +
-			" looks like a timestamp, not a duration; give the number of seconds remaining, or " + transfer.AdviceOnLongTTL)
+	if err := cli.CheckTTL("--ttl", c.FlagText("ttl")); err != nil {
+		return o, err
 	}
 	if c.Flags.Changed("ttl") {
 		if o.TTL, err = transfer.ParseTTL(c.FlagText("ttl")); err != nil || strings.HasPrefix(c.FlagText("ttl"), "-") {

@@ -101,18 +101,23 @@ func (m *importer) compareTypes(ctx context.Context, survey *transfer.Survey) er
 }
 
 // checkStoredRecords refuses a key that the import has chosen, if some row lacks it or would replace a different
-// record. It also warns if a snapshot is merged with other records.
+// record. It also says if a snapshot or rows without keys are merged with other records.
 func (m *importer) checkStoredRecords(ctx context.Context, pass *checkedRows) error {
 	column := m.state.Plan.KeyColumn
-	if column == "" && !pass.snapshot {
+	appends := m.state.Plan.GeneratesKeys && !m.c.FlagOn("generate_keys")
+	if column == "" && !pass.snapshot && !appends {
 		return nil
 	}
 	stored, err := m.sample(ctx, 1, func([]byte) {})
-	if column == "" {
-		if stored > 0 { // an error only suppresses the warning
-			m.findings.add(warn.TableNotEmpty.New("the table is not empty, and existing keys keep the fields that " +
-				"are not in the snapshot; copy_redis replaces whole keys"))
-		}
+	switch {
+	case stored > 0 && appends:
+		m.findings.add(warn.Warning{Text: "the table was not empty, and rows without a key are added to its records; " +
+			m.keyFlag() + " names a key by which rows replace records"})
+	case stored > 0 && pass.snapshot:
+		m.findings.add(warn.TableNotEmpty.New("the table is not empty, and existing keys keep the fields that " +
+			"are not in the snapshot; copy_redis replaces whole keys"))
+	}
+	if column == "" { // an error only suppresses the warning
 		return nil
 	}
 	doubt := pass.lacksKey
