@@ -193,6 +193,8 @@ func TestImportRefusesSortKeysInTheWrongOrder(t *testing.T) {
 			s.ok("export " + file)
 			s.ok("import --strict --table other " + file)
 		}
+		s.write("printed.csv", s.ok("scan --hex -o csv"))
+		s.ok("import --strict --table other printed.csv")
 	})
 }
 
@@ -216,7 +218,13 @@ func TestImportRefusesMistakenInput(t *testing.T) {
 		"a date with an hour":  {"id,v\na,2024030110\n", importByID + " --types v=time", "Unix seconds or dates", ""},
 		"no ignored field":     {user, importByID + " --ignore_columns ''", "is empty", ""},
 		"short rows":           {"id,a,b\n1,x\n2,x,y\n3,x\n", importByID, "2 of 3 rows have fewer", "--allow_short_rows"},
-		"a cut array":          {`{"id":1}` + "\n" + `[{"id":2},`, importByID, "is not closed", ""},
+		"printed escapes":      {"hash_key,sort_key,value\nh,s,C:\\\\new\n", "import x.csv", "--no_escapes", "--escapes"},
+		"escaped fields": {"hash_key,sort_key,t\nh,,\\x2B49\n", "import x.csv --document", "--escapes",
+			"--no_escapes"},
+		"a missing sort key":     {"id,s\na,9\na,10\na,NA\n", importByID + " --sort_key_column s", "[sort-key-order]", ""},
+		"fractions as sort keys": {"id,s\na,9.5\na,10.5\n", importByID + " --sort_key_column s", "leading zeros", ""},
+		"points between tabs":    {"id\tp\n1\t1.200\n2\t950\n", importByID, "[ambiguous-number]", "--decimal_comma"},
+		"a cut array":            {`{"id":1}` + "\n" + `[{"id":2},`, importByID, "is not closed", ""},
 	} {
 		scenario(t, name, func(t *testing.T, s *testShell) {
 			s.write("x.csv", tc.file)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 
 	"github.com/arionkv/arion/internal/plural"
@@ -227,12 +228,32 @@ func (r *csvRows) checkCells(whole textfile.Piece) {
 			r.m.warnings.add(whole.Line, warn.DoubtfulRow.New("a quoted cell spans lines that look like rows, and they "+
 				`are stored in that cell; write a quote that begins a cell as """ and end the cell with "`))
 		case !c.quoted && string(c.text) == postgresNull && !r.m.hasNulls() && !r.m.Literal:
-			r.m.warnings.add(whole.Line, warn.NullAsText.New(`\N is how databases write NULL; add --format postgres `+
-				`or --format mysql, which also decode their escapes, or --null '\N'`))
+			r.m.warnings.add(whole.Line, warn.AmbiguousEscapes.New(`\N is how databases write NULL; add --format `+
+				`postgres or --format mysql, which also decode their escapes, or --null '\N'`))
+		case r.seemsEscaped(c.text):
+			r.m.warnings.add(whole.Line, warn.AmbiguousEscapes.New(`a cell seems to have the shell's escapes, such as `+
+				`\\ or \x2B; --escapes decodes them, and --no_escapes keeps the backslashes`))
 		case i < len(r.header.cells) && r.isSecondHeader(i):
 			r.m.warnings.add(0, twoHeaders(r.header.line, whole.Line))
 		}
 	}
+}
+
+var (
+	onlyEscapes     = regexp.MustCompile(`^([^\\]|\\[\\nrt]|\\x[0-9A-F]{2})*$`)
+	distinctEscapes = regexp.MustCompile(`\\\\|\\x`)
+)
+
+// seemsEscaped reports whether the columns are those of the shell's output, and a cell has only valid escapes, among
+// them one that people rarely type. CORP\tom has none of that kind.
+func (r *csvRows) seemsEscaped(text []byte) bool {
+	if bytes.IndexByte(text, '\\') < 0 || r.m.Escapes || r.m.Literal || r.backslashes {
+		return false
+	}
+	names := r.header.cells
+	printed := slices.Contains(names, "sort_key") && slices.Contains(names, "hash_key")
+	return (printed || slices.Contains(names, "modifications")) && distinctEscapes.Match(text) &&
+		onlyEscapes.Match(text) && !r.header.isPrintedAsBytes(r.m, r.cells[:min(len(r.cells), len(names))])
 }
 
 // swallowsRows reports whether two stray quotes seem to have merged several rows into cell i. Such a cell starts with

@@ -23,8 +23,8 @@ type separators struct {
 	fractions bool
 	// plain is true if some number has no separator. A program that writes 52.520 would also write 3.000.
 	plain bool
-	// semicolons is true if a semicolon separates the cells, as is usual where 1.200 means 1200.
-	semicolons bool
+	// delimiter separates the cells. A semicolon is usual where 1.200 means 1200, and a tab is usual everywhere.
+	delimiter byte
 	// uneven is false while all cells consist of groups of three digits, as codes such as 356,064 do. manyGroups is
 	// true if some whole number has at least three groups.
 	uneven, manyGroups bool
@@ -47,7 +47,7 @@ func (s *separators) observe(line int64, text []byte, delimiter byte) (number, b
 	var first *string
 	switch {
 	case withPoint && withComma && len(n.fraction) > 0:
-		first, s.semicolons = &s.openPoint, s.semicolons || delimiter == ';'
+		first, s.delimiter = &s.openPoint, delimiter
 	case withPoint && withComma && n.group == ',':
 		first, n = &s.openComma, other
 	case withPoint && withComma:
@@ -100,6 +100,7 @@ type convention struct {
 // declared is true if a flag says that the column has numbers.
 func (s *separators) decide(all convention, declared bool) (decimal byte, doubt string) {
 	onlyPoints, onlyCommas := all.points && !all.commas, all.commas && !all.points
+	mayGroup := all.commas || s.delimiter == ';' || (s.delimiter == '\t' && s.plain)
 	switch {
 	case s.areMixed():
 		return '.', s.point + ", but " + cmp.Or(s.comma, s.listComma)
@@ -111,7 +112,7 @@ func (s *separators) decide(all convention, declared bool) (decimal byte, doubt 
 		return ',', s.listComma
 	case all.flag != 0:
 		return all.flag, ""
-	case s.openComma == "" && (s.openPoint == "" || onlyPoints || (!all.commas && !s.semicolons)):
+	case s.openComma == "" && (s.openPoint == "" || onlyPoints || !mayGroup):
 		return '.', ""
 	case s.openComma == "" && s.plain && onlyCommas:
 		return ',', ""
@@ -120,6 +121,9 @@ func (s *separators) decide(all convention, declared bool) (decimal byte, doubt 
 		return '.', ""
 	case onlyCommas:
 		return ',', ""
+	}
+	if onlyCommas {
+		return ',', cmp.Or(s.openComma, s.openPoint)
 	}
 	return '.', cmp.Or(s.openComma, s.openPoint)
 }

@@ -126,7 +126,8 @@ func unescapeDump(text []byte, f Format) []byte {
 	out := make([]byte, 0, min(len(text), maxCell))
 	for {
 		plain, rest, found := bytes.Cut(text, []byte(`\`))
-		if out = append(out, plain...); !found || len(rest) == 0 {
+		out = append(out, plain...)
+		if !found || len(rest) == 0 {
 			return out
 		}
 		value, n := rest[0], 1

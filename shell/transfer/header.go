@@ -231,8 +231,9 @@ func (h *header) fill(m *mapper, r *row, all []cell) error {
 
 func (h *header) decode(m *mapper, all []cell) (err error) {
 	if h.export == nil {
-		escaped := m.Escapes || h.isPrintedAsBytes(m, all)
-		for i := 0; i < len(all) && escaped; i++ {
+		printed := h.isPrintedAsBytes(m, all)
+		m.ownKeys = m.ownKeys || printed
+		for i := 0; i < len(all) && (printed || m.Escapes); i++ {
 			all[i].explicit = len(all[i].text) > 0
 			if all[i].text, err = cells.Unescape(all[i].text); err != nil {
 				return fmt.Errorf("%s: %w", h.columns[i].name, err)

@@ -3,6 +3,7 @@ package transfer
 import (
 	"bytes"
 	"cmp"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -26,6 +27,7 @@ type reading struct {
 	keyType   string
 	parse     func(text string) (value [2]float64, ok bool)
 	inversion []string // the first two cells that are out of order
+	fractions bool     // some cell is a number that is not whole
 }
 
 func newOrderCheck(o *Options) *orderCheck {
@@ -79,7 +81,7 @@ func (c *orderCheck) observe(lower, upper []byte) {
 		if bytes.Equal(a, b) {
 			continue
 		}
-		if len(c.readings[i]) == 0 || len(a) == 0 || len(b) == 0 {
+		if len(c.readings[i]) == 0 || len(a) == 0 || len(b) == 0 || isMissing(a) || isMissing(b) {
 			return
 		}
 		digits := countDigits(a) == len(a) && countDigits(b) == len(b)
@@ -98,24 +100,31 @@ func (c *orderCheck) compare(column int, lower, upper string) {
 		if r.inversion == nil && slices.Compare(a[:], b[:]) > 0 {
 			r.inversion = []string{lower, upper}
 		}
+		r.fractions = r.fractions || a[0] != math.Trunc(a[0]) || b[0] != math.Trunc(b[0])
 		return !okA || !okB
 	})
 }
 
 func (c *orderCheck) refusals() []warn.Warning {
-	var example []string
+	var column string
+	var found *reading
 	types := slices.Repeat([]string{keyText}, len(c.columns))
+	asText := strings.Join(types, ",")
 	for i, readings := range c.readings {
 		at := slices.IndexFunc(readings, func(r *reading) bool { return r.inversion != nil })
 		if at >= 0 {
-			types[i], example = readings[at].keyType, append([]string{c.columns[i]}, readings[at].inversion...)
+			column, found = c.columns[i], readings[at]
+			types[i] = found.keyType
 		}
 	}
-	if example == nil {
+	if found == nil {
 		return nil
 	}
+	remedy := "--sort_key_type " + strings.Join(types, ",") + " stores them in a form that sorts by value"
+	if found.fractions {
+		remedy = "write them with leading zeros so that they sort by value"
+	}
 	return []warn.Warning{warn.SortKeyOrder.Newf("the sort keys from the column %.60q would be out of order: as text, "+
-		"%.40q comes before %.40q; --sort_key_type %s stores them in a form that sorts by value, "+
-		"and --sort_key_type %s keeps the text", example[0], example[1], example[2],
-		strings.Join(types, ","), strings.Join(slices.Repeat([]string{keyText}, len(types)), ","))}
+		"%.40q comes before %.40q; %s, or keep the text with --sort_key_type %s",
+		column, found.inversion[0], found.inversion[1], remedy, asText)}
 }

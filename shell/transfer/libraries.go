@@ -186,7 +186,7 @@ func (l *libraryReader) randomAccess(r io.Reader, in *bufio.Reader) (_ *io.Secti
 			return io.NewSectionReader(file, 0, info.Size()), nil
 		}
 	}
-	if l.spooled, err = os.CreateTemp("", "arion-import-*"); err != nil {
+	if l.spooled, err = TemporaryFile(); err != nil {
 		return nil, err
 	}
 	size, err := io.Copy(l.spooled, io.LimitReader(in, maxSpooled+1))
@@ -213,7 +213,7 @@ func (l *libraryReader) Close() (err error) {
 		err = l.source.Close()
 	}
 	if l.spooled != nil {
-		err = errors.Join(err, l.spooled.Close(), os.Remove(l.spooled.Name()))
+		err = errors.Join(err, Discard(l.spooled))
 	}
 	return err
 }

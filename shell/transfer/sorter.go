@@ -42,7 +42,7 @@ func (s *sorter) sort() {
 
 func (s *sorter) spill() (err error) {
 	if s.file == nil {
-		if s.file, err = os.CreateTemp("", "arion-import-*"); err != nil {
+		if s.file, err = TemporaryFile(); err != nil {
 			return err
 		}
 		s.ends = []int64{0}
@@ -95,7 +95,7 @@ func (s *sorter) close() error {
 	if s.file == nil {
 		return nil
 	}
-	return errors.Join(s.file.Close(), os.Remove(s.file.Name()))
+	return Discard(s.file)
 }
 
 type run struct {

@@ -165,7 +165,8 @@ func (s *Survey) Compare(document []byte) {
 	}
 	eachChild(document, func(name string, value []byte) bool {
 		c, kind := s.byName[name], kinds[jsontext.Value(value).Kind()]
-		if c != nil && kind != "" && string(value) != `""` && !slices.Contains(c.stored, kind) {
+		isBlank := string(value) == `""` || isMissing(bytes.Trim(value, `"`))
+		if c != nil && kind != "" && !isBlank && !slices.Contains(c.stored, kind) {
 			c.stored = append(c.stored, kind)
 		}
 		return true
@@ -229,6 +230,9 @@ func (s *Survey) concludeType(c *surveyedColumn, inferred *Inferred, found *warn
 	case c.suggested != "" && s.options.Document:
 		found.add(0, remark("the column %.60q is stored as text: %s; %s converts it",
 			c.name, c.firstText, typesFlag(c.name, c.suggested)))
+	case c.texts == 0 && c.areCodes() && s.options.Document:
+		found.add(0, remark("the column %.60q is stored as text, because it looks like codes; %s converts it",
+			c.name, typesFlag(c.name, typeNumber)))
 	case c.numbers >= c.texts && c.numbers > 0:
 		found.add(0, remark("the column %.60q is stored as text: %s", c.name,
 			cmp.Or(c.firstText, "its cells are not all numbers of one kind")))

@@ -2,6 +2,8 @@ package warn
 
 // Refusals of an import.
 var (
+	AmbiguousEscapes = DefineRefusal("ambiguous-escapes",
+		"Cells seem to have backslash escapes, or a database's marker for NULL, but the file is read as plain CSV.")
 	AmbiguousExpiry = DefineRefusal("ambiguous-expiry",
 		"A column seems to hold expiry times but is not used, or the source database would have ignored its value.")
 	AmbiguousHeader = DefineRefusal("ambiguous-header",
@@ -16,8 +18,6 @@ var (
 		"DynamoDB's exports cannot be applied in the order of their changes.")
 	GuessedKey = DefineRefusal("guessed-key",
 		"No flag names the key, and the column `id` is empty in some rows, or would replace different records.")
-	NullAsText = DefineRefusal("null-as-text",
-		"A cell has a database's marker for NULL, but the file is read as plain CSV.")
 	ShortRows = DefineRefusal("short-rows",
 		"Many rows have fewer cells than the header. If accepted, those rows are rejected.")
 	SortKeyOrder = DefineRefusal("sort-key-order",

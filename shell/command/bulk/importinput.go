@@ -46,7 +46,7 @@ func (p *pipe) Write(b []byte) (n int, err error) {
 		return len(b), nil
 	}
 	if p.kept == nil {
-		p.kept, err = os.CreateTemp("", "arion-import-*")
+		p.kept, err = transfer.TemporaryFile()
 	}
 	if err == nil {
 		n, err = p.kept.Write(b)
@@ -61,7 +61,7 @@ func (p *pipe) Write(b []byte) (n int, err error) {
 func (p *pipe) close() {
 	p.file.Close() // Close is safe on a nil file
 	if p.kept != nil {
-		_, _ = p.kept.Close(), os.Remove(p.kept.Name()) // a failure here loses no records
+		_ = transfer.Discard(p.kept) // a failure here loses no records
 	}
 }
 
