@@ -358,7 +358,7 @@ func (d *doctor) changesCutShort(node string, m metrics.Set) {
 	}
 	slices.Sort(names)
 	evidence, tables := plural.Count(shards, "shard"), "the tables"
-	if len(names) > 0 { // servers of release 0.11.0 name none
+	if len(names) > 0 {
 		tables = strings.Join(names, ", ")
 		evidence += " of " + tables
 	}

@@ -12,7 +12,7 @@ import (
 const Reopens = "a replica that has stopped at an I/O error opens again by itself when its files can be read"
 
 // withFailures returns the reason why a shard has no leader, with the errors of its failed replicas appended.
-// Meta servers of earlier releases omit those errors.
+// It omits the errors that the reason already includes.
 func (d *doctor) withFailures(s Stuck) string {
 	parts := []string{s.Reason}
 	for _, n := range d.now.Nodes {
