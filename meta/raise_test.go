@@ -36,11 +36,16 @@ func TestOldClusterAcceptsChangesOnlyAfterItsLastOldNodeHasStopped(t *testing.T)
 		}
 		require.Equal(t, fault.WrongState, fault.Of(change()))
 		require.ErrorContains(t, change(), old.endpoint.RPCAddress+" runs an older build")
+		overdue := leader.tasks.Overdue()
+		require.Len(t, overdue, 1, "doctor reports it")
+		require.Contains(t, overdue[0].LastError, old.endpoint.RPCAddress+" runs an older build")
 
 		old.close()
 		time.Sleep(time.Minute)
 		require.EqualValues(t, release.Minimum, leader.group.State().Settings.ReleaseLevel)
 		require.NoError(t, change())
 		require.Empty(t, leader.dispatcher.RaiseObstacle())
+		time.Sleep(6 * time.Minute)
+		require.Empty(t, leader.tasks.Overdue())
 	})
 }

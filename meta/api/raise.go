@@ -2,42 +2,55 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
+	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/meta/catalog"
 )
 
-// raiseInterval is the longest pause between two attempts to raise the release level.
-const raiseInterval = 250 * time.Millisecond
+const (
+	// raiseInterval is the pause between two attempts to raise the release level.
+	raiseInterval = 250 * time.Millisecond
+	// idleInterval is how often the task shows that it has not hung while there is nothing to raise.
+	idleInterval = time.Minute
+)
 
 // KeepMinimumLevel raises the cluster's release level to release.Minimum whenever this server leads a cluster that
 // is below it, until ctx is done. The catalog accepts few other commands before then; see
-// catalog.AllowedBelowMinimum. A silent server counts as dead once this server has led for suspectAfter.
-func (s *Service) KeepMinimumLevel(ctx context.Context, suspectAfter time.Duration) {
+// catalog.AllowedBelowMinimum. A silent server counts as dead once this server has led for suspectAfter. While the
+// raise is blocked, task is overdue, so that doctor reports the obstacle.
+func (s *Service) KeepMinimumLevel(ctx context.Context, suspectAfter time.Duration, task *tasks.Task) {
 	var ledTerm uint64
 	var ledSince time.Time
 	for ctx.Err() == nil {
 		changed := s.Group.Changed()
-		var retry <-chan time.Time
+		pause := idleInterval
 		obstacle := ""
 		if state := s.Group.State(); s.Group.IsLeader() && state.Settings.ReleaseLevel < release.Minimum {
 			if _, term := s.Group.Leader(); term != ledTerm {
 				ledTerm, ledSince = term, time.Now()
 			}
 			obstacle = s.RaiseToMinimum(ctx, state, time.Since(ledSince) >= suspectAfter)
-			changed, retry = nil, time.After(raiseInterval) // a rejected command is a change too
+			changed, pause = nil, raiseInterval // a rejected command is a change too
 		}
 		if obstacle != "" && obstacle != s.RaiseObstacle() {
 			s.Log.Warn(obstacle)
 		}
 		s.obstacle.Store(obstacle)
+		if obstacle == "" {
+			task.Idle()
+		} else {
+			task.Expect(0)
+			task.Report(errors.New(obstacle))
+		}
 		select {
 		case <-ctx.Done():
 		case <-changed:
-		case <-retry:
+		case <-time.After(pause):
 		}
 	}
 }
@@ -76,8 +89,11 @@ func (s *Service) RaiseToMinimum(ctx context.Context, state *catalog.State, sett
 		return fmt.Sprintf("the cluster accepts no changes until its release level is raised from %d to %d: %s",
 			state.Settings.ReleaseLevel, release.Minimum, strings.Join(behind, "; "))
 	case s.apply(ctx, c) == nil: // a failure is retried
-		s.Log.WithField("from", state.Settings.ReleaseLevel).WithField("to", release.Minimum).
-			Info("raised the release level to the lowest that this build runs")
+		log := s.Log.WithField("from", state.Settings.ReleaseLevel).WithField("to", release.Minimum)
+		log.Info("raised the release level to the lowest that this build runs")
+		if len(dead) > 0 {
+			log.Warn("the raise ignored dead nodes, so the meta servers cannot return to an earlier release")
+		}
 	}
 	return ""
 }
