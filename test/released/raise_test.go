@@ -1,7 +1,6 @@
 package released
 
 import (
-	"context"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -9,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/tier"
@@ -68,12 +66,9 @@ func TestRollingUpgradeFromBelowTheMinimumLevel(t *testing.T) {
 			if first == "meta" {
 				restartMeta()
 			}
-			for i, address := range addresses {
+			for i := range addresses {
 				name := fmt.Sprint("replica", i+1)
-				ctx, cancel := context.WithTimeout(t.Context(), patience)
-				err := admin.New(c).RestartNode(ctx, address, func() error { s.script("restart", name); return nil })
-				cancel()
-				require.NoError(t, err)
+				s.script("restart", name) // without a drain, which the tables with one replica would block
 				require.Equal(t, release.Minimum, s.level())
 				load.awaitProgress("after the restart of " + name)
 			}
