@@ -9,8 +9,7 @@ import (
 
 const (
 	// unequalTimers describes the effect of differences in the settings from which raft's timeouts are derived.
-	unequalTimers = "failover is only as fast as on the slowest server, and a server of release 0.3.2 or earlier may " +
-		"serve stale reads"
+	unequalTimers = "failover is only as fast as on the slowest server"
 	// unequalPolicy describes the effect of differences in settings that only the meta leader uses.
 	unequalPolicy = "the effective value changes when the meta leader changes"
 )

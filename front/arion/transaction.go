@@ -96,8 +96,7 @@ func reject(req *rpc.Request, err error) {
 	c := kvcode.CodeOf(err)
 	switch {
 	case errors.Is(err, kv.ErrCannotTell):
-		// Reply with OK and no verdict. Clients older than 0.9.0 treat any error code in the body as a definite
-		// failure, but treat a missing verdict as an unknown outcome.
+		// Reply with OK and no verdict, which clients treat as an unknown outcome.
 		req.Reply(&arion.TransactResponse{Err: base.ErrorCodeOf(code.OK), Hint: kv.Detail(err), Verdict: []byte{}})
 	case c == code.NotImplemented, c == code.InvalidParameters, c == code.InvalidData, c == code.ACLDeny:
 		req.Reply(&arion.TransactResponse{Err: base.ErrorCodeOf(c), Hint: kv.Detail(err), Verdict: []byte{}})

@@ -21,7 +21,7 @@ const (
 )
 
 // scriptFlush identifies a point in time at which a server's script cache was empty. The id is 0 for server
-// startup, and for a flush sent by a server that runs an older release.
+// startup.
 type scriptFlush struct {
 	id uint64
 	at time.Time

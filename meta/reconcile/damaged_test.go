@@ -130,7 +130,7 @@ func TestRepairInPlaceWaitsAndSaysForWhat(t *testing.T) {
 	}
 }
 
-const unfinishedRead = `[{"error": "context deadline exceeded"}]`
+const unfinishedRead = `[{"error": "context deadline exceeded", "timed_out": true}]`
 
 func TestUnfinishedReadIsRepeatedSeldomAndSufficesWithASpareNode(t *testing.T) {
 	f, reads := restingFleet(t, 3, 1), 0
@@ -233,10 +233,10 @@ func TestSoundReplicaStaysWhenADamagedOneTakesTheLeadInMidRepair(t *testing.T) {
 
 func TestFailedReplicaStaysUntilTheLeaderHasReadAllItsData(t *testing.T) {
 	for answer, want := range map[string][]int64{
-		`[{"checksum": "00"}]`:                     {1, 2, 4},
-		`[{"error": "context deadline exceeded"}]`: {1, 2, 4},
-		`[{"error": "Input/output error"}]`:        {1, 2, 3},
-		"error: no open replica":                   {1, 2, 3},
+		`[{"checksum": "00"}]`: {1, 2, 4},
+		`[{"error": "context deadline exceeded", "timed_out": true}]`: {1, 2, 4},
+		`[{"error": "Input/output error"}]`:                           {1, 2, 3},
+		"error: no open replica":                                      {1, 2, 3},
 	} {
 		f := restingFleet(t, 3, 1)
 		f.checksum = answer

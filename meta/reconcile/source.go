@@ -55,7 +55,7 @@ const (
 	toTheEnd
 )
 
-// limit returns the time limit for the read. Servers before release 1.1 always stop after five minutes.
+// limit returns the time limit for the read.
 func (e extent) limit() time.Duration {
 	if e == toTheEnd {
 		return time.Hour
@@ -209,7 +209,7 @@ const (
 func resultOf(answer string) readResult {
 	var replicas []struct {
 		Error    string `json:"error"`
-		TimedOut bool   `json:"timed_out"` // servers before release 1.2 send only the error's text
+		TimedOut bool   `json:"timed_out"`
 	}
 	if json.Unmarshal([]byte(answer), &replicas) != nil || len(replicas) != 1 {
 		return readFailed
@@ -217,7 +217,7 @@ func resultOf(answer string) readResult {
 	switch r := replicas[0]; {
 	case r.Error == "":
 		return readComplete
-	case r.TimedOut, r.Error == context.DeadlineExceeded.Error():
+	case r.TimedOut:
 		return readTimedOut
 	}
 	return readFailed

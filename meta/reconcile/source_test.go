@@ -79,11 +79,10 @@ func TestNeedlessCheckIsCancelled(t *testing.T) {
 
 func TestResultOfAChecksum(t *testing.T) {
 	for answer, want := range map[string]readResult{
-		`[{"checksum": "00"}]`:                     readComplete,
-		`[{"error": "late", "timed_out": true}]`:   readTimedOut,
-		`[{"error": "context deadline exceeded"}]`: readTimedOut,
-		`[{"error": "Input/output error"}]`:        readFailed,
-		``:                                         readFailed,
+		`[{"checksum": "00"}]`:                   readComplete,
+		`[{"error": "late", "timed_out": true}]`: readTimedOut,
+		`[{"error": "Input/output error"}]`:      readFailed,
+		``:                                       readFailed,
 	} {
 		require.Equal(t, want, resultOf(answer), answer)
 	}

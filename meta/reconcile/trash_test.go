@@ -52,7 +52,7 @@ func (f *fullNode) answer(node int64, c *admin.Command) string {
 		f.servers[node-1].sync.Disk.AvailableBytes += 2 << 30
 		return ops.TrashDeleted
 	case node == 2 && c.Arguments[0] == "1.0":
-		return fmt.Sprintf(`[{"error": %q}]`, f.failure)
+		return fmt.Sprintf(`[{"error": %q, "timed_out": %t}]`, f.failure, f.failure == "context deadline exceeded")
 	}
 	return ""
 }

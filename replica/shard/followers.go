@@ -55,7 +55,7 @@ func (f *followerPace) observe(now time.Time, p raft.Progress, proposedBytes uin
 
 // appliedByMajority returns the highest log index that a majority of the voters has applied. The leader counts
 // as up to date, because a separate mechanism throttles writes when the leader applies them too slowly.
-// Followers that run earlier releases also count as up to date, because they do not report their applied index.
+// A responsive follower that has not reported an applied index yet also counts as up to date.
 func appliedByMajority(p raft.Progress) uint64 {
 	applied := []uint64{p.Committed}
 	for _, f := range p.Followers {
