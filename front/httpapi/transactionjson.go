@@ -102,8 +102,6 @@ func (t *transaction) addOperation(o *operation) {
 	}
 	for _, m := range o.mutations() {
 		t.Do(o.hashKey, m)
-		if m.Kind == kv.KindPatch {
-		}
 		t.operationOf = append(t.operationOf, len(t.operations))
 	}
 	t.operations = append(t.operations, o)

@@ -30,7 +30,7 @@ type Duplicated struct {
 	Notes []byte
 }
 
-// ErrShardSplit: the shard no longer has all that a request is about.
+// ErrShardSplit means that the shard no longer stores all of a request's slots.
 var ErrShardSplit = errors.New("the shard was split")
 
 // IndexReport is the result of VerifyIndex.

@@ -94,7 +94,6 @@ func correctionsAffectCall(module int64, request []byte, depth int) bool {
 	unchanged := false
 	switch module {
 	case moduleText, moduleText | moduleChanges:
-		const matches, overwrite, replaceMatches = 16, 51, 66
 		unchanged = q.number != textMatches && q.number != textOverwrite && q.number != textReplaceMatches
 		unchanged = unchanged && (module == moduleText || len(q.path) == 0)
 	case moduleBits:

@@ -20,9 +20,6 @@ func EncodedLevel(encoded []byte) int32 {
 // Level returns the minimum release level that supports the filter.
 func (f *Filter) Level() int32 { return EncodedLevel(f.Encoded()) }
 
-// Level returns the minimum release level that supports the update.
-func (u *Update) Level() int32 { return EncodedLevel(u.Encoded()) }
-
 // LevelOf returns the minimum release level that supports the paths.
 func LevelOf(p *Paths) int32 { return EncodedLevel(p.Encoded()) }
 

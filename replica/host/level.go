@@ -73,7 +73,7 @@ func levelError(resp *arion.SyncResponse) error {
 }
 
 // awaitLevel reports why the node is waiting for a higher release level. It also asks the meta leader to finalize,
-// because a leader of the previous release does not raise the level by itself. It does not ask if finalizing could
+// because a leader of the previous release does not raise the level by itself. It does not ask if the leader could
 // go beyond the minimum, which is for the operator to decide.
 func (h *Host) awaitLevel(why belowMinimum) {
 	h.mu.Lock()

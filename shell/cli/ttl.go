@@ -19,11 +19,11 @@ func TTL(name, text string) (time.Duration, error) {
 // CheckTTL returns a usage error if a TTL without a unit looks like a Unix time, or like a date such as 20310325.
 func CheckTTL(name, text string) error {
 	n, err := strconv.ParseInt(text, 10, 64)
-	date, notDate := time.Parse("20060102", text)
+	date, _ := time.Parse("20060102", text) // year 1 unless text is a date
 	switch {
 	case err == nil && isUnixTime(n):
 		date = time.Unix(n, 0).UTC()
-	case notDate != nil || date.Year()/100 != 20:
+	case date.Year()/100 != 20:
 		return nil
 	}
 	return Usagef(fmt.Sprintf("%s %s looks like the date %s, but would mean %s from now; give the remaining time, "+

@@ -16,13 +16,13 @@ func TestExportedCSVIsPlain(t *testing.T) {
 		const rows = "k,1,C:\\new,,\nk,2,\"a\nb\",,\nk,3,%s,,\nk,4,AP8=,,value\nk,5,-2.5,,\nk,6,%s\n"
 		want := s.ok("scan -o jsonl")
 		for flags, content := range map[string]string{
-			"":              fmt.Sprintf(rows, "'+49 30", "''=1,,"),
-			" --no_escapes": fmt.Sprintf(rows, "+49 30", "Jz0x,,value"),
+			"":             fmt.Sprintf(rows, "'+49 30", "''=1,,"),
+			"--no_escapes": fmt.Sprintf(rows, "+49 30", "Jz0x,,value"),
 		} {
-			require.NotContains(t, s.ok("export x.csv --overwrite"+flags), "warning")
+			require.NotContains(t, s.ok("export x.csv --overwrite "+flags), "warning")
 			require.Equal(t, header+content, s.read("x.csv"))
 			s.ok("clear_data --yes")
-			s.ok("import x.csv" + flags)
+			s.ok("import x.csv " + flags)
 			require.Equal(t, want, s.ok("scan -o jsonl"))
 		}
 		s.write("printed.csv", s.ok("scan -o csv")+"\n")

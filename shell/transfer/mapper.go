@@ -204,7 +204,8 @@ func (m *mapper) document(r *row) ([]byte, error) {
 	if len(r.text) > maxCell {
 		return nil, errCellSize
 	}
-	out := append(m.scratch[:0], '{')
+	out := m.scratch[:0]
+	out = append(out, '{')
 	for i := range r.cells {
 		c := &r.cells[i]
 		if c.used = true; m.skipsEmpty(r, c) {
@@ -218,8 +219,9 @@ func (m *mapper) document(r *row) ([]byte, error) {
 			return nil, fmt.Errorf("%s: %w", c.name, plainJSONError(err))
 		}
 	}
-	m.scratch = append(out, '}')
-	return bytes.Clone(m.scratch), nil
+	out = append(out, '}')
+	m.scratch = out
+	return bytes.Clone(out), nil
 }
 
 // expiryOf returns a row's expiry time, taken from its expiry column or else from its TTL. A TTL is measured

@@ -126,7 +126,8 @@ func (m *mapper) typingOf(r *row, c *cell) *typing {
 	}
 	t := &typing{kind: m.Types.given[c.folded], decimal: m.decimalFlag()}
 	if quoted, err := jsontext.AppendQuote(nil, c.name); err == nil {
-		t.member = append(quoted, ':')
+		t.member = quoted
+		t.member = append(t.member, ':')
 	}
 	asText := m.Types.allText || slices.ContainsFunc(m.textColumns, func(w *wanted) bool { return w.matches(c.column) })
 	inferred := t.kind == "" && !r.json && !asText

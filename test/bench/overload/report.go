@@ -63,5 +63,3 @@ func (r *ramp) addSummary(table *report.Table) {
 	}
 	table.Addf("%s | %.0f | %s | %d | %s | %d MB", r.name(), r.capacity, recovered, r.elections, doctor, r.memory>>20)
 }
-
-func times(v float64) string { return fmt.Sprintf("×%.3g", v) }

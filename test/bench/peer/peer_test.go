@@ -18,7 +18,7 @@ import (
 func TestPipelineLoads(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	defer l.Close()
+	defer func() { _ = l.Close() }()
 	go func() {
 		for {
 			nc, err := l.Accept()
@@ -58,7 +58,7 @@ func TestPipelineReportsABrokenServer(t *testing.T) {
 			nc.Close()
 		}
 	}()
-	defer l.Close()
+	defer func() { _ = l.Close() }()
 	o := Options{Workload: "load", Records: 10, Connections: 1, InFlight: 4, Addrs: []string{l.Addr().String()}}
 	_, err = Redis(t.Context(), o)
 	require.Error(t, err)
