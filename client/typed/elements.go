@@ -39,7 +39,7 @@ func traceElements(stored, before, after []*node) ([]int, error) {
 			t.pair(i, i)
 		}
 	}
-	if ambiguous || t.mayHaveChangedALostElement(inPlace) {
+	if ambiguous || t.hasRival() || t.mayHaveChangedALostElement(inPlace) {
 		return nil, errAmbiguous
 	}
 	return t.origins, nil
@@ -112,6 +112,34 @@ func (t *trace) relatives(element *node) (indexes []int) {
 	return indexes
 }
 
+// hasRival reports whether an element that seems new could as well be the changed form of an element with hidden data,
+// which has been paired with another. That happens if a function closes an item and appends an open one.
+func (t *trace) hasRival() bool {
+	partners := make(map[int]int, len(t.before))
+	for to, from := range t.origins {
+		partners[from] = to
+	}
+	for i, element := range t.after {
+		if t.origins[i] != noOrigin {
+			continue
+		}
+		for _, m := range element.members {
+			owners := t.owners[[2]string{m.name, string(m.value.text)}]
+			if len(owners) != 1 || !t.taken[owners[0]] {
+				continue
+			}
+			from, to := owners[0], partners[owners[0]]
+			if m.value.equals(t.after[to].byName[m.name]) || !t.hidesData(from) {
+				continue
+			}
+			if from == i || sharedMembers(t.before[from], element) >= sharedMembers(t.before[from], t.after[to]) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // mayHaveChangedALostElement reports whether an element that seems new may instead be a changed form of an element that
 // seems removed, and whose hidden data would be lost.
 func (t *trace) mayHaveChangedALostElement(inPlace bool) bool {
@@ -152,7 +180,8 @@ func hidesData(stored, encoded *node) bool {
 		return len(stored.text) > exactDigits && !stored.equals(encoded)
 	}
 	for i, name := range fieldsOf(stored, encoded, encoded) {
-		if known := encoded.byName[name]; known == nil || hidesData(stored.members[i].value, known) {
+		value, known := stored.members[i].value, encoded.byName[name]
+		if (known == nil && !isEmpty(value)) || (known != nil && hidesData(value, known)) {
 			return true
 		}
 	}
@@ -162,6 +191,11 @@ func hidesData(stored, encoded *node) bool {
 		}
 	}
 	return false
+}
+
+// isEmpty reports whether a value holds no data. A type omits such values with omitempty, although it knows the member.
+func isEmpty(value *node) bool {
+	return slices.Contains([]string{`null`, `""`, `[]`, `{}`}, string(value.text))
 }
 
 // resembles reports whether after may be a changed form of before, rather than a replacement.
