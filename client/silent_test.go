@@ -63,7 +63,8 @@ func TestUnhandledFailuresOfWritesAreLoggedByDefault(t *testing.T) {
 		time.Sleep(time.Second)
 		require.NoError(t, c.Close())
 
-		own := s.open(t, client.WithLogger(make(warnings, 10))).Client()
+		// The garbage collector may report the failure from outside the bubble, so the logger uses no channel.
+		own := s.open(t, client.WithLogger(client.SlogLogger(slog.New(slog.DiscardHandler)))).Client()
 		own.Table("elsewhere").SetAsync(ctx, b("h"), nil, nil)
 		require.NoError(t, own.Drain(ctx))
 	})
