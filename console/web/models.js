@@ -55,7 +55,7 @@ const records = {
     ...http.get(key),
   }),
   put(key, old, value, ttl) {
-    const set = `set ${each([...key, value], quote, ' ')}${ttl === null ? ' --keep_ttl' : ttl ? ' --ttl ' + ttl : ''}`;
+    const set = `set ${each([...key, value], quote, ' ')}${ttl === null ? ' --keep_ttl' : ttl ? ` --ttl ${ttl}s` : ''}`;
     const life = `${ttl}*time.Second`, pair = each([key[1], value], go);
     if (!records.isConditional(key)) {
       const Go = `err = table.SetTTL(ctx, nil, ${pair}, ${life})`;
@@ -133,7 +133,7 @@ const bins = {
   sameValue: (a, b) => editedBins(textOf(a), textOf(b)).length === 0,
   get: key => ({Shell: `bins get ${binKey(key)}`, ...aerospike.get(key)}),
   put(key, old, value, ttl) {
-    const edits = editedBins(old ? old.value.utf8 : '{}', textOf(value)), life = ttl === null ? 'keep' : ttl || 'never';
+    const edits = editedBins(old ? old.value.utf8 : '{}', textOf(value)), life = ttl === null ? 'keep' : ttl ? ttl + 's' : 'never';
     return {
       Shell: `bins operate ${binKey(key)} ${each(edits, operation, ' ') || 'touch'} --ttl ${life} --if_generation ${versionOf(old)}`,
       ...aerospike.put(key, versionOf(old), edits, ttl),

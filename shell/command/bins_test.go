@@ -30,6 +30,9 @@ func TestValuesOfBins(t *testing.T) {
 		} {
 			assert.Equal(t, "x = "+want, s.ok("bins operate users ada write 'x="+typed+"' read x"))
 		}
+		for _, unfit := range []string{`18446744073709551615`, `{"geo":{"lat":1}}`} {
+			require.Contains(t, s.ends(ExitUsage, "bins operate users ada write 'x="+unfit+"'"), "cannot hold this JSON")
+		}
 	})
 }
 

@@ -196,7 +196,11 @@ func binOps(c *cli.Run) (ops []bins.Op, err error) {
 					cli.Usagef(fmt.Sprintf("%s %s is invalid; use write NAME=VALUE or read NAME", word, parse.Text(words[0])))
 			}
 			if valued {
-				op.Particle, op.Value = binValue(text)
+				op.Particle, op.Value, err = binValue(text)
+			}
+			if err != nil {
+				return nil, cli.Usagef(fmt.Sprintf("the bin %q cannot hold this JSON value: %v; "+
+					"to store it as text, write it as a JSON string", name, err))
 			}
 			words = words[1:]
 		}
@@ -207,11 +211,14 @@ func binOps(c *cli.Run) (ops []bins.Op, err error) {
 
 // binValue parses text as JSON if it is valid JSON, and otherwise treats it as a string. null is also treated
 // as a string, because writing a null would delete the bin.
-func binValue(text string) (particle byte, data []byte) {
-	if particle, data, err := bins.ParseJSON([]byte(text)); err == nil && particle != bins.ParticleNone && json.Valid([]byte(text)) {
-		return particle, data
+func binValue(text string) (particle byte, data []byte, err error) {
+	if json.Valid([]byte(text)) {
+		particle, data, err = bins.ParseJSON([]byte(text))
+		if err != nil || particle != bins.ParticleNone {
+			return particle, data, err
+		}
 	}
-	return bins.ParticleString, []byte(text)
+	return bins.ParticleString, []byte(text), nil
 }
 
 // runBinsOperate applies all operations atomically. Because it both writes and prints rows, it validates
