@@ -74,7 +74,8 @@ func TestForeignCatalogs(t *testing.T) {
 			cluster.Eventually(t, patience, "refusal by "+name, func() error { return expect(p.Ready(name), says) })
 			require.ErrorContains(t, p.Ready(name), "bring the right meta servers back")
 		}
-		_, err := v.Admin.CreateTable(context.Background(), "three", admin.CreateOptions{
+		reopened := admin.New(cluster.Connect(t, p.Metas())) // c sends nothing to another cluster
+		_, err := reopened.CreateTable(context.Background(), "three", admin.CreateOptions{
 			Partitions: partitions, Replicas: copies, Envs: map[string]string{setting.Shards: strconv.Itoa(partitions)},
 		})
 		require.ErrorContains(t, err, "cannot create tables while", drawer)
