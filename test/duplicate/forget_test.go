@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
@@ -55,6 +56,18 @@ func (s *site) awaitDelivery() {
 	})
 }
 
+const attemptsPerWriter = 200
+
+// outrunSweeps runs enough writers at once that their rules pile up faster than a shard sweeps them. It returns the
+// first error.
+func outrunSweeps(write func(prefix string) error) error {
+	var writers errgroup.Group
+	for i := range 64 {
+		writers.Go(func() error { return write(fmt.Sprintf("%02d/", i)) })
+	}
+	return writers.Wait()
+}
+
 func TestRefusalsNameTheLimit(t *testing.T) {
 	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
 		sites := startSites(t, w, "records", 1, 1)
@@ -64,17 +77,22 @@ func TestRefusalsNameTheLimit(t *testing.T) {
 		a.run("dup add sets --to %s", b.MetaList())
 		a.putInSet("sets", "kept", 1)
 		b.awaitSets("sets", "kept")
-		for i := range 1000 {
-			require.NoError(t, a.wipe(table, fmt.Sprintf("%04d", i)))
-		}
-		err := a.wipe(table, "one more")
-		require.ErrorIs(t, err, client.ErrBusy)
-		require.ErrorContains(t, err, "limit on pending wipes")
-		require.ErrorContains(t, a.withBins("sets", func(b *client.Bins) (err error) {
-			for i := 0; i <= 4096 && err == nil; i++ {
-				err = b.Truncate(t.Context(), fmt.Sprint(i), time.Time{})
+		hasty := a.Connect(client.WithRetry(client.RetryPolicy{MaxAttempts: 1})).Table(table)
+		err := outrunSweeps(func(prefix string) (err error) {
+			for i := 0; i < attemptsPerWriter && err == nil; i++ {
+				err = hasty.Wipe(t.Context(), client.Wipe{Prefix: fmt.Appendf(nil, "%s%04d", prefix, i)})
 			}
 			return err
+		})
+		require.ErrorIs(t, err, client.ErrBusy)
+		require.ErrorContains(t, err, "limit on pending wipes")
+		require.ErrorContains(t, outrunSweeps(func(prefix string) error {
+			return a.withBins("sets", func(b *client.Bins) (err error) {
+				for i := 0; i < attemptsPerWriter && err == nil; i++ {
+					err = b.Truncate(t.Context(), fmt.Sprint(prefix, i), time.Time{})
+				}
+				return err
+			})
 		}), "limit on pending wipes or truncations")
 
 		a.awaitSweeps()
