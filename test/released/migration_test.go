@@ -97,7 +97,8 @@ func (s *site) requireRefusal(dir string) {
 	s.writeSettings(dir)
 	for _, line := range []string{
 		"onebox --dir " + dir, "meta --config meta.toml", "meta recover --config meta.toml", "replica --config replica.toml",
-		"offline verify " + dir + "/replica1", "offline records " + dir + "/replica2 --partition 1.0", "offline log " + dir + "/meta1",
+		"offline verify " + dir + "/replica1", "offline records " + dir + "/replica2 --shard 1.0",
+		"offline log " + dir + "/meta1",
 	} {
 		_, err := s.try(strings.Fields(line)...)
 		require.ErrorContains(s.t, err, `"From 849759f" in docs/operating/upgrading.md`, line)
