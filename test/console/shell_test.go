@@ -44,7 +44,7 @@ func TestPastedLinesStaySeparate(t *testing.T) {
 
 	const ambiguous = "multi_set h 2 [1, 2, 3]\nset h 3 later\nsortkey_count nobody\nnonsense"
 	s.paste(ambiguous)
-	s.shows("not as one JSON value")
+	s.shows("are separate arguments")
 	s.keep("ambiguous")
 	s.press("Cancel")
 	s.shows("Cancelled. Nothing was changed.")

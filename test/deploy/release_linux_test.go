@@ -132,7 +132,7 @@ func TestAShortenedStageIsStillToDo(t *testing.T) {
 	c.made()
 	const whole = "CHAOS_TIME=9m60s CHAOS_SPLITS=10 CHAOS_RUN=. ARION_SEED=7"
 	require.Contains(t, c.passes(whole+" scripts/release.sh"), "To release")
-	require.Equal(t, []string{"test-upgrade", "chaos-faults", "chaos-splits"}, c.made())
+	require.Equal(t, []string{"test-upgrade", "test-kubernetes", "chaos-faults", "chaos-splits"}, c.made())
 }
 
 func TestReleaseStampsHoldForOneProgramAndCommit(t *testing.T) {
