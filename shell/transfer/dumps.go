@@ -39,7 +39,7 @@ func (m *mapper) isNullText(text []byte) bool {
 
 // skipsEmpty reports whether c is omitted because of --skip_empty.
 func (m *mapper) skipsEmpty(r *row, c *cell) bool {
-	return m.SkipEmpty && (len(c.text) == 0 || r.isNull(c) || r.json && string(c.text) == `""`)
+	return m.SkipEmpty && (len(c.text) == 0 || r.isNull(c) || (r.json && string(c.text) == `""`))
 }
 
 // cellOf returns cell i of the row that has just been split.
