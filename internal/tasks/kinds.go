@@ -2,8 +2,7 @@ package tasks
 
 import "time"
 
-// Kind describes a type of recurring background task. docs/reference/background.md lists the kinds for
-// operators.
+// Kind describes a type of recurring background task.
 type Kind struct {
 	name string
 	// interval, if not 0, is the maximum time between two successes. It detects a loop that has hung.

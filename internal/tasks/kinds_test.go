@@ -2,26 +2,21 @@ package tasks
 
 import (
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// An operator who sees the name of an overdue task looks it up on this page.
-func TestReferenceListsEveryKind(t *testing.T) {
+// The manual does not list the tasks, so the report of an overdue task must explain its effect and the remedy.
+func TestEveryKindHasEffectAndAdvice(t *testing.T) {
 	source, err := os.ReadFile("kinds.go")
 	require.NoError(t, err)
-	page, err := os.ReadFile("../../docs/reference/background.md")
-	require.NoError(t, err)
 
-	names := regexp.MustCompile(`name: +"([^"]+)"`).FindAllStringSubmatch(string(source), -1)
-	require.Len(t, names, strings.Count(string(source), "&Kind{"))
-	require.NotEmpty(t, names)
-	for _, name := range names {
-		if !strings.Contains(string(page), "| `"+name[1]+"` |") {
-			t.Errorf("background.md does not list the task %s", name[1])
-		}
+	kinds := strings.Split(string(source), "&Kind{")[1:]
+	require.NotEmpty(t, kinds)
+	for _, kind := range kinds {
+		require.Contains(t, kind, "effect: ")
+		require.Contains(t, kind, "advice: ")
 	}
 }
