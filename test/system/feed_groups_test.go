@@ -26,7 +26,7 @@ const createInbox = "table create inbox -e changes.keep=3600,changes.old_values=
 
 type handler = func(context.Context, client.Change) error
 
-// countUnread is the recipe of docs/reference/consumer-groups.md.
+// countUnread is the recipe of docs/reference/changes.md.
 func countUnread(counts *client.Table) handler {
 	return func(ctx context.Context, change client.Change) error {
 		var by int64
@@ -47,7 +47,7 @@ func countUnread(counts *client.Table) handler {
 }
 
 func TestManualHasTheTestedRecipe(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/consumer-groups.md")
+	page, err := os.ReadFile("../../docs/reference/changes.md")
 	require.NoError(t, err)
 	source, err := os.ReadFile("feed_groups_test.go")
 	require.NoError(t, err)
