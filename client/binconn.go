@@ -51,12 +51,8 @@ func (b *Bins) loginAs(ctx context.Context, c *Client) error {
 	return b.login(ctx, aerospike.AppendField(nil, aerospike.AdminClear, []byte(header)))
 }
 
-// unknownInfoCommand is what every release answers to an info command that it lacks.
-const unknownInfoCommand = "ERROR:4:unrecognized command" //nolint:misspell // the protocol's text
-
 // pinConnection has the server refuse requests that would reach another table than the pinned one.
 func (b *Bins) pinConnection(ctx context.Context, p *pin) error {
-	b.checksTable = false
 	if p == nil || p.number.Load() == 0 {
 		return nil
 	}
@@ -64,10 +60,6 @@ func (b *Bins) pinConnection(ctx context.Context, p *pin) error {
 	answer, err := b.info(ctx, "connect", command, false)
 	if err != nil || answer == "ok" {
 		return err
-	}
-	if answer == unknownInfoCommand { // the server is too old; other refusals have the same code
-		b.checksTable = true
-		return nil
 	}
 	var result uint8
 	if _, err := fmt.Sscanf(answer, "ERROR:%d:", &result); err != nil {
@@ -222,10 +214,7 @@ func (b *Bins) one(ctx context.Context, op string, m aerospike.Message) (answer 
 
 // stream makes a call that has many answers, and gives take all but the one that ends them.
 func (b *Bins) stream(ctx context.Context, op string, m aerospike.Message, write bool, take func(*aerospike.Message) error) error {
-	if err := b.checkTable(ctx, op, false); err != nil {
-		return err
-	}
-	err := b.exchange(ctx, op, m.Frame(), write, b.timeouts.Scan, func(body []byte) (more bool, err error) {
+	return b.exchange(ctx, op, m.Frame(), write, b.timeouts.Scan, func(body []byte) (more bool, err error) {
 		for len(body) > 0 && err == nil {
 			var answer aerospike.Message
 			if answer, body, err = aerospike.ParseMessage(body); err != nil {
@@ -238,26 +227,6 @@ func (b *Bins) stream(ctx context.Context, op string, m aerospike.Message, write
 		}
 		return true, err
 	})
-	if err != nil {
-		return err
-	}
-	return b.checkTable(ctx, op, write)
-}
-
-// checkTable stands in for a server that cannot pin a connection. It fails unless the table is known to have its name.
-func (b *Bins) checkTable(ctx context.Context, op string, written bool) error {
-	if !b.checksTable {
-		return nil
-	}
-	_, err := b.origin.Identify(ctx, 0)
-	if err == nil {
-		return nil
-	}
-	b.hangUp() // so that further calls check the table before they are sent
-	if errors.Is(err, ErrTableReplaced) {
-		return b.failure(op, ErrTableNotFound, ErrTableReplaced, written)
-	}
-	return b.broken(ctx, op, err, written)
 }
 
 // exchange sends a frame and gives take the bodies of the answers. Any error ends the connection:

@@ -13,17 +13,15 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
-func TestOnlyAnUnknownCommandLeavesBinsUnpinned(t *testing.T) {
+func TestBinsFailUnlessTheServerPinsTheTable(t *testing.T) {
 	for _, c := range []struct {
 		answer   string
 		err      error
-		unpinned bool
 	}{
-		{"ok", nil, false},
-		{"ERROR:4:unrecognized command", nil, true}, //nolint:misspell // as release 0.11.0 answers
-		{"ERROR:4:number must be the number of a table", ErrInvalidArgument, false},
-		{"ERROR:250:replaced", ErrTableReplaced, false},
-		{"nonsense", ErrProtocol, false},
+		{"ok", nil},
+		{"ERROR:4:number must be the number of a table", ErrInvalidArgument},
+		{"ERROR:250:replaced", ErrTableReplaced},
+		{"nonsense", ErrProtocol},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			near, far := net.Pipe()
@@ -35,7 +33,6 @@ func TestOnlyAnUnknownCommandLeavesBinsUnpinned(t *testing.T) {
 			var p pin
 			p.settle(7)
 			require.ErrorIs(t, b.pinConnection(t.Context(), &p), c.err, c.answer)
-			require.Equal(t, c.unpinned, b.checksTable, c.answer)
 		})
 	}
 }

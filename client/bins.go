@@ -34,8 +34,6 @@ type Bins struct {
 	addr string
 	nc   net.Conn // nil: none
 	in   *bufio.Reader
-
-	checksTable bool // see checkTable
 }
 
 // BinRecord is a record of such a table. Digest names it; BinDigest makes one.
