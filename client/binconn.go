@@ -19,17 +19,19 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/retry"
 )
 
 // This file is the transport of Bins: one blocking connection that speaks Aerospike's protocol,
 // with one request outstanding at a time. It needs no routing, because Arion's servers forward such
-// requests to the leader. The Client's retry policy, in-flight limits and call hooks do not apply.
+// requests to the leader. The Client's in-flight limits and call hooks do not apply, and only
+// connecting is retried.
 
 // Bins connects to a table of model bins. Close it.
 func (t *Table) Bins(ctx context.Context) (*Bins, error) {
 	b := &Bins{table: t.name, timeouts: t.c.cfg.timeouts, origin: t}
 	b.connect = func(ctx context.Context) error {
-		if err := b.dialLeader(ctx, t.c); err != nil {
+		if err := b.awaitLeader(ctx, t.c); err != nil {
 			return err
 		}
 		if err := b.loginAs(ctx, t.c); err != nil {
@@ -90,6 +92,22 @@ func (n AerospikeNode) Bins(ctx context.Context) (*Bins, error) {
 		return b.login(ctx, aerospike.AppendField(user, aerospike.AdminCredential, []byte(credential)))
 	}
 	return b, b.connected(ctx)
+}
+
+// awaitLeader repeats dialLeader until the deadline, because the servers of all known leaders may just have failed.
+func (b *Bins) awaitLeader(ctx context.Context, c *Client) error {
+	waiting, cancel := c.metaContext(ctx)
+	defer cancel()
+	backoff := retry.Backoff{Min: c.cfg.retry.Route.Min, Max: c.cfg.retry.Route.Max}
+	err := b.dialLeader(ctx, c)
+	for errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrOtherCluster) && backoff.Wait(waiting) {
+		next := b.dialLeader(waiting, c)
+		if next != nil && waiting.Err() != nil { // the earlier error names the cause
+			break
+		}
+		err = next
+	}
+	return err
 }
 
 // dialLeader tries the leaders of the table's shards in random order until one accepts the

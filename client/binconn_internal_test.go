@@ -15,8 +15,8 @@ import (
 
 func TestBinsFailUnlessTheServerPinsTheTable(t *testing.T) {
 	for _, c := range []struct {
-		answer   string
-		err      error
+		answer string
+		err    error
 	}{
 		{"ok", nil},
 		{"ERROR:4:number must be the number of a table", ErrInvalidArgument},

@@ -24,7 +24,8 @@ import (
 // of the table, and is for one goroutine. After a connection has failed, the next call makes another.
 //
 // Without a deadline in the context, Timeouts.Read and Timeouts.Write bound a call on one record,
-// and Timeouts.Scan bounds the wait for each reply of any other call. No call is retried.
+// and Timeouts.Scan bounds the wait for each reply of any other call. Connecting waits for a leader for up
+// to Timeouts.Meta. No request is retried.
 type Bins struct {
 	table    string
 	timeouts Timeouts

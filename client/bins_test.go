@@ -335,6 +335,17 @@ func TestRestoreRefusesADigestOfAnotherLength(t *testing.T) {
 	})
 }
 
+func TestBinsWaitForTheSuccessorOfADeadLeader(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.leadAll(0)
+		s.Node(0).Stop()
+		time.AfterFunc(2*time.Second, func() { s.leadAll(1) })
+		table := must(s.tab.Bins(t.Context()))
+		defer table.Close()
+		must(table.Operate(t.Context(), ada, addOne, client.BinWrite{}))
+	})
+}
+
 // During an election the routing has the zero address in the place of a leader, which is no server.
 func TestBinsDoNotDialAMissingLeader(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
