@@ -121,6 +121,24 @@ func (c *Run) CheckChange(ctx context.Context, q client.Query, update *expr.Upda
 	return nil
 }
 
+// CheckUpdate returns a Refusal if an update of one record would add another spelling of one of its fields.
+func (c *Run) CheckUpdate(ctx context.Context, t *client.Table, hashKey, sortKey []byte, update *expr.Update) error {
+	if asWritten, err := c.isAsWritten(); asWritten || err != nil {
+		return err
+	}
+	value, err := t.Get(ctx, hashKey, sortKey)
+	if client.IsRetryable(err) {
+		return err
+	}
+	if err != nil { // the update may create the record, and needs no right to read; otherwise it fails likewise
+		return nil //nolint:nilerr // see above
+	}
+	f := c.newFilterCheck(client.Query{HashKey: hashKey})
+	f.updated = update.Targets()
+	f.checkTargetsIn(ctx, expr.Row{HashKey: hashKey, SortKey: sortKey, Value: value}, f.updated)
+	return cmp.Or(f.err, c.refuse(f.found...))
+}
+
 // records returns the records that match q. It stores an error in f.err.
 func (f *filterCheck) records(ctx context.Context, q client.Query) iter.Seq[expr.Row] {
 	return func(yield func(expr.Row) bool) {
@@ -197,7 +215,7 @@ func (f *filterCheck) checkNegations(ctx context.Context) {
 		}
 		// A test such as "is null" asks for the records that lack the field, unless all records do. That too is
 		// intended in a backfill.
-		if term.Presence && (overlaps(f.updated, term.Path) || f.isInUse(ctx, term.Path)) {
+		if term.Presence && (f.isBackfill(ctx, term.Path) || f.isInUse(ctx, term.Path)) {
 			continue
 		}
 		doubtful[i] = true
@@ -222,6 +240,11 @@ func (f *filterCheck) checkNegations(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// isBackfill reports whether the update sets the field, and the field is not a misspelling of another.
+func (f *filterCheck) isBackfill(ctx context.Context, path string) bool {
+	return overlaps(f.updated, path) && !isMisspelt(path, f.sample(ctx)...)
 }
 
 // sample returns a few records, from which to suggest the name of a field.
@@ -257,8 +280,7 @@ func (f *filterCheck) fillsGap(ctx context.Context, r expr.Row, gap expr.Outcome
 		return jsonAt(r, path) == "null" || (!after.Missing && !after.OtherType)
 	}
 	// A field that no record has may be misspelt twice, unless the update marks the records that it has changed.
-	isMisspelt := slices.ContainsFunc(pathsIn(r), func(known string) bool { return isTypo(path, known) })
-	return (!after.Holds && !isMisspelt) || f.isInUse(ctx, path)
+	return (!after.Holds && !isMisspelt(path, r)) || f.isInUse(ctx, path)
 }
 
 func jsonAt(r expr.Row, path string) string {

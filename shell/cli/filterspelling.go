@@ -106,20 +106,25 @@ func (f *filterCheck) checkTargets(ctx context.Context) {
 		return
 	}
 	for r := range f.records(ctx, f.within(f.query.Where)) {
-		known := pathsIn(r)
-		for _, path := range fresh {
-			written, meant := respelling(arrayPosition.ReplaceAllString(path, "[*]"), f.c.Session.Table, known)
-			// If the command uses both spellings, as a rename does, both are intended.
-			if meant == "" || slices.Contains(f.updated, meant) {
-				continue
-			}
-			if !f.isInUse(ctx, written) {
-				f.found = append(f.found, warn.MisspeltField.Newf(
-					"no record has the field %s, but %s has %s; names must match exactly", written, nameOf(r), meant))
-				return
-			}
+		if f.checkTargetsIn(ctx, r, fresh) {
+			return
 		}
 	}
+}
+
+// checkTargetsIn reports whether one of the paths is unused, and is another spelling of a field of r.
+func (f *filterCheck) checkTargetsIn(ctx context.Context, r expr.Row, paths []string) bool {
+	known := pathsIn(r)
+	for _, path := range paths {
+		written, meant := respelling(arrayPosition.ReplaceAllString(path, "[*]"), f.c.Session.Table, known)
+		// If the command uses both spellings, as a rename does, both are intended.
+		if meant != "" && !slices.Contains(f.updated, meant) && !f.isInUse(ctx, written) {
+			f.found = append(f.found, warn.MisspeltField.Newf(
+				"no record has the field %s, but %s has %s; names must match exactly", written, nameOf(r), meant))
+			return true
+		}
+	}
+	return false
 }
 
 // respelling looks for a known path that equals the given path except for letter case, word separators, or the table's
@@ -150,14 +155,20 @@ func sameField(a, b string) bool {
 	return letters(a) == letters(b) && structure.ReplaceAllString(a, "$1") == structure.ReplaceAllString(b, "$1")
 }
 
-// isTypo reports whether two long names differ by one slip. Names that differ in their first or last letter or in a
-// number, such as shipped and shipper, are usually different fields.
+// isMisspelt reports whether the path is one slip away from a field of the records.
+func isMisspelt(path string, records ...expr.Row) bool {
+	return slices.ContainsFunc(pathsIn(records...), func(known string) bool { return isTypo(path, known) })
+}
+
+// isTypo reports whether two long names differ by a missing, added or swapped letter. Names that differ in their first
+// or last letter, in a number or by a replaced letter, such as send_at and sent_at, are usually different fields.
 func isTypo(a, b string) bool {
 	const shortest = 5
-	if min(len(a), len(b)) < shortest || strings.ContainsAny(a+b, "0123456789") {
+	if max(len(a), len(b)) < shortest || strings.ContainsAny(a+b, "0123456789") || EditDistance(a, b) != 1 {
 		return false
 	}
-	return a[0] == b[0] && a[len(a)-1] == b[len(b)-1] && EditDistance(a, b) == 1
+	isSwap := slices.Equal(slices.Sorted(slices.Values([]byte(a))), slices.Sorted(slices.Values([]byte(b))))
+	return a[0] == b[0] && a[len(a)-1] == b[len(b)-1] && (len(a) != len(b) || isSwap)
 }
 
 // similarPath returns the known path that the user may have meant by an unknown one, or "".

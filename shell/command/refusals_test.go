@@ -98,6 +98,40 @@ func TestUpdateOfTheTestedFieldMustFillTheGap(t *testing.T) {
 	})
 }
 
+func TestBackfillOfAMisspeltFieldIsRefused(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`set h 1 '{"total":1,"send_at":1}'`)
+		for _, where := range []string{"%s != 5", "%s is null", "not exists(%s)"} {
+			update := func(field string) string {
+				return "update temp set " + field + " = 5 where " + fmt.Sprintf(where, field)
+			}
+			for _, field := range []string{"totl", "toatl", "tottal"} {
+				assert.Contains(t, s.refuses(update(field), "missing-field"), "mean total?")
+			}
+			for _, field := range []string{"sent_at", "totals", "subtotal"} {
+				assert.InDelta(t, 1, s.object(update(field) + " --dry-run")["matched"], 0, update(field))
+			}
+		}
+	})
+}
+
+func TestUpdateOfOneRecordRefusesAnotherSpelling(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`set h 1 '{"total":1}'`)
+		for _, field := range []string{"Total", "temp.total"} {
+			assert.Contains(t, s.ends(ExitRefused, "update h 1 --set '"+field+" = 0'"), "[misspelt-field]")
+		}
+		require.Equal(t, `{"total":1}`, s.ok("get h 1 -o raw"))
+
+		s.ok(`update h 1 --set 'total = 2, fresh = 1'`)
+		s.ok(`update h 1 --set 'Fresh = 1' --remove fresh`)
+		s.ok(`update h 1 --set 'TOTAL = 1' --accept misspelt-field`)
+		s.ok(`update g 1 --set 'Total = 3' --create`)
+		s.ok(`update h 1 --set 'Total = 4'`) // now a field of another record
+		require.JSONEq(t, `{"total":2,"Fresh":1,"TOTAL":1,"Total":4}`, s.ok("get h 1 -o raw"))
+	})
+}
+
 func TestSpellingsOfSQLAreRefused(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.Variables = map[string]string{"w": "paid"}

@@ -114,6 +114,9 @@ func runUpdate(ctx context.Context, c *cli.Run) error {
 		}
 	}
 	return onRecord(ctx, c, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
+		if err := c.CheckUpdate(ctx, t, hashKey, sortKey, actions); err != nil {
+			return err
+		}
 		r, err := t.Update(ctx, hashKey, sortKey, u)
 		if failed, ok := errors.AsType[*client.ConditionError](err); ok {
 			return c.Negative(cli.CodeNotMet, render.Summary{Text: fmt.Sprintf("The condition did not hold, so nothing was written: %v", failed)})
