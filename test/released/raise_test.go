@@ -39,6 +39,23 @@ func TestEveryFixtureOpensWithANodeMissing(t *testing.T) {
 	}
 }
 
+// raisedFixture has the command catalog.RaiseReleaseWithout in its meta server's log. It is oldestFixture after
+// `scripts/cluster.sh start --convert --metas 1 --replicas 2` has raised its level, and the servers have been killed.
+const raisedFixture = "testdata/raised-without-a-node.tar.gz"
+
+func TestClusterThatWasRaisedWithoutANodeOpens(t *testing.T) {
+	tier.Deep(t)
+	inOwnNetwork(t, func() {
+		s, want := unpackFixture(t, raisedFixture)
+		s.startServers("--convert")
+		require.Equal(t, release.Minimum, s.level())
+		got := s.contents(s.connect())
+		for part, lines := range want.AtEnd {
+			require.Equal(t, lines, got[part], part)
+		}
+	})
+}
+
 // startBelowMinimum starts a cluster of the last release whose previous upgrade was never finalized.
 func startBelowMinimum(t *testing.T) (*site, expected) {
 	s, want := unpackFixture(t, fixtureBelowMinimum)
