@@ -32,9 +32,9 @@ type Backoff struct{ Min, Max time.Duration }
 // RetryPolicy says how calls are repeated inside the client, within their
 // deadline. Zero fields keep the default.
 //
-// Every write has an id, so it is applied at most once, and a retry returns the first outcome. Apache Pegasus and
-// servers before release 0.10 know no ids. There sets and deletes are repeated after a lost reply, which may undo
-// another client's write, and other writes end with an unknown outcome.
+// Every write has an id, so it is applied at most once, and a retry returns the first outcome. Apache Pegasus
+// knows no ids. There sets and deletes are repeated after a lost reply, which may undo another client's write,
+// and other writes end with an unknown outcome.
 //
 // Each table has a retry budget: 100 retries, and one more for every ten successes. A call that succeeds
 // returns its retries. While the budget is empty, a rejected call pauses for Busy.Max, or fails with

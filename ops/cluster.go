@@ -55,7 +55,7 @@ type Cluster struct {
 
 	PurgeObstacles []PurgeObstacle // only asked for if there are dropped tables
 
-	TroubleCodes map[string]TroubleCode // by the keys of Troubles; empty for meta servers before release 1.2
+	TroubleCodes map[string]TroubleCode // by the keys of Troubles
 }
 
 // Server is a meta or replica server. It is queried with several calls, so it can have both an Err

@@ -23,12 +23,12 @@ type Duplication struct {
 	Drained bool      `json:"drained"`
 	Slots   key.Slots `json:"slots"`
 	// Into is the number of the table there that all this is about. It is 0 before the duplication has
-	// begun, for Apache Pegasus, and from a server of an earlier release.
+	// begun, and for Apache Pegasus.
 	Into uint64 `json:"into,omitempty"`
 	// Metas are the meta servers that the other cluster has named, if To lacks some of them.
 	Metas string `json:"metas,omitempty"`
-	// ClusterID identifies the cluster that receives the changes. It is 0 until that cluster has answered, for
-	// Apache Pegasus, and from a server before release 1.2.
+	// ClusterID identifies the cluster that receives the changes. It is 0 until that cluster has answered, and
+	// for Apache Pegasus.
 	ClusterID int64 `json:"cluster_id,omitempty"`
 	// Undecided counts the writes that were not sent because the filter could not be evaluated. It starts at 0
 	// when the shard's leader or the duplication's settings change.

@@ -112,7 +112,7 @@ func StoredBytes(r *arion.ReplicaReport) int64 {
 	return r.SizeBytes + r.Space.FeedBytes
 }
 
-// Parts are the bytes of a table that are no records. Servers of earlier releases do not tell them.
+// Parts are the bytes of a table that are no records.
 type Parts struct {
 	Feed, Bookkeeping int64
 	Indexes           map[string]int64 // by name

@@ -104,8 +104,8 @@ func asFailure(err error) failure {
 	return f
 }
 
-// releaseHeader is set on every error response. Servers up to 0.11 do not send it, so a client can use its
-// absence to detect that a server is too old for the request.
+// releaseHeader is set on every error response. Without it, the Python client of 1.3.0 reports that the
+// server is too old for the request.
 const releaseHeader = "Arion-Release"
 
 func writeError(w http.ResponseWriter, err error) {

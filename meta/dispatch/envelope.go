@@ -103,8 +103,7 @@ func (d *Dispatcher) OriginOf(req *rpc.Request) Origin {
 	return Origin{req.Who(), Actor(d.Guard.Name(req.Who()), req.Remote)}
 }
 
-// callerIn returns the client on whose behalf a server sent e. Servers of earlier releases do not identify
-// the client; the result is then auth.Server.
+// callerIn returns the client on whose behalf a server sent e. It returns auth.Server for a server's own request.
 func (d *Dispatcher) callerIn(e Envelope) *auth.Caller {
 	if e.caller == nil {
 		return auth.Server

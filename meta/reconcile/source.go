@@ -132,9 +132,7 @@ func (l *Loop) needsCheck(s *catalog.State, leader source) bool {
 }
 
 // dropNeedlessChecks cancels the verifications that no repair needs any more, and discards results that are no
-// longer needed. It also cancels all verifications while the meta level forbids repair. Servers before release
-// 1.2 do not support cancellation, so Loop.verify keeps waiting for their reply and does not start a second,
-// concurrent read.
+// longer needed. It also cancels all verifications while the meta level forbids repair.
 func (l *Loop) dropNeedlessChecks(ctx context.Context, s *catalog.State, now time.Time) {
 	l.sources.mu.Lock()
 	defer l.sources.mu.Unlock()

@@ -70,8 +70,8 @@ type Changes struct {
 	// Filtered confirms that Follow.Filter was applied.
 	Filtered bool
 	// Place is the position of the page's last change within the version that follows At, or 0 if the page ends
-	// with a complete version. It is nil if the server is too old to support Follow.PieceBytes and
-	// Follow.Departures.
+	// with a complete version. It confirms that Follow.PieceBytes and
+	// Follow.Departures were applied.
 	Place *int
 	// Parts is a digest that identifies which parts of the table the caller may read.
 	Parts uint64 `json:"-"`

@@ -68,7 +68,7 @@ func (c *Console) cancelChecksum(args []string) (string, error) {
 	return "cancelled " + plural.Count(cancelled, "checksum"), nil
 }
 
-// checksumLimit returns the timeout given as the second argument, or the default. As in earlier releases, an
+// checksumLimit returns the timeout given as the second argument, or the default. An
 // argument that is not a duration is ignored.
 func checksumLimit(args []string) time.Duration {
 	if len(args) > 1 {

@@ -46,7 +46,7 @@ func (h *Host) learnMetas(resp *arion.SyncResponse) {
 	if !resp.Unchanged {
 		h.learnPeers(resp.Nodes)
 	}
-	if len(resp.Metas) == 0 { // the response comes from an earlier release
+	if len(resp.Metas) == 0 { // an empty list must not replace the saved addresses
 		return
 	}
 	news := !slices.Equal(resp.Metas, h.link.metas.Members())

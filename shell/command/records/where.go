@@ -24,7 +24,7 @@ func countRecords(ctx context.Context, t *client.Table, hashKey []byte, where *e
 	if !errors.Is(err, client.ErrNotSupported) {
 		return n, err
 	}
-	// The servers are too old for queries. Fall back to a scanner, which evaluates the filter in the client.
+	// Apache Pegasus has no queries, so a scanner evaluates the filter in the client.
 	s, err := t.Scan(hashKey, client.Range{}, client.ScanOptions{NoValue: true}).Where(where.String())
 	if err != nil {
 		return 0, err
