@@ -167,7 +167,7 @@ func (d *doctor) wastefulQueries(t *Table) {
 		d.find(codeQueryWasteful, Note, "table "+t.Name, "a query examines far more records than it returns",
 			fmt.Sprintf("%s: %d calls by user %s examined %d rows %s, and returned %d; the last call was %s ago",
 				q.Filter, q.Calls, q.User, q.Examined, by, q.Returned, q.Idle.Round(time.Second)),
-			"hot_queries "+t.Name+"; "+remedy+", or give the user a quota: see docs/operating/costly-queries.md")
+			"hot_queries "+t.Name+"; "+remedy+", or give the user a quota: see docs/operating/tuning.md")
 	}
 }
 
@@ -198,6 +198,6 @@ func (d *doctor) smallShards(t *Table, size TableSize) {
 		d.find(codeTooManyShards, Note, "table "+t.Name,
 			"it has many shards for its size, and every query reads all of them",
 			fmt.Sprintf("%d shards hold %.1f MB", shards, float64(bytes)/(1<<20)),
-			"unless it will grow, copy it to a table with fewer shards: see docs/operating/costly-queries.md")
+			"unless it will grow, copy it to a table with fewer shards: see docs/operating/tuning.md")
 	}
 }

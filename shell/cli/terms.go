@@ -187,7 +187,7 @@ var Subjects = []Subject{
 	{
 		Terms:    []string{"slow query", "slow queries"},
 		Commands: []string{"hot_queries", "slow_log", "explain select"},
-		Page:     "docs/operating/costly-queries.md",
+		Page:     "docs/operating/tuning.md",
 	},
 	{
 		Terms:    []string{"latency", "throughput", "performance", "tuning"},
