@@ -21,7 +21,7 @@ components:
     writeID: &writeID {name: write_id, in: query, schema: {type: string}, description: "SENDER.SEQUENCE.TIME_MS.SECONDS, which client libraries send in place of an Idempotency-Key."}
     retry: &retry {name: retry, in: query, schema: {type: boolean}, description: Has no effect. Servers of 0.12 need it to recognise a repeated write_id.}
     documents: &documents {name: documents, in: query, schema: {type: boolean}, description: Return values that are JSON in the member document.}
-    decimal: &decimal {name: decimal, in: query, schema: {type: boolean}, description: Read a stored 010 as ten instead of eight.}
+    decimal: &decimal {name: decimal, in: query, schema: {type: boolean}, description: Counters are always decimal. Only true is accepted.}
     maxAge: &maxAge {name: max_age_ms, in: query, schema: {type: integer, minimum: 0}, description: "The nearest replica answers if it has all writes that are older than this."}
     hashKeyInPath: &hashKeyInPath {name: hash_key, in: path, required: true, schema: {type: string}, description: 'Percent-encoded bytes, other than "", "." and "..".'}
     sortKeyInPath: &sortKeyInPath {name: sort_key, in: path, required: true, schema: {type: string}, description: 'Percent-encoded bytes, other than "", "." and "..".'}
@@ -166,7 +166,7 @@ components:
         ttl: {type: integer, minimum: 1, maximum: 1576800000, description: "Seconds, for a put or an increment."}
         document: {$ref: "#/components/schemas/Document"}
         by: {type: integer, format: int64, description: What an increment adds; 1 if it is left out.}
-        decimal: {type: boolean, description: An increment reads a stored 010 as ten instead of eight.}
+        decimal: {type: boolean, description: Counters are always decimal. Only true is accepted.}
         create: {type: boolean, description: An update lets a missing record start as an empty object.}
         return: {type: boolean, description: An update returns the updated value.}
         set: {type: string, description: The actions of an update.}

@@ -42,7 +42,7 @@ type operationJSON struct {
 	Return bool            `json:"return"`
 
 	Document *jsontext.Value `json:"document"`
-	Decimal  bool            `json:"decimal"`
+	Decimal  *bool           `json:"decimal"`
 }
 
 // boundedList is a JSON array of at most maxOperations elements. It is nil only if the member is absent; an
@@ -154,7 +154,7 @@ func (r *request) operationOf(j *operationJSON) (*operation, error) {
 	value, hasValue, valueErr := j.value()
 	o := &operation{
 		kind: kindOfOp[j.Op], hashKey: hashKey, sortKey: sortKey, value: value, by: 1,
-		decimal: j.Decimal, creates: j.Create, returns: j.Return,
+		creates: j.Create, returns: j.Return,
 	}
 	switch err := errors.Join(hashKeyErr, sortKeyErr, valueErr); {
 	case err != nil:
@@ -165,8 +165,10 @@ func (r *request) operationOf(j *operationJSON) (*operation, error) {
 		return nil, errInvalid.because(`hash_key and sort_key are both required; use "" for an empty key`)
 	case hasValue != (o.kind == kv.KindPut):
 		return nil, errInvalid.because("a put requires a value or a document, and other operations do not accept one")
-	case (j.By != nil || j.Decimal) && o.kind != kv.KindAdd:
+	case (j.By != nil || j.Decimal != nil) && o.kind != kv.KindAdd:
 		return nil, errInvalid.because(`"by" and "decimal" are only valid for an increment`)
+	case j.Decimal != nil && !*j.Decimal:
+		return nil, errNotDecimal
 	case (j.Create || j.Return) && o.kind != kv.KindPatch:
 		return nil, errInvalid.because(`"create" and "return" are only valid for an update`)
 	case j.TTL != nil && o.kind != kv.KindPut && o.kind != kv.KindAdd:

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -49,10 +50,15 @@ func TestUpdateInABody(t *testing.T) {
 	s.ok("DELETE records/a/s", "", "If-Match", a.header.Get("ETag"))
 }
 
-func TestIncrementReadsDecimalsOnRequest(t *testing.T) {
+func TestIncrementIsDecimal(t *testing.T) {
 	s := newSite(t, gatetest.Options{})
-	for query, sum := range map[string]string{"": "81\n", "?decimal": "121\n"} {
+	for _, query := range []string{"", "?decimal", "?decimal=true"} {
 		s.ok("PUT records/h/n", "0120")
-		require.Equal(t, sum, s.ok("POST records/h/n/increment"+query, "").body)
+		require.Equal(t, "121\n", s.ok("POST records/h/n/increment"+query, "").body)
 	}
+	s.ok("PUT records/h/n", "0120")
+	const batch = `{"operations": [{"op": "increment", "hash_key": "h", "sort_key": "n"%s}]}`
+	require.Contains(t, s.do("POST records/h/n/increment?decimal=false", "").body, "always decimal")
+	require.Contains(t, s.do("POST batch", fmt.Sprintf(batch, `, "decimal": false`)).body, "always decimal")
+	require.Contains(t, s.ok("POST batch", fmt.Sprintf(batch, "")).body, `"value":"121"`)
 }

@@ -23,7 +23,6 @@ type operation struct {
 	by               int64
 	conditions       []kv.Condition // all conditions refer to this record
 	id               kv.WriteID
-	decimal          bool // an increment parses the stored value as decimal, never as octal or hexadecimal
 	creates, returns bool // for an update: create the record if it is missing; return the updated record
 }
 
@@ -153,9 +152,7 @@ func (o *operation) prepare(c *route.Call) {
 		c.Op, c.Key = load.Get, o.storedKey()
 	case o.kind == kv.KindAdd:
 		c.Op = load.Incr
-		c.Write = &kv.Add{
-			Key: o.storedKey(), Delta: o.by, Decimal: o.decimal, Expire: o.expire, TTL: o.ttl, KeepExpire: o.expire == 0,
-		}
+		c.Write = &kv.Add{Key: o.storedKey(), Delta: o.by, Expire: o.expire, TTL: o.ttl, KeepExpire: o.expire == 0}
 	case o.kind == kv.KindRemove && len(o.conditions) == 0:
 		c.Op, c.Write = load.Remove, &kv.Remove{Key: o.storedKey()}
 	case len(o.hashKey) == 0:
@@ -166,7 +163,7 @@ func (o *operation) prepare(c *route.Call) {
 	default:
 		c.Op, c.Write = load.Txn, o.txn()
 	}
-	kv.UseKeepPermanent(c.Write)
+	kv.UseOwnRules(c.Write)
 }
 
 func (o *operation) txn() *kv.Txn {

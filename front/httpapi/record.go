@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"net/http"
@@ -102,6 +103,9 @@ func (r *request) write(ctx context.Context, kind kv.Kind) error {
 	return nil
 }
 
+// errNotDecimal rejects decimal=false. The Python client sends decimal=true, which servers of 1.3.0 need.
+var errNotDecimal error = errInvalid.because("counters are always decimal, so decimal cannot be false")
+
 // increment adds to a counter and responds with the new value. The response is a decimal number, which is
 // both the stored form and valid JSON.
 func (r *request) increment(ctx context.Context) error {
@@ -112,8 +116,8 @@ func (r *request) increment(ctx context.Context) error {
 	if o.by, err = r.params.integer("by", 1, math.MinInt64, math.MaxInt64); err != nil {
 		return err
 	}
-	if o.decimal, err = r.params.flag("decimal"); err != nil {
-		return err
+	if decimal, err := r.params.flag("decimal"); r.params.has("decimal") && !decimal {
+		return cmp.Or(err, errNotDecimal)
 	}
 	added, err := r.run(ctx, o)
 	if err != nil {
