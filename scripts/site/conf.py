@@ -1,14 +1,17 @@
 """Sphinx configuration for `make site`.
 
 The pages are written to be read on GitHub. MyST parses the same CommonMark, and the hooks below add what is
-missing: navigation, links to files that are not pages, and the summaries by which scorer.js ranks search results.
+missing: navigation, links to files that are not pages, and the ranking of search results.
 """
 
 import functools
-import json
 import re
+import sys
 from pathlib import Path
 from typing import Any
+
+sys.path.insert(0, str(Path(__file__).parent))
+from ranking import write_ranking  # noqa: E402
 
 ROOT = Path(__file__).resolve().parents[2]
 REPOSITORY = "https://github.com/arionkv/arion/blob/main/"
@@ -111,16 +114,14 @@ def prepare_page(app: Any, page: str, source: list[str]) -> None:
     source[0] = rewrite_links(page, source[0], pages)
     source[0] += "".join(toctree(caption, entries) for caption, entries in menu.get(page, {}).items())
     in_menu = any(page in entries for sections in menu.values() for entries in sections.values())
-    metadata: dict[str, Any] = {"orphan": not in_menu}
-    if page in summaries():  # a search also finds the page by the words of its summary
-        metadata["myst"] = {"html_meta": {"keywords": ", ".join(re.findall(r"\w+", summaries()[page]))}}
-    front_matter = json.dumps({name: value for name, value in metadata.items() if value})
-    source[0] = f"---\n{front_matter}\n---\n{source[0]}"
+    if not in_menu:
+        source[0] = f"---\norphan: true\n---\n{source[0]}"
 
 
-def add_summaries(app: Any, page: str, *_: object) -> None:
+def add_ranking(app: Any, page: str, *_: object) -> None:
     if page == "search":
-        app.add_js_file(None, body=f"const PAGE_SUMMARIES = {json.dumps(summaries())};")
+        write_ranking(app, summaries())
+        app.add_js_file("ranking.js")
 
 
 def write_entry_page(app: Any, error: Exception | None) -> None:
@@ -131,5 +132,5 @@ def write_entry_page(app: Any, error: Exception | None) -> None:
 
 def setup(app: Any) -> None:
     app.connect("source-read", prepare_page)
-    app.connect("html-page-context", add_summaries)
+    app.connect("html-page-context", add_ranking)
     app.connect("build-finished", write_entry_page)

@@ -1,38 +1,42 @@
-// Ranks search results. Sphinx's default scorer gives all pages with a matching heading the same score, and then
-// sorts them alphabetically, so the design notes would come first.
+// Replaces the ranking of Sphinx's search. ranking.py explains why, and writes the weights in RANKING.
 
-// The bonus for each directory. Task pages come first, then the reference, and then everything else.
-const DIRECTORY_BONUS = {start: 12, guides: 12, operating: 12, reference: 6};
-const OTHER_PAGE_BONUS = -20;
+RANKING.stopWords.forEach((word) => stopwords.add(word));
 
-// The bonus if all words of the query occur in a page's title, or in its summary. Partial matches get a part of it.
-const TITLE_BONUS = 15;
-const SUMMARY_BONUS = 15;
+const KNOWN_STEMS = Object.keys(RANKING.pageWeights);
 
-function stemsOf(text) {
-  const stemmer = new Stemmer();
-  const words = splitQuery(text.toLowerCase()).filter((word) => !stopwords.has(word));
-  return words.map((word) => stemmer.stemWord(word));
+// expand returns a stem that occurs in the manual. Any other stem stands for the words that contain it, so that a part
+// of a name such as arion_replica_stored_bytes finds that name.
+function expand(stem) {
+  return Object.hasOwn(RANKING.pageWeights, stem) ? [stem] : KNOWN_STEMS.filter((known) => known.includes(stem));
 }
 
-// matchedFraction returns the fraction of the query's words that occur in text.
-function matchedFraction(text) {
-  const query = stemsOf(new URLSearchParams(window.location.search).get("q") ?? "");
-  const stems = new Set(stemsOf(text));
-  return query.filter((stem) => stems.has(stem)).length / Math.max(query.length, 1);
+// scores adds up the weights of the stems, for each page or section that contains any of them.
+function scores(weights, stems) {
+  const totals = new Map();
+  for (const stem of stems) {
+    const best = new Map();
+    for (const [index, weight] of expand(stem).flatMap((known) => Object.entries(weights[known] ?? {}))) {
+      best.set(Number(index), Math.max(weight, best.get(Number(index)) ?? 0));
+    }
+    best.forEach((weight, index) => totals.set(index, weight + (totals.get(index) ?? 0)));
+  }
+  return totals;
 }
 
-// Sphinx uses this variable instead of its own.
-var Scorer = {
-  score: ([page, title, , , score]) =>
-    score +
-    (DIRECTORY_BONUS[page.split("/")[1]] ?? OTHER_PAGE_BONUS) +
-    TITLE_BONUS * matchedFraction(title) +
-    SUMMARY_BONUS * matchedFraction(PAGE_SUMMARIES[page] ?? ""), // conf.py defines PAGE_SUMMARIES
-
-  // The scores for a word in a heading and in the text, from which Sphinx computes the initial score.
-  title: 8,
-  partialTitle: 4,
-  term: 5,
-  partialTerm: 2,
+// Each page is listed once, with a link to its best section. Sphinx shows the last result first.
+Search._performSearch = (_query, stems) => {
+  const pageScores = scores(RANKING.pageWeights, stems);
+  const headingScores = scores(RANKING.headingWeights, stems);
+  const sectionScores = [...scores(RANKING.sectionWeights, stems)]
+    .map(([index, score]) => [index, score + (headingScores.get(index) ?? 0)])
+    .sort((a, b) => b[1] - a[1]);
+  const results = new Map();
+  for (const [index, sectionScore] of sectionScores) {
+    const {page, heading, anchor} = RANKING.sections[index];
+    if (results.has(page)) continue;
+    const {name, title, factor} = RANKING.pages[page];
+    const score = factor * (pageScores.get(page) + sectionScore);
+    results.set(page, [name, anchor ? `${title} > ${heading}` : title, anchor, null, score, `${name}.md`, "text"]);
+  }
+  return [...results.values()].sort((a, b) => a[4] - b[4]);
 };
