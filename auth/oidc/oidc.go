@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -54,14 +55,34 @@ func (v *Verifier) Verify(p acl.Provider, token string) (auth.Identity, error) {
 	if err := verified.Claims(&claims); err != nil {
 		return auth.Identity{}, err
 	}
-	user, _ := claims[p.UserClaim].(string)
+	if claimAt(claims, "events."+logoutEvent) != nil {
+		return auth.Identity{}, errors.New("the token is a logout token; log in with an ID token or an access token")
+	}
+	user, _ := claimAt(claims, p.UserClaim).(string)
 	switch confirmed, said := claims["email_verified"]; {
 	case user == "":
 		return auth.Identity{}, fmt.Errorf("the token lacks the claim %q", p.UserClaim)
 	case p.UserClaim == "email" && said && confirmed != true && confirmed != "true": // some providers send a string
 		return auth.Identity{}, fmt.Errorf("the OIDC provider has not verified the email address %q", user)
 	}
-	return auth.Identity{User: user, Groups: names(claims[p.GroupsClaim]), Expiry: verified.Expiry}, nil
+	return auth.Identity{User: user, Groups: names(claimAt(claims, p.GroupsClaim)), Expiry: verified.Expiry}, nil
+}
+
+// logoutEvent marks a token by which the provider announces that a user has logged out. Such a token has the same
+// issuer, audience and signature as an ID token.
+const logoutEvent = "http://schemas.openid.net/event/backchannel-logout"
+
+// claimAt returns the claim with the given name, or nil. A name such as realm_access.roles is a path into nested
+// objects, unless a claim has the whole name: some providers name their claims with URLs.
+func claimAt(claims map[string]any, name string) any {
+	if claim, ok := claims[name]; ok {
+		return claim
+	}
+	first, rest, _ := strings.Cut(name, ".")
+	if nested, ok := claims[first].(map[string]any); ok {
+		return claimAt(nested, rest)
+	}
+	return nil
 }
 
 // names reads a claim that is a string or a list of them.
