@@ -35,7 +35,7 @@ func spansOf(t *testing.T, n *gatetest.Node, requests func(*gate.Gate)) map[stri
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", server.URL)
 	t.Setenv("OTEL_TRACES_SAMPLER_ARG", "0")
 	t.Setenv("OTEL_BSP_SCHEDULE_DELAY", "1")
-	tracer, err := exporter.FromEnvironment(t.Context(), "node")
+	tracer, err := exporter.FromEnvironment(t.Context(), "node", obs.Discard())
 	require.NoError(t, err)
 	defer tracer.Close()
 	g := gate.New(gate.Options{Host: n.Host, Guard: n.Guard, Tracer: tracer, Log: obs.Discard(), Registerer: prometheus.NewRegistry()})

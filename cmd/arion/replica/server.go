@@ -134,7 +134,7 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 	if s.listener, err = deps.Env.Listen(cfg.RPC.Listen); err != nil {
 		return nil, fmt.Errorf("rpc port: %w", err)
 	}
-	if s.tracer, err = otlp.FromEnvironment(ctx, cfg.RPCAddress()); err != nil {
+	if s.tracer, err = otlp.FromEnvironment(ctx, cfg.RPCAddress(), s.log); err != nil {
 		return nil, err
 	}
 	id, err := identity.OpenIn(deps.Env, cfg.Node.Dir, identity.RoleReplica, cfg.Node.Cluster)

@@ -9,7 +9,9 @@ import (
 	"net/url"
 	"os"
 	"strconv"
+	"strings"
 
+	"github.com/sirupsen/logrus"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
 	"go.opentelemetry.io/otel/sdk/resource"
@@ -21,22 +23,17 @@ import (
 
 // defaultRatio is the fraction of requests that is sampled, in addition to slow requests and requests traced
 // by their client.
-const defaultRatio = "0.001"
+const defaultRatio = 0.001
 
 // FromEnvironment creates a tracer from OpenTelemetry's standard environment variables. If no endpoint is
 // set, it returns nil, which disables tracing.
-func FromEnvironment(ctx context.Context, instance string) (*tracing.Tracer, error) {
+func FromEnvironment(ctx context.Context, instance string, log logrus.FieldLogger) (*tracing.Tracer, error) {
 	endpoint := cmp.Or(os.Getenv("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"), os.Getenv("OTEL_EXPORTER_OTLP_ENDPOINT"))
-	if endpoint == "" || os.Getenv("OTEL_SDK_DISABLED") == "true" {
+	if endpoint == "" || strings.EqualFold(os.Getenv("OTEL_SDK_DISABLED"), "true") {
 		return nil, nil
 	}
 	if u, err := url.Parse(endpoint); err != nil || u.Scheme != "http" && u.Scheme != "https" {
 		return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_ENDPOINT is %q: expected a URL such as http://collector:4318", endpoint)
-	}
-	text := cmp.Or(os.Getenv("OTEL_TRACES_SAMPLER_ARG"), defaultRatio)
-	ratio, err := strconv.ParseFloat(text, 64)
-	if err != nil || ratio < 0 || ratio > 1 {
-		return nil, fmt.Errorf("OTEL_TRACES_SAMPLER_ARG is %q: expected the fraction of requests to trace, from 0 to 1", text)
 	}
 	self, err := resource.New(ctx, resource.WithAttributes(attribute.String("service.name", "arion"),
 		attribute.String("service.version", version.Release), attribute.String("service.instance.id", instance)), resource.WithFromEnv())
@@ -47,5 +44,19 @@ func FromEnvironment(ctx context.Context, instance string) (*tracing.Tracer, err
 	if err != nil {
 		return nil, fmt.Errorf("create the trace exporter: %w", err)
 	}
-	return tracing.New(ratio, sdk.WithBatcher(exporter), sdk.WithResource(self)), nil
+	return tracing.New(sampleRatio(log), sdk.WithBatcher(exporter), sdk.WithResource(self)), nil
+}
+
+// sampleRatio returns the fraction of requests to trace. OpenTelemetry requires that an unusable argument is logged
+// and ignored: it may be meant for another kind of sampler.
+func sampleRatio(log logrus.FieldLogger) float64 {
+	text := os.Getenv("OTEL_TRACES_SAMPLER_ARG")
+	ratio, err := strconv.ParseFloat(text, 64)
+	if err == nil && ratio >= 0 && ratio <= 1 {
+		return ratio
+	}
+	if text != "" {
+		log.Warnf("ignoring OTEL_TRACES_SAMPLER_ARG: %q is not a fraction from 0 to 1", text)
+	}
+	return defaultRatio
 }
