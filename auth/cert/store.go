@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -265,6 +266,15 @@ func (s *Store) End() time.Time {
 func (s *Store) ForOtherAddresses(host string) bool {
 	leaf := s.current().pair.Leaf
 	return net.ParseIP(host) != nil && len(leaf.IPAddresses) > 0 && leaf.VerifyHostname(host) != nil
+}
+
+// ServesAndDials reports whether the certificate's extended key usage permits both ends of a connection, which a node
+// needs.
+func (s *Store) ServesAndDials() bool {
+	leaf := s.current().pair.Leaf
+	has := func(usage x509.ExtKeyUsage) bool { return slices.Contains(leaf.ExtKeyUsage, usage) }
+	unrestricted := len(leaf.ExtKeyUsage)+len(leaf.UnknownExtKeyUsage) == 0 || has(x509.ExtKeyUsageAny)
+	return unrestricted || (has(x509.ExtKeyUsageServerAuth) && has(x509.ExtKeyUsageClientAuth))
 }
 
 // Self is whom the certificate names.

@@ -35,6 +35,9 @@ func OpenTrust(c config.TLS) (Trust, error) {
 		return Trust{}, fmt.Errorf(
 			"tls.certs: %s holds the certificate of the client %q; create a server certificate with `arion cert node`",
 			c.Certs, store.Self().Name)
+	case !store.ServesAndDials():
+		return Trust{}, fmt.Errorf("tls.certs: the certificate in %s must have both the extended key usages serverAuth "+
+			"and clientAuth, because servers also connect to each other; have it issued again with both", c.Certs)
 	case len(store.GossipKeys()) == 0:
 		return Trust{}, fmt.Errorf(
 			"tls.certs: %s does not contain %s, the key that all nodes share: run `arion cert node` to add it", c.Certs,
