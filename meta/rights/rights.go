@@ -7,6 +7,7 @@ package rights
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 
@@ -48,6 +49,24 @@ func (c *Change) Check() error {
 		if err := c.checkSetting(&setting.All[i]); err != nil {
 			return err
 		}
+	}
+	return c.checkRemoval()
+}
+
+// checkRemoval authorises a change of settings that deletes records or makes them expire sooner, as a write does.
+func (c *Change) checkRemoval() error {
+	if c.Before == nil || len(c.Settings()) == 0 {
+		return nil
+	}
+	// An invalid value falls back to its default, as it does on the replica servers.
+	was, _ := setting.Parse(c.Before.Envs)
+	now, _ := setting.Parse(c.After.Envs)
+	const eventually = math.MaxInt64 // a compaction may be ordered for a later time
+	newRules := !now.Rules.None() && (was.Rules.None() || now.Rules.Digest != was.Rules.Digest)
+	shorterTTL := now.DefaultTTL > 0 && (was.DefaultTTL == 0 || now.DefaultTTL < was.DefaultTTL)
+	sameOrder := was.OrdersTTL(eventually) && was.Compaction.Once.TTL == now.Compaction.Once.TTL
+	if newRules || shorterTTL || (now.OrdersTTL(eventually) && !sameOrder) {
+		return c.demand(acl.Write, c.After.Name, "this change deletes records or makes them expire")
 	}
 	return nil
 }

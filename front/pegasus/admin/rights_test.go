@@ -35,6 +35,7 @@ type sample struct {
 	value, model string
 	export       bool // beginning needs read and control, and ending needs control
 	control      bool // meta.protect_controls protects it
+	removes      bool // setting it on an existing table needs write
 	fixed        bool // it is given at the creation only
 	internal     bool // no client sets it
 }
@@ -61,13 +62,13 @@ var samples = map[string]sample{
 
 	"bins.indexes":              {value: "[]", model: "bins"},
 	setting.RecordIndexesName:   {value: "[]"},
-	"user_specified_compaction": {value: deleteRule},
+	"user_specified_compaction": {value: deleteRule, removes: true},
 	"business.info":             {value: "x"},
 	"changes.expiries":          {value: "true"},
 	"changes.keep":              {value: "60"},
 	"changes.max_bytes":         {value: "1MB"},
 	"changes.old_values":        {value: "true"},
-	"default_ttl":               {value: "60"},
+	"default_ttl":               {value: "60", removes: true},
 	"ikv.partitioning_key":      {value: "k"},
 	"ikv.primary_key":           {value: "k"},
 	"placement.leader_zones":    {value: "z"},
@@ -181,6 +182,9 @@ func (r trial) trySetting(s *setting.Setting) {
 		require.Error(r.T, set(), s.Name)
 		r.reset()
 	} else {
+		if v.removes {
+			begin.table = acl.Write
+		}
 		expect("set", acl.Metadata, begin, set)
 		r.given("shop1", with)
 		expect("set again", acl.Metadata, need{}, set)
