@@ -35,6 +35,7 @@ func (s *testShell) administers(lines ...string) *acl.Rules {
 	}
 	rules := s.rulesSent()
 	s.says("access.show", rules.Text())
+	s.says("whoami", `{"user":"root","asked":true}`)
 	return rules
 }
 
@@ -47,6 +48,14 @@ func TestGrants(t *testing.T) {
 		for _, question := range []string{"ada write shop2", "ada read", "ada write orders", "ada write orders --part us:7", "olga read shop", "eve list"} {
 			require.Equal(t, "no", s.ends(ExitNotFound, "can "+question))
 		}
+	})
+	scenario(t, "are not needed on an unsecured cluster, but can be tested in advance", func(t *testing.T, s *testShell) {
+		s.administers("grant ada reader")
+		require.Equal(t, "no", s.ends(ExitNotFound, "can anonymous read t"))
+		s.says("whoami", `{}`)
+		require.Equal(t, "yes (this cluster does not check rights)", s.ok("can anonymous read t"))
+		require.Equal(t, "yes", s.ok("can ada read t"))
+		require.Contains(t, s.ends(ExitNotFound, "can ada write t"), "does not check rights yet")
 	})
 	scenario(t, "take their table from --table", func(t *testing.T, s *testShell) {
 		s.administers("grant ada reader --table a", "grant bob reader")

@@ -305,12 +305,32 @@ func runCan(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return cli.Usagef(err.Error())
 	}
-	return onRules(func(c *cli.Run, rules *acl.Rules) error {
-		if !rules.May(c.Text(0), want, table, c.FlagText("part")) {
-			return c.Negative("NOT_ALLOWED", cli.SummaryWith("no", "allowed", false))
+	return cli.Inspect(func(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+		rules, err := a.Rules(ctx)
+		if err != nil {
+			return err
 		}
-		return c.Done(cli.SummaryWith("yes", "allowed", true))
+		if rules.May(c.Text(0), want, table, c.FlagText("part")) {
+			return c.Done(cli.SummaryWith("yes", "allowed", true))
+		}
+		return answerWithoutGrant(ctx, c, a)
 	})(ctx, c)
+}
+
+// answerWithoutGrant answers `can` for a user who has not been granted the right. An unsecured cluster lets anonymous
+// clients do everything. For a named user, the grants still decide, so that they can be tested in advance.
+func answerWithoutGrant(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	me, err := a.WhoAmI(ctx)
+	switch {
+	case err != nil:
+		return err
+	case me.Checked:
+	case c.Text(0) == acl.Anonymous:
+		return c.Done(cli.SummaryWith("yes (this cluster does not check rights)", "allowed", true))
+	default:
+		c.Say("this cluster does not check rights yet, so anybody can do everything; the answer is for a secured cluster")
+	}
+	return c.Negative("NOT_ALLOWED", cli.SummaryWith("no", "allowed", false))
 }
 
 // runWhoami shows the user that the servers have authenticated this shell as.
