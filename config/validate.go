@@ -113,6 +113,8 @@ func (c *Config) validateGossip(p *Problems) {
 
 func (c *Config) validateTLS(p *Problems) {
 	p.oneOf("tls.mode", c.TLS.Mode, TLSAccept, TLSSend, TLSRequire, TLSOnly)
+	p.check(c.TLS.Mode != TLSOnly || c.TLS.Certs != "", "tls.mode",
+		`"only" needs tls.certs: set that to a directory made by arion cert node, or remove tls.mode to run without TLS`)
 	p.oneOf("tls.min_version", cmp.Or(c.TLS.MinVersion, TLSVersion12), TLSVersion12, TLSVersion13)
 	if offset := c.TLS.AnonymousPortOffset; offset != 0 {
 		_, port := c.AnonymousListen()

@@ -48,7 +48,7 @@ func checkSettings(out io.Writer, cfg *config.Config, role string) error {
 	for _, p := range cfg.Warnings() {
 		_, _ = fmt.Fprintln(out, "warning:", p.Key, p.Text)
 	}
-	warnings := []error{certificateWarning(cfg, n.Trust.Certs), backupDirWarning(cfg.Backup.Dir), store.IgnoredEndpoint()}
+	warnings := []error{certificateWarning(cfg, n.Trust.Certs), backupDirWarning(cfg.Backup.Dir)}
 	for _, err := range warnings {
 		if err != nil {
 			_, _ = fmt.Fprintln(out, "warning:", err)

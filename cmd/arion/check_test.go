@@ -38,9 +38,8 @@ func TestCheckChangesNothingAndRunsBesideTheServer(t *testing.T) {
 	require.NoError(t, err)
 	defer lock.Release()
 	require.False(t, neverUsed(dir))
-	out, err = checkFile(t, "replica", dir, "[tls]\nmode = 'only'\n[backup]\ndir = '/dev/null'")
+	out, err = checkFile(t, "replica", dir, "[backup]\ndir = '/dev/null'")
 	require.NoError(t, err)
-	require.Contains(t, out, "warning: tls.mode has no effect without tls.certs")
 	require.Contains(t, out, "warning: backup.dir: /dev/null is not a directory")
 }
 
@@ -52,6 +51,7 @@ func TestCheckNamesWhatWouldStopTheServer(t *testing.T) {
 		{"replica", used, "", "belongs to a meta server"},
 		{"meta", used, "cluster = 'other'\n[rpc]\nlisten = '127.0.0.1:34601'", `belongs to cluster "arion"`},
 		{"replica", dir, "[raft]\nlisten = '127.0.0.1:34801'", "rpc.listen and raft.listen are both"},
+		{"replica", dir, "[tls]\nmode = 'only'", `"only" needs tls.certs`},
 		{"replica", dir, "zome = 'a'", "node.zome"},
 		{"meta", dir, "", "this server's own address"},
 		{"replica", dir, "[tls]\ncerts = '" + dir + "'", "tls.certs"},

@@ -12,7 +12,6 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/spf13/cobra"
 
-	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/cmd/arion/dirformat"
 	"github.com/arionkv/arion/cmd/arion/dirlock"
 	"github.com/arionkv/arion/cmd/arion/server"
@@ -120,6 +119,10 @@ func serve(ctx context.Context, cfg *config.Config, role string, open server.Ope
 	}
 
 	log := setUpProcess(cfg, "settings", role != "meta")
+	if cfg.OpenToOthers() {
+		log.Warnf("this server asks for no login: anyone who can reach %s can read, change and delete every record; "+
+			"see docs/operating/security.md", cfg.RPC.Listen)
+	}
 	srv, err := open(ctx, cfg, log)
 	if err != nil {
 		return fmt.Errorf("start %s server on %s: %w", role, cfg.RPC.Listen, err)
@@ -170,9 +173,6 @@ func setUpProcess(cfg *config.Config, message string, hasStorage bool) *logrus.L
 	log.WithFields(logrus.Fields(cfg.Effective())).WithField("go_heap_limit", heap.String()).Info(message)
 	for _, p := range cfg.Warnings() {
 		log.WithField("setting", p.Key).Warn(p.Key + " " + p.Text)
-	}
-	if err := store.IgnoredEndpoint(); err != nil {
-		log.Warn(err)
 	}
 	addProcs(machine.Throttled())
 	if cfg.Node.SlowMonitor {
