@@ -29,39 +29,9 @@ const (
 	garbageAge = 24 * time.Hour
 )
 
-// fileName matches what ObjectOf returns. Nothing else is collected: a directory may hold other things,
-// even another place for backups.
-var fileName = regexp.MustCompile(`^` + filesDir + `[0-9a-f]{2}/[0-9a-f]{64}$`)
-
-// Retire deletes the manifests of a plan's backups, except for the newest keep and those named in used. It refuses a
-// keep below 1. It may run beside backups, since it leaves the files to Collect. A manifest that cannot be read is
-// neither counted nor deleted, and its error is returned at the end.
-//
-// Extra backups do not count, or replacing a table by mistake could push out its last backup. The
-// newest keep of them stay too, unless they are older than all the others that stay.
-func Retire(ctx context.Context, s store.Store, plan string, keep int, used []string) error {
-	if keep < 1 || plan == "" {
-		return fmt.Errorf("keeping %d backups of plan %q would delete them all", keep, plan)
-	}
-	all, err := readAllManifests(ctx, s)
-	var old []string
-	regular, extra := 0, 0
-	for _, m := range slices.Backward(all) {
-		switch {
-		case m.Plan != plan:
-		case regular < keep && !m.Extra:
-			regular++
-		case regular < keep && extra < keep:
-			extra++
-		case !slices.Contains(used, m.ID):
-			old = append(old, m.ID)
-		}
-	}
-	for _, id := range slices.Backward(old) {
-		err = cmp.Or(err, s.Remove(ctx, manifestName(id)))
-	}
-	return err
-}
+// fileName matches what ObjectOf returns, and the markers of damaged files. Nothing else is collected: a directory may
+// hold other things, even another place for backups.
+var fileName = regexp.MustCompile(`^` + filesDir + `[0-9a-f]{2}/[0-9a-f]{64}(\` + damagedSuffix + `)?$`)
 
 // Collect runs one pass of garbage collection over files and archived changes. The caller must ensure that no backup
 // to s is running. key must be the one that the backups were made with, since object names depend on it.
@@ -83,7 +53,8 @@ func collectFiles(ctx context.Context, s store.Store, left []*Manifest, key []by
 	needed := map[string]bool{}
 	for _, m := range left {
 		_ = m.eachFile(func(_ *Table, _ *Shard, f *File) error {
-			needed[ObjectOf(f.SHA256, key)] = true
+			object := ObjectOf(f.SHA256, key)
+			needed[object], needed[object+damagedSuffix] = true, true
 			return nil
 		})
 	}

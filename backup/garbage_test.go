@@ -70,7 +70,10 @@ func failEachCall(p *place, work func(store.Store) error) {
 
 func TestFailingStoreCostsNoNeededFile(t *testing.T) {
 	p := newPlace(t)
-	p.key = []byte("names are made with it")
+	p.key = make([]byte, 32) // names are made with it
+	var err error
+	p.Store, err = store.Options{Dir: p.dir, Key: p.key}.Open("file:.")
+	require.NoError(t, err)
 	garbage, needed := p.file("garbage"), p.file("needed")
 	require.NoError(t, Collect(p.ctx, p, p.key, time.Now())) // lists both
 	m := archivedBackup(p)
@@ -130,7 +133,7 @@ func TestWrongKeyCollectsNothing(t *testing.T) {
 
 // prune does what a plan does after a backup.
 func prune(ctx context.Context, s store.Store, plan string, keep int, used []string, key []byte, now time.Time) error {
-	if err := Retire(ctx, s, plan, keep, used); err != nil {
+	if err := Retire(ctx, s, plan, keep, used, nil); err != nil {
 		return err
 	}
 	return Collect(ctx, s, key, now)

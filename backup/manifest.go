@@ -5,6 +5,7 @@
 //	cluster                               name of the cluster whose backups these are
 //	backups/20261217-030000-nightly.json  a manifest: written last, so that a backup is whole or none
 //	files/ab/abcd…                        a file of one or more backups, by the hash of its content
+//	files/ab/abcd….damaged                says that this file has failed its checksum
 //	garbage/20261217-030000.json          names of files that no manifest needed any more then
 //	catalogs/CLUSTER                      what has become of the tables; see plan.Catalog
 //	changes/…                             see Series
@@ -126,7 +127,7 @@ type File struct {
 
 // Summarize says what a manifest holds.
 func (m *Manifest) Summarize() plan.Summary {
-	s := plan.Summary{ID: m.ID, Plan: m.Plan, Cluster: m.Cluster, Ended: m.Ended, Bytes: m.Bytes(), All: m.All || m.Rules != "", Users: m.Rules != ""}
+	s := plan.Summary{ID: m.ID, Plan: m.Plan, Cluster: m.Cluster, Ended: m.Ended, Bytes: m.Bytes(), All: m.hasAllTables(), Users: m.Rules != ""}
 	for i := range m.Tables {
 		s.Tables = append(s.Tables, plan.TableSummary{Name: m.Tables[i].Name, Bytes: m.Tables[i].Bytes(), Number: m.Tables[i].Number})
 	}
@@ -206,29 +207,13 @@ func (m *Manifest) Write(ctx context.Context, s store.Store) error {
 	return putAll(ctx, s, manifestName(m.ID), text)
 }
 
-// Whole checks that every file of the manifest is in the store; if not, the error wraps ErrDamaged.
-// It compares names, and opens some files that may be in an archive storage class. Verify reads all contents.
+// Whole checks the manifest's files against a listing of the store; see Inventory.Check. Verify reads all contents.
 func (m *Manifest) Whole(ctx context.Context, s store.Store, key []byte) error {
 	there, err := m.storedFiles(ctx, s, key)
 	if err != nil {
 		return err
 	}
-	var doubtful []store.Object
-	err = m.eachFile(func(t *Table, shard *Shard, f *File) error {
-		o, found := there[ObjectOf(f.SHA256, key)]
-		if o.MayBeCold {
-			doubtful = append(doubtful, o)
-		}
-		if !found {
-			return fmt.Errorf("%w: %s of table %s, shard %d, is missing from the store (%s)", ErrDamaged, f.Name, t.Name,
-				shard.Number, ObjectOf(f.SHA256, key))
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	return openOldest(ctx, s, doubtful)
+	return newInventory(s, key, there).Check(ctx, m.Tables...)
 }
 
 // maxOpened bounds the requests of openOldest, for which a command waits.
@@ -248,7 +233,7 @@ func openOldest(ctx context.Context, s store.Store, objects []store.Object) erro
 
 // storedFiles lists the directories in which the manifest has files. One listing of them all would make its
 // requests one after another.
-func (m *Manifest) storedFiles(ctx context.Context, s store.Store, key []byte) (map[string]store.Object, error) {
+func (m *Manifest) storedFiles(ctx context.Context, s store.Store, key []byte) ([]store.Object, error) {
 	dirs := map[string]bool{}
 	_ = m.eachFile(func(_ *Table, _ *Shard, f *File) error { // the visitor never fails
 		dirs[path.Dir(ObjectOf(f.SHA256, key))+"/"] = true
@@ -259,11 +244,7 @@ func (m *Manifest) storedFiles(ctx context.Context, s store.Store, key []byte) (
 		lists[i], err = s.List(ctx, dir)
 		return err
 	})
-	there := map[string]store.Object{}
-	for _, o := range slices.Concat(lists...) {
-		there[o.Name] = o
-	}
-	return there, err
+	return slices.Concat(lists...), err
 }
 
 // eachFile visits files until one fails.
@@ -390,13 +371,15 @@ func Claim(ctx context.Context, s store.Store, cluster string) error {
 }
 
 // Open opens a file and checks it while it is read: the last Read fails if it is not the
-// one that the manifest means.
+// one that the manifest means. A damaged file is marked in the store, so that no backup reuses it.
 func (f *File) Open(ctx context.Context, s store.Store, key []byte) (io.ReadCloser, error) {
-	r, err := s.Get(ctx, ObjectOf(f.SHA256, key))
+	object := ObjectOf(f.SHA256, key)
+	failed := func(err error) error { return noteDamage(ctx, s, object, err) }
+	r, err := s.Get(ctx, object)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", f.Name, err)
+		return nil, fmt.Errorf("%s: %w", f.Name, failed(err))
 	}
-	return &checked{ReadCloser: r, f: f, object: ObjectOf(f.SHA256, key), hash: sha256.New()}, nil
+	return &checked{ReadCloser: r, f: f, object: object, hash: sha256.New(), failed: failed}, nil
 }
 
 // checked hashes a file as it is read, and replaces io.EOF by ErrDamaged if size or hash are wrong.
@@ -406,6 +389,7 @@ type checked struct {
 	object string
 	hash   hash.Hash
 	size   int64
+	failed func(error) error
 }
 
 func (c *checked) Read(b []byte) (int, error) {
@@ -413,10 +397,9 @@ func (c *checked) Read(b []byte) (int, error) {
 	c.hash.Write(b[:n])
 	c.size += int64(n)
 	if errors.Is(err, io.EOF) && (c.size != c.f.Size || hex.EncodeToString(c.hash.Sum(nil)) != c.f.SHA256) {
-		return n,
-			fmt.Errorf("%w: the size or checksum of %s does not match the manifest (%s)", ErrDamaged, c.f.Name, c.object)
+		err = fmt.Errorf("%w: the size or checksum of %s does not match the manifest (%s)", ErrDamaged, c.f.Name, c.object)
 	}
-	return n, err
+	return n, c.failed(err)
 }
 
 // Verify reads all files of a backup, and the changes archived since, and says what is wrong
@@ -453,5 +436,8 @@ func (f *File) verify(ctx context.Context, s store.Store, key []byte) error {
 		return err
 	}
 	_, err = io.Copy(io.Discard, r)
+	if err == nil {
+		noteIntact(ctx, s, ObjectOf(f.SHA256, key))
+	}
 	return errors.Join(err, r.Close())
 }

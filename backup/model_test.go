@@ -42,7 +42,7 @@ func (m memory) Has(_ context.Context, name string) (bool, error) { return m[nam
 func (m memory) List(_ context.Context, prefix string) (all []store.Object, _ error) {
 	for _, name := range slices.Sorted(maps.Keys(m)) {
 		if strings.HasPrefix(name, prefix) {
-			all = append(all, store.Object{Name: name})
+			all = append(all, store.Object{Name: name, Size: int64(len(m[name]))})
 		}
 	}
 	return all, nil

@@ -47,6 +47,7 @@ type Cluster struct {
 	Refusals      []Refusal
 	Drains        []Job
 	Backups       []plan.Status
+	Coverage      *plan.Coverage // nil = not known
 	Unprotected   []plan.Unprotected
 	Stuck         []Stuck
 	StuckErr      error // why it is not known which shards are stuck

@@ -81,6 +81,7 @@ func Findings(before, now *Cluster) []Finding {
 		d.hampered()
 		d.drains()
 		d.backups()
+		d.lostBackups()
 		d.archives()
 		d.consumerGroups()
 		d.changes()

@@ -53,12 +53,16 @@ var (
 		"An archive has no base backup of this cluster, so it cannot be restored.")
 	codeBackupFailed = newCode("backup-failed",
 		"The last backup of a plan failed.")
+	codeBackupLost = newCode("backup-lost",
+		"The last backup of a plan succeeded, but its files are now missing or damaged.")
 	codeBackupOverdue = newCode("backup-overdue",
 		"A planned backup is overdue.")
 	codeBackupRetrying = newCode("backup-retrying",
 		"A running backup has had to retry after an error.")
 	codeBackupTablesMissing = newCode("backup-tables-missing",
 		"A backup plan names tables that no longer exist.")
+	codeBackupUnreadable = newCode("backup-unreadable",
+		"The location of a plan cannot be read, so it is not known whether its backups can be restored.")
 	codeBalanceDisabled = newCode("balance-disabled",
 		"The nodes are not balanced, and the meta level disables balancing.")
 	codeBalancePending = newCode("balance-pending",

@@ -12,18 +12,21 @@ import (
 
 func TestBackupOf(t *testing.T) {
 	at := time.Unix(1_800_000_000, 0)
-	made := func(name string, ago time.Duration, tables ...string) plan.Status {
-		return plan.Status{Plan: plan.Plan{Name: name, To: "file:" + name, Tables: tables, Last: plan.Result{Whole: at.Add(-ago).Unix()}}}
+	held := func(table int32, name string, ago time.Duration) plan.Held {
+		return plan.Held{TableID: table, Plan: name, Backup: plan.Plan{Name: name}.ID(at.Add(-ago)), Archived: table == 2}
 	}
-	now := &Cluster{
-		At: at, Nodes: []*Node{{Alive: true, Server: Server{Metrics: metrics.Set{At: at}}}},
-		Backups: []plan.Status{{Plan: plan.Plan{Name: "failed"}}, made("all", 5*time.Hour), made("some", time.Hour, "users")},
+	now := &Cluster{At: at, Nodes: []*Node{{Alive: true, Server: Server{Metrics: metrics.Set{At: at}}}}}
+	require.Equal(t, Backed{Unknown: true}, BackupOf(now, &Table{ID: 1}), "the caller may not ask")
+	now.Coverage = &plan.Coverage{
+		Tables: []plan.Held{held(1, "all", 5*time.Hour), held(2, "all", 5*time.Hour), held(1, "some", time.Hour)},
 	}
-	require.Equal(t, Backed{Plan: "some", Age: time.Hour}, BackupOf(now, &Table{Name: "users"}))
-	require.Equal(t, Backed{Plan: "all", Age: 5 * time.Hour}, BackupOf(now, &Table{Name: "other"}))
-	require.Zero(t, BackupOf(now, &Table{Name: "users", Created: at.Add(-time.Minute)}), "it is newer than its backups")
+	require.Equal(t, Backed{Plan: "some", Age: time.Hour}, BackupOf(now, &Table{ID: 1}))
+	require.Equal(t, Backed{Plan: "all", Age: 5 * time.Hour}, BackupOf(now, &Table{ID: 2}))
+	require.Zero(t, BackupOf(now, &Table{ID: 3}))
+	now.Coverage.Incomplete = true
+	require.Equal(t, Backed{Unknown: true}, BackupOf(now, &Table{ID: 3}))
 
-	archived := &Table{Name: "other", Archive: "file:all"}
+	archived := &Table{ID: 2, Name: "other", Archive: "file:all"}
 	require.Equal(t, Backed{Plan: "all", Archived: true, Age: time.Second}, BackupOf(now, archived))
 	now.Unprotected = []plan.Unprotected{{Table: "other"}}
 	require.False(t, BackupOf(now, archived).Archived)

@@ -22,6 +22,9 @@ func Began(id string) (time.Time, error) {
 	return time.Parse(stampForm, id[:min(len(id), len(stampForm))])
 }
 
+// NameIn returns the name of the plan that has made the backup with the given id, or "" if the id has none.
+func NameIn(id string) string { return id[min(len(id), len(stampForm+"-")):] }
+
 var validName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 
 // ValidName reports whether a plan may have the name: it is part of file names.

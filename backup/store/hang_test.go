@@ -54,7 +54,7 @@ func TestNothingOvertakesAnAbandonedChange(t *testing.T) {
 		put := func(name string) error { return d.Put(t.Context(), name, 1, strings.NewReader("x")) }
 		require.NoError(t, put("a"))
 		abandon(t, d.change(filepath.Join(d.root, "a")), resume)
-		_, err := Reusable(t.Context(), d, "a")
+		_, err := Reusable(t.Context(), d, "a", 1)
 		require.ErrorIs(t, err, errHangs)
 		_, err = d.List(t.Context(), "")
 		require.ErrorIs(t, err, errHangs)

@@ -82,11 +82,7 @@ func (s *sealed) Put(ctx context.Context, name string, size int64, r io.Reader) 
 	if err != nil {
 		return err
 	}
-	n, err := sio.EncryptedSize(uint64(size) + 1)
-	if err != nil {
-		return err
-	}
-	return s.Store.Put(ctx, name, saltLen+int64(n), io.MultiReader(bytes.NewReader(salt), content))
+	return s.Store.Put(ctx, name, StoredSize(size, s.key), io.MultiReader(bytes.NewReader(salt), content))
 }
 
 // Get consumes the leading zero byte, so that a wrong key is detected when the object is opened.

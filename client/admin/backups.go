@@ -19,7 +19,7 @@ import (
 // status. A one-off backup is a plan without an interval. The servers resolve the URL of a store, using their
 // own credentials and their backup.dir setting.
 
-// DefaultPlan is the plan name that is used when none is given.
+// DefaultPlan is the plan name that is used when none is given; see PlanName.
 const DefaultPlan = "once"
 
 type (
@@ -37,7 +37,7 @@ type (
 // BackupOptions describe a backup plan.
 type BackupOptions struct {
 	To     string        // the URL of the store, such as file:nightly or s3://bucket/arion
-	Plan   string        // the plan's name, DefaultPlan by default; an idle plan with this name is replaced
+	Plan   string        // the plan's name, chosen by PlanName if empty; an idle plan with this name is replaced
 	Tables []string      // if empty, all tables are backed up, along with users and roles
 	Every  time.Duration // the interval, at least one minute; 0 for a one-off backup
 	Keep   int           // the number of most recent backups to keep; 0 keeps all
@@ -48,7 +48,11 @@ func (a *Admin) StartBackup(ctx context.Context, o BackupOptions) (id string, er
 	if o.Every != 0 && o.Every < time.Minute {
 		return "", misuse(fmt.Sprintf("the backup interval must be at least one minute (got %v)", o.Every), "")
 	}
-	args := []string{cmp.Or(o.Plan, DefaultPlan), o.To, orDash("every", int64(o.Every.Seconds())), orDash("keep", o.Keep)}
+	name, err := a.PlanName(ctx, o)
+	if err != nil {
+		return "", err
+	}
+	args := []string{name, o.To, orDash("every", int64(o.Every.Seconds())), orDash("keep", o.Keep)}
 	id, err = Call(ctx, a, metacmd.BackupCreate, append(args, o.Tables...)...)
 	return id, blameURL(err, o.To)
 }
@@ -76,7 +80,9 @@ func orDash[T int | int64](name string, n T) string {
 // WaitBackup waits for the backup that StartBackup started for a plan. It succeeds only if that particular
 // backup succeeded. It fails with ErrNoJob if the backup is neither running nor the plan's most recent one.
 func (a *Admin) WaitBackup(ctx context.Context, planName, id string) (BackupResult, error) {
-	planName = cmp.Or(planName, DefaultPlan)
+	if planName == "" || planName == DefaultPlan { // StartBackup may have chosen another name
+		planName = cmp.Or(plan.NameIn(id), DefaultPlan)
+	}
 	plans, err := a.BackupPlans(ctx)
 	running := slices.ContainsFunc(plans, func(p BackupPlan) bool { return p.Name == planName && p.Run != "" && (id == "" || p.Run == id) })
 	if running {
@@ -143,5 +149,8 @@ func (a *Admin) unprotected(ctx context.Context, now *Snapshot) []plan.Unprotect
 // readsStore reports whether the meta leader must read a backup store to execute a command. Such a command
 // may take seconds, and retrying it on another meta server would only restart it.
 func readsStore(command string) bool {
-	return slices.Contains([]string{metacmd.BackupList.Name, metacmd.BackupCheck.Name, metacmd.BackupScan.Name, metacmd.BackupRestore.Name, metacmd.BackupUnprotected.Name}, command)
+	return slices.Contains([]string{
+		metacmd.BackupList.Name, metacmd.BackupCheck.Name, metacmd.BackupScan.Name, metacmd.BackupRestore.Name,
+		metacmd.BackupUnprotected.Name, metacmd.BackupCoverage.Name,
+	}, command)
 }

@@ -268,6 +268,13 @@ func (a *Admin) askLeader(ctx context.Context, now *Snapshot) {
 		now.Backups, err = a.BackupPlans(ctx)
 		return err
 	})
+	ask("backup locations", func() error {
+		coverage, err := Call(ctx, a, metacmd.BackupCoverage)
+		if err == nil {
+			now.Coverage = &coverage
+		}
+		return err
+	})
 	ask("meta level", func() error {
 		level, err := a.Level(ctx)
 		if err == nil && level < LevelSteady {

@@ -147,7 +147,7 @@ func (r *restore) chooseAll() error {
 	r.usersFrom = newest.ID
 	taken, plans := map[string]bool{}, map[string]bool{}
 	return r.eachBackup(r.all, r.Backup, func(b *plan.Summary) bool {
-		superseded := plans[b.Plan] && b.Plan != DefaultPlan && !b.All
+		superseded := plans[b.Plan] && !unnamedPlan.MatchString(b.Plan) && !b.All
 		plans[b.Plan] = true
 		for _, t := range b.Tables {
 			identity := t.Name // tables in an Apache Pegasus backup have no number

@@ -103,6 +103,11 @@ func (s *Service) check(ctx context.Context, state *catalog.State, c catalog.Com
 	if err := s.errorFor(ctx, r); err != nil {
 		return nil, err
 	}
+	for _, d := range differences {
+		if err := s.checkArchive(ctx, c, d); err != nil {
+			return nil, err
+		}
+	}
 	return differences, s.checkRoom(state, next, differences)
 }
 

@@ -44,6 +44,9 @@ func (s *Service) CreateTable(ctx context.Context, state *catalog.State, spec Ta
 		}
 		state = s.Group.State()
 	}
+	if state.TableNamed(spec.Name) == nil { // an existing table is compared with the settings as they were given
+		addFeedToNewTable(spec.Settings)
+	}
 	c := &catalog.CreateTable{
 		Name: spec.Name, Number: catalog.DrawNumber(), PartitionCount: spec.Partitions, ReplicaCount: spec.Replicas,
 		SuccessIfExist: spec.IfNotExists, Envs: spec.Settings, NowUnixSec: s.Now().Unix(),

@@ -30,6 +30,7 @@ func (s *Service) UpdateSettings(ctx context.Context, state *catalog.State, t *c
 		return nil, fault.Wrap(fault.Invalid, err)
 	}
 	c.Name = t.Name
+	addFeedToUpdate(t, &c)
 	noteDefaultTTL(t, &c, s.Now().Unix())
 	r, err := s.changeTable(ctx, t.Name, t.ID, &c)
 	return r.Keys, err

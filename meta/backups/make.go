@@ -372,6 +372,12 @@ func (k *Scheduler) Check(ctx context.Context, url string) (store.Store, error) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
+	if err := store.CheckEndpoint(ctx, at, url); err != nil {
+		return nil, err
+	}
+	if err := store.CheckKey(ctx, at, store.Mark); err != nil {
+		return nil, err
+	}
 	state := k.o.Group.State()
 	owner, err := backup.Owner(ctx, at)
 	if err == nil && owner == "" {
@@ -407,6 +413,9 @@ func (k *Scheduler) probeAll(ctx context.Context, at store.Store, url string, no
 	}
 	if first == nil || errors.Is(first, errOwnRequest) {
 		return first
+	}
+	if strings.Contains(first.Error(), store.ErrOtherKey.Error()) { // a reply carries only the text of an error
+		return fmt.Errorf("the meta leader and %s disagree on the encryption key: %w", strings.Join(apart, ", "), first)
 	}
 	advice := "every server needs credentials for this location"
 	if store.Directory(at) != "" {

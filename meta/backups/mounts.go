@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env/fsys"
@@ -18,7 +20,8 @@ import (
 
 // If the backup volume is not mounted, its empty mount point looks like a new backup location. When all
 // servers run on one machine, they even see the same empty directory. Every meta server therefore records the
-// directories that have held backups, and never claims one of them as new.
+// directories that have held backups, and never claims one of them as new. It records the URLs of buckets in the same
+// list, so that Coverage still finds the backups of a cancelled plan.
 
 const (
 	// usedFile is a file in the meta server's directory. It contains a JSON array of the directories that have
@@ -58,7 +61,7 @@ func (k *Scheduler) usedDirsIn(state *catalog.State) []string {
 	}
 	known := len(u.dirs)
 	for _, p := range plansOf(state) {
-		if dir := k.o.Stores.DirectoryOf(p.To); dir != "" && p.Last.Whole != 0 && !slices.Contains(u.dirs, dir) {
+		if dir := k.locationOf(p); p.Last.Whole != 0 && !slices.Contains(u.dirs, dir) {
 			u.dirs = append(u.dirs, dir)
 		}
 	}
@@ -70,6 +73,9 @@ func (k *Scheduler) usedDirsIn(state *catalog.State) []string {
 	}
 	return u.dirs
 }
+
+// locationOf returns the absolute path of the plan's directory, or the URL of its bucket.
+func (k *Scheduler) locationOf(p plan.Plan) string { return cmp.Or(k.o.Stores.DirectoryOf(p.To), p.To) }
 
 func (u *usedDirs) read(home string) error {
 	if home == "" {

@@ -154,6 +154,9 @@ func (w *watcher) look(ctx context.Context) (err error) {
 func (w *watcher) record(ctx context.Context, state *catalog.State) (err error) {
 	now := w.k.o.Now()
 	if now.Sub(w.readAt) > rereadEvery {
+		if err := store.CheckEndpoint(ctx, w.at, w.url); err != nil {
+			return err
+		}
 		if w.stored, err = backup.ReadCatalog(ctx, w.at, state.Settings.ClusterID); err != nil && !errors.Is(err, backup.ErrDamaged) {
 			return err
 		}

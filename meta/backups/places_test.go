@@ -56,6 +56,9 @@ func TestPlanBacksUpANameThatChangedHands(t *testing.T) {
 		require.Equal(t, "nightly", stored.Plans[0].Name)
 
 		time.Sleep(15 * time.Minute)
+		require.Equal(t, []string{first[0], n.plan(t, "nightly").Last.ID}, n.ids(), "the former table still exists")
+		n.must(&catalog.DropTable{Name: "broken"})
+		time.Sleep(20 * time.Minute)
 		require.Len(t, n.ids(), 1)
 		require.NotContains(t, ids, n.ids()[0])
 	})

@@ -42,8 +42,12 @@ type retention struct {
 // needsRetention reports whether old backups of p should be deleted. A plan that replaces another inherits
 // its last result, and deletes nothing until it has made a backup of its own.
 func (k *Scheduler) needsRetention(p plan.Plan) bool {
-	current := p.Every > 0 || k.o.Now().Sub(time.Unix(p.Last.UnixSec, 0)) < oneOffFor
-	return p.Keep > 0 && !p.Paused && p.Last.Whole != 0 && p.Last.Whole >= p.First && current
+	return p.Keep > 0 && !p.Paused && p.Last.Whole != 0 && p.Last.Whole >= p.First && k.isCurrent(p)
+}
+
+// isCurrent reports whether p repeats, or has ended within oneOffFor.
+func (k *Scheduler) isCurrent(p plan.Plan) bool {
+	return p.Every > 0 || k.o.Now().Sub(time.Unix(p.Last.UnixSec, 0)) < oneOffFor
 }
 
 // retireBackups deletes the manifests that exceed the plan's Keep limit after each successful backup, until
@@ -57,7 +61,7 @@ func (r *retention) retireBackups(ctx context.Context, name string, task *tasks.
 			return err
 		}
 		defer r.retired.Add(1)
-		return backup.Retire(ctx, at, p.Name, p.Keep, r.k.used())
+		return backup.Retire(ctx, at, p.Name, p.Keep, r.k.used(), liveTables(r.k.o.Group.State()))
 	})
 }
 
@@ -126,4 +130,15 @@ func (k *Scheduler) used() (ids []string) {
 		}
 	}
 	return ids
+}
+
+// liveTables returns the numbers of the tables that have not been dropped.
+func liveTables(state *catalog.State) map[int64]bool {
+	live := map[int64]bool{}
+	for _, t := range state.Tables() {
+		if t.Live() {
+			live[t.Number] = true
+		}
+	}
+	return live
 }

@@ -63,6 +63,7 @@ type Scheduler struct {
 	memory   memory
 	usedDirs usedDirs
 	scans    scans
+	surveys  surveys
 }
 
 // run is a backup under way.
@@ -80,6 +81,7 @@ type run struct {
 func New(o Options) *Scheduler {
 	return &Scheduler{
 		o: o, runs: map[string]*run{}, warned: map[string]plan.Result{}, scans: scans{all: map[saved]*scan{}},
+		surveys: surveys{latest: map[string]*survey{}, previous: map[string]*survey{}},
 	}
 }
 
@@ -91,6 +93,7 @@ func (k *Scheduler) Run(ctx context.Context) {
 	var work sync.WaitGroup
 	defer work.Wait()
 	defer k.scans.stop()
+	defer k.surveys.stop()
 	tick := time.NewTicker(round)
 	defer tick.Stop()
 	places := watchers{}

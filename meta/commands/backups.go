@@ -59,6 +59,10 @@ func unprotected(ctx context.Context, r request) ([]plan.Unprotected, error) {
 	return r.Backups.Unprotected(ctx), nil
 }
 
+func coverage(ctx context.Context, r request) (plan.Coverage, error) {
+	return r.Backups.Coverage(ctx), nil
+}
+
 // prepareRestore parses the arguments of backup.restore and backup.check, and validates the restore's source.
 func prepareRestore(ctx context.Context, r request) (_ *api.Restore, replicas int32, _ error) {
 	until, err := amount(r.args[4], "until", math.MaxInt64)

@@ -74,6 +74,7 @@ var table = []command{
 	handle(metacmd.BackupList, listBackups),
 	handle(metacmd.BackupPlace, describePlace),
 	handle(metacmd.BackupUnprotected, unprotected),
+	handle(metacmd.BackupCoverage, coverage),
 	handle(metacmd.BackupRestore, restoreTable),
 	handle(metacmd.BackupCheck, checkRestore),
 	handle(metacmd.BackupScan, scanArchive),

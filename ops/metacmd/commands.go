@@ -196,6 +196,10 @@ var (
 		Name: "backup.unprotected", Max: Unlimited, Rights: acl.List,
 		Help: "list the tables whose change archives have no base backup, as JSON",
 	})
+	BackupCoverage = document[plan.Coverage](Spec{
+		Name: "backup.coverage", Max: Unlimited, Rights: acl.List,
+		Help: "list the newest backups that could be restored now, as JSON",
+	})
 	// BackupRestore replies with the id of the new table. It is safe to retry, because the existing table
 	// prevents a second restore.
 	BackupRestore = document[int32](Spec{

@@ -7,6 +7,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -124,6 +125,9 @@ func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) er
 	// it would count as lost.
 	_ = wait.Callback(ctx, t.Source.PushClock)
 	if err := r.awaitMount(ctx, t, at); err != nil {
+		return err
+	}
+	if err := cmp.Or(store.CheckEndpoint(ctx, at, t.URL), store.CheckKey(ctx, at, store.Mark)); err != nil {
 		return err
 	}
 	at = store.Guard(at)

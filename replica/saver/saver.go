@@ -183,6 +183,9 @@ func (t *task) fail(err error) {
 // store: the next attempt skips them, or else they are collected as garbage.
 func (t *task) run(ctx context.Context) (*backup.Shard, error) {
 	to, err := t.s.o.Open(t.url)
+	if err == nil { // this server may have missed the meta leader's probe
+		err = store.CheckKey(ctx, to, store.Mark)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -233,20 +236,14 @@ func (t *task) note(change func(*Status)) {
 
 // send puts a file into the store, unless an earlier backup has.
 func (t *task) send(ctx context.Context, to store.Store, dir string, f backup.File) error {
-	object := backup.ObjectOf(f.SHA256, t.s.o.Key)
-	there, err := store.Reusable(ctx, to, object)
+	sent, err := f.Upload(ctx, to, t.s.o.Key, func() (io.ReadCloser, error) {
+		in, err := fsys.Open(filepath.Join(dir, f.Name))
+		return &paced{ctx: ctx, r: in, wait: t.s.wait, left: f.Size, sum: f.SHA256, hash: sha256.New()}, err
+	})
 	if err != nil {
 		return err
 	}
-	if !there {
-		in, err := fsys.Open(filepath.Join(dir, f.Name))
-		if err != nil {
-			return err
-		}
-		defer in.Close()
-		if err := to.Put(ctx, object, f.Size, &paced{ctx: ctx, r: in, wait: t.s.wait, left: f.Size, sum: f.SHA256, hash: sha256.New()}); err != nil {
-			return err
-		}
+	if sent {
 		t.note(func(s *Status) { s.Sent += f.Size })
 	}
 	t.note(func(s *Status) {
@@ -260,16 +257,18 @@ func (t *task) send(ctx context.Context, to store.Store, dir string, f backup.Fi
 const piece = 128 << 10
 
 // paced rate-limits an upload and hashes it again on the way. If the content does not match sum,
-// the last read fails, so that the object is not created. Later backups trust any object that
-// exists, so wrong content would go unnoticed until it is verified or restored.
+// the last read fails, so that the object is not created. Later backups trust any object of
+// the right size, so wrong content would go unnoticed until it is verified or restored.
 type paced struct {
 	ctx  context.Context
-	r    io.Reader
+	r    io.ReadCloser
 	wait func(int, <-chan struct{}) bool
 	left int64
 	sum  string
 	hash hash.Hash
 }
+
+func (p *paced) Close() error { return p.r.Close() }
 
 func (p *paced) Read(b []byte) (int, error) {
 	began := time.Now()

@@ -1,12 +1,14 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
 
+	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -98,12 +100,16 @@ func (s *Service) save(r *host.Replica, arg *arion.BackupRequest, resp *arion.Ba
 }
 
 // probe reads and removes an object that the meta server has put into the store. That shows that
-// both mean the same store, and not two local directories of one name, and that this node may write.
+// both mean the same store, and not two local directories of one name, that both have the same key, and that
+// this node may write.
 func (s *Service) probe(arg *arion.BackupRequest) error {
 	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()
 	at, err := s.o.Stores.Open(arg.URL)
 	if err != nil {
+		return err
+	}
+	if err := cmp.Or(store.CheckEndpoint(ctx, at, arg.URL), store.CheckKey(ctx, at, arg.Probe)); err != nil {
 		return err
 	}
 	r, err := at.Get(ctx, arg.Probe)

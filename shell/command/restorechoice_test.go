@@ -139,7 +139,7 @@ func TestEmptyArgumentsOfBackupsMeanNothing(t *testing.T) {
 			`backup restore file:x a --backup ""`: "--backup is empty",
 		})
 		require.Empty(t, s.asked("backup.create"))
-		require.Contains(t, s.ok("backup create file:x --keep 2 --dry-run"), `delete all but the newest 2 backups of plan "once"`)
+		require.Contains(t, s.ok("backup create file:x --keep 2 --dry-run"), "newest 2 backups of each table")
 	})
 }
 

@@ -68,7 +68,10 @@ func (s *longSeries) after(name string) int {
 	return sort.Search(s.pages(), func(i int) bool { return s.name(i) > name })
 }
 
-func (a *longArchive) request(ctx context.Context, step, _ string) error {
+func (a *longArchive) request(ctx context.Context, step, name string) error {
+	if step == "put" && strings.HasPrefix(name, "changes/") { // the table's own archive must not replace the heads
+		<-ctx.Done()
+	}
 	if step != stepBody && step != stepReply && ctx.Err() == nil {
 		a.requests.Add(1)
 		wait.Sleep(ctx, requestTime)
@@ -207,7 +210,8 @@ func TestLongArchive(t *testing.T) {
 		for _, manifest := range near.below("backups/")[12:] {
 			near.objects.Delete(manifest.Name)
 		}
-		f.must("envs set changes.archive s3://far --table t") // without changes.keep, so the heads stay as they are
+		f.must("envs set changes.archive s3://far --table t")
+		time.Sleep(20 * time.Second) // until each shard has read its head, and waits to replace it
 		far.lost.Store(busy.name(busy.pages() - 2))
 		measure("doctor", "still being checked", 4, 25)
 		time.Sleep(5 * time.Second)

@@ -50,7 +50,9 @@ func TestArchivedObjects(t *testing.T) {
 			w.Header().Set("Last-Modified", "Thu, 17 Dec 2026 03:00:00 GMT")
 			w.Header().Set("X-Amz-Storage-Class", tc.class)
 			w.Header().Set("X-Amz-Archive-Status", tc.tier)
-			if r.URL.Query().Has("list-type") {
+			if r.Method == http.MethodHead {
+				w.Header().Set("Content-Length", "0")
+			} else if r.URL.Query().Has("list-type") {
 				_, _ = fmt.Fprintf(w, "<ListBucketResult><Contents><Key>prefix/%s</Key>"+
 					"<StorageClass>%s</StorageClass></Contents></ListBucketResult>", name, tc.class)
 			} else if r.Method == http.MethodGet && !tc.readable {
@@ -58,9 +60,12 @@ func TestArchivedObjects(t *testing.T) {
 			}
 		}
 		encrypted := openAt(t, store.Options{Key: make([]byte, 32)}, "&region=north", serve)
-		reusable, err := store.Reusable(t.Context(), encrypted, name)
+		reusable, err := store.Reusable(t.Context(), encrypted, name, 0)
 		require.NoError(t, err)
 		require.Equal(t, tc.reusable, reusable, tc)
+		reusable, err = store.Reusable(t.Context(), encrypted, name, 1)
+		require.NoError(t, err)
+		require.False(t, reusable, "an object of another size")
 		err = m.Whole(t.Context(), openAt(t, store.Options{}, "&region=north", serve), nil)
 		if tc.readable {
 			require.NoError(t, err, tc)

@@ -119,20 +119,20 @@ func TestBrokenDownloadOfASmallObjectStartsOver(t *testing.T) {
 }
 
 // The test sends no request, because the URL without an endpoint refers to Amazon.
-func TestEndpointVariablesAreIgnoredWithAWarning(t *testing.T) {
+func TestEndpointVariablesDoNotRedirectAURL(t *testing.T) {
 	for _, variable := range []string{"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"} {
 		withKeys(t)
-		require.NoError(t, store.IgnoredEndpoint())
+		require.NoError(t, store.IgnoredEndpoint("s3://backups/prefix"))
 		t.Setenv(variable, "http://127.0.0.1:9")
-		require.ErrorContains(t, store.IgnoredEndpoint(), variable+" is ignored")
+		require.ErrorContains(t, store.IgnoredEndpoint("s3://backups/prefix"), variable+" is set")
 
 		s, err := store.Options{}.Open("s3://backups/prefix")
 		require.NoError(t, err)
 		require.Equal(t, amazon, s.(*bucket).client.EndpointURL().String())
-		require.ErrorContains(t, s.(*bucket).failed("name", io.EOF), variable+" is ignored")
+		require.ErrorContains(t, s.(*bucket).failed("name", io.EOF), variable+" is set")
 
 		s, err = store.Options{}.Open("s3://backups/prefix?endpoint=http://127.0.0.1:9")
 		require.NoError(t, err)
-		require.NotContains(t, s.(*bucket).failed("name", io.EOF).Error(), "ignored")
+		require.NotContains(t, s.(*bucket).failed("name", io.EOF).Error(), variable)
 	}
 }

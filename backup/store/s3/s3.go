@@ -36,7 +36,7 @@ type bucket struct {
 	// ignoredPath is the path component of the endpoint URL, which the library does not support. It is kept for
 	// error messages.
 	ignoredPath string
-	// ignoredEndpoint is the result of store.IgnoredEndpoint, if the URL has no endpoint.
+	// ignoredEndpoint is the result of store.IgnoredEndpoint.
 	ignoredEndpoint error
 }
 
@@ -72,9 +72,7 @@ func open(u *url.URL) (store.Store, error) {
 	}
 	b := &bucket{keys: newKeyChain(), name: u.Host, prefix: strings.Trim(u.Path, "/")}
 	b.ignoredPath = strings.TrimRight(at.Path, "/")
-	if q.Get("endpoint") == "" {
-		b.ignoredEndpoint = store.IgnoredEndpoint()
-	}
+	b.ignoredEndpoint = store.IgnoredEndpoint(u.String())
 	o := minio.Options{Secure: at.Scheme == "https", Region: q.Get("region"), Transport: transport, Creds: credentials.New(b.keys)}
 	o.Region = cmp.Or(o.Region, s3utils.GetRegionFromURL(*at))
 	if b.client, err = newClient(u, at, &o); err != nil {
@@ -229,11 +227,11 @@ func (b *bucket) Has(ctx context.Context, name string) (bool, error) {
 }
 
 // Reusable implements store.Tiered.
-func (b *bucket) Reusable(ctx context.Context, name string) (bool, error) {
+func (b *bucket) Reusable(ctx context.Context, name string, size int64) (bool, error) {
 	info, exists, err := b.stat(ctx, name)
 	archived := isArchiveClass(info.Headers.Get("X-Amz-Storage-Class")) ||
 		info.Headers.Get("X-Amz-Archive-Status") != "" // an archive tier of intelligentTiering
-	return exists && !archived, err
+	return exists && info.Size == size && !archived, err
 }
 
 // intelligentTiering is an S3 storage class whose objects may be moved to cold storage. A bucket listing does

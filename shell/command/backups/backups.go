@@ -54,9 +54,9 @@ func BackupVerbs() []cli.Verb {
 
 func backupFlags(f *pflag.FlagSet) {
 	f.String("to", "", "location of the backup; the arguments are then table names, or the word all")
-	f.String("name", admin.DefaultPlan, "name of the plan")
+	f.String("name", "", "name of the plan to create or replace; default: once, unless a recurring plan has that name")
 	f.String("every", "", "repeat the backup at this interval, such as 24h")
-	f.Int("keep", 0, "number of the plan's most recent backups to keep; 0 keeps all")
+	f.Int("keep", 0, "number of the plan's most recent backups to keep of each table; 0 keeps all")
 	f.BoolP("wait", "w", false, "wait until the backup is complete, and show its progress")
 }
 
@@ -89,7 +89,7 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 			return cli.Usagef("--every " + cli.Quoted(text) + " is not an interval of at least one minute, such as 24h")
 		}
 	}
-	to, name, tables := c.Text(0), c.FlagText("name"), c.Texts(1)
+	to, tables := c.Text(0), c.Texts(1)
 	if c.Flags.Changed("to") {
 		to, tables = c.FlagText("to"), c.Texts(0)
 	}
@@ -100,6 +100,7 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 	case slices.Equal(tables, []string{"all"}):
 		tables = nil
 	}
+	o := admin.BackupOptions{To: to, Plan: c.FlagText("name"), Tables: tables, Every: every, Keep: c.FlagInt("keep")}
 	p := cli.Plan{Act: fmt.Sprintf("copy %s to %s", cmp.Or(strings.Join(tables, ", "), "all tables"), to),
 		Unchecked: "whether the servers can write to the location"}
 	p.Check = func(ctx context.Context, a *admin.Admin, _ *cli.Plan) error {
@@ -108,15 +109,19 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 				return err
 			}
 		}
-		return nil
+		_, err := a.PlanName(ctx, o)
+		return err
 	}
-	if keep := c.FlagInt("keep"); keep > 0 {
-		p.Act += fmt.Sprintf(
-			", and delete all but the newest %d backups of plan %s in that location, regardless of which tables they contain",
-			keep, cli.Quoted(name))
+	if o.Keep > 0 {
+		p.Act += fmt.Sprintf(", and delete all but the plan's newest %d backups of each table in that location", o.Keep)
 	}
 	return c.ChangeFor(ctx, cli.JobWait, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
-		id, err := a.StartBackup(ctx, admin.BackupOptions{To: to, Plan: name, Tables: tables, Every: every, Keep: c.FlagInt("keep")})
+		name, err := a.PlanName(ctx, o)
+		if err != nil {
+			return err
+		}
+		o.Plan = name
+		id, err := a.StartBackup(ctx, o)
 		if err != nil {
 			return err
 		}

@@ -1,0 +1,24 @@
+package plan
+
+// Coverage describes what can be restored from the cluster's backup locations at present.
+type Coverage struct {
+	Tables []Held // one entry for each table and location
+	Lost   []Lost `json:",omitempty"`
+	// Incomplete is set if a location in use could not be examined. It may hold further backups.
+	Incomplete bool `json:",omitempty"`
+}
+
+// Held is the newest backup of a table in one location whose files are all present.
+type Held struct {
+	TableID      int32
+	Plan, Backup string
+	// Archived is set if the table archives its changes to this location, and no newer backup there contains it.
+	Archived bool `json:",omitempty"`
+}
+
+// Lost describes a plan whose last backup succeeded, but cannot be restored now.
+type Lost struct {
+	Plan, To, Why string
+	// Unread is set if a request to the location has failed, so that the backup may be intact.
+	Unread bool `json:",omitempty"`
+}
