@@ -102,7 +102,8 @@ func (v *Inventory) Check(ctx context.Context, tables ...Table) error {
 		if problem == "" {
 			return nil
 		}
-		return fmt.Errorf("%w: %s of table %s, shard %d, %s (%s)", ErrDamaged, f.Name, t.Name, shard.Number, problem, name)
+		return fmt.Errorf("%w: %s of table %s, shard %d, %s (%s)",
+			ErrDamaged, f.Name, t.Name, shard.Number, problem, name)
 	})
 	if err != nil {
 		return err

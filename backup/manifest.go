@@ -127,7 +127,10 @@ type File struct {
 
 // Summarize says what a manifest holds.
 func (m *Manifest) Summarize() plan.Summary {
-	s := plan.Summary{ID: m.ID, Plan: m.Plan, Cluster: m.Cluster, Ended: m.Ended, Bytes: m.Bytes(), All: m.hasAllTables(), Users: m.Rules != ""}
+	s := plan.Summary{
+		ID: m.ID, Plan: m.Plan, Cluster: m.Cluster, Ended: m.Ended, Bytes: m.Bytes(),
+		All: m.hasAllTables(), Users: m.Rules != "",
+	}
 	for i := range m.Tables {
 		s.Tables = append(s.Tables, plan.TableSummary{Name: m.Tables[i].Name, Bytes: m.Tables[i].Bytes(), Number: m.Tables[i].Number})
 	}
@@ -397,7 +400,8 @@ func (c *checked) Read(b []byte) (int, error) {
 	c.hash.Write(b[:n])
 	c.size += int64(n)
 	if errors.Is(err, io.EOF) && (c.size != c.f.Size || hex.EncodeToString(c.hash.Sum(nil)) != c.f.SHA256) {
-		err = fmt.Errorf("%w: the size or checksum of %s does not match the manifest (%s)", ErrDamaged, c.f.Name, c.object)
+		err = fmt.Errorf("%w: the size or checksum of %s does not match the manifest (%s)",
+			ErrDamaged, c.f.Name, c.object)
 	}
 	return n, c.failed(err)
 }

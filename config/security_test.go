@@ -21,7 +21,8 @@ func TestOpenToOthers(t *testing.T) {
 		listen, certs, mode string
 		open                bool
 	}{
-		{"127.0.0.1:1", "", TLSRequire, false}, {"[::1]:1", "", TLSRequire, false}, {"localhost:1", "", TLSRequire, false},
+		{"127.0.0.1:1", "", TLSRequire, false}, {"[::1]:1", "", TLSRequire, false},
+		{"localhost:1", "", TLSRequire, false},
 		{"0.0.0.0:1", "", TLSRequire, true}, {"10.0.0.1:1", "", TLSRequire, true}, {"db1:1", "", TLSRequire, true},
 		{"0.0.0.0:1", "certs", TLSAccept, true}, {"0.0.0.0:1", "certs", TLSSend, true},
 		{"0.0.0.0:1", "certs", TLSRequire, false}, {"0.0.0.0:1", "certs", TLSOnly, false},

@@ -55,7 +55,8 @@ func (d *doctor) lostBackups() {
 				evidence, "backup list "+l.To)
 		} else {
 			d.find(codeBackupLost, Warning, subject, "its last backup cannot be restored", evidence,
-				"check that the location is mounted, and make a new backup; if you deleted it on purpose, cancel the plan")
+				"check that the location is mounted, and make a new backup; if you deleted it on purpose, "+
+					"cancel the plan")
 		}
 	}
 }

@@ -13,7 +13,8 @@ import (
 func TestBackupOf(t *testing.T) {
 	at := time.Unix(1_800_000_000, 0)
 	held := func(table int32, name string, ago time.Duration) plan.Held {
-		return plan.Held{TableID: table, Plan: name, Backup: plan.Plan{Name: name}.ID(at.Add(-ago)), Archived: table == 2}
+		id := plan.Plan{Name: name}.ID(at.Add(-ago))
+		return plan.Held{TableID: table, Plan: name, Backup: id, Archived: table == 2}
 	}
 	now := &Cluster{At: at, Nodes: []*Node{{Alive: true, Server: Server{Metrics: metrics.Set{At: at}}}}}
 	require.Equal(t, Backed{Unknown: true}, BackupOf(now, &Table{ID: 1}), "the caller may not ask")

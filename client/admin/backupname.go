@@ -13,9 +13,9 @@ import (
 // unnamedPlan matches the names that PlanName gives to backups without a name.
 var unnamedPlan = regexp.MustCompile(`^` + DefaultPlan + `(-[0-9]+)?$`)
 
-// PlanName returns the name of the plan that StartBackup would register. If o.Plan is empty, that is DefaultPlan, unless
-// a different recurring plan has this name: a plan is replaced only by a request that names it. The backup then gets
-// the name once-2, once-3 or the like. PlanName fails if it is unclear whether o is to change a plan or to add one.
+// PlanName returns the name of the plan that StartBackup would register. If o.Plan is empty, that is DefaultPlan,
+// unless a different recurring plan has this name: a plan is replaced only by a request that names it. The backup then
+// gets the name once-2, once-3 or the like. PlanName fails if it is unclear whether o is to change a plan or add one.
 func (a *Admin) PlanName(ctx context.Context, o BackupOptions) (string, error) {
 	if o.Plan != "" {
 		return o.Plan, nil

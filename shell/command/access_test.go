@@ -49,12 +49,13 @@ func TestGrants(t *testing.T) {
 			require.Equal(t, "no", s.ends(ExitNotFound, "can "+question))
 		}
 	})
-	scenario(t, "are not needed on an unsecured cluster, but can be tested in advance", func(t *testing.T, s *testShell) {
+	scenario(t, "are not needed on an unsecured cluster, but can be tested", func(t *testing.T, s *testShell) {
 		s.administers("grant ada reader")
 		require.Equal(t, "no", s.ends(ExitNotFound, "can anonymous read t"))
 		s.says("whoami", `{}`)
 		require.Equal(t, "yes (this cluster does not check rights)", s.ok("can anonymous read t"))
 		require.Equal(t, "yes", s.ok("can ada read t"))
+		s.Printer.Quiet = false
 		require.Contains(t, s.ends(ExitNotFound, "can ada write t"), "does not check rights yet")
 	})
 	scenario(t, "take their table from --table", func(t *testing.T, s *testShell) {

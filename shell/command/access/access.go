@@ -328,7 +328,7 @@ func answerWithoutGrant(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	case c.Text(0) == acl.Anonymous:
 		return c.Done(cli.SummaryWith("yes (this cluster does not check rights)", "allowed", true))
 	default:
-		c.Say("this cluster does not check rights yet, so anybody can do everything; the answer is for a secured cluster")
+		c.Say("this cluster does not check rights yet, so anybody can do everything until it is secured")
 	}
 	return c.Negative("NOT_ALLOWED", cli.SummaryWith("no", "allowed", false))
 }
