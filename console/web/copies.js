@@ -13,16 +13,19 @@ export function Copies({cluster: {tables}}) {
   }, 10);
   if (!data) return html`<h1>Backups and duplications</h1><${Loading} error=${error} />`;
   const {plans, duplications} = data;
+  // A user who may not see the backups or duplications cannot conclude that there are none.
+  const unknown = plans.refused || duplications.refused;
+  const worstLoss = unknown ? 'unknown' : html`<strong class="critical">everything</strong>`;
   return html`<h1>Backups and duplications</h1>
     <section><h2>If this cluster were lost now</h2>
       <${Grid} caption="What would be lost" search="name" empty="There are no tables yet." rows=${tables.map(t => lossOf(t, duplications.rows))} columns=${[
         {name: 'name', label: 'Table', show: t => html`<a href=${'#/table/' + encodeURIComponent(t.name)}>${t.name}</a>`},
-        {name: 'seconds', label: 'You would lose', wide: true, show: t => (t.by ? `the writes of the last ${duration(t.seconds)}` : html`<strong class="critical">everything</strong>`)},
-        {name: 'by', label: 'Protected by', wide: true, show: t => t.by || 'neither a backup nor a duplication'},
+        {name: 'seconds', label: 'You would lose', wide: true, show: t => (t.by ? `the writes of the last ${duration(t.seconds)}` : worstLoss)},
+        {name: 'by', label: 'Protected by', wide: true, show: t => t.by || (unknown ? 'unknown' : 'neither a backup nor a duplication')},
       ]} />
-      <p class="quiet">This takes into account the last complete backup of each plan, change archives, and duplications that have finished their initial copy. It assumes that they are stored outside the cluster.</p></section>
+      <p class="quiet">This takes into account the newest backup of each table whose files are all present, change archives, and duplications that have finished their initial copy. It assumes that they are stored outside the cluster.</p></section>
     <section><h2>Backup plans</h2><${Problem} text=${plans.refused} />
-      <${Grid} caption="Backup plans" empty="There are no backup plans. To add one, run backup create in the shell." rows=${plans.rows} columns=${[
+      <${Grid} caption="Backup plans" empty=${plans.refused ? 'The backup plans are not known.' : 'There are no backup plans. To add one, run backup create in the shell.'} rows=${plans.rows} columns=${[
         {name: 'plan', label: 'Plan'}, {name: 'to', label: 'Location', wide: true}, {name: 'tables', label: 'Tables'}, {name: 'every', label: 'Every', show: p => p.every ?? 'once'},
         {name: 'ended', label: 'Last run', wide: true, show: p => (p.ended ? `${day(p.ended)}, ${clock(p.ended)}` : 'never')},
         {name: 'bytes', label: 'Size', number: true, show: p => bytes(p.bytes)}, {name: 'state', label: 'State', wide: true, show: p => stateInWords(p.state)},
