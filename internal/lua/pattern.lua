@@ -167,7 +167,9 @@ local function barred(first, after) return (first == after or not host.empty_aft
 local function integer(n) return (n + 0) | 0 end
 
 local function arguments(s, p, i)
-  s, p, i = sub(s, 1), sub(p, 1), integer(i or 1) -- numbers become strings, all else is refused
+  -- Numbers become strings, and all else is refused. A string is not passed to sub, which would copy it.
+  if type(s) ~= "string" then s = sub(s, 1) end
+  p, i = sub(p, 1), integer(i or 1)
   if i < 0 then i = #s + i + 1 end
   return s, p, i < 1 and 1 or i
 end

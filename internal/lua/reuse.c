@@ -2,6 +2,7 @@
 // written in Lua could make a used state equal to a new one. A reusable state is therefore built in an arena, which is
 // copied once. Copying it back restores every byte at its old address, including the collector's counters.
 #include "reuse.h"
+#include "host.h"
 
 #include <lauxlib.h>
 #include <stdatomic.h>
@@ -146,7 +147,7 @@ int arion_reuse_load(arion_reuse *r, lua_State *L, const char *source, size_t le
     return luaL_loadbufferx(L, c->data + start, c->len - start, name, "b");
   }
   if (c) forget(r, link); // the source has been replaced
-  int status = luaL_loadbufferx(L, source, len, name, "t");
+  int status = arion_lua_compile(L, source, len, name);
   if (status == LUA_OK) remember(r, L, source, len, name);
   return status;
 }

@@ -9,7 +9,7 @@ host.unwrap, host.metatable, host.set_metatable = debug.getuservalue, metatable,
 host.coroutine, host.getinfo = coroutine, debug.getinfo
 
 function host.load(source, name, globals)
-  local chunk, problem = load(source, "@" .. name, "t", globals or _ENV) -- never bytecode, which Lua does not verify
+  local chunk, problem = load(source, "@" .. name, globals or _ENV)
   return chunk or error(problem, 0)
 end
 

@@ -23,6 +23,8 @@
 
 // Instructions between two looks at the limits.
 #define STEPS_PER_HOOK 100
+// Bytes of source that are compiled between two checks of the limits.
+#define PIECE_BYTES 256
 // What malloc needs for a block beyond its size.
 #define BLOCK_OVERHEAD 16
 // The registry's key of the table that trusted chunks share.
@@ -148,18 +150,44 @@ static int search(lua_State *L) {
   return 1;
 }
 
-// load_reusing is Lua's load as sandbox.lua calls it. It is in C, so that it takes the same number of steps.
-static int load_reusing(lua_State *L) {
+// A lua_Reader's state: the source that the compiler has not read yet.
+typedef struct {
+  const char *next;
+  size_t left;
+} unread;
+
+// The hook does not run in the compiler, which takes quadratic time for a long chain of conditions. This lua_Reader
+// therefore returns short pieces, and checks the limits before each one.
+static const char *read_piece(lua_State *L, void *state, size_t *len) {
+  unread *source = state;
+  luaL_checkstack(L, 1, NULL);
+  arion_lua_spend(L, 0);
+  const char *piece = source->next;
+  *len = source->left < PIECE_BYTES ? source->left : PIECE_BYTES;
+  source->next += *len;
+  source->left -= *len;
+  return piece;
+}
+
+int arion_lua_compile(lua_State *L, const char *source, size_t len, const char *name) {
+  return lua_load(L, read_piece, &(unread){source, len}, name, "t"); // never bytecode, which Lua does not verify
+}
+
+// load(source, name[, globals]) replaces Lua's own, which obeys no limit on time.
+static int load(lua_State *L) {
   size_t len;
   const char *source = luaL_checklstring(L, 1, &len), *name = luaL_checkstring(L, 2);
-  lua_settop(L, 4);
-  if (arion_reuse_load(owner(L)->reuse, L, source, len, name) != LUA_OK) {
+  arion_reuse *reuse = owner(L)->reuse;
+  lua_settop(L, 3);
+  if ((reuse ? arion_reuse_load(reuse, L, source, len, name) : arion_lua_compile(L, source, len, name)) != LUA_OK) {
     lua_pushnil(L);
     lua_insert(L, -2);
     return 2;
   }
-  lua_pushvalue(L, 4);
-  lua_setupvalue(L, -2, 1); // _ENV
+  if (!lua_isnil(L, 3)) {
+    lua_pushvalue(L, 3);
+    lua_setupvalue(L, -2, 1); // _ENV
+  }
   return 1;
 }
 
@@ -172,7 +200,7 @@ static int open_libraries(lua_State *L) {
   static const luaL_Reg host[] = {{"wrap", wrap}, {"search", search}, {"encode_json", arion_lua_encode_json},
                                   {"decode_json", arion_lua_decode_json}, {NULL, NULL}};
   for (const luaL_Reg *l = libraries; l->name; l++) luaL_requiref(L, l->name, l->func, 1);
-  if (owner(L)->reuse) lua_register(L, "load", load_reusing);
+  lua_register(L, "load", load);
   luaL_newlib(L, host);
   lua_setfield(L, LUA_REGISTRYINDEX, HOST);
   return 0;
