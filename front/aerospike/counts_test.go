@@ -58,7 +58,7 @@ func TestSetIndexWithoutAName(t *testing.T) {
 	expect := func(command, answer, enabled string) {
 		t.Helper()
 		require.Regexp(t, answer, c.ask(command))
-		require.Contains(t, c.ask("sets/t/s"), ":enable-index="+enabled+";")
+		require.Contains(t, c.counted("sets/t/s"), ":enable-index="+enabled+";")
 	}
 	expect(enable+"yes", "^ERROR:4:", "false")
 	expect(enable+"true", "^ok$", "true")

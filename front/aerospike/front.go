@@ -122,6 +122,7 @@ type Front struct {
 	functions functions
 	texts     textCache
 	built     perTable[builtIndexes]
+	indexWait time.Duration // defaultIndexWait, except in tests
 
 	started  time.Time
 	clients  clients
@@ -158,6 +159,7 @@ func New(o Options) *Front {
 	f.views.now.peersGeneration = firstPeersGeneration
 	f.forward, f.ask = o.Router.Do, f.askServer
 	f.catalog.Fetch = func() ([]*route.Description, error) { return o.Router.AllTables(context.Background()) }
+	f.indexWait = defaultIndexWait
 	f.jobs.dir, f.jobs.log = o.JobsDir, o.Log
 	f.jobs.removeOldMarks()
 	f.plans.texts = map[planID]string{}

@@ -90,13 +90,23 @@ func (s *session) background(m *aerospike.Message) uint8 {
 			"background job refers to an unregistered module and will not change any records")
 	}
 	if len(j.plan.slotsOf(f.o.NodeID)) == 0 {
-		return f.jobs.begin(j)
+		return s.beginJob(j)
 	}
 	j.table = f.table([]byte(j.id.namespace))
 	j.step = &kv.JobStep{ID: rand.Uint64(), Until: uint32(time.Now().Add(markLife).Unix() - key.EpochUnix)}
 	saved := j.saved()
-	if code = f.jobs.begin(j); code == aerospike.OK {
+	code = s.beginJob(j)
+	if code == aerospike.OK {
 		f.appointDeputies(saved)
+	}
+	return code
+}
+
+// beginJob calls jobs.begin, and explains the rejection of a used id.
+func (s *session) beginJob(j *job) uint8 {
+	code := s.front.jobs.begin(j)
+	if code == aerospike.Parameter {
+		return s.fail(code, aerospike.Details{Message: "a job with this id has already run; a new job needs a new id"})
 	}
 	return code
 }
@@ -125,11 +135,32 @@ func (j *job) check() uint8 {
 	switch {
 	case len(c.answer) > 0:
 		return j.worker.fail(c.result(), c.cause)
+	case hasInvalidExpression(c.ops):
+		return j.worker.fail(aerospike.Parameter, invalidExpression(errInvalidExpression))
 	case j.request.Fields.Get(aerospike.FieldIndexRange) != nil && f.table([]byte(j.id.namespace)) != 0:
 		_, code := j.search()
 		return code
 	}
 	return aerospike.OK
+}
+
+var errInvalidExpression = errors.New("the expression of an operation is not valid")
+
+// hasInvalidExpression reports whether one of the operations has an expression that does not compile. It reads each
+// expression from an empty record, which fails with Parameter only in that case.
+func hasInvalidExpression(ops []bins.Op) bool {
+	const maxWork = int(time.Second) // far more than a write may use for one record
+	var meter bins.Meter
+	for _, op := range ops {
+		if (op.Code != bins.OpExpRead && op.Code != bins.OpExpWrite) || meter.Work() > maxWork {
+			continue
+		}
+		op.Code = bins.OpExpRead
+		if _, _, code := bins.Apply(nil, []bins.Op{op}, bins.Env{Meter: &meter}); code == bins.Parameter {
+			return true
+		}
+	}
+	return false
 }
 
 // meantForAll reports whether a write without a digest asks for a job on all matching records. A put

@@ -58,8 +58,8 @@ func TestJobsWriteEachRecordOnce(t *testing.T) {
 		}
 		require.ElementsMatch(t, want, c.numbers(scan("s")))
 	}
-	c.expect(aerospike.OK, inSet("s").below(6).naming("regret").asJob(0), "the id is free again")
-	require.Regexp(t, `done\(ok\).*recs-succeeded=0:recs-failed=2`, s.awaitJob(0))
+	c.expect(aerospike.OK, inSet("s").below(6).naming("regret").asJob(1))
+	require.Regexp(t, `done\(ok\).*recs-succeeded=0:recs-failed=2`, s.awaitJob(1))
 }
 
 func TestJobsObeyOnlyTheReplaceFlagOfTheWritePolicy(t *testing.T) {

@@ -67,8 +67,10 @@ func (a *jobs) begin(j *job) uint8 {
 	defer a.mu.Unlock()
 	own := j.deputyOf == 0
 	switch {
-	case own && a.marked(j.id.query): // a client may use an id again once its job has ended well
+	case own && a.marked(j.id.query):
 		return aerospike.QueryDuplicate
+	case own && slices.ContainsFunc(a.all, j.sharesID): // a client that repeats its request must not run the job twice
+		return aerospike.Parameter
 	case !own && slices.ContainsFunc(a.all, func(old *job) bool { return old.step != nil && old.step.ID == j.step.ID }):
 		return aerospike.OK // the owner has asked twice
 	case a.active[j.role()] >= [...]int{maxJobs, maxDeputed}[j.role()] || a.closed:
@@ -121,9 +123,11 @@ func (a *jobs) addLocked(j *job) {
 	}
 }
 
-func (j *job) replaces(old *job) bool {
-	return old.id.query == j.id.query && old.deputyOf == j.deputyOf && old.done.Load() != nil
+func (j *job) sharesID(old *job) bool {
+	return old.id.query == j.id.query && old.deputyOf == j.deputyOf
 }
+
+func (j *job) replaces(old *job) bool { return j.sharesID(old) && old.done.Load() != nil }
 
 // resume reads the saved jobs after a start, and goes on with those that have not ended. One that cannot
 // be read is left to its deputies; its marker tells clients that it is lost here.

@@ -44,7 +44,7 @@ func TestFullHistoryForgetsTheOldestFinishedJob(t *testing.T) {
 		}
 	}
 	require.Zero(t, a.begin(emptyJob(maxKnownJobs)))
-	require.Zero(t, a.begin(emptyJob(500)), "an id that is used again takes no further place")
+	require.Equal(t, aerospike.Parameter, a.begin(emptyJob(500)), "the id has been used")
 	a.close()
 	require.Len(t, a.list(), maxKnownJobs)
 	for id, known := range []bool{true, true, false, true} {

@@ -113,6 +113,9 @@ type query struct {
 	stage gate.Stage // of the next page
 	until time.Time  // see retryUntil
 	code  uint8      // with which the query ends
+
+	// indexUntil is the time until which the query waits for shards that are still building its index.
+	indexUntil time.Time
 }
 
 // everyRecord is what a query without a limit has left.
@@ -272,12 +275,13 @@ func (q *query) sendPart() (all bool, err error) {
 func (q *query) page() bool {
 	var buf [key.SlotLen + aerospike.DigestLen]byte
 	from := append(buf[:0], q.last...)
-	switch q.refusal = q.tryPage(); {
+	q.refusal = q.tryPageWithIndex()
+	switch {
 	case unreached(q.refusal), q.rows.Status == kv.Closing:
 	case q.refusal != nil:
 		q.code = codeOf(q.refusal)
-	case q.rows.Status == kv.Invalid, q.rows.Status == kv.Unmet:
-		q.code = aerospike.IndexNotReady // the table's settings have it, and the shard has not built it yet
+	case q.lacksIndex():
+		q.code = aerospike.IndexNotReady
 	case q.rows.Status != kv.OK && q.rows.Status != kv.Incomplete:
 		q.code = aerospike.ServerError
 	case q.code == aerospike.OK:
@@ -287,6 +291,31 @@ func (q *query) page() bool {
 	q.rows.Release()
 	q.last = append(q.last[:0], from...) // wants has moved it past records that are not sent
 	return false
+}
+
+// defaultIndexWait is how long a query waits for shards that are still building its index. Shards finish at slightly
+// different times, so without the wait a query could fail after an earlier query on another shard has succeeded.
+const defaultIndexWait = 3 * time.Second
+
+// lacksIndex reports whether the last page failed because the table's settings have an index that the shard has not
+// built yet.
+func (q *query) lacksIndex() bool { return q.rows.Status == kv.Invalid || q.rows.Status == kv.Unmet }
+
+// tryPageWithIndex is like tryPage, but waits briefly if the shard is still building the index.
+func (q *query) tryPageWithIndex() error {
+	for ; ; time.Sleep(lookAgain) {
+		if err := q.tryPage(); err != nil || !q.lacksIndex() {
+			return err
+		}
+		if q.indexUntil.IsZero() {
+			q.indexUntil = time.Now().Add(q.session.front.indexWait)
+		}
+		if !time.Now().Before(q.indexUntil) || q.session.stopping.Load() {
+			return nil
+		}
+		q.rows.Release()
+		q.stage = gate.Further
+	}
 }
 
 // tryPage reads one page, here or else at the leader, and blocks until it has been answered or refused.

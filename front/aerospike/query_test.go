@@ -286,6 +286,7 @@ func TestFailedPageEndsAQueryWithItsReason(t *testing.T) {
 	s, c := alone(t)
 	c.fill(18)
 	s.createIndex()
+	s.indexWait = 0
 	for want, fail := range map[uint8]func(gate.Caller){
 		aerospike.ServerError:   func(c gate.Caller) { c.Rows(kv.Rows{Status: kv.Corrupt}) },
 		aerospike.IndexNotReady: func(c gate.Caller) { c.Rows(kv.Rows{Status: kv.Unmet}) },

@@ -19,11 +19,18 @@ func (s *session) listSets(v *view, q *question) string {
 	var b strings.Builder
 	for i := range tables {
 		t := &tables[i]
-		sets := s.countSets(t)
 		if len(q.args) > 1 {
 			if err := s.maySeeSet(t, q.args[1]); err != nil { // an empty answer would mean that the set has no records
 				return infoError(aerospike.RoleViolation, err)
 			}
+		} else if !s.mayCountAnySet(t) {
+			continue
+		}
+		sets, err := s.countSets(t)
+		if err != nil {
+			return infoError(aerospike.ServerError, err)
+		}
+		if len(q.args) > 1 {
 			return s.describeSet(t, q.args[1], sets[q.args[1]])
 		}
 		for _, set := range slices.Sorted(maps.Keys(sets)) {
@@ -48,9 +55,13 @@ func (s *session) describeSet(t *mapped, set string, has setcount.Amount) string
 
 // countSets returns the sets of a namespace, with those that have had records since the node started and
 // those that have an index. It does not check rights.
-func (s *session) countSets(t *mapped) map[string]setcount.Amount {
+func (s *session) countSets(t *mapped) (map[string]setcount.Amount, error) {
+	replicas, err := s.front.knownCounts(t.ID)
+	if err != nil {
+		return nil, err
+	}
 	sets := map[string]setcount.Amount{}
-	for _, r := range s.front.o.Inventory.Counts(t.ID) {
+	for _, r := range replicas {
 		for set, has := range r.Sets {
 			sets[set] = sets[set].Plus(has)
 		}
@@ -66,5 +77,5 @@ func (s *session) countSets(t *mapped) map[string]setcount.Amount {
 			sets[set] = setcount.Amount{}
 		}
 	}
-	return sets
+	return sets, nil
 }
