@@ -27,8 +27,9 @@ func (d *doctor) redisLimits() {
 			}
 		}
 		report(codeRedisTransactionLimit, "transaction",
-			"Redis transactions are being rejected, and some libraries hide the error",
-			"the server logs show the client and the limit; send smaller batches")
+			"Redis transactions or MSET commands are being rejected, and some libraries hide the error",
+			"the server logs show the client and the limit; send smaller batches, or give up their atomicity with "+
+				"the table setting redis.transactions=key_by_key")
 		report(codeRedisScriptLimit, "script", "Redis scripts are failing because they exceed a limit",
 			"the server logs show the client, the script and the limit")
 	}

@@ -26,6 +26,8 @@ var errManyKeys = limitError(
 
 const errTooMuch limitError = "the commands read or change too much data for one transaction"
 
+const errLongValue limitError = "a value is larger than the table's " + setting.MaxValueSize + " allows"
+
 var errLocked = replyError("ERR " + kv.ErrContended.Error())
 
 // checkKeyCount returns a limitError if a transaction cannot use the given number of keys, and nil otherwise.
@@ -81,7 +83,7 @@ type purpose uint8
 
 const (
 	unconditional     purpose = iota
-	alone                     // has guards or uses a large hash, so it is never merged into a convoy
+	alone                     // is never merged into a convoy
 	sharedByPipeline          // fails with errLocked instead of waiting for a lock
 	contendedPipeline         // waits for its keys, and may be merged into a convoy
 )
@@ -106,11 +108,11 @@ func (b *batch) transactOn(units []*unit, p purpose) (resultBytes int, err error
 		parts[i] = kv.Part{HashKey: u.key, Ops: u.ops, Blind: u.call.Needs&acl.Read == 0, Large: u.large}
 	}
 	var results []kv.PartResult
-	t := &kv.Transaction{Parts: parts, Pipeline: pipelined}
+	t := &kv.Transaction{Parts: parts, Pipeline: pipelined && !b.outweighsLargeExpiry()}
 	if p == unconditional || p == contendedPipeline {
 		results, err = b.s.front.convoys.transact(b.s, t)
 	} else {
-		client := b.s.asClient()
+		client := b.s.asClient().At(units[0].call.Stage)
 		client.Hasty = pipelined
 		results, err = b.s.transactAs(client, t)
 	}
@@ -137,47 +139,54 @@ func (u *unit) fail(err error) {
 	}
 }
 
-// atomicAcrossKeys reports whether multi-key commands on the selected table should run atomically, provided
-// that they fit the transaction limits.
+// atomicAcrossKeys reports whether multi-key commands on the selected table should run atomically.
 func (s *session) atomicAcrossKeys() bool {
 	t, err := s.selectedTable()
 	return err == nil && t.Settings.Redis.Transactions != setting.KeyByKey
 }
 
-// runAtomically runs the units of a single multi-key command atomically. If the command exceeds the
-// transaction limits, it runs key by key instead.
-func (b *batch) runAtomically(writes bool) {
-	if n := len(b.units); n == 1 || checkKeyCount(n) != nil {
+// runAtomically runs the units of q, a multi-key command that is alone in the batch, atomically. If the command
+// exceeds the transaction limits, it is refused or runs key by key; see request.mustBeAtomic.
+func (b *batch) runAtomically(q *request) {
+	if len(b.units) == 1 {
 		b.run()
 		return
 	}
-	if !writes && b.tryConsistentRead() {
-		return
+	p := unconditional
+	if !q.op.Write() {
+		if b.tryConsistentRead() {
+			return
+		}
+		p = b.s.purposeOfRead()
 	}
-	switch err := b.transact(unconditional); {
+	switch err := b.transact(p); {
 	case err == nil:
 	case !isLimit(err):
 		b.fail(err)
-	case writes:
+	case q.mustBeAtomic():
+		q.refuse(err)
+	case q.op.Write():
 		b.run()
 	}
 }
 
-// tryConsistentRead tries to read the units consistently with plain reads, which need no log entry. It returns
-// false if the reads may have seen only part of a transaction. That is possible only if a transaction has
-// changed one of the keys since the first read started.
+// tryConsistentRead tries to read the units at one point in time with plain reads, which need no log entry. It
+// returns false if one of the keys may have been written since the first read started.
 func (b *batch) tryConsistentRead() bool {
-	const tries = 2 // the first try often overlaps the connection's own previous transaction
+	const tries = 2 // the first try often follows the connection's own write too closely
 	planned := b.replyBytes.Load()
-	for range tries {
+	for try := range tries {
+		if try > 0 {
+			time.Sleep(time.Millisecond) // the resolution of route.Result.Unwritten
+		}
 		began := time.Now()
 		b.run()
 		took := time.Since(began)
 		if slices.ContainsFunc(b.units, func(u *unit) bool { return u.err != "" }) ||
-			!slices.ContainsFunc(b.units, func(u *unit) bool { return u.call.Quiet() <= took }) {
+			!slices.ContainsFunc(b.units, func(u *unit) bool { return u.call.Unwritten() <= took }) {
 			return true
 		}
-		b.s.memory.release(int(b.replyBytes.Swap(planned) - planned)) // release the memory of the discarded results
+		b.releaseDownTo(planned) // the memory of the discarded results
 	}
 	return false
 }

@@ -29,6 +29,8 @@ const (
 	fewUnits = 16
 	// unitCost is the approximate memory that each key of a command uses until the command has been answered.
 	unitCost = 1 << 10
+	// smallResult is the part of unitCost that covers the key's result.
+	smallResult = 32
 )
 
 // A batch is a set of commands that run concurrently. The operations on each key are grouped into one unit. A
@@ -43,6 +45,8 @@ type batch struct {
 	byKey    map[string]*unit // index of units; built only if there are more than fewUnits
 	reads    []*request       // commands queued after requests; see reads.go
 	pipeline pipeline         // commands queued after reads
+
+	omittedExpiries int // see addAll
 
 	borrowed   *spares
 	calls      []*route.Call
@@ -99,15 +103,16 @@ func (b *batch) plan(c *command, args [][]byte) *request {
 	q := reuse(&b.spare().requests)
 	*q = request{cmd: c, op: c.op, steps: q.steps[:0], ops: q.ops[:0], nowMS: b.nowMS, reply: replyPlain, session: b.s}
 	q.err = c.plan(q, args)
+	q.oversized = q.hasTooManyKeys()
 	switch {
 	case q.err != "":
 	case slices.ContainsFunc(q.steps, func(s step) bool { return len(s.key) > key.MaxHashKeyLen }):
 		q.err = errLongKey
-	case len(q.steps) > 1 && !b.onAfford(len(q.steps)*unitCost):
+	case len(q.steps) > 1 && !b.onAfford(q.cost()):
 		q.err = errPlanMemory
 	}
 	if q.err != "" {
-		q.steps = q.steps[:0]
+		q.steps, q.oversized = q.steps[:0], false
 	}
 	return q
 }
@@ -118,6 +123,11 @@ func (b *batch) place(q *request) {
 	if q.maxAge = b.s.maxAgeOf(q); b.holdRead(q) {
 		return
 	}
+	if q.oversized {
+		b.finishUnits()
+		b.runOversized(q)
+		return
+	}
 	atomically := len(q.steps) > 1 && q.maxAge == 0 && b.s.atomicAcrossKeys()
 	apart := atomically || len(q.steps) > 1 && b.s.limited()
 	if apart || !b.admits(q) {
@@ -125,7 +135,7 @@ func (b *batch) place(q *request) {
 	}
 	switch b.add(q); {
 	case atomically:
-		b.runAtomically(q.op.Write())
+		b.runAtomically(q)
 		b.answer()
 		b.clear()
 	case apart:
@@ -225,21 +235,30 @@ func (b *batch) unitOf(key []byte) *unit {
 // add adds q to the batch, appending each of its steps to the unit for that step's key.
 func (b *batch) add(q *request) {
 	b.requests = append(b.requests, q)
-	for i := range q.steps {
-		s := &q.steps[i]
-		u := b.unitOf(s.key)
-		switch {
-		case u == nil:
-			u = b.newUnit(s.key, q)
-		case u.call.Op != q.op && (u.call.Op.Write() || q.op.Write()):
-			u.call.Op = load.Txn
-		}
-		u.attach(q, s)
+	b.addSteps(q, q.steps)
+}
+
+func (b *batch) addSteps(q *request, steps []step) {
+	for i := range steps {
+		s := &steps[i]
+		b.unitFor(q, s.key).attach(q, s, q.ops[s.from:s.to])
 	}
 }
 
-func (u *unit) attach(q *request, s *step) {
-	u.ops = append(u.ops, q.ops[s.from:s.to]...)
+// unitFor returns the unit to which q's operations on key are added, and creates it if necessary.
+func (b *batch) unitFor(q *request, key []byte) *unit {
+	u := b.unitOf(key)
+	switch {
+	case u == nil:
+		u = b.newUnit(key, q)
+	case u.call.Op != q.op && (u.call.Op.Write() || q.op.Write()):
+		u.call.Op = load.Txn
+	}
+	return u
+}
+
+func (u *unit) attach(q *request, s *step, ops []byte) {
+	u.ops = append(u.ops, ops...)
 	u.call.Stage = min(u.call.Stage, q.stage)
 	u.call.Needs |= gate.RightsFor(q.op)
 	s.unit = u
@@ -318,7 +337,8 @@ func (b *batch) run() { b.runWith((*batch).runAtOnce) }
 func (b *batch) runGroups(all []*unit, runSome func(*batch, []*unit) (resultBytes int)) {
 	resultBytes, exhausted := 0, false
 	for units := range slices.Chunk(all, maxInFlight) {
-		if exhausted = exhausted || resultBytes > 0 && !b.onAfford(resultBytes); !exhausted {
+		exhausted = exhausted || (resultBytes > maxInFlight*smallResult && !b.onAfford(resultBytes))
+		if !exhausted {
 			resultBytes = runSome(b, units)
 			continue
 		}
@@ -369,9 +389,7 @@ func (b *batch) conclude(u *unit) {
 	case c.Err != nil && c.Op.Write() && errors.Is(c.Err, kv.ErrTooLarge):
 		// Retry as a transaction, to which the table's request size limit does not apply. A single-key write is
 		// then allowed to be as large as a multi-key one.
-		if _, err := b.transactOn([]*unit{u}, alone); err != nil {
-			u.fail(err)
-		}
+		b.transactAlone(u)
 	case c.Err != nil || c.Status != kv.OK:
 		u.err, u.unknown = b.s.callError(c), errors.Is(kv.Class(c.Err), kv.ErrTimeout)
 	case c.Op.Write():
@@ -393,6 +411,13 @@ func (b *batch) clear() {
 			spare.requests = append(spare.requests, q)
 		}
 	}
+	b.requests, b.omittedExpiries = emptied(b.requests), 0
+	b.clearUnits()
+	b.releaseDownTo(0)
+}
+
+func (b *batch) clearUnits() {
+	spare := b.spare()
 	for _, u := range b.units {
 		if len(spare.units) < maxIdle && cap(u.ops) <= idleBuffer && u.small() {
 			u.key, u.results, u.edit, u.inspect = nil, nil, kv.Edit{}, kv.Inspect{}
@@ -400,10 +425,14 @@ func (b *batch) clear() {
 		}
 	}
 	clear(b.calls)
-	if b.replyBytes.Load() != 0 {
-		b.s.memory.release(int(b.replyBytes.Swap(0)))
+	b.units, b.byKey = emptied(b.units), nil
+}
+
+// releaseDownTo releases the memory that the batch has reserved since replyBytes had the given value.
+func (b *batch) releaseDownTo(reserved int64) {
+	if b.replyBytes.Load() != reserved {
+		b.s.memory.release(int(b.replyBytes.Swap(reserved) - reserved))
 	}
-	b.requests, b.units, b.byKey = emptied(b.requests), emptied(b.units), nil
 }
 
 // small reports whether the unit's result buffers are small enough to keep for reuse.

@@ -24,7 +24,10 @@ const (
 	errUnknown      = "UNKNOWN the write may or may not have been applied"
 )
 
-var errLongKey = fmt.Sprintf("ERR a key may be at most %d bytes long", key.MaxHashKeyLen)
+var (
+	errKeyLimit = limitError(fmt.Sprintf("a key may be at most %d bytes long", key.MaxHashKeyLen))
+	errLongKey  = "ERR " + errKeyLimit.Error()
+)
 
 func errArity(name string) string { return "ERR wrong number of arguments for '" + name + "' command" }
 

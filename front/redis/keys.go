@@ -3,7 +3,6 @@ package redis
 import (
 	"fmt"
 	"math"
-	"strings"
 
 	"github.com/arionkv/arion/idl/redis/resp"
 	"github.com/arionkv/arion/kv/object"
@@ -19,64 +18,13 @@ func planEach(code object.Code) planner {
 	}
 }
 
-// answerMany writes the reply to a command that takes any number of keys. If a write failed for only some of
-// the keys, the error reports how many were applied.
-func (q *request) answerMany(w *resp.Writer) {
-	begin := len(w.Buf)
-	if q.cmd.name == "mget" {
-		w.Array(len(q.steps))
-	}
-	var found, done, unknown int64
-	failure := ""
-	for i := range q.steps {
-		s := &q.steps[i]
-		if s.unit.err != "" {
-			if s.unit.unknown {
-				unknown++
-			}
-			if failure == "" || s.unit.unknown {
-				failure = s.unit.err
-			}
-			continue
-		}
-		switch r := s.next(); {
-		case r.Kind == object.Failure && r.Fault != object.WrongType: // MGET returns nil for a hash
-			if failure == "" {
-				failure = q.cmd.faultText(r.Fault)
-			}
-		case q.cmd.name == "mget":
-			writeResult(w, r.Result)
-		default:
-			done, found = done+1, found+min(r.Int, 1)
-		}
-	}
-	switch {
-	case failure != "":
-		w.Buf = w.Buf[:begin]
-		w.Error(q.partly(failure, done, unknown))
-	case q.cmd.name == "mset":
-		w.OK()
-	case q.cmd.name != "mget":
-		w.Int(found)
-	}
-}
-
-// partly returns the error reply for a failed multi-key command. If the command is a write that was applied to
-// some keys, the given error is wrapped in a PARTIAL error.
-func (q *request) partly(failure string, done, unknown int64) string {
-	if !q.op.Write() || done == 0 {
-		return failure
-	}
-	_, cause, _ := strings.Cut(failure, " ")
-	return fmt.Sprintf("PARTIAL the command was applied to %d of %d keys, and possibly to %d more; cause: %s",
-		done, len(q.steps), unknown, cause)
-}
-
 var typeNames = [...]string{object.Absent: "none", object.String: "string", object.Fields: "hash"}
 
 func replyType(w *resp.Writer, _ *request, r result) {
 	w.Status(typeNames[uint64(r.Int)%uint64(len(typeNames))])
 }
+
+func replyNonZero(w *resp.Writer, _ *request, r result) { writeBool(w, r.Int != 0) }
 
 func planExpire(unit timeUnit) planner {
 	return func(q *request, args [][]byte) string {
@@ -101,6 +49,7 @@ func planExpire(unit timeUnit) planner {
 			return errExpireTime(q.cmd)
 		}
 		q.do(args[1], object.Expire, flags|unit.flags, ms)
+		q.reply = replyNonZero // see typeOp
 		return ""
 	}
 }

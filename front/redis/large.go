@@ -2,6 +2,7 @@ package redis
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -66,30 +67,33 @@ func mayLockFor(ops []byte) bool {
 	return traits.Writes
 }
 
-// runLockingLarge is like runAtOnce, but uses a separate transaction for each key that is a large hash. Once
-// there is no memory left for results, the operations on the remaining large hashes fail. If the operations on a
-// key exceed the transaction limits, they run as a kv.Edit instead, which has higher limits.
-func (b *batch) runLockingLarge(units []*unit) (resultBytes int) {
-	if !b.findLarge(slices.DeleteFunc(slices.Clone(units), func(u *unit) bool { return !mayLockFor(u.ops) })) {
-		return b.runAtOnce(units)
-	}
-	var rest []*unit
-	for i, u := range units {
-		if !u.large {
-			rest = append(rest, u)
-			continue
-		}
-		if resultBytes > 0 && !b.onAfford(resultBytes) {
+// runEachAtomically is like runAtOnce, but uses a separate transaction for each key that needs one or is a large hash.
+// Once there is no memory left for results, the operations on the remaining large hashes fail.
+func (b *batch) runEachAtomically(units []*unit) (resultBytes int) {
+	b.findLarge(slices.DeleteFunc(slices.Clone(units), func(u *unit) bool { return !mayLockFor(u.ops) }))
+	var plain, compound []*unit
+	for _, u := range units {
+		switch {
+		case !u.large && u.needsTransaction(false):
+			compound = append(compound, u)
+		case !u.large:
+			plain = append(plain, u)
+		case resultBytes > 0 && !b.onAfford(resultBytes):
 			u.err = errReplyMemory
-			continue
-		}
-		var err error
-		switch resultBytes, err = b.transactOn(units[i:i+1], alone); {
-		case isLimit(err):
-			rest = append(rest, u)
-		case err != nil:
-			u.fail(err)
+		default:
+			resultBytes = b.transactAlone(u)
 		}
 	}
-	return resultBytes + b.runAtOnce(rest)
+	var compoundBytes atomic.Int64
+	concurrently(len(compound), func(i int) { compoundBytes.Add(int64(b.transactAlone(compound[i]))) })
+	return resultBytes + int(compoundBytes.Load()) + b.runAtOnce(plain)
+}
+
+// transactAlone runs one unit as a transaction of its own, and stores the outcome in the unit.
+func (b *batch) transactAlone(u *unit) (resultBytes int) {
+	resultBytes, err := b.transactOn([]*unit{u}, alone)
+	if err != nil {
+		u.fail(err)
+	}
+	return resultBytes
 }

@@ -207,17 +207,20 @@ func (s *session) abort(reason string) {
 func (s *session) execAsBatch(txn *transaction) {
 	b := &s.batch
 	guard := b.guard(txn.watches.keys)
-	requests := make([]*request, len(txn.queue)) // nil for commands that the session answers itself
-	for i, c := range txn.queue {
-		if c.cmd.plan != nil {
-			requests[i] = b.plan(c.cmd, c.args)
-			b.add(requests[i])
-			if requests[i].err == errPlanMemory { // the other commands must not run without this one
-				s.abort(errQueueMemory.Error())
-				return
-			}
+	var requests []*request
+	whole := len(guard.steps) > 0 || s.atomicAcrossKeys()
+	for _, c := range txn.queue {
+		if c.cmd.plan == nil {
+			continue
 		}
+		q := b.plan(c.cmd, c.args)
+		if err := b.checkQueued(q, whole); err != nil { // the other commands must not run without this one
+			s.abort(err.Error())
+			return
+		}
+		requests = append(requests, q)
 	}
+	b.addAll(requests)
 	s.memory.add(txn.argumentBytes) // the units hold copies of the arguments
 	defer s.memory.release(txn.argumentBytes)
 	switch err := b.runGuarded(guard); {
@@ -230,16 +233,29 @@ func (s *session) execAsBatch(txn *transaction) {
 	case err != nil:
 		s.out.Error(errorReply(err))
 	default:
-		s.out.Array(len(requests))
-		for i, q := range requests {
-			if q != nil {
-				q.answer(&s.out)
+		s.out.Array(len(txn.queue))
+		for _, c := range txn.queue {
+			if c.cmd.plan == nil {
+				c.cmd.serve(s, c.args)
 			} else {
-				txn.queue[i].cmd.serve(s, txn.queue[i].args)
+				requests[0].answer(&s.out)
+				requests = requests[1:]
 			}
 			s.flushIfLong()
 		}
 	}
+}
+
+// checkQueued returns a limitError if a request of a transaction would fail because of a limit. The Boolean
+// argument is false if the transaction runs key by key.
+func (b *batch) checkQueued(q *request, whole bool) error {
+	switch {
+	case q.err == errPlanMemory, q.oversized && !b.onAfford(len(q.steps)*unitCost): // EXEC needs all units at once
+		return errQueueMemory
+	case whole:
+		return q.exceededLimit()
+	}
+	return nil
 }
 
 // runGuarded runs the batch for an EXEC. The argument is the request that checks whether the watched keys have
@@ -255,7 +271,7 @@ func (b *batch) runGuarded(guard *request) error {
 	case err != nil:
 		return replyTo(err, b.s.errorText(err))
 	case len(guard.steps) == 0 && t.Settings.Redis.Transactions == setting.KeyByKey:
-		b.runWith((*batch).runLockingLarge)
+		b.runWith((*batch).runEachAtomically)
 		return nil
 	}
 	if err := checkKeyCount(len(b.units)); err != nil {
@@ -280,36 +296,49 @@ func readsValues(q *request) bool {
 	return q.op == swaps
 }
 
-// purposeOnOneKey chooses how a single-key transaction handles lock contention when the transaction is used
-// instead of a kv.Edit. Such a transaction locks its key if its results are large. To reduce contention, it is
-// normally merged with other transactions on the same key; see the convoys type. It is not merged if a throttle
-// or a quota has to count it individually.
-func (s *session) purposeOnOneKey() purpose {
+// purposeOfRead chooses how a transaction that reads values handles lock contention. Such a transaction may lock its
+// keys. To reduce contention, it is normally merged with other transactions on the same keys; see the convoys type.
+// It is not merged if a throttle or a quota has to count it individually.
+func (s *session) purposeOfRead() purpose {
 	if s.limited() {
 		return alone
 	}
 	return unconditional
 }
 
-// runOnOneKey runs a batch that has at most one unit. If the unit exceeds the transaction limits, it falls
-// back to a kv.Edit, which has higher limits.
+// runOnOneKey runs a batch that has at most one unit. A single command that exceeds the transaction limits falls back
+// to a kv.Edit, which has higher limits.
 func (b *batch) runOnOneKey(guarded bool) error {
 	if len(b.units) == 0 {
 		return nil
 	}
-	if mayLockFor(b.units[0].ops) && (b.findLarge(b.units) || slices.ContainsFunc(b.requests, readsValues)) {
+	u := b.units[0]
+	if mayLockFor(u.ops) {
+		large, reading := b.findLarge(b.units), slices.ContainsFunc(b.requests, readsValues)
 		p := alone
-		if !guarded && !b.units[0].large {
-			p = b.s.purposeOnOneKey()
+		if reading && !guarded && !large {
+			p = b.s.purposeOfRead()
 		}
-		if err := b.transact(p); !isLimit(err) {
-			return err
+		if needed := u.needsTransaction(guarded); needed || large || reading {
+			if err := b.transact(p); needed || !isLimit(err) {
+				return err
+			}
 		}
 	}
 	if b.run(); b.units[0].err != "" {
 		return cmp.Or[error](b.units[0].limit, replyError(b.units[0].err))
 	}
 	return nil
+}
+
+// needsTransaction reports whether a kv.Edit could apply the unit in part. An Edit that reaches a limit keeps the
+// changes of its earlier operations. The argument is true if the first operation is a guard, which changes nothing.
+func (u *unit) needsTransaction(guarded bool) bool {
+	traits, _ := object.Check(u.ops)
+	if guarded {
+		traits.Ops--
+	}
+	return traits.Writes && traits.Ops > 1
 }
 
 // verdict consumes the results of a request that checks watched keys. It returns errConflict if any of them

@@ -76,9 +76,12 @@ func TestBeyondTheLimitsOfATransaction(t *testing.T) {
 	c.script(`
 		MSETNX` + numbered(kv.MaxBatchKeys+1, " k%d v") + ` -> -ERR ` + errManyKeys.Error() + `...
 		DBSIZE -> :0
-		MSET` + numbered(kv.MaxBatchKeys+1, " k%d v") + ` -> +OK
+		MSET` + numbered(kv.MaxBatchKeys, " k%d v") + ` -> +OK
+		SET k10000 v -> +OK
 		EXISTS` + tooMany + ` -> :10001`)
-	require.Equal(t, "+OK", c.do(large...).String())
+	require.Contains(t, c.do(large...).String(), "nothing was applied"+keyByKeyHint)
+	c.script("EXISTS big0 big23 -> :0")
+	require.Equal(t, "+OK", c.do(large[:11]...).String())
 	c.script("DEL big0 big4" + tooMany + " -> :10003")
 	c.transaction("SET a 1"+strings.Repeat(", GET big1", 17), "-"+errAborted+errTooMuch.Error()+keyByKeyHint)
 	c.script("EXISTS a -> :0")

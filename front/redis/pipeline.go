@@ -203,9 +203,7 @@ func cutAtCounters(requests []*request) (pieces [][]*request) {
 // share runs the requests as one transaction and writes their replies. If it returns an error, no request has
 // been applied and no reply has been written.
 func (b *batch) share(requests []*request, p purpose) error {
-	for _, q := range requests {
-		b.add(q)
-	}
+	b.addAll(requests)
 	defer b.clear()
 	switch err := b.transact(p); {
 	case err == nil:
@@ -255,7 +253,7 @@ func (b *batch) runOneByOne(requests []*request) {
 func (b *batch) placeWithoutStoring(q *request) {
 	if q.writes() && readsValues(q) && mayLockFor(q.ops) {
 		b.finishUnits()
-		if err := b.share([]*request{q}, b.s.purposeOnOneKey()); err == nil {
+		if err := b.share([]*request{q}, b.s.purposeOfRead()); err == nil {
 			return
 		}
 	}

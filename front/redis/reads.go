@@ -67,7 +67,8 @@ func (b *batch) finishReads() {
 func (b *batch) readRound(requests []*request) (answered int, failed bool) {
 	defer b.clear()
 	for _, q := range requests[len(b.units):] {
-		b.newUnit(q.steps[0].key, q).attach(q, &q.steps[0])
+		s := &q.steps[0]
+		b.newUnit(s.key, q).attach(q, s, q.ops[s.from:s.to])
 	}
 	began := time.Now()
 	b.runAtOnce(b.units)

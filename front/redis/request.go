@@ -20,6 +20,10 @@ type request struct {
 	nowMS   func() int64
 	session *session
 
+	expiry    expiryUse
+	longest   int  // length of the longest value that the request stores as it is
+	oversized bool // see hasTooManyKeys
+
 	// err is the error reply if the arguments are invalid.
 	err string
 	// reply writes the reply to a single-key command. It is not called if the operation failed.
@@ -48,6 +52,27 @@ func (q *request) do(key []byte, code object.Code, flags object.Flags, number in
 	from := len(q.ops)
 	q.ops = object.AppendOp(q.ops, code, flags, number, args...)
 	q.steps = append(q.steps, step{key: key, from: from, to: len(q.ops)})
+	q.expiry = q.expiryUseOf(code, flags, number)
+	switch code {
+	case object.SetString:
+		q.longest = max(q.longest, len(args[0]))
+	case object.SetFields:
+		for i := 1; i < len(args); i += 2 {
+			q.longest = max(q.longest, len(args[i]))
+		}
+	}
+}
+
+// exceededLimit returns a limitError if a key or a value in the arguments is too long. Only this request, or only one
+// of its operations, would fail, so whatever must be atomic with it has to be refused beforehand.
+func (q *request) exceededLimit() error {
+	if q.err == errLongKey {
+		return errKeyLimit
+	}
+	if t, err := q.session.selectedTable(); err == nil && q.longest > t.Settings.MaxValueSize {
+		return errLongValue
+	}
+	return nil
 }
 
 // failAfterLookup handles invalid arguments that Redis reports only after it has looked up the key. It adds a
@@ -85,7 +110,9 @@ func (q *request) answer(w *resp.Writer) {
 	case q.err != "":
 		w.Error(q.err)
 	case q.cmd.step > 0 && q.cmd.last < 0:
-		q.answerMany(w)
+		reply := q.beginReply(w)
+		reply.add(q.steps)
+		reply.end()
 	case q.steps[0].unit.err != "":
 		w.Error(q.steps[0].unit.err)
 	default:

@@ -233,15 +233,10 @@ func planMSet(q *request, args [][]byte) string {
 	if len(args)%2 == 0 {
 		return errArity(q.cmd.name)
 	}
-	largest := 0
 	for i := 1; i < len(args); i += 2 {
 		q.do(args[i], object.SetString, 0, 0, args[i+1])
-		largest = max(largest, len(args[i+1]))
 	}
-	// Reject an oversized value here. At the leader, only that key would fail, and the command would not be
-	// atomic.
-	if s := q.session; len(q.steps) > 1 && checkKeyCount(len(q.steps)) == nil && s.atomicAcrossKeys() &&
-		largest > s.selected.Settings.MaxValueSize {
+	if len(q.steps) > 1 && q.mustBeAtomic() && q.exceededLimit() != nil {
 		return faultText(object.TooLarge)
 	}
 	return ""

@@ -100,7 +100,9 @@ func TestAWritingTransactionOnALargeHashPassesOnceAndIsCharged(t *testing.T) {
 
 func TestACommandBeyondATransactionIsRejectedWholeOrNotAtAll(t *testing.T) {
 	t.Parallel()
-	s := start(t, gatetest.Options{Shards: 4, Envs: map[string]string{"replica.write_throttling": "1*reject*0"}})
+	s := start(t, gatetest.Options{Shards: 4, Envs: map[string]string{
+		"replica.write_throttling": "1*reject*0", "redis.transactions": "key_by_key",
+	}})
 	c, mset, del := s.dial(), []string{"MSET"}, []string{"DEL"}
 	for i := range kv.MaxBatchKeys + 1 {
 		mset, del = append(mset, fmt.Sprint(i), "v"), append(del, fmt.Sprint(i))

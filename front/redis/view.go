@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/idl/redis/resp"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
 	evaluator "github.com/arionkv/arion/replica/eval"
 )
@@ -24,6 +25,9 @@ type view struct {
 
 	ops  []byte // the operations that have changed the view
 	work *int   // estimated work at the leader for the current job's changes; shared by all of its views
+
+	expiry   lastExpiry
+	editWork int // upper bound of the work that the leader needs for commitOps; see fitsEdit
 }
 
 type namedRecord struct {
@@ -116,12 +120,21 @@ func (vs views) runSteps(s *session, c *command, args [][]byte, w *resp.Writer) 
 	if q.err = c.plan(q, args); q.err != "" {
 		q.steps = nil
 	}
-	size := 0
+	if err := q.exceededLimit(); err != nil {
+		return err
+	}
+	run, size := (*view).run, 0
+	if q.expiry == replacesExpiry {
+		run = (*view).replaceExpiry
+	}
 	for i := range q.steps {
 		step := &q.steps[i]
-		results, err := vs.of(step.key).run(q.ops[step.from:step.to])
+		results, err := run(vs.of(step.key), q.ops[step.from:step.to])
 		if err != nil {
 			return err
+		}
+		if kv.VerdictOn(results).Fault == object.TooMuch {
+			return errTooMuch
 		}
 		if size += len(results); size > object.MaxResults {
 			return errLargeReply
@@ -143,6 +156,7 @@ func (v *view) run(op []byte) (object.Results, error) {
 	}
 	v.ops = append(v.ops, op...)
 	*v.work += max(work, len(op)) + len(results)
+	v.editWork += work + lazyWork
 	if *v.work > maxViewWork {
 		return nil, errViewWork
 	}
@@ -178,6 +192,15 @@ func (v *view) integer(code object.Code, flags object.Flags) int64 {
 }
 
 func (v *view) exists() bool { return object.Type(v.integer(object.TypeOf, 0)) != object.Absent }
+
+// lazyWork is the work that the leader may charge for an operation in addition to what a view charges, because only
+// the leader knows whether it changes a hash lazily.
+const lazyWork = 1 << 20
+
+// fitsEdit reports whether a kv.Edit is certain to apply all of commitOps. An Edit that reaches object.MaxWork would
+// keep the changes of its earlier operations. Half of the work is left for a hash that the leader has to delete field
+// by field.
+func (v *view) fitsEdit() bool { return v.editWork <= object.MaxWork/2 }
 
 // commitOps returns the operations to send to the leader: a guard on the key's fingerprint, followed by the
 // recorded changes.

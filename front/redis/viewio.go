@@ -188,6 +188,7 @@ func (s *session) copyKey(stage gate.Stage, v *view) (object.Source, error) {
 	}
 	v.large = fields.Int/2 > LargeFields
 	const fieldCost = 160
+	v.editWork = len(results) + int(fields.Int)/2*(fieldCost+len(v.key)) // the guard reads all fields
 	if !s.batch.onAfford(int(fields.Int) / 2 * fieldCost) {
 		return nil, replyError(errReplyMemory)
 	}
@@ -228,8 +229,8 @@ func (s *session) commit(plan planViews) error {
 		return committed(s.transact(&kv.Transaction{Parts: vs.parts()}))
 	case vs.opBytes() == 0: // nothing to validate: a single view is a consistent snapshot of its key
 		return nil
-	case vs[0].large && mayLockFor(vs[0].ops):
-		if err := committed(s.transact(&kv.Transaction{Parts: vs.parts()})); !isLimit(err) {
+	case vs[0].large || !vs[0].fitsEdit():
+		if err := committed(s.transact(&kv.Transaction{Parts: vs.parts()})); !isLimit(err) || !vs[0].fitsEdit() {
 			return err
 		}
 	}

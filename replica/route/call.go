@@ -127,17 +127,8 @@ type Result struct {
 	last []byte // see kv.Rows.Last
 }
 
-// Quiet applies to the result of a kv.Inspect. It returns a duration for which no transaction had changed the
-// hash key when the leader replied. The actual duration may be longer. The result is 0 if the leader's release
-// does not support transactions.
-func (r *Result) Quiet() time.Duration {
-	if len(r.Rows) != 1 {
-		return 0
-	}
-	return time.Duration(r.Rows[0].Version) * time.Microsecond
-}
-
-// Unwritten is like Quiet, but covers writes of any kind.
+// Unwritten applies to the result of a kv.Inspect. It returns a duration, in whole milliseconds, for which no write
+// had changed the hash key when the leader replied. The actual duration may be longer.
 func (r *Result) Unwritten() time.Duration {
 	if len(r.Rows) != 1 {
 		return 0

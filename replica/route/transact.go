@@ -40,8 +40,11 @@ type Client struct {
 
 // Confirming returns a copy of c for a transaction that only validates earlier reads. Those reads have
 // already been charged, so the validation is exempt from quotas and throttles.
-func (c Client) Confirming() Client {
-	c.stage = gate.Free
+func (c Client) Confirming() Client { return c.At(gate.Free) }
+
+// At returns a copy of c for a transaction that continues a request at the given stage.
+func (c Client) At(stage gate.Stage) Client {
+	c.stage = stage
 	return c
 }
 
