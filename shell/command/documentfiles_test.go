@@ -46,7 +46,7 @@ func TestGeneratedKeysKeepEveryRowOnce(t *testing.T) {
 		require.Equal(t, 103, s.kv.Len("temp"))
 
 		s.write("y.json", "{\"n\":2,\"rows\":[{\"a\":1},\n{\"a\":2}]}\n")
-		require.Contains(t, s.ends(ExitFailed, "import y.json --document"), `wrap its records in the field "rows"`)
+		require.Contains(t, s.ends(ExitUsage, "import y.json --document"), `wrap its records in the field "rows"`)
 		require.Equal(t, 103, s.kv.Len("temp"))
 	})
 }

@@ -65,7 +65,8 @@ func TestImportDecidesTypesFromWholeColumns(t *testing.T) {
 func TestImportRefusesAnOpenDecimalSeparator(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		for _, tc := range []struct{ delimiter, cells, point, comma string }{
-			{";", "1.200|3", "1.200 3", "1200 3"}, {";", "1,250|3", "1250 3", "1.250 3"}, {",", "1,250|3", "1250 3", "1.250 3"},
+			{";", "1.200|3", "1.200 3", "1200 3"}, {";", "1,250|3", "1250 3", "1.250 3"},
+			{",", "1,250|2,500", "1250 2500", "1.250 2.500"}, {",", "1,250|3000", "1250 3000", "1.250 3000"},
 		} {
 			for _, types := range []string{"", " --types v=number"} {
 				s.writeColumn(tc.delimiter, tc.cells)
@@ -74,13 +75,14 @@ func TestImportRefusesAnOpenDecimalSeparator(t *testing.T) {
 				require.Equal(t, tc.comma, s.column(tc.delimiter, tc.cells, "--decimal_comma"+types))
 			}
 		}
-		for _, file := range []string{"id,v\na,\"1,2\"\n", "id;v;w\na;1.200;2,5\n", "id;v;w\na;356,064;2,5\nb;840;1\n"} {
+		for _, file := range []string{"id,v\na,\"1,2\"\n", "id;v;w\na;356,064;2,5\nb;840;1\n"} {
 			s.write("x.csv", file)
 			s.refusesImport(importByID, "[ambiguous-number]")
 		}
 		for file, want := range map[string]string{
 			"id;v;w\na;1,250;2,5\n": "1.250", "id;v;w\na;1.200;2.5\n": "1.200", "id,v,w\na,\"1,250\",2.5\n": "1250",
-			"id;v;w\na;1.200;2,5\nb;3;1\n": "1200",
+			"id;v;w\na;1.200;2,5\nb;3;1\n": "1200", "id;v;w\na;1.200;2,5\n": "1200",
+			"id,v,w\na,\"6,718\",1\nb,776,2\n": "6718", "id,v,w\na,\"12,426\",\"6,718\"\nb,\"1,158\",776\n": "12426",
 		} {
 			s.write("x.csv", file)
 			s.ok(importByID)
@@ -185,6 +187,7 @@ func TestImportRefusesSortKeysInTheWrongOrder(t *testing.T) {
 		} {
 			s.write("x.csv", file)
 			s.ok(line + "at --types text")
+			s.ok("multi_del_range d '' '' --yes")
 		}
 	})
 	scenario(t, "an export", func(t *testing.T, s *testShell) {

@@ -68,12 +68,15 @@ func TestLastOfRepeatedKeysRemains(t *testing.T) {
 	})
 }
 
-func TestFileThatYieldsNothingFailsUnlessItIsEmpty(t *testing.T) {
+func TestFileWithoutRowsImportsNothing(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.write("x.csv", "sku,price\n")
-		text := s.ends(ExitFailed, "import x.csv --hash_key_column sku --spread")
-		require.Contains(t, text, "a header but no rows")
-		require.NotContains(t, text, "--resume")
+		for _, flags := range []string{"--hash_key_column sku --spread", "--document", "--document --strict"} {
+			require.Contains(t, s.ok("import x.csv "+flags), "0 records imported")
+		}
+		s.refusesImport("import x.csv --hash_key_column id --spread", `no column "id"`)
+		s.write("x.csv", "Unauthorized\n")
+		s.refusesImport("import x.csv --document", "looks like data")
 		s.write("x.csv", "\n")
 		require.Contains(t, s.ok("import x.csv --hash_key_column sku --spread"), "0 records imported")
 		s.ends(ExitNotFound, "import x.csv --table missing")

@@ -40,7 +40,7 @@ func appendCSVRow(p *Printer, buf []byte, columns []Column, row []any, first boo
 		switch b, isText := p.csvText(value); {
 		case !isText:
 			texts[i] = p.cell(value)
-		case style.Prints(b):
+		case style.Prints(b) && (!hasList || header[i] != "hash_key" || !isKeyless(header, row)):
 			texts[i] = string(b)
 		case hasList:
 			texts[i] = encoded.Encode(header[i], b)
@@ -52,6 +52,18 @@ func appendCSVRow(p *Printer, buf []byte, columns []Column, row []any, first boo
 		texts = append(texts, encoded.String())
 	}
 	return appendCSV(buf, texts)
+}
+
+// isKeyless reports whether both keys of a record are empty. Its hash key is then listed as base64, because import
+// would otherwise take the row for an empty or incomplete one.
+func isKeyless(header []string, row []any) bool {
+	for i, value := range row {
+		b, isBytes := value.(Bytes)
+		if (header[i] == "hash_key" || header[i] == "sort_key") && (!isBytes || len(b) > 0) {
+			return false
+		}
+	}
+	return true
 }
 
 // csvText returns the bytes of a value that may contain any character. It returns false for other values, and for

@@ -230,7 +230,9 @@ func (m *mapper) typedCell(r *row, c *cell) (particle byte, data []byte, err err
 	if len(text) == 0 || isMissing(text) {
 		return 0, nil, errAllSkipped
 	}
-	if text, err = m.appendNumber(nil, r, c, text); err != nil {
+	if infinity := infinityOf(text); infinity != "" {
+		text = []byte(infinity)
+	} else if text, err = m.appendNumber(nil, r, c, text); err != nil {
 		return 0, nil, err
 	}
 	if t.kind == typeInteger {

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/internal/textfile"
 	"github.com/arionkv/arion/shell/warn"
@@ -86,18 +88,6 @@ func (r *csvRows) adoptPadding(text []byte) {
 		r.skipBefore = r.skipBefore && bytes.Contains(between, []byte{r.delimiter, ' '})
 		r.skipAfter = r.skipAfter && r.skipBefore && text[max(0, from+bytes.IndexByte(between, r.delimiter)-1)] == ' '
 	}
-}
-
-// ErrNoRows is returned for a file that has a header with the requested columns, but no data rows.
-var ErrNoRows = errors.New("the file has a header but no rows")
-
-// atEnd returns ErrNoRows for a file that contains only a header. A file with export's column names is
-// accepted, because it is the export of an empty table.
-func (r *csvRows) atEnd() error {
-	if r.header != nil && r.m.named() {
-		return ErrNoRows
-	}
-	return nil
 }
 
 func (r *csvRows) next() (*row, error) {
@@ -232,7 +222,7 @@ func (r *csvRows) checkCells(whole textfile.Piece) {
 				`postgres or --format mysql, which also decode their escapes, or --null '\N'`))
 		case r.seemsEscaped(c.text):
 			r.m.warnings.add(whole.Line, warn.AmbiguousEscapes.New(`a cell seems to have the shell's escapes, such as `+
-				`\\ or \x2B; --escapes decodes them, and --no_escapes keeps the backslashes`))
+				`\n, \\ or \x2B; --escapes decodes them, and --no_escapes keeps the backslashes`))
 		case i < len(r.header.cells) && r.isSecondHeader(i):
 			r.m.warnings.add(0, twoHeaders(r.header.line, whole.Line))
 		}
@@ -242,18 +232,22 @@ func (r *csvRows) checkCells(whole textfile.Piece) {
 var (
 	onlyEscapes     = regexp.MustCompile(`^([^\\]|\\[\\nrt]|\\x[0-9A-F]{2})*$`)
 	distinctEscapes = regexp.MustCompile(`\\\\|\\x`)
+	windowsName     = regexp.MustCompile(`^([A-Za-z]:|[A-Z][-A-Z\d]+)\\\S*$`)
 )
 
-// seemsEscaped reports whether the columns are those of the shell's output, and a cell has only valid escapes, among
-// them one that people rarely type. CORP\tom has none of that kind.
+// seemsEscaped reports whether the columns are those of the shell's output, and a cell has only valid escapes. Unless
+// one of them is an escape that people rarely type, JSON and names such as CORP\tom and C:\new are taken literally.
 func (r *csvRows) seemsEscaped(text []byte) bool {
 	if bytes.IndexByte(text, '\\') < 0 || r.m.Escapes || r.m.Literal || r.backslashes {
 		return false
 	}
 	names := r.header.cells
 	printed := slices.Contains(names, "sort_key") && slices.Contains(names, "hash_key")
-	return (printed || slices.Contains(names, "modifications")) && distinctEscapes.Match(text) &&
-		onlyEscapes.Match(text) && !r.header.isPrintedAsBytes(r.m, r.cells[:min(len(r.cells), len(names))])
+	if (!printed && !slices.Contains(names, "modifications")) || !onlyEscapes.Match(text) {
+		return false
+	}
+	isLiteral := !distinctEscapes.Match(text) && (windowsName.Match(text) || jsontext.Value(text).IsValid())
+	return !isLiteral && !r.header.isPrintedAsBytes(r.m, r.cells[:min(len(r.cells), len(names))])
 }
 
 // swallowsRows reports whether two stray quotes seem to have merged several rows into cell i. Such a cell starts with

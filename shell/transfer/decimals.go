@@ -22,7 +22,8 @@ type separators struct {
 	// fractions is true if some number is not whole in any reading.
 	fractions bool
 	// plain is true if some number has no separator. A program that writes 52.520 would also write 3.000.
-	plain bool
+	// ungrouped is true if such a number has more than three digits.
+	plain, ungrouped bool
 	// delimiter separates the cells. A semicolon is usual where 1.200 means 1200, and a tab is usual everywhere.
 	delimiter byte
 	// uneven is false while all cells consist of groups of three digits, as codes such as 356,064 do. manyGroups is
@@ -33,9 +34,10 @@ type separators struct {
 // observe records a cell, and returns it as a number. It returns false if the cell is no number in either reading.
 func (s *separators) observe(line int64, text []byte, delimiter byte) (number, bool) {
 	n, withPoint := parseNumber(text, '.')
-	s.uneven = s.uneven || !isInThrees(text)
+	s.uneven, s.delimiter = s.uneven || !isInThrees(text), delimiter
 	if withPoint && n.group == 0 && len(n.fraction) == 0 {
 		s.plain, s.fractions = true, s.fractions || !n.isInteger()
+		s.ungrouped = s.ungrouped || len(n.whole) > 3
 		return n, true
 	}
 	other, withComma := parseNumber(text, ',')
@@ -47,7 +49,7 @@ func (s *separators) observe(line int64, text []byte, delimiter byte) (number, b
 	var first *string
 	switch {
 	case withPoint && withComma && len(n.fraction) > 0:
-		first, s.delimiter = &s.openPoint, delimiter
+		first = &s.openPoint
 	case withPoint && withComma && n.group == ',':
 		first, n = &s.openComma, other
 	case withPoint && withComma:
@@ -90,6 +92,13 @@ func (s *separators) areCodes() bool { return !s.uneven && s.manyGroups }
 
 func (s *separators) areMixed() bool { return s.point != "" && s.comma+s.listComma != "" }
 
+// groupsWithCommas reports whether a comma-separated file has numbers such as "6,718" and 776, and none that suggests
+// a decimal comma. A program that meant a fraction would write 776,000 too, or vary the number of digits.
+func (s *separators) groupsWithCommas() bool {
+	return s.delimiter == ',' && s.openComma != "" && s.plain && s.uneven && !s.ungrouped &&
+		s.comma+s.listComma+s.openPoint == ""
+}
+
 // convention describes what applies to a whole import: a flag, or else the numbers of the other columns.
 type convention struct {
 	flag           byte // '.', ',' or 0
@@ -112,11 +121,9 @@ func (s *separators) decide(all convention, declared bool) (decimal byte, doubt 
 		return ',', s.listComma
 	case all.flag != 0:
 		return all.flag, ""
-	case s.openComma == "" && (s.openPoint == "" || onlyPoints || !mayGroup):
+	case s.openComma == "" && (s.openPoint == "" || !mayGroup):
 		return '.', ""
-	case s.openComma == "" && s.plain && onlyCommas:
-		return ',', ""
-	case s.openComma == "" || s.openPoint != "" || (!s.uneven && !declared):
+	case s.openComma != "" && !s.uneven && !declared: // 356,064 may be two codes
 	case onlyPoints:
 		return '.', ""
 	case onlyCommas:

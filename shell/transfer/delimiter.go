@@ -29,14 +29,37 @@ var (
 	spacedNumbers = regexp.MustCompile(`^[-+.\deE]+( [-+.\deE]+)+$`)
 )
 
-// isSpaced reports whether spaces may separate the cells: the first line has quoted names, as R's write.table writes
-// them, or has one word for each number in the second line.
+// isSpaced reports whether single spaces may separate the cells: the first line has quoted names, as R's write.table
+// writes them, or has one word for each number in the second line, or the lines are a table of words and numbers.
 func isSpaced(lines []textfile.Piece) bool {
 	if spacedNames.Match(lines[0].Text) {
 		return true
 	}
-	return len(lines) > 1 && spacedNumbers.Match(lines[1].Text) &&
+	return len(lines) > 1 && (spacedNumbers.Match(lines[1].Text) || isTableOfWords(lines)) &&
 		bytes.Count(lines[0].Text, []byte(" ")) == bytes.Count(lines[1].Text, []byte(" "))
+}
+
+// isTableOfWords reports whether the lines below the first have one word for each of at least three names, and
+// possibly a row name, and at least two of these columns have only numbers.
+func isTableOfWords(lines []textfile.Piece) bool {
+	names := len(bytes.Fields(lines[0].Text))
+	if names < 3 || bytes.ContainsAny(lines[0].Text, delimiters) {
+		return false
+	}
+	var rows head
+	for _, line := range lines[1:min(len(lines), headRows)] {
+		words := strings.Fields(string(line.Text))
+		if len(words) == names || len(words) == names+1 {
+			rows = append(rows, headRow{cells: words})
+		} else if len(words) > 0 {
+			return false
+		}
+	}
+	numeric := 0
+	for at := range names + 1 {
+		numeric += pointsIf(rows.hasOnly(at, isValue))
+	}
+	return numeric >= 2
 }
 
 // ParseDelimiter parses the value of --delimiter. It returns 0 for an empty value.
@@ -215,7 +238,8 @@ func chooseDialect(in *textfile.Reader, m *mapper) (best dialect, err error) {
 	case len(all) > 1 && best.header.width > 1 && slices.Equal(best.score, all[1].score):
 		return best, fmt.Errorf("line %d: both %q and %q could separate the columns; choose one with --delimiter",
 			best.header.line, best.delimiter, all[1].delimiter)
-	case best.header.width == 1 && names == 0 && m.guessesHeader() && !m.Header && best.head.hasOtherDelimiter():
+	case best.header.width == 1 && names == 0 && !m.Header &&
+		((m.guessesHeader() && best.head.hasOtherDelimiter()) || (m.Delimiter == 0 && isTableOfWords(lines))):
 		return best, fmt.Errorf("the only column is %.60q; set the separator, as in --delimiter space, or confirm a single "+
 			"column with --header", best.header.cell(0))
 	}

@@ -154,7 +154,7 @@ func (w *FieldWriter) open() (err error) {
 			return err
 		}
 	}
-	if w.spool, err = os.CreateTemp("", "arion-export-*"); err != nil {
+	if w.spool, err = TemporaryFile(); err != nil {
 		return err
 	}
 	w.held, err = newBinaryWriter(w.spool, false)
@@ -341,7 +341,7 @@ func (w *FieldWriter) Close() (err error) {
 		err = w.probe.Close()
 	}
 	if w.spool != nil {
-		err = errors.Join(err, w.spool.Close(), os.Remove(w.spool.Name()))
+		err = errors.Join(err, Discard(w.spool))
 	}
 	return err
 }

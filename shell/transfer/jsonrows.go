@@ -34,15 +34,11 @@ func newJSONRows(in *textfile.Reader, m *mapper) *jsonRows {
 	return &jsonRows{jsonFramer: jsonFramer{in: in, warnings: &m.warnings}, typed: typedJSON{m: m}, columns: map[string]*column{}}
 }
 
-func (r *jsonRows) atEnd() error {
-	if r.skipped {
-		return errors.New("the file contains only comments")
-	}
-	return nil
-}
-
 func (r *jsonRows) next() (*row, error) {
 	if err := r.jsonFramer.next(); err != nil {
+		if !r.begun && r.skipped && errors.Is(err, io.EOF) {
+			return nil, errors.New("the file contains only comments")
+		}
 		if r.isFrame && errors.Is(err, io.EOF) {
 			r.warnings.add(0, warn.WholeDataFrame.New("the file is a single JSON object that looks like a whole data "+
 				`frame, and would become one record; write it with orient="records"`))

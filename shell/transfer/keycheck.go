@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/maphash"
+	"math"
+	"slices"
 
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/bins"
@@ -20,7 +22,17 @@ type KeyCheck struct {
 	sorter  sorter
 	digest  maphash.Hash
 	entry   []byte
+	file    int          // index of the current file
+	ownKeys map[int]bool // by file; see Report
+	sampled []string     // see SampledHashKeys
 }
+
+const (
+	// storedFile takes the place of a file's index in the entries of stored records.
+	storedFile = math.MaxInt32
+	// sampledHashKeys is the number of hash keys whose stored sort keys are compared with those of the input.
+	sampledHashKeys = 100
+)
 
 // keyCheckMemory is the size of the keys that a KeyCheck holds in memory.
 const keyCheckMemory = 32 << 20
@@ -30,7 +42,7 @@ const longestCheckedKey = 200
 
 // NewKeyCheck returns a check for the records that are read with the given options.
 func NewKeyCheck(o Options) *KeyCheck {
-	return &KeyCheck{options: o, sorter: sorter{limit: keyCheckMemory}}
+	return &KeyCheck{options: o, sorter: sorter{limit: keyCheckMemory}, ownKeys: map[int]bool{}}
 }
 
 // Close removes the temporary file.
@@ -52,8 +64,32 @@ func (e keyEntry) file() int       { return int(binary.BigEndian.Uint32(e[len(e)
 func (e keyEntry) line() int64     { return int64(binary.BigEndian.Uint64(e[len(e)-16:])) }
 func (e keyEntry) digest() []byte  { return e[len(e)-8:] }
 
-// Add records that r starts in the given line of the file with the given index.
-func (k *KeyCheck) Add(r Record, file int, line int64) error {
+func (e keyEntry) sharesHashKey(other keyEntry) bool {
+	return other != nil && bytes.Equal(e.hashKey(), other.hashKey())
+}
+
+// BeginFile sets the index of the file that the following records come from. If the file has a table's own keys,
+// their order is not checked, and they may recur in other such files.
+func (k *KeyCheck) BeginFile(index int, ownKeys bool) { k.file, k.ownKeys[index] = index, ownKeys }
+
+// SampledHashKeys returns the first hash keys whose sort keys could be numbers or times.
+func (k *KeyCheck) SampledHashKeys() []string { return k.sampled }
+
+// AddStored records the keys of a record that the table already has.
+func (k *KeyCheck) AddStored(hashKey, sortKey []byte) error {
+	return k.addEntry(hashKey, sortKey, storedFile, 0)
+}
+
+// Add records that r starts in the given line of the current file.
+func (k *KeyCheck) Add(r Record, line int64) error {
+	samples := len(k.sampled) < sampledHashKeys && !k.options.Spread && !k.ownKeys[k.file] &&
+		0 < len(r.HashKey) && len(r.HashKey) <= longestCheckedKey && bytes.ContainsAny(r.SortKey, "0123456789")
+	if samples && !slices.Contains(k.sampled, string(r.HashKey)) {
+		k.sampled = append(k.sampled, string(r.HashKey))
+	}
+	if r.Ordered != nil {
+		r.SortKey = []byte(r.Ordered.PartitionKey)
+	}
 	k.digest.Reset()
 	_, _ = k.digest.Write(r.Value) // never fails
 	maphash.WriteComparable(&k.digest, r.Expires.Unix())
@@ -66,9 +102,13 @@ func (k *KeyCheck) Add(r Record, file int, line int64) error {
 			_, _ = fmt.Fprintf(&k.digest, "%q %d %d %s", bin.Name, bin.Particle, len(bin.Value), bin.Value)
 		}
 	}
-	hashKey := shortened(r.HashKey)
+	return k.addEntry(r.HashKey, r.SortKey, k.file, line)
+}
+
+func (k *KeyCheck) addEntry(hashKey, sortKey []byte, file int, line int64) error {
+	hashKey = shortened(hashKey)
 	e := append(append(k.entry[:0], byte(len(hashKey))), hashKey...)
-	for _, b := range shortened(r.SortKey) {
+	for _, b := range shortened(sortKey) {
 		e = append(e, b)
 		if b == 0 {
 			e = append(e, 0xff)
@@ -89,13 +129,22 @@ func shortened(key []byte) []byte {
 
 // Conclude returns the refusals and remarks about all records. place describes a line of a file.
 func (k *KeyCheck) Conclude(place func(file int, line int64) string) (found []warn.Warning, err error) {
-	var previous keyEntry
+	var previous, neighbour keyEntry // the last entry of the input, and the last of any origin
 	var different, identical int64
 	var example string
-	order := newOrderCheck(&k.options)
+	order, merged := newOrderCheck(&k.options, false), newOrderCheck(&k.options, true)
 	err = k.sorter.each(func(entry []byte) {
-		switch e := keyEntry(entry); {
-		case previous == nil || !bytes.Equal(e.hashKey(), previous.hashKey()):
+		e := keyEntry(entry)
+		if e.sharesHashKey(neighbour) && (e.file() == storedFile) != (neighbour.file() == storedFile) {
+			merged.observe(neighbour.sortKey(), e.sortKey())
+		}
+		neighbour = append(neighbour[:0], entry...)
+		switch {
+		case e.file() == storedFile:
+			return
+		case !e.sharesHashKey(previous):
+		case k.ownKeys[e.file()] && k.ownKeys[previous.file()] &&
+			(e.file() != previous.file() || !bytes.Equal(e.keys(), previous.keys())):
 		case !bytes.Equal(e.keys(), previous.keys()):
 			order.observe(previous.sortKey(), e.sortKey())
 		case bytes.Equal(e.digest(), previous.digest()):
@@ -116,14 +165,17 @@ func (k *KeyCheck) Conclude(place func(file int, line int64) string) (found []wa
 	if identical > 0 {
 		found = append(found, remark("the input repeats %s exactly; each is stored once", plural.Count(identical, "record")))
 	}
-	return append(found, order.refusals()...), err
+	if refusals := order.refusals(); len(refusals) > 0 {
+		return append(found, refusals...), err
+	}
+	return append(found, merged.refusals()...), err
 }
 
 func (k *KeyCheck) describe(e keyEntry) string {
 	switch {
 	case k.options.Model == setting.ModelBins:
 		return fmt.Sprintf("the key %.60s", e.hashKey())
-	case len(e.sortKey()) > 0:
+	case len(e.sortKey()) > 0 && k.options.Model == setting.ModelRecords:
 		return fmt.Sprintf("the hash key %.60q with the sort key %.60q", e.hashKey(), e.sortKey())
 	}
 	return fmt.Sprintf("the key %.60q", e.hashKey())

@@ -46,7 +46,7 @@ func TestKeyCheckFindsExactlyTheDifferentRecordsOfAKey(t *testing.T) {
 			key := fmt.Sprintf("%q %q", r.HashKey, r.SortKey)
 			differ = differ || (values[key] != "" && values[key] != string(r.Value))
 			values[key] = string(r.Value)
-			require.NoError(t, k.Add(r, 0, line))
+			require.NoError(t, k.Add(r, line))
 		}
 		found, err := k.Conclude(func(int, int64) string { return "" })
 		require.NoError(t, err)

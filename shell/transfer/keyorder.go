@@ -19,7 +19,11 @@ import (
 // orderCheck receives the neighbouring sort keys of each hash key, in the order of their bytes.
 type orderCheck struct {
 	columns  []string
-	readings [][]*reading // for each column; none if its type is given
+	readings [][]*reading // for each column; none if its order needs no check
+	// withStored is true if one key of each pair is from the table. mixed then holds the first two cells of which only
+	// one is in the form of a --sort_key_type.
+	withStored bool
+	mixed      []string
 }
 
 // A reading is one way to interpret the cells of a column. It is dropped at the first cell that it cannot parse.
@@ -30,14 +34,17 @@ type reading struct {
 	fractions bool     // some cell is a number that is not whole
 }
 
-func newOrderCheck(o *Options) *orderCheck {
-	c := &orderCheck{}
+func newOrderCheck(o *Options, withStored bool) *orderCheck {
+	c := &orderCheck{withStored: withStored}
 	if o.Model != setting.ModelRecords || o.Spread {
 		return c
 	}
 	c.columns = strings.Split(cmp.Or(o.SortKey, "sort_key"), ",")
 	c.readings = make([][]*reading, len(c.columns))
-	for i := len(o.SortKeyTypes); i < len(c.columns); i++ {
+	for i := range c.columns {
+		if i < len(o.SortKeyTypes) && (!withStored || o.SortKeyTypes[i] == keyText) {
+			continue
+		}
 		c.readings[i] = []*reading{{keyType: keyInt, parse: numericValue}, timeReading(*o, "2000-01-01 ")}
 		for _, order := range dateOrders {
 			if o.DateOrder == "" || o.DateOrder == order {
@@ -86,10 +93,30 @@ func (c *orderCheck) observe(lower, upper []byte) {
 		}
 		digits := countDigits(a) == len(a) && countDigits(b) == len(b)
 		inOrder := len(a) == len(b) && (digits || (localISOTime.Match(a) && localISOTime.Match(b)))
-		if !inOrder {
+		if c.withStored && (isSortable(a) || isSortable(b)) {
+			c.compareForms(i, string(a), string(b))
+		} else if !inOrder {
 			c.compare(i, string(a), string(b))
 		}
 		return
+	}
+}
+
+// sortableForm matches what --sort_key_type int and time store, except integers that need no leading zero.
+var sortableForm = regexp.MustCompile(`^(0\d{18}|-\d{19}|\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{9}Z)$`)
+
+func isSortable(cell []byte) bool { return sortableForm.Match(cell) }
+
+// compareForms notes two cells of which one is in a sortable form, if the other is a number or time in another form.
+func (c *orderCheck) compareForms(column int, a, b string) {
+	readsBoth := func(r *reading) bool {
+		_, okA := r.parse(a)
+		_, okB := r.parse(b)
+		return okA && okB
+	}
+	sameForm := len(a) == len(b) || (isSortable([]byte(a)) && isSortable([]byte(b)))
+	if c.mixed == nil && !sameForm && slices.ContainsFunc(c.readings[column], readsBoth) {
+		c.mixed = []string{a, b}
 	}
 }
 
@@ -106,6 +133,10 @@ func (c *orderCheck) compare(column int, lower, upper string) {
 }
 
 func (c *orderCheck) refusals() []warn.Warning {
+	if c.mixed != nil {
+		return []warn.Warning{warn.SortKeyOrder.Newf("the input and the table write sort keys in different forms, such as "+
+			"%.40q and %.40q; give the --sort_key_type with which the table was filled", c.mixed[0], c.mixed[1])}
+	}
 	var column string
 	var found *reading
 	types := slices.Repeat([]string{keyText}, len(c.columns))
@@ -123,6 +154,9 @@ func (c *orderCheck) refusals() []warn.Warning {
 	remedy := "--sort_key_type " + strings.Join(types, ",") + " stores them in a form that sorts by value"
 	if found.fractions {
 		remedy = "write them with leading zeros so that they sort by value"
+	}
+	if c.withStored {
+		remedy = "one of these is already stored, so begin with an empty table, where " + remedy
 	}
 	return []warn.Warning{warn.SortKeyOrder.Newf("the sort keys from the column %.60q would be out of order: as text, "+
 		"%.40q comes before %.40q; %s, or keep the text with --sort_key_type %s",

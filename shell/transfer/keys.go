@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/arionkv/arion/client/typed"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // A key comes from one column, is joined from several, or is generated.
@@ -45,6 +47,10 @@ func (m *mapper) readKey(r *row, w *wanted) (key []byte, blank bool, err error) 
 	key, err = m.keyOf(r, c)
 	if err == nil && w.keyType != "" {
 		key, err = m.sortableKey(c, key, w.keyType)
+	}
+	if err != nil && cmp.Or(w.keyType, keyText) != keyText {
+		m.warnings.add(r.line, warn.SortKeyOrder.Newf("a cell of the column %.60q is no sort key of the type %s, and its "+
+			"row would be rejected; correct the cell, or keep the text with --sort_key_type text", c.name, w.keyType))
 	}
 	return key, len(c.text) == 0 && !c.explicit, m.faultOf(w, err)
 }
@@ -103,6 +109,8 @@ func (m *mapper) sortableKey(c *cell, key []byte, keyType string) ([]byte, error
 
 // missingKeyError wraps the error for a row or file that has no usable hash key.
 type missingKeyError struct{ error }
+
+func (e missingKeyError) Unwrap() error { return e.error }
 
 // LacksKey reports whether err means that a row or file has no usable hash key.
 func LacksKey(err error) bool { return errors.As(err, new(missingKeyError)) }
@@ -188,5 +196,5 @@ func (r *jsonRows) soleWrapper() error {
 	if m.generated > 0 || r.array > 0 || at < 0 || !errors.Is(r.skipToDocument(), io.EOF) {
 		return nil
 	}
-	return wrapperError("key", r.row.cells[at].name)
+	return wrapperError{"key", r.row.cells[at].name}
 }

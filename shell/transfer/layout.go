@@ -149,6 +149,9 @@ func (h head) lacksHeader(i int, m *mapper) bool {
 	if numbered || named || h.headsValues(i) {
 		return false
 	}
+	if len(below) == 0 && r.filled() < 2 { // such as the error message of a failed download
+		return true
+	}
 	hasLabel := slices.ContainsFunc(r.cells, isLabel)
 	for at, text := range r.cells {
 		shape := shapeOf(text)

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cells"
 	"github.com/arionkv/arion/shell/warn"
 )
@@ -203,7 +204,11 @@ func (l *libraryReader) randomAccess(r io.Reader, in *bufio.Reader) (_ *io.Secti
 func (l *libraryReader) Part() float64 { return l.source.Part() }
 
 func (l *libraryReader) Warnings() []warn.Warning {
-	return slices.Concat(l.source.Warnings(), l.textReader.Warnings())
+	// A record's value is text in any case, so an infinity changes no type.
+	isHarmless := func(w warn.Warning) bool {
+		return w.Code == warn.InfiniteNumber.Name && !l.Document && l.Model != setting.ModelBins
+	}
+	return slices.DeleteFunc(slices.Concat(l.source.Warnings(), l.textReader.Warnings()), isHarmless)
 }
 
 // Close removes the temporary files and restores the previous memory limit.
@@ -227,8 +232,6 @@ type fieldRows struct {
 	export  *cells.Header // nil unless export has written the file
 	row     row
 }
-
-func (r *fieldRows) atEnd() error { return nil }
 
 func (r *fieldRows) next() (*row, error) {
 	fields, err := r.source.Next()

@@ -83,7 +83,10 @@ func unwrap(object []byte) (plain []byte, binary bool) {
 		if number, ok := plainNumber(inner); ok {
 			return number, false
 		}
-		if quoted { // NaN or Infinity
+		if string(inner) == `"NaN"` {
+			return []byte("null"), false
+		}
+		if quoted { // an infinity
 			return inner, false
 		}
 	case "$undefined":

@@ -8,6 +8,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/arionkv/arion/shell/warn"
 )
 
 // number is a number as people write it, such as -1,234.50. Its slices alias the text.
@@ -46,6 +48,26 @@ func parseNumber(text []byte, decimal byte) (n number, ok bool) {
 	}
 	n.exponent = text
 	return n, len(n.whole) > 0 || len(n.fraction) > 1
+}
+
+// infinityOf returns "Infinity" or "-Infinity" if text is an infinity as programs print it, and otherwise "".
+func infinityOf(text []byte) string {
+	if len(text) > len("-infinity") {
+		return ""
+	}
+	switch strings.ToLower(string(text)) {
+	case "inf", "+inf", "infinity", "+infinity", "∞":
+		return "Infinity"
+	case "-inf", "-infinity", "-∞":
+		return "-Infinity"
+	}
+	return ""
+}
+
+// InfinityRefusal returns the refusal for a column of numbers that has an infinity.
+func InfinityRefusal(column string) warn.Warning {
+	return warn.InfiniteNumber.Newf(`the column %.60q has an infinity, which JSON cannot represent, so it would be `+
+		`the string "Infinity" among numbers`, column)
 }
 
 func countDigits(text []byte) (n int) {

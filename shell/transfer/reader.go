@@ -259,9 +259,6 @@ type rows interface {
 	// next returns the next row, which is valid until the following call. Its errors are the same as those of
 	// Reader.Next.
 	next() (*row, error)
-	// atEnd is called if the file ends without any rows. It returns an error if the file should not be accepted
-	// as empty.
-	atEnd() error
 }
 
 // textReader converts the rows of a file to records.
@@ -273,13 +270,15 @@ type textReader struct {
 	pending []Record // records of the last row read
 	taken   int
 	mapped  int64 // number of rows converted
-	any     bool  // a record or a malformed row has been returned
 	parsed  bool  // at least one row has been parsed, so its columns are known
 }
 
 func (t *textReader) Next() (Record, error) {
 	for t.taken == len(t.pending) {
 		if err := t.fill(); err != nil {
+			if t.mapped == 0 && errors.As(err, new(wrapperError)) { // the whole file is mistaken, not one row
+				err = errors.New(err.Error())
+			}
 			return Record{}, err
 		}
 	}
@@ -291,12 +290,6 @@ func (t *textReader) Next() (Record, error) {
 func (t *textReader) fill() error {
 	t.pending, t.taken = t.pending[:0], 0
 	r, err := t.rows.next()
-	if errors.Is(err, io.EOF) && !t.any {
-		if err := t.rows.atEnd(); err != nil {
-			return err
-		}
-	}
-	t.any = t.any || !errors.Is(err, io.EOF)
 	if bad, ok := errors.AsType[*Malformed](err); ok && errors.Is(bad, errSuperseded) {
 		t.warnings.skip(bad.Line, remark("skipped, because %v", errSuperseded))
 		return nil

@@ -101,7 +101,7 @@ func TestNothingIsDroppedOrReinterpretedInSilence(t *testing.T) {
 		{"an unusual delimiter", "sku:a\nk:1\n", bySKU, `refused: there is no column "sku" among "sku:a"; --hash_key_column selects the column, and --delimiter…`, ""},
 		{"Windows-1252", "sku,a\nk,cr\xe8me\n", bySKU, "refused: line 2: it is not valid UTF-8; name the file's encoding with --encoding…", ""},
 		{"raw bytes", "sku,a\nk,\xe8\n", Options{HashKey: "sku", Spread: true, Encoding: "raw"}, "k/a=\xe8", ""},
-		{"no rows", "sku,a\n,\n", bySKU, "the file has a header but no rows", ""},
+		{"no rows", "sku,a\n,\n", bySKU, "", ""},
 		{"the export of an empty table", "hash_key,sort_key,value,expires\n", Options{}, "", ""},
 		{"JSON under the ending of CSV", `{"hash_key":{"utf8":"k"},"value":"v"}`, Options{FileName: "OLD.CSV"}, "k/=v", ""},
 		{"JSON under the ending of the binary form", `{"hash_key":{"utf8":"k"},"value":"v"}`, Options{FileName: "OLD.BIN"}, "k/=v", ""},

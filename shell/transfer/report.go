@@ -24,8 +24,9 @@ type Report struct {
 	// Mapped and Skipped count the rows that were converted to records, and those that were skipped. All other rows
 	// were headers, were empty, or were returned as a *Malformed.
 	Mapped, Skipped int64
-	// OwnKeys is true if the keys are those of a table, and so need no check. Whole is true if the file is an export
-	// of whole records, about which nothing is guessed. Both are known once the first record has been read.
+	// OwnKeys is true if the keys are those of a table, whose order needs no check. Whole is true if the file is an
+	// export of whole records in a format that people do not edit, and so needs no check at all. Both are known once
+	// the first record has been read.
 	OwnKeys, Whole bool
 }
 
@@ -55,6 +56,7 @@ func (t *textReader) report() Report {
 		r.Layout = Layout{}
 		return r
 	}
+	r.Whole = false
 	if len(t.ColumnNames) == 0 {
 		r.Layout.HeaderLine = h.line
 	}

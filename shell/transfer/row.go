@@ -149,7 +149,7 @@ func (r *row) wrapped(w *wanted) error {
 		objects := r.json && isArrayOfObjects(c.text)
 		if objects && (len(r.cells) == 1 || bytes.Contains(c.text, []byte(`"`+w.name+`"`))) {
 			w.seen = true // suppress the warning about the flag, which would be misleading
-			return wrapperError(w.name, c.name)
+			return wrapperError{w.name, c.name}
 		}
 	}
 	return nil
@@ -159,9 +159,12 @@ func isArrayOfObjects(value []byte) bool {
 	return value[0] == '[' && bytes.HasPrefix(bytes.TrimSpace(value[1:]), []byte("{"))
 }
 
-func wrapperError(lacked, field string) error {
-	return fmt.Errorf("it has no %s, and seems to wrap its records in the field %.60q; "+
-		"import that array alone, as jq '.[%.60q]' prints it", lacked, field, field)
+// wrapperError is the error for a JSON object that lacks a column, and seems to hold the real rows in one field.
+type wrapperError struct{ lacked, field string }
+
+func (e wrapperError) Error() string {
+	return fmt.Sprintf("it has no %s, and seems to wrap its records in the field %.60q; "+
+		"import that array alone, as jq '.[%.60q]' prints it", e.lacked, e.field, e.field)
 }
 
 // names formats the names of the row's first columns for an error message.

@@ -84,14 +84,6 @@ func (r *sheetRows) take() SheetRow {
 	return next
 }
 
-func (r *sheetRows) atEnd() error {
-	// an export of an empty table consists of just its header, and is accepted
-	if r.header != nil && r.header.export == nil {
-		return ErrNoRows
-	}
-	return nil
-}
-
 func (r *sheetRows) next() (*row, error) {
 	isName := func(text, name string) bool { return trimName(text) == name }
 	for r.peek(0) {

@@ -3,6 +3,7 @@ package transfer
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -33,10 +34,13 @@ type surveyedColumn struct {
 	firstText                                 string // describes the first text cell
 	suggested                                 cellType
 	separators
-	inexact bool // a float cannot hold some number
+	infinity string // describes the first cell that is an infinity
+	inexact  bool   // a float cannot hold some number
 	// hours counts the cells of a time column that are both a Unix time and a date with an hour.
 	hours  int64
 	stored []cellType // the types of this field in the table's documents
+	// storedMarker is a marker such as "NA" that one of the table's documents has as a string in this field.
+	storedMarker string
 }
 
 // settledTexts is the number of text cells after which a column is no longer examined.
@@ -61,7 +65,7 @@ func isMissing(text []byte) bool {
 	})
 }
 
-var missingMarkers = bytes.Fields([]byte("NA N/A NULL NaN #N/A"))
+var missingMarkers = bytes.Fields([]byte("NA N/A NULL NaN -NaN #N/A <NA>"))
 
 // observe records a cell of a column whose type is to be inferred.
 func (c *surveyedColumn) observe(m *mapper, line int64, seen *cell) {
@@ -74,6 +78,8 @@ func (c *surveyedColumn) observe(m *mapper, line int64, seen *cell) {
 		c.numbers++
 	case isMissing(text):
 		c.missing++
+	case infinityOf(text) != "":
+		c.observeInfinity(line, text)
 	case bytes.EqualFold(text, []byte("true")) || bytes.EqualFold(text, []byte("false")):
 		c.bools++
 	case (text[0] == '[' || text[0] == '{') && jsontext.Value(text).IsValid():
@@ -83,6 +89,12 @@ func (c *surveyedColumn) observe(m *mapper, line int64, seen *cell) {
 		c.suggested = suggestedType(text)
 	default:
 		c.texts++
+	}
+}
+
+func (c *surveyedColumn) observeInfinity(line int64, text []byte) {
+	if c.infinity == "" {
+		c.infinity = describeCell(line, text)
 	}
 }
 
@@ -141,6 +153,7 @@ func (c *surveyedColumn) kind() cellType {
 	switch {
 	case c.declared != "":
 		return c.declared
+	case c.infinity != "" && c.numbers == 0: // INF is also a code
 	case cells == 0 && (c.missing == 0 || (len(c.stored) > 0 && !slices.Contains(c.stored, typeText))):
 		return typeEmpty
 	case cells == 0:
@@ -165,8 +178,11 @@ func (s *Survey) Compare(document []byte) {
 	}
 	eachChild(document, func(name string, value []byte) bool {
 		c, kind := s.byName[name], kinds[jsontext.Value(value).Kind()]
-		isBlank := string(value) == `""` || isMissing(bytes.Trim(value, `"`))
-		if c != nil && kind != "" && !isBlank && !slices.Contains(c.stored, kind) {
+		switch {
+		case c == nil || kind == "" || string(value) == `""`:
+		case isMissing(bytes.Trim(value, `"`)):
+			c.storedMarker = string(value)
+		case !slices.Contains(c.stored, kind):
 			c.stored = append(c.stored, kind)
 		}
 		return true
@@ -188,7 +204,8 @@ func (s *Survey) Conclude() (Inferred, []warn.Warning) {
 	all := convention{flag: s.options.decimalFlag()}
 	for _, c := range s.columns {
 		if c.kind() == typeNumber {
-			all.points, all.commas = all.points || c.point != "", all.commas || c.comma != ""
+			all.points = all.points || c.point != "" || c.groupsWithCommas()
+			all.commas = all.commas || c.comma != "" || (c.listComma != "" && c.declared != "")
 		}
 	}
 	inferred := Inferred{Types: map[string]cellType{}, Commas: map[string]bool{}, List: []string{}}
@@ -200,6 +217,10 @@ func (s *Survey) Conclude() (Inferred, []warn.Warning) {
 				found.add(0, ambiguousNumber(c.name, doubt, s.flagForText(c)))
 			}
 			inferred.Commas[c.name] = decimal == ','
+		}
+		if kind == typeNumber && c.infinity != "" && s.options.Document {
+			found.add(0, InfinityRefusal(c.name).WithAdvice(fmt.Sprintf("%s, which --also_null can store as null; %s "+
+				"keeps the whole column as text", c.infinity, typesFlag(c.name, typeText))))
 		}
 		if kind == typeTime && c.hours > 0 && c.hours == c.numbers {
 			found.add(0, warn.AmbiguousNumber.Newf("the times in the column %.60q could be Unix seconds or dates with "+
@@ -226,6 +247,10 @@ func (s *Survey) concludeType(c *surveyedColumn, inferred *Inferred, found *warn
 	switch {
 	case kind != typeEmpty && len(c.stored) > 0 && !slices.Contains(c.stored, kind):
 		found.add(0, c.conflict(kind))
+	case kind != typeEmpty && kind != typeText && len(c.stored) == 0 && c.storedMarker != "":
+		found.add(0, warn.TypeConflict.Newf("the column %.60q would be stored as %s, but the table's documents have "+
+			"the string %s in that field; add %s, and import the earlier files again with that flag to make it null",
+			c.name, kind, c.storedMarker, typesFlag(c.name, kind)))
 	case kind != typeText:
 	case c.suggested != "" && s.options.Document:
 		found.add(0, remark("the column %.60q is stored as text: %s; %s converts it",
@@ -253,7 +278,8 @@ func (c *surveyedColumn) conflict(kind cellType) warn.Warning {
 
 // binKind returns the column's type in a table of the bins model, which distinguishes integers from floats.
 func (c *surveyedColumn) binKind(decimalComma bool) cellType {
-	whole := !c.fractions && ((decimalComma && c.openComma == "") || (!decimalComma && c.openPoint == ""))
+	whole := !c.fractions && c.infinity == "" &&
+		((decimalComma && c.openComma == "") || (!decimalComma && c.openPoint == ""))
 	switch {
 	case c.kind() != typeNumber || (!whole && c.inexact):
 		return typeText

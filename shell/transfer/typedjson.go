@@ -132,6 +132,8 @@ func isExpiryName(folded string) bool {
 	return strings.Contains(folded, "ttl") || strings.Contains(folded, "expir")
 }
 
+var infiniteWrapper = regexp.MustCompile(`"\$number\w+"\s*:\s*"-?Infinity"`)
+
 // convertDocument converts a row of MongoDB Extended JSON to plain JSON.
 func (t *typedJSON) convertDocument(r *row) error {
 	if t.format == "" && slices.ContainsFunc(r.cells, func(c cell) bool { return isWrapper(c.text) }) {
@@ -139,6 +141,11 @@ func (t *typedJSON) convertDocument(r *row) error {
 	}
 	if t.format == MongoDB {
 		t.checkExpiry(r, expiresInMongoDB, "MongoDB expires a document only if a field with exactly that name has a $date")
+	}
+	for _, c := range r.cells {
+		if t.m.Document && infiniteWrapper.Match(c.text) && !t.m.ignores(c.column) {
+			t.m.warnings.add(r.line, InfinityRefusal(c.name))
+		}
 	}
 	return t.convert(r, func(c *cell) bool { return bytes.Contains(c.text, []byte(`"$`)) }, appendExtended)
 }

@@ -181,6 +181,11 @@ func (m *mapper) appendAs(out []byte, r *row, c *cell, content []byte) ([]byte, 
 		return appendList(out, content)
 	case len(content) == 0 || isMissing(content):
 		return append(out, "null"...), nil
+	case kind == typeNumber && infinityOf(content) != "":
+		if c.typing.surveyed != nil {
+			c.typing.surveyed.observeInfinity(r.line, content)
+		}
+		return strconv.AppendQuote(out, infinityOf(content)), nil
 	case kind == typeNumber:
 		return m.appendNumber(out, r, c, content)
 	case kind == typeBool:

@@ -18,10 +18,12 @@ var (
 		"DynamoDB's exports cannot be applied in the order of their changes.")
 	GuessedKey = DefineRefusal("guessed-key",
 		"No flag names the key, and the column `id` is empty in some rows, or would replace different records.")
+	InfiniteNumber = DefineRefusal("infinite-number",
+		"A column of numbers has an infinity, which JSON cannot represent. If accepted, it is stored as a string.")
 	ShortRows = DefineRefusal("short-rows",
 		"Many rows have fewer cells than the header. If accepted, those rows are rejected.")
 	SortKeyOrder = DefineRefusal("sort-key-order",
-		"The sort keys are numbers or times, and would sort in another order as text.")
+		"The sort keys would not sort by their values, among themselves or beside the stored ones.")
 	TableFormat = DefineRefusal("table-format",
 		"The files belong to a Delta Lake, Iceberg or Hudi table, and may contain deleted or outdated rows.")
 	TypeConflict = DefineRefusal("type-conflict",

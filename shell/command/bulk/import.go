@@ -248,7 +248,7 @@ func (m *importer) read(size int) (batch *importBatch, read int, err error) {
 			r.Expires, r.Hash = time.Time{}, nil
 		}
 		switch bad, malformed := errors.AsType[*transfer.Malformed](err); {
-		case m.isEnd(err):
+		case errors.Is(err, io.EOF):
 			m.ended = true
 			return batch, read, nil
 		case malformed:

@@ -95,7 +95,8 @@ type checkedRows struct {
 	snapshot    bool   // some file is a snapshot of Redis
 }
 
-// checkRows reads all rows. Unless the import is strict, it reads only the first record of an export.
+// checkRows reads all rows. Unless the import is strict, it reads only the first record of a file that
+// transfer.Report.Whole describes.
 func (m *importer) checkRows(ctx context.Context) (*checkedRows, error) {
 	pass := &checkedRows{survey: &transfer.Survey{}}
 	o := m.state.Plan.applyTo(m.options)
@@ -108,20 +109,24 @@ func (m *importer) checkRows(ctx context.Context) (*checkedRows, error) {
 		err := m.readFile(ctx, i, o, &pass.ofFiles, func(in transfer.Reader, r transfer.Record, bad error) error {
 			if report == nil {
 				report, pass.snapshot = new(transfer.ReportOf(in)), pass.snapshot || transfer.IsRDB(in)
+				keys.BeginFile(i, report.OwnKeys)
 			}
 			switch {
 			case report.Whole && trustsExports:
 				return io.EOF
 			case bad != nil:
 				pass.reject(m.inFile(i, bad.Error()), transfer.LacksKey(bad))
-			case !report.OwnKeys && o.KeyPrefix == "" && !pass.survey.HasChanges():
-				return keys.Add(r, i, in.Line())
+			case !report.Whole && o.KeyPrefix == "" && !pass.survey.HasChanges():
+				return keys.Add(r, in.Line())
 			}
 			return nil
 		})
 		if err != nil {
 			return nil, err
 		}
+	}
+	if err := m.addStoredKeys(ctx, keys); err != nil {
+		return nil, err
 	}
 	found, err := keys.Conclude(func(file int, line int64) string { return m.inFile(file, fmt.Sprint("line ", line)) })
 	m.findings.add(found...)
@@ -152,10 +157,8 @@ func (m *importer) readFile(ctx context.Context, i int, o transfer.Options, foun
 	for err == nil {
 		r, bad := in.Next()
 		switch {
-		case m.isEnd(bad):
+		case errors.Is(bad, io.EOF):
 			err = io.EOF
-		case errors.Is(bad, transfer.ErrNoRows):
-			err = fmt.Errorf("%s: %w", m.files[i], bad)
 		case bad != nil && !errors.As(bad, new(*transfer.Malformed)):
 			err = cli.Usagef(m.files[i] + ": " + bad.Error())
 		default:
@@ -168,9 +171,4 @@ func (m *importer) readFile(ctx context.Context, i int, o transfer.Options, foun
 		return nil
 	}
 	return err
-}
-
-// isEnd reports whether err is the end of a file. An export into several files may contain some without rows.
-func (m *importer) isEnd(err error) bool {
-	return errors.Is(err, io.EOF) || (errors.Is(err, transfer.ErrNoRows) && len(m.files) > 1)
 }

@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -98,6 +99,36 @@ func (m *importer) compareTypes(ctx context.Context, survey *transfer.Survey) er
 		return nil
 	}
 	return err
+}
+
+// addStoredKeys shows the check the lowest and highest sort keys that the table has under some of the input's hash keys.
+func (m *importer) addStoredKeys(ctx context.Context, keys *transfer.KeyCheck) error {
+	const keysPerEnd = 10
+	ctx, cancel := context.WithTimeout(ctx, m.c.Session.Timeout)
+	defer cancel()
+	hashKeys := keys.SampledHashKeys()
+	var pending []*client.Deferred[client.Records]
+	for _, hashKey := range hashKeys {
+		for _, reverse := range []bool{false, true} {
+			o := client.RangeOptions{Reverse: reverse}
+			o.MaxCount, o.NoValue = keysPerEnd, true
+			pending = append(pending, m.table.MultiGetRangeAsync(ctx, []byte(hashKey), o))
+		}
+	}
+	for i, lookup := range pending {
+		stored, err := lookup.Wait(ctx)
+		if mayNotRead(err) {
+			m.findings.add(warn.Warning{Text: "the table cannot be read, so its sort keys were not compared"})
+			return nil
+		}
+		for _, r := range stored.Records {
+			err = cmp.Or(err, keys.AddStored([]byte(hashKeys[i/2]), r.SortKey))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkStoredRecords refuses a key that the import has chosen, if some row lacks it or would replace a different

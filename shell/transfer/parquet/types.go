@@ -9,6 +9,7 @@ import (
 	"github.com/parquet-go/parquet-go/deprecated"
 	"github.com/parquet-go/parquet-go/format"
 
+	"github.com/arionkv/arion/shell/transfer"
 	"github.com/arionkv/arion/shell/warn"
 )
 
@@ -142,12 +143,11 @@ func (n *node) isFloat() bool {
 	return n.Type.V == format.Float || n.Type.V == format.Double || (isHalf && !n.binary)
 }
 
-// infinityWarnings returns a warning for each column in which an infinity has been read so far.
+// infinityWarnings returns a refusal for each column in which an infinity has been read so far.
 func (r *reader) infinityWarnings() (all []warn.Warning) {
 	for _, field := range r.fields {
 		if slices.ContainsFunc(field.leaves, func(leaf *node) bool { return leaf.infinite }) {
-			all = append(all, warn.ContentChanged.Newf(
-				"the column %.60q has an infinity, which JSON cannot represent, so it is read as text", field.Name))
+			all = append(all, transfer.InfinityRefusal(field.Name))
 		}
 	}
 	return all

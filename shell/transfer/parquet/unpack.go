@@ -16,6 +16,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/parquet-go/parquet-go/compress"
 	"github.com/parquet-go/parquet-go/format"
+
+	"github.com/arionkv/arion/shell/transfer"
 )
 
 // spoolFile is a temporary file that holds one decompressed page. It is created on first use.
@@ -34,7 +36,7 @@ func (f *spoolFile) unpack(codec compress.Codec, packed *io.SectionReader, size 
 		return unpackInMemory(codec, packed, size)
 	}
 	if f.file == nil {
-		if f.file, err = os.CreateTemp("", "arion-page-*"); err != nil {
+		if f.file, err = transfer.TemporaryFile(); err != nil {
 			return nil, err
 		}
 	}
@@ -65,7 +67,7 @@ func (f *spoolFile) remove() error {
 	if f.file == nil {
 		return nil
 	}
-	return errors.Join(f.file.Close(), os.Remove(f.file.Name()))
+	return transfer.Discard(f.file)
 }
 
 // pageWriter writes a file from offset 0, and fails if more than size bytes are written.
