@@ -2,7 +2,6 @@ package transfer
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -46,14 +45,4 @@ func firstNames(value []byte) (names []string) {
 		_ = d.SkipValue() // after an error, PeekKind ends the loop
 	}
 	return names
-}
-
-var unnamedIndex = regexp.MustCompile(`^__index_level_\d+__$`)
-
-// noteUnnamedIndex says in the summary if c is the column in which pandas saved the row index of a Parquet file.
-func (m *mapper) noteUnnamedIndex(c *column, marked bool) {
-	if (marked || unnamedIndex.MatchString(c.name)) && m.takesAll() && !m.flagNames(c) {
-		m.warnings.add(0, remark("the unnamed pandas index is stored as %q; --ignore_columns %[1]s omits it",
-			c.name))
-	}
 }

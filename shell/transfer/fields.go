@@ -1,12 +1,10 @@
 package transfer
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -42,7 +40,7 @@ type FieldWriter struct {
 	paths  []fieldPath // the explicitly named fields, which come first
 	listed int         // the number of columns that do not depend on the documents
 	all    bool
-	spool  *os.File
+	spool  Spool
 	held   Writer // writes to spool
 	// probe is used to test whether the format can store a string unchanged. It is nil for JSON Lines.
 	probe RowWriter
@@ -97,10 +95,10 @@ func NewFieldWriter(f Format, out io.Writer, fields []string) (_ *FieldWriter, e
 		}
 	}
 	w.listed = len(w.columns)
-	if err := w.open(); err != nil {
-		return nil, errors.Join(err, w.Close())
+	if w.held, err = newBinaryWriter(&w.spool, false); err == nil && f != JSONL {
+		w.probe, err = newRowWriter(f, io.Discard, []Column{{Name: "probe"}})
 	}
-	return w, nil
+	return w, err
 }
 
 // addPath adds a column for a path, unless the path already has one.
@@ -146,19 +144,6 @@ func columnName(path string) string {
 		}
 	}
 	return strings.ReplaceAll(path, "`", "")
-}
-
-func (w *FieldWriter) open() (err error) {
-	if w.format != JSONL {
-		if w.probe, err = newRowWriter(w.format, io.Discard, []Column{{Name: "probe"}}); err != nil {
-			return err
-		}
-	}
-	if w.spool, err = TemporaryFile(); err != nil {
-		return err
-	}
-	w.held, err = newBinaryWriter(w.spool, false)
-	return err
 }
 
 func (w *FieldWriter) placeOf(name string) int {
@@ -301,10 +286,7 @@ func (w *FieldWriter) End() error {
 
 // eachRow reads the spooled records. For each one, it fills w.cells and calls write.
 func (w *FieldWriter) eachRow(write func() error) error {
-	if _, err := w.spool.Seek(0, io.SeekStart); err != nil {
-		return err
-	}
-	in, err := newBinaryReader(bufio.NewReader(w.spool))
+	in, err := newBinaryReader(w.spool.Reader())
 	if err != nil {
 		return err
 	}
@@ -340,8 +322,5 @@ func (w *FieldWriter) Close() (err error) {
 	if w.probe != nil {
 		err = w.probe.Close()
 	}
-	if w.spool != nil {
-		err = errors.Join(err, Discard(w.spool))
-	}
-	return err
+	return errors.Join(err, w.spool.Close())
 }

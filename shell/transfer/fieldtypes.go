@@ -68,7 +68,7 @@ func (c *fieldColumn) widen(cell fieldCell) {
 		if _, err := strconv.ParseInt(string(cell.text), 10, 64); err == nil {
 			kind = IntegerColumn
 		}
-		c.inexact = c.inexact || !isExactFloat(string(cell.text))
+		c.inexact = c.inexact || !fitsFloat(string(cell.text))
 	}
 	switch {
 	case !c.filled || c.Type == kind:
@@ -81,18 +81,6 @@ func (c *fieldColumn) widen(cell fieldCell) {
 	if c.Type == FloatColumn && c.inexact {
 		c.Type = TextColumn
 	}
-}
-
-// isExactFloat reports whether a float64 preserves all the significant digits of a JSON number.
-func isExactFloat(number string) bool {
-	digits := func(number string) string {
-		mantissa, _, _ := strings.Cut(strings.ToLower(number), "e")
-		return strings.Trim(strings.Replace(mantissa, ".", "", 1), "-0")
-	}
-	f, err := strconv.ParseFloat(number, 64)
-	want := digits(number)
-	return err == nil && (want == digits(strconv.FormatFloat(f, 'e', -1, 64)) ||
-		want == digits(strconv.FormatFloat(f, 'e', max(0, len(want)-1), 64)))
 }
 
 // convert returns a cell's text in the syntax of the column's given type, or an error if it is not of that type.
@@ -116,7 +104,7 @@ func convertCell(kind ColumnType, text string) (string, error) {
 		if _, err := strconv.ParseInt(text, 10, 64); err == nil || kind == FloatColumn {
 			return text, nil
 		}
-		if f != math.Trunc(f) || math.Abs(f) >= 1<<53 || !isExactFloat(text) {
+		if f != math.Trunc(f) || math.Abs(f) >= 1<<53 || !fitsFloat(text) {
 			return "", errors.New("is not a 64-bit integer")
 		}
 		return strconv.FormatInt(int64(f), 10), nil

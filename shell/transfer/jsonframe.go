@@ -14,7 +14,7 @@ import (
 // malformed document that would stop a parser, and can limit the size of each document before it is parsed.
 type jsonFramer struct {
 	in       *textfile.Reader
-	warnings *warnings
+	warnings *Findings
 
 	piece   textfile.Piece // Text is the unread remainder
 	atStart bool           // at the start of a line

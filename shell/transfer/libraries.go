@@ -62,11 +62,6 @@ type Field struct {
 	JSON []byte
 	// Binary is true if JSON is a string that contains base64-encoded bytes.
 	Binary bool
-	// RangeIndex marks a pandas range index, which the file describes in its metadata but does not store as a
-	// column.
-	RangeIndex bool
-	// UnnamedIndex marks an unnamed pandas index for which fastparquet has generated a name.
-	UnnamedIndex bool
 }
 
 // Libraries holds the functions that read and write the formats which this package does not implement itself.
@@ -137,7 +132,7 @@ func openByContent(f Format, r io.Reader, in *bufio.Reader, o Options) (Reader, 
 type libraryReader struct {
 	textReader
 	source  source
-	spooled *os.File // temporary copy; nil if the input is read in place
+	spooled Spool // empty if the input is read in place
 	// formerLimit is the process's memory limit before the file was opened.
 	formerLimit int64
 }
@@ -179,7 +174,7 @@ func openWithLibrary(f Format, r io.Reader, in *bufio.Reader, o Options) (_ Read
 
 // randomAccess returns a seekable view of the input: the input itself if it is an uncompressed regular file,
 // and otherwise a temporary copy of its content.
-func (l *libraryReader) randomAccess(r io.Reader, in *bufio.Reader) (_ *io.SectionReader, err error) {
+func (l *libraryReader) randomAccess(r io.Reader, in *bufio.Reader) (*io.SectionReader, error) {
 	if file, ok := r.(*os.File); ok {
 		head := make([]byte, len(zipMagic))
 		info, statErr := file.Stat()
@@ -187,16 +182,13 @@ func (l *libraryReader) randomAccess(r io.Reader, in *bufio.Reader) (_ *io.Secti
 			return io.NewSectionReader(file, 0, info.Size()), nil
 		}
 	}
-	if l.spooled, err = TemporaryFile(); err != nil {
-		return nil, err
-	}
-	size, err := io.Copy(l.spooled, io.LimitReader(in, maxSpooled+1))
+	size, err := io.Copy(&l.spooled, io.LimitReader(in, maxSpooled+1))
 	if err == nil && size > maxSpooled {
 		err = fmt.Errorf(
 			"the input exceeds the limit of %d MiB for a pipe or a compressed file; save it as an uncompressed file first",
 			maxSpooled>>20)
 	}
-	return io.NewSectionReader(l.spooled, 0, size), err
+	return l.spooled.Reader(), err
 }
 
 // Part returns the fraction of the rows that has been read. The file offset cannot be used for this, because
@@ -217,10 +209,7 @@ func (l *libraryReader) Close() (err error) {
 	if l.source != nil {
 		err = l.source.Close()
 	}
-	if l.spooled != nil {
-		err = errors.Join(err, Discard(l.spooled))
-	}
-	return err
+	return errors.Join(err, l.spooled.Close())
 }
 
 // fieldRows presents typed rows as JSON objects.
@@ -250,7 +239,6 @@ func (r *fieldRows) next() (*row, error) {
 	for i, f := range append(slices.Clip(fields), r.folders...) {
 		if i == len(r.columns) {
 			r.columns = append(r.columns, newColumn(f.Name))
-			r.m.noteUnnamedIndex(r.columns[i], f.UnnamedIndex)
 		}
 		r.row.cells = append(r.row.cells, cell{column: r.columns[i], text: f.JSON, binary: f.Binary})
 		r.row.text = append(append(append(append(r.row.text, f.Name...), '='), f.JSON...), ' ')

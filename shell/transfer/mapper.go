@@ -15,7 +15,7 @@ import (
 type mapper struct {
 	Options
 	format   Format
-	warnings warnings
+	warnings Findings
 	// delimiter separates the cells of a CSV file. It is 0 for other formats.
 	delimiter byte
 	// See Report.

@@ -153,18 +153,13 @@ func minusForParentheses(text string) string {
 // fitsFloat reports whether a 64-bit float preserves all the significant digits of a JSON number.
 func fitsFloat(text string) bool {
 	f, err := strconv.ParseFloat(text, 64)
-	return err == nil && keepsDigits(text, f)
-}
-
-// keepsDigits reports whether f, which was parsed from text, preserves all the significant digits of text.
-func keepsDigits(text string, f float64) bool {
 	digits := func(number string) string {
 		mantissa, _, _ := strings.Cut(strings.ToLower(number), "e")
 		return strings.Trim(strings.Replace(mantissa, ".", "", 1), "-0")
 	}
 	want := digits(text)
 	shortest, full := strconv.FormatFloat(f, 'e', -1, 64), strconv.FormatFloat(f, 'e', max(0, len(want)-1), 64)
-	return want == digits(shortest) || want == digits(full)
+	return err == nil && (want == digits(shortest) || want == digits(full))
 }
 
 // losesDigits reports whether a JSON value contains, at any depth, a fraction that a float cannot hold.

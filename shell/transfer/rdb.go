@@ -12,7 +12,6 @@ import (
 
 	"github.com/arionkv/arion/idl/redis/rdb"
 	"github.com/arionkv/arion/internal/plural"
-	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/warn"
 )
 
@@ -125,9 +124,8 @@ func IsRDB(r Reader) bool {
 }
 
 func newRDBReader(in io.Reader, o *Options) (Reader, error) {
-	if o.Model != setting.ModelRecords || o.named() || o.ExpiresColumn+o.TTLColumn != "" || o.TTL != 0 || len(o.Ignore) > 0 || o.SkipEmpty {
-		return nil,
-			errors.New("an RDB file can only be imported into a table with the records model, without column flags or --ttl")
+	if err := o.refuseMapping("an RDB file"); err != nil {
+		return nil, err
 	}
 	decoder, err := rdb.NewReader(in)
 	if err != nil {

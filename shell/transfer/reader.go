@@ -165,6 +165,15 @@ func (o *Options) check() error {
 	return o.checkSortKeyTypes()
 }
 
+// refuseMapping returns an error unless the options leave records as they are. kind describes a file without columns.
+func (o *Options) refuseMapping(kind string) error {
+	changesExpiry := o.ExpiresColumn+o.TTLColumn != "" || o.TTL != 0
+	if o.Model != setting.ModelRecords || o.named() || changesExpiry || len(o.Ignore) > 0 || o.SkipEmpty {
+		return fmt.Errorf("%s can only be imported into a table with the records model, without column flags or --ttl", kind)
+	}
+	return nil
+}
+
 // refuseCellFlags returns an error if the options include a flag that applies only to CSV files and workbooks.
 // The argument describes the file's actual format for the error message.
 func (o *Options) refuseCellFlags(kind string) error {
@@ -188,9 +197,8 @@ func NewReader(f Format, r io.Reader, o Options) (Reader, error) {
 		return nil, err
 	}
 	if f == Binary || f == "" && isBinary(in, o.FileName) {
-		if o.Model != setting.ModelRecords || o.named() || o.ExpiresColumn+o.TTLColumn != "" || o.TTL != 0 || len(o.Ignore) > 0 {
-			return nil,
-				errors.New("a binary export can only be imported into a table with the records model, without column flags or --ttl")
+		if err := o.refuseMapping("a binary export"); err != nil {
+			return nil, err
 		}
 		return newBinaryReader(in)
 	}
@@ -326,7 +334,7 @@ func (t *textReader) noteColumns(r *row) {
 
 func (t *textReader) Line() int64 { return t.line }
 
-func (t *textReader) Warnings() []warn.Warning { return t.warnings.list() }
+func (t *textReader) Warnings() []warn.Warning { return t.warnings.List() }
 
 // checkEncoding returns a fatal error for text that is not valid in the file's encoding.
 func checkEncoding(in *textfile.Reader, text textfile.Piece) error {

@@ -91,12 +91,7 @@ func (s *sorter) each(visit func(entry []byte)) error {
 	return nil
 }
 
-func (s *sorter) close() error {
-	if s.file == nil {
-		return nil
-	}
-	return Discard(s.file)
-}
+func (s *sorter) close() error { return Discard(s.file) }
 
 type run struct {
 	in     *bufio.Reader

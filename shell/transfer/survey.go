@@ -199,7 +199,7 @@ func (s *Survey) HasChanges() bool { return s.hasChanges }
 
 // Conclude returns the types of the columns, and the refusals and remarks that concern all files together.
 func (s *Survey) Conclude() (Inferred, []warn.Warning) {
-	var found warnings
+	var found Findings
 	s.reportUnseen(&found)
 	all := convention{flag: s.options.decimalFlag()}
 	for _, c := range s.columns {
@@ -230,10 +230,10 @@ func (s *Survey) Conclude() (Inferred, []warn.Warning) {
 			s.concludeType(c, &inferred, &found)
 		}
 	}
-	return inferred, found.list()
+	return inferred, found.List()
 }
 
-func (s *Survey) concludeType(c *surveyedColumn, inferred *Inferred, found *warnings) {
+func (s *Survey) concludeType(c *surveyedColumn, inferred *Inferred, found *Findings) {
 	kind := c.kind()
 	if s.options.Model == setting.ModelBins {
 		kind = c.binKind(inferred.Commas[c.name])
@@ -297,7 +297,7 @@ func (s *Survey) flagForText(c *surveyedColumn) string {
 }
 
 // reportUnseen refuses the flags that name a field which no row of any file has.
-func (s *Survey) reportUnseen(found *warnings) {
+func (s *Survey) reportUnseen(found *Findings) {
 	seen := map[[2]string]bool{}
 	for _, w := range s.named {
 		id := [2]string{w.flag, w.name}

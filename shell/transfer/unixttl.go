@@ -27,19 +27,13 @@ func looksLikeTime(text string) bool {
 	return err == nil && !isNever(text)
 }
 
-// isMistakenTime reports whether a value of the ttl_seconds column is more likely a point in time
-// than a duration. It accepts exactly one or two billion seconds as durations, because scripts use those for
-// "practically never".
-func isMistakenTime(text string) bool {
-	return looksLikeTime(text) && text != "1000000000" && text != "2000000000"
-}
-
 // ttlOf parses the text of a cell in the TTL column, and rejects values that look like timestamps.
 func (m *mapper) ttlOf(text string) (time.Duration, error) {
 	ttl, err := ParseTTL(text)
 	switch {
 	case err == nil && ttl < firstUnixTime*time.Second:
-	case isMistakenTime(text), m.TTLColumn != "" && looksLikeTime(text):
+	case m.TTLColumn == "" && (text == "1000000000" || text == "2000000000"): // scripts use these for "never"
+	case looksLikeTime(text):
 		return 0, fmt.Errorf("%s looks like a time and not like a duration; give the column to --expires_column, "+
 			"or write a duration with its unit, as in 15000d", text)
 	}

@@ -15,54 +15,61 @@ func remark(format string, args ...any) warn.Warning {
 	return warn.Warning{Text: fmt.Sprintf(format, args...)}
 }
 
-// warnings collects a file's refusals, warnings and remarks. One that applies to several rows is reported once.
-type warnings struct {
-	all     []*warning
-	byText  map[warn.Warning]*warning
+// Findings collects a file's refusals, warnings and remarks. One that applies to several places is reported once.
+type Findings struct {
+	all     []*finding
+	byText  map[warn.Warning]*finding
 	perCode map[string]int
 	skipped int64 // number of rows skipped
 }
 
-type warning struct {
-	text        warn.Warning
-	count, line int64 // line is the first occurrence, or 0 if the warning is about the whole file
+type finding struct {
+	text  warn.Warning
+	place string // the first occurrence; empty if the finding is about the whole file
+	count int64
 }
 
-func (w *warnings) add(line int64, text warn.Warning) {
-	if known := w.byText[text]; known != nil {
-		known.count++
-		return
+// AddAt adds a finding about a place such as a line or a cell, or about the whole file if place is empty.
+func (f *Findings) AddAt(place string, text warn.Warning) {
+	if f.byText == nil {
+		f.byText, f.perCode = map[warn.Warning]*finding{}, map[string]int{}
 	}
-	if w.byText == nil {
-		w.byText, w.perCode = map[warn.Warning]*warning{}, map[string]int{}
+	if f.byText[text] == nil && f.perCode[text.Code] >= maxWarnings {
+		text, place = remark("further remarks and warnings are not shown"), ""
 	}
-	w.perCode[text.Code]++
-	if w.perCode[text.Code] > maxWarnings {
-		text = remark("further remarks and warnings are not shown")
-		if w.byText[text] != nil {
-			return
-		}
-		line = 0
+	if f.byText[text] == nil {
+		f.byText[text] = &finding{text: text, place: place}
+		f.all = append(f.all, f.byText[text])
+		f.perCode[text.Code]++
 	}
-	w.byText[text] = &warning{text: text, count: 1, line: line}
-	w.all = append(w.all, w.byText[text])
+	f.byText[text].count++
+}
+
+// add adds a finding about a line, or about the whole file if line is 0.
+func (f *Findings) add(line int64, text warn.Warning) {
+	place := ""
+	if line > 0 && f.byText[text] == nil {
+		place = fmt.Sprint("line ", line)
+	}
+	f.AddAt(place, text)
 }
 
 // skip counts a skipped row and adds the reason.
-func (w *warnings) skip(line int64, text warn.Warning) {
-	w.skipped++
-	w.add(line, text)
+func (f *Findings) skip(line int64, text warn.Warning) {
+	f.skipped++
+	f.add(line, text)
 }
 
-func (w *warnings) list() (texts []warn.Warning) {
-	for _, one := range w.all {
+// List returns the findings in the order of their first occurrence.
+func (f *Findings) List() (texts []warn.Warning) {
+	for _, one := range f.all {
 		switch {
-		case one.line == 0:
+		case one.place == "":
 			texts = append(texts, one.text)
 		case one.count == 1:
-			texts = append(texts, one.text.At(fmt.Sprintf("line %d", one.line)))
+			texts = append(texts, one.text.At(one.place))
 		default:
-			texts = append(texts, one.text.At(fmt.Sprintf("line %d and %d more", one.line, one.count-1)))
+			texts = append(texts, one.text.At(fmt.Sprintf("%s and %d more", one.place, one.count-1)))
 		}
 	}
 	return texts

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/textfile"
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/transfer"
@@ -34,7 +35,7 @@ func fileVerbs() []cli.Verb {
 			Short: "import records into the table from CSV, JSON, xlsx, Parquet or RDB files (- for standard input)",
 			Example: "import /tmp/temp.jsonl\nimport people.csv --hash_key_column id --spread\n" +
 				"import people.csv --document --types auto\nimport /tmp/temp.bin --rate 5000 --rejects /tmp/bad.jsonl",
-			Min: 1, Max: cli.Unlimited, Flags: importFlags, Run: runImport,
+			Min: 1, Max: cli.Unlimited, Flags: importFlags, Run: runImport(setting.ModelRecords),
 			Copies: true, ShowsRows: isDryRun, Related: []string{"export"},
 		},
 	}
@@ -282,7 +283,7 @@ func BinFileVerbs() []cli.Verb {
 			Use:     "bins import <file> [file...]",
 			Short:   "import records into the table from CSV, JSON, xlsx, Parquet or bins export files (- for standard input)",
 			Example: "bins import /tmp/users.jsonl\nbins import people.csv --set users --key_column id",
-			Min:     1, Max: cli.Unlimited, Flags: binsImportFlags, Run: runBinsImport,
+			Min:     1, Max: cli.Unlimited, Flags: binsImportFlags, Run: runImport(setting.ModelBins),
 			Copies: true, ShowsRows: isDryRun, Related: []string{"bins export"},
 		},
 	}
@@ -299,7 +300,8 @@ func OrderedFileVerbs() []cli.Verb {
 		}, {
 			Use:     "import <file> [file...]",
 			Short:   "import records into the table from CSV, JSON, xlsx or Parquet files (- for standard input)",
-			Example: "import /tmp/jobs.jsonl\nimport people.csv --key_column id --document", Min: 1, Max: cli.Unlimited, Flags: orderedImportFlags, Run: runOrderedImport,
+			Example: "import /tmp/jobs.jsonl\nimport people.csv --key_column id --document",
+			Min:     1, Max: cli.Unlimited, Flags: orderedImportFlags, Run: runImport(setting.ModelOrdered),
 			Copies: true, ShowsRows: isDryRun,
 		},
 	}

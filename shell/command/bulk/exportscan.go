@@ -25,25 +25,21 @@ type scanExport struct {
 
 // exportScan runs the export e. If it fails, the partial file is removed, because it could be mistaken for a
 // complete export.
-func exportScan(c *cli.Run, e *scanExport) error {
-	path := c.Text(0)
-	if path == cli.StdStream {
-		n, err := writeScan(c, e, c.Session.Printer.Out)
+func exportScan(c *cli.Run, e *scanExport) (err error) {
+	to, commit := c.Session.Printer.Out, func() error { return nil }
+	if c.Text(0) != cli.StdStream {
+		file, err := createExport(c.Text(0), c.FlagOn("overwrite"))
 		if err != nil {
 			return err
 		}
-		return finishExport(c, n)
+		defer file.close()
+		to, commit = file, file.commit
 	}
-	file, err := createExport(path, c.FlagOn("overwrite"))
+	n, err := writeScan(c, e, to)
+	if err == nil {
+		err = commit()
+	}
 	if err != nil {
-		return err
-	}
-	defer file.close()
-	n, err := writeScan(c, e, file)
-	if err != nil {
-		return err
-	}
-	if err := file.commit(); err != nil {
 		return err
 	}
 	return finishExport(c, n)

@@ -86,16 +86,8 @@ type importState struct {
 // changes.
 const importFormat = 8
 
-func runImport(ctx context.Context, c *cli.Run) error {
-	return importFile(ctx, c, setting.ModelRecords)
-}
-
-func runBinsImport(ctx context.Context, c *cli.Run) error {
-	return importFile(ctx, c, setting.ModelBins)
-}
-
-func runOrderedImport(ctx context.Context, c *cli.Run) error {
-	return importFile(ctx, c, setting.ModelOrdered)
+func runImport(model setting.Model) func(context.Context, *cli.Run) error {
+	return func(ctx context.Context, c *cli.Run) error { return importFile(ctx, c, model) }
 }
 
 func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {

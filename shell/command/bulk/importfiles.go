@@ -230,6 +230,7 @@ func (m *importer) close() {
 	m.closeCurrent()
 	m.rejects.Close()
 	for _, p := range m.pipes {
-		p.close()
+		p.file.Close() // Close is safe on a nil file
+		removeTemporary(&p.kept)
 	}
 }

@@ -1,11 +1,9 @@
 package bulk
 
 import (
-	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -21,48 +19,7 @@ import (
 type pipe struct {
 	rest io.Reader
 	file *os.File // nil for standard input
-	// start holds the first bytes, and kept those after them. kept is nil until it is needed.
-	start []byte
-	kept  *os.File
-	size  int64 // of kept
-}
-
-// pipeMemory is the number of bytes of a pipe that are kept in memory.
-const pipeMemory = 4 << 20
-
-// open returns a reader of the whole input. If again is false, it cannot be opened another time.
-func (p *pipe) open(again bool) io.Reader {
-	rest := p.rest
-	if again {
-		rest = io.TeeReader(rest, p)
-	}
-	return io.MultiReader(bytes.NewReader(p.start), io.NewSectionReader(p.kept, 0, p.size), rest)
-}
-
-// Write keeps the bytes that have just been read.
-func (p *pipe) Write(b []byte) (n int, err error) {
-	if p.kept == nil && len(p.start)+len(b) <= pipeMemory {
-		p.start = append(p.start, b...)
-		return len(b), nil
-	}
-	if p.kept == nil {
-		p.kept, err = transfer.TemporaryFile()
-	}
-	if err == nil {
-		n, err = p.kept.Write(b)
-		p.size += int64(n)
-	}
-	if err != nil {
-		return n, fmt.Errorf("cannot keep a temporary copy of the input; TMPDIR selects another directory: %w", err)
-	}
-	return n, nil
-}
-
-func (p *pipe) close() {
-	p.file.Close() // Close is safe on a nil file
-	if p.kept != nil {
-		_ = transfer.Discard(p.kept) // a failure here loses no records
-	}
+	kept transfer.Spool
 }
 
 // openedFile is a reader of records, with the file that it reads.
@@ -107,7 +64,11 @@ func (m *importer) openPipe(path string, again bool) (io.Reader, error) {
 		}
 		m.pipes[path] = &pipe{rest: in, file: file}
 	}
-	return m.pipes[path].open(again), nil
+	p := m.pipes[path]
+	if again {
+		return io.MultiReader(p.kept.Reader(), io.TeeReader(p.rest, &p.kept)), nil
+	}
+	return io.MultiReader(p.kept.Reader(), p.rest), nil
 }
 
 // openInput opens a file, which the caller must close, or returns standard input.

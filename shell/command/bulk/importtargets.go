@@ -21,9 +21,7 @@ import (
 // is the reason. If err is not nil, the whole batch must be retried.
 type importTarget func(ctx context.Context, batch []transfer.Record) (refused map[int]error, err error)
 
-// isPermanentRejection reports whether err means that the record itself is invalid or too large, so that
-// retrying cannot
-// help.
+// isPermanentRejection reports whether err means that the record itself is invalid or too large.
 func isPermanentRejection(err error) bool {
 	return errors.Is(err, client.ErrInvalidArgument) || errors.Is(err, client.ErrTooLarge)
 }

@@ -25,7 +25,7 @@ type rangeIndex struct {
 
 // field returns the index value of the given row, counted from 0, as a field.
 func (x *rangeIndex) field(row int64) transfer.Field {
-	return transfer.Field{Name: fmt.Sprint(x.Name), JSON: strconv.AppendInt(nil, x.Start+row*x.Step, 10), RangeIndex: true}
+	return transfer.Field{Name: fmt.Sprint(x.Name), JSON: strconv.AppendInt(nil, x.Start+row*x.Step, 10)}
 }
 
 func (x *rangeIndex) length() int64 {
@@ -60,19 +60,6 @@ func (r *reader) findRangeIndex(ignored func(column string) bool) {
 	default:
 		r.index = x
 	}
-}
-
-// defaultIndex is the column name that fastparquet gives to an unnamed index.
-const defaultIndex = "index"
-
-// findDefaultIndex sets hasDefaultIndex if the column named "index" is fastparquet's unnamed index rather
-// than an ordinary column.
-func (r *reader) findDefaultIndex() {
-	var described struct {
-		Indexes []string `json:"index_columns"`
-	}
-	err := json.Unmarshal([]byte(r.metadata(pandasKey)), &described) // fails for a range index
-	r.hasDefaultIndex = err == nil && r.isFromFastparquet() && slices.Contains(described.Indexes, defaultIndex)
 }
 
 // periodWriter returns a writer that formats pandas periods as pandas prints them. A period is stored as the

@@ -43,8 +43,6 @@ type reader struct {
 
 	row    assembly
 	result []transfer.Field
-
-	hasDefaultIndex bool // see findDefaultIndex
 }
 
 // Open opens a Parquet file for reading. It does not read the columns for which ignored returns true.
@@ -77,7 +75,6 @@ func Open(input *io.SectionReader, ignored func(column string) bool) (_ transfer
 	r.applySparkCalendar(root.leaves)
 	r.warnOfUnknownTypes()
 	r.findRangeIndex(ignored)
-	r.findDefaultIndex()
 	rows := r.file.Metadata().NumRows
 	for _, group := range r.file.RowGroups() {
 		rows -= max(0, group.NumRows())
@@ -92,10 +89,6 @@ func Open(input *io.SectionReader, ignored func(column string) bool) (_ transfer
 func (r *reader) metadata(key string) string {
 	value, _ := r.file.Lookup(key)
 	return value
-}
-
-func (r *reader) isFromFastparquet() bool {
-	return strings.HasPrefix(r.file.Metadata().CreatedBy, "fastparquet")
 }
 
 func (r *reader) Warnings() []warn.Warning { return slices.Concat(r.warnings, r.infinityWarnings()) }
@@ -125,7 +118,6 @@ func (r *reader) next() (_ []transfer.Field, err error) {
 		value := r.row.out[from:]
 		r.result = append(r.result, transfer.Field{
 			Name: field.Name, JSON: value, Binary: field.binary && len(value) > 0 && value[0] == '"',
-			UnnamedIndex: r.hasDefaultIndex && field.Name == defaultIndex,
 		})
 	}
 	if r.row.fault != nil {
@@ -152,7 +144,7 @@ func (r *reader) nextGroup() error {
 		return nil
 	}
 	budget := pageBudget{input: r.input, codecs: r.codecs}
-	budget.padded = r.isFromFastparquet()
+	budget.padded = strings.HasPrefix(r.file.Metadata().CreatedBy, "fastparquet")
 	for _, field := range r.fields {
 		for _, leaf := range field.leaves {
 			spooled, err := budget.add(leaf, &metadata.Columns[leaf.column])

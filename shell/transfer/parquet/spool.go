@@ -14,6 +14,8 @@ import (
 	parquetgo "github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/encoding/delta"
 	"github.com/parquet-go/parquet-go/format"
+
+	"github.com/arionkv/arion/shell/transfer"
 )
 
 // Parquet writers end a page only after a thousand values or more, so a column of images or documents can
@@ -227,7 +229,7 @@ func (c *spooledColumn) beginValues(values *io.SectionReader) error {
 }
 
 func (c *spooledColumn) close() error {
-	return errors.Join(c.dictionaryFile.remove(), c.pageFile.remove())
+	return errors.Join(transfer.Discard(c.dictionaryFile.file), transfer.Discard(c.pageFile.file))
 }
 
 func tail(r *io.SectionReader, from int64) *io.SectionReader {

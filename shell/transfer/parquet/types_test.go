@@ -161,32 +161,14 @@ func TestNaNIsNullAndInfinitiesAreReported(t *testing.T) {
 	require.Regexp(t, `^the column "list" has an infinity[^|]*$`, warningsAfter(t, file, documents))
 }
 
-func TestUnnamedIndexOfPandasIsReported(t *testing.T) {
+func TestUnnamedIndexOfPandasIsAColumn(t *testing.T) {
 	const index = "__index_level_0__"
 	type row struct {
 		ID    int `parquet:"id"`
 		Index int `parquet:"__index_level_0__"`
 	}
 	file := write(t, []row{{1, 0}, {2, 2}})
-	require.Contains(t, warningsAfter(t, file, documents), "--ignore_columns "+index)
-	require.Empty(t, warningsAfter(t, file, transfer.Options{HashKey: "id", Document: true, Ignore: []string{index}}))
-	require.Empty(t, warningsAfter(t, file, transfer.Options{HashKey: index, Document: true}))
-}
-
-func TestUnnamedIndexOfFastparquetIsReported(t *testing.T) {
-	type row struct {
-		ID    int `parquet:"id"`
-		Index int `parquet:"index"`
-	}
-	file := func(writer, indexes string) []byte {
-		return write(t, []row{{1, 0}, {2, 2}}, parquetgo.CreatedBy(writer, "1", "0"),
-			parquetgo.KeyValueMetadata(pandasKey, `{"index_columns":[`+indexes+`]}`))
-	}
-	unnamed := file("fastparquet-python", `"index"`)
-	require.Contains(t, warningsAfter(t, unnamed, documents), "--ignore_columns index")
-	require.Empty(t, warningsAfter(t, unnamed, transfer.Options{HashKey: "index", Document: true}))
-	require.Empty(t, warningsAfter(t, file("fastparquet-python", `"id"`), documents))
-	require.Empty(t, warningsAfter(t, file("parquet-cpp-arrow", `"index"`), documents))
+	require.Contains(t, read(file, documents)[1], `"`+index+`":2`)
 }
 
 // wideSchema is Polars's schema of id (Int64), big (Int128), u (UInt128) and l (a list of Int128).

@@ -63,13 +63,6 @@ func unpackInMemory(codec compress.Codec, packed *io.SectionReader, size int64) 
 	return io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))), nil
 }
 
-func (f *spoolFile) remove() error {
-	if f.file == nil {
-		return nil
-	}
-	return transfer.Discard(f.file)
-}
-
 // pageWriter writes a file from offset 0, and fails if more than size bytes are written.
 type pageWriter struct {
 	file          *os.File

@@ -1,72 +1,49 @@
 package xlsx
 
 import (
-	"fmt"
+	"archive/zip"
 	"regexp"
 	"strings"
-
-	"github.com/xuri/excelize/v2"
 )
 
-// A workbook stores a date as a number of days, and only the cell's number format distinguishes it from other
-// numbers. However, formats also round, abbreviate years and add currency signs. Each format is therefore
-// replaced by a lossless one before the library applies it. The library would round times to seconds, so the
-// replacement for a time format only adds a marker to the number, and times.go formats it. Numbers with
-// leading zeros are marked in the same way for numbers.go.
+// A workbook stores a date as a number of days, and only the cell's number format distinguishes it from other numbers.
+// Formats also round, abbreviate years and add currency signs, so they are classified, but never applied.
 
-// The lossless number formats that replace a workbook's own formats. The empty format, noFormat, leaves a number
-// with all its digits.
+// timeKind says how a format interprets a number of days.
+type timeKind int
+
 const (
-	noFormat       = ""
-	dateFormat     = `"` + dateMark + days
-	dateTimeFormat = `"` + dateTimeMark + days
-	timeFormat     = `"` + timeMark + days
-	durationFormat = `"` + durationMark + days
-
-	days = `"0.0000000000`
+	noTime timeKind = iota
+	dateFormat
+	dateTimeFormat
+	timeFormat
+	durationFormat
 )
 
-// maxFormats limits how many of a workbook's number formats are replaced by lossless formats. Each replacement
-// is expensive, because the excelize library compares it with all styles. Excel itself allows about 250 formats.
-const maxFormats = 1000
-
-func simplifyFormats(book *excelize.File, numbers numberFormats) error {
-	if book.Styles == nil || book.Styles.CellXfs == nil {
-		return nil
+// readFormats returns the number format of each style. The part may be nil.
+func readFormats(styles *zip.File) (byStyle []*numberFormat, _ error) {
+	type reference struct {
+		ID   int    `xml:"numFmtId,attr"`
+		Code string `xml:"formatCode,attr"`
 	}
-	custom := map[int]string{}
-	if book.Styles.NumFmts != nil {
-		for _, f := range book.Styles.NumFmts.NumFmt {
-			custom[f.NumFmtID] = f.FormatCode
+	var stored struct {
+		Custom []reference `xml:"numFmts>numFmt"`
+		Styles []reference `xml:"cellXfs>xf"`
+	}
+	if err := decodePart(styles, &stored); err != nil {
+		return nil, err
+	}
+	custom, byID := map[int]string{}, map[int]*numberFormat{}
+	for _, f := range stored.Custom {
+		custom[f.ID] = f.Code
+	}
+	for _, style := range stored.Styles {
+		if byID[style.ID] == nil {
+			byID[style.ID] = newNumberFormat(style.ID, custom)
 		}
+		byStyle = append(byStyle, byID[style.ID])
 	}
-	const unknownID = -1
-	ids, styles := map[string]int{noFormat: unknownID}, book.Styles.CellXfs.Xf
-	chosen := make([]int, len(styles))
-	for i, style := range styles {
-		format := noFormat
-		if style.NumFmtID != nil {
-			format = simpleFormat(*style.NumFmtID, custom)
-			if format == noFormat {
-				format = numbers.add(*style.NumFmtID, custom)
-			}
-		}
-		if _, known := ids[format]; !known {
-			if len(ids) > maxFormats {
-				return fmt.Errorf("it has more than %d number formats", maxFormats)
-			}
-			added, err := book.NewStyle(&excelize.Style{CustomNumFmt: &format})
-			if err != nil {
-				return err
-			}
-			ids[format] = *book.Styles.CellXfs.Xf[added].NumFmtID
-		}
-		chosen[i] = ids[format]
-	}
-	for i := range chosen {
-		book.Styles.CellXfs.Xf[i].NumFmtID = &chosen[i]
-	}
-	return nil
+	return byStyle, nil
 }
 
 var (
@@ -81,9 +58,8 @@ var (
 	timeParts = regexp.MustCompile(`:|\b[\dymdhst]*(yy|dd|hh|ss)[\dymdhstz]*\b|\bs[.,]?0`)
 )
 
-// simpleFormat returns the replacement for a date or time format, and noFormat for any other format. The IDs
-// of the built-in formats are from ECMA-376, part 1, section 18.8.30.
-func simpleFormat(id int, custom map[int]string) string {
+// timeKindOf classifies a format. The IDs of the built-in formats are from ECMA-376, part 1, section 18.8.30.
+func timeKindOf(id int, custom map[int]string) timeKind {
 	code, isCustom := custom[id]
 	code, _, _ = strings.Cut(strings.ToLower(code), ";")
 	tokens := decoration.ReplaceAllString(code, "")
@@ -92,7 +68,7 @@ func simpleFormat(id int, custom map[int]string) string {
 	case !isCustom && id == 46, elapsed.MatchString(code):
 		return durationFormat
 	case quantity.MatchString(tokens) && !timeParts.MatchString(tokens):
-		return noFormat
+		return noTime
 	case !isCustom && id == 22, hasDate && hasTime:
 		return dateTimeFormat
 	case !isCustom && (18 <= id && id <= 21 || id == 32 || id == 33 || id == 45 || id == 47), hasTime:
@@ -100,5 +76,5 @@ func simpleFormat(id int, custom map[int]string) string {
 	case !isCustom && (14 <= id && id <= 17 || 27 <= id && id <= 36 || 50 <= id && id <= 58), hasDate:
 		return dateFormat
 	}
-	return noFormat
+	return noTime
 }

@@ -13,6 +13,10 @@ import (
 func warningsOfSheet(t *testing.T, file []byte) []warn.Warning {
 	s, err := Open(io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file))), "People")
 	require.NoError(t, err)
+	for err == nil {
+		_, err = s.Next()
+	}
+	require.ErrorIs(t, err, io.EOF)
 	require.NoError(t, s.Close())
 	return s.Warnings()
 }

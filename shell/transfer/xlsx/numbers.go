@@ -3,6 +3,7 @@ package xlsx
 import (
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -13,14 +14,8 @@ import (
 // in the number format. This file restores those zeros. It never rounds, and warns about formats that display
 // text which it cannot restore.
 
-// numberMark is the prefix that marks the text of a cell whose number format is listed in numberFormats. The
-// prefix is followed by the format's ID and a colon.
-const numberMark = mark + "n"
-
-// numberFormats holds the formats that add leading zeros or need a warning, by ID.
-type numberFormats map[string]*numberFormat
-
 type numberFormat struct {
+	kind     timeKind
 	sections []section
 	// layout is set for a format such as 000-00-0000, whose dashes and spaces are also restored.
 	layout string
@@ -52,35 +47,25 @@ const (
 	longestFormat = 255
 )
 
-// add registers a number format that is not a date or time format, and returns the format code to use in its
-// place. It returns noFormat if the format adds no leading zeros and needs no warning.
-func (all numberFormats) add(id int, custom map[int]string) string {
-	f := &numberFormat{}
+func newNumberFormat(id int, custom map[int]string) *numberFormat {
+	f := &numberFormat{kind: timeKindOf(id, custom)}
 	code, isCustom := custom[id]
 	switch {
+	case f.kind != noTime:
+		return f
 	case !isCustom && id > lastPlainID, len(code) > longestFormat:
 		f.warning = warn.ContentChanged.Newf(
 			"the number format %d is not supported, so its cells are stored as plain numbers", id)
-	default:
-		f.sections = sectionsOf(code)
+		return f
 	}
+	f.sections = sectionsOf(code)
 	if found := separated.FindStringSubmatch(code); found != nil {
 		f.layout = strings.ReplaceAll(found[1], `\`, "")
 	}
-	pads := false
-	for _, s := range f.sections {
-		pads = pads || s.pad("1") != "1"
-		if s.hasText {
-			f.warning = warn.ContentChanged.Newf(
-				"the number format %#.60q shows text that is not stored with the number", code)
-		}
+	if slices.ContainsFunc(f.sections, func(s section) bool { return s.hasText }) {
+		f.warning = warn.ContentChanged.Newf("the number format %#.60q shows text that is not stored with the number", code)
 	}
-	if !pads && f.warning.IsZero() {
-		return noFormat
-	}
-	name := strings.ReplaceAll(strconv.Itoa(id), "0", "o") // the library treats even a quoted 0 as a digit placeholder
-	all[name] = f
-	return `"` + numberMark + name + `:"0`
+	return f
 }
 
 func sectionsOf(code string) []section {
@@ -130,39 +115,30 @@ func (s *section) pad(digits string) string {
 	return s.zeros + strings.Repeat("0", strings.Count(unfilled, "0")) + digits
 }
 
-// of returns the format identified by the marker in a cell, or nil if the cell has no such marker.
-func (all numberFormats) of(cell string) *numberFormat {
-	rest, marked := strings.CutPrefix(strings.TrimPrefix(cell, "-"), numberMark)
-	if !marked {
-		return nil
+// plainNumber returns the text of the number n, which the sheet stores as the given text. It has the 15 digits of a
+// spreadsheet, unless it is an integer that is stored in full, or that a float64 represents exactly. Some libraries
+// store such an identifier as 1.234567890123456E15.
+func plainNumber(stored string, n float64) string {
+	digits, text := strings.TrimPrefix(stored, "-"), strconv.FormatFloat(n, 'f', -1, 64)
+	switch {
+	case len(digits) > exactDigits && strings.Trim(digits, "0123456789") == "":
+		return stored
+	case len(strings.Replace(text, ".", "", 1)) <= exactDigits, n == math.Trunc(n) && math.Abs(n) < 1<<53:
+		return text
 	}
-	id, _, _ := strings.Cut(rest, ":")
-	return all[id]
+	return strconv.FormatFloat(n, 'G', exactDigits, 64)
 }
 
-// expandInteger converts a 16-digit integer that a float64 represents exactly to plain digits. Some libraries
-// store such an identifier as 1.234567890123456E15 or 1234567890123456.0. Any other text is returned
-// unchanged.
-func expandInteger(stored string) string {
-	if !strings.HasSuffix(stored, "15") && !strings.Contains(stored, ".0") {
-		return stored
-	}
+// write formats a number, given as stored in the sheet, as a time or with the format's leading zeros and separators.
+func (f *numberFormat) write(stored string, from1904 bool) string {
 	n, err := strconv.ParseFloat(stored, 64)
-	if err != nil || n != math.Trunc(n) || math.Abs(n) < largestExact || math.Abs(n) >= 1<<53 {
+	switch {
+	case err != nil:
 		return stored
+	case f.kind != noTime && math.Abs(n) < lastDay+1:
+		return f.writeDays(n, from1904)
 	}
-	return strconv.FormatFloat(n, 'f', 0, 64)
-}
-
-// write formats a number, given as stored in the sheet, with the format's leading zeros and separators.
-func (f *numberFormat) write(stored string) string {
-	n, err := strconv.ParseFloat(stored, 64)
-	if err != nil {
-		return stored
-	}
-	if !isLongInteger(stored) {
-		stored = strconv.FormatFloat(n, 'G', 15, 64) // the precision of a spreadsheet
-	}
+	stored = plainNumber(stored, n)
 	digits := strings.TrimPrefix(stored, "-")
 	if strings.Trim(digits, "0123456789") != "" {
 		return stored

@@ -2,7 +2,6 @@ package xlsx
 
 import (
 	"archive/zip"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/arionkv/arion/shell/transfer"
 	"github.com/arionkv/arion/shell/warn"
 )
 
@@ -21,8 +21,7 @@ import (
 const (
 	// maxDirectory is the maximum size of the archive's file list, which is held in memory.
 	maxDirectory = 4 << 20
-	// maxPart is the maximum uncompressed size of a sheet or of the shared strings, which are extracted to
-	// temporary files.
+	// maxPart is the maximum uncompressed size of a sheet or of the shared strings.
 	maxPart = 4 << 30
 	// maxRatio is the maximum compression ratio of a large part, as a defence against ZIP bombs. Real sheets
 	// reach 10 to 50, and a run of one repeated byte reaches 1,000.
@@ -39,10 +38,15 @@ type archive map[string]*zip.File
 type selection struct {
 	sheet, styles, sharedStrings *zip.File
 	from1904                     bool // dates count from 1904, as on old Macs
+	// neverComputed is true if the workbook asks to be computed when it is opened. A library that cannot evaluate
+	// formulas does that, and may save 0 in place of each result.
+	neverComputed bool
+	name          string
+	isDefault     bool // this is the first visible sheet
 }
 
 // selectSheet finds the parts of the named sheet, or of the first visible sheet if name is empty.
-func selectSheet(file *io.SectionReader, name string, found *findings) (*selection, error) {
+func selectSheet(file *io.SectionReader, name string, found *transfer.Findings) (*selection, error) {
 	a, err := openArchive(file)
 	if err != nil {
 		return nil, err
@@ -77,10 +81,9 @@ func selectSheet(file *io.SectionReader, name string, found *findings) (*selecti
 		styles:        a[targetOf(links, "styles", "xl/styles.xml")],
 		sharedStrings: a[targetOf(links, "sharedStrings", "xl/sharedstrings.xml")],
 		from1904:      workbook.Properties.From1904,
+		neverComputed: workbook.Calculation.OnLoad,
 	}
-	found.neverComputed = workbook.Calculation.OnLoad
-	s.sheet, err = a.chooseSheet(workbook.Sheets, links, name, found)
-	return s, err
+	return s, s.chooseSheet(a, workbook.Sheets, links, name, found)
 }
 
 // link is a relationship from one part to another.
@@ -171,8 +174,10 @@ type listedSheet struct {
 	Relation string `xml:"id,attr"`
 }
 
-// chooseSheet returns the part of the named sheet, or of the first visible sheet if name is empty.
-func (a archive) chooseSheet(sheets []listedSheet, links []link, name string, found *findings) (*zip.File, error) {
+// chooseSheet selects the named sheet, or the first visible sheet if name is empty.
+func (s *selection) chooseSheet(a archive, sheets []listedSheet, links []link, name string,
+	found *transfer.Findings,
+) error {
 	parts := map[string]string{}
 	for _, l := range links {
 		if l.Type == "worksheet" {
@@ -187,15 +192,15 @@ func (a archive) chooseSheet(sheets []listedSheet, links []link, name string, fo
 	}
 	switch {
 	case i < 0:
-		return nil, fmt.Errorf("the workbook has no visible sheet %q; --sheet takes one of %s", name, sheetNames(sheets))
+		return fmt.Errorf("the workbook has no visible sheet %q; --sheet takes one of %s", name, sheetNames(sheets))
 	case a[parts[sheets[i].Relation]] == nil:
-		return nil, corrupt("the sheet " + sheets[i].Name + " is missing")
+		return corrupt("the sheet " + sheets[i].Name + " is missing")
 	case name == "" && len(sheets) > 1:
-		found.note(warn.SheetsNotImported.Newf("only the sheet %q is imported; --sheet takes one of %s",
+		found.AddAt("", warn.SheetsNotImported.Newf("only the sheet %q is imported; --sheet takes one of %s",
 			sheets[i].Name, sheetNames(sheets)))
 	}
-	found.name, found.isDefault = sheets[i].Name, i == first
-	return a[parts[sheets[i].Relation]], nil
+	s.name, s.isDefault, s.sheet = sheets[i].Name, i == first, a[parts[sheets[i].Relation]]
+	return nil
 }
 
 func sheetNames(sheets []listedSheet) string {
@@ -205,21 +210,4 @@ func sheetNames(sheets []listedSheet) string {
 		names = append(names, fmt.Sprintf("%.40q", s.Name))
 	}
 	return strings.Join(names, ", ")
-}
-
-// decodePart validates a small part of the workbook and decodes its XML into the given value. If the part is
-// nil, the value is not modified.
-func decodePart(part *zip.File, to any) error {
-	if err := checkSmallPart(part); err != nil || part == nil {
-		return err
-	}
-	r, err := part.Open()
-	if err != nil {
-		return corrupt(err)
-	}
-	defer r.Close()
-	if err := xml.NewDecoder(r).Decode(to); err != nil {
-		return corrupt(err)
-	}
-	return nil
 }

@@ -3,20 +3,8 @@ package xlsx
 import (
 	"fmt"
 	"math"
-	"strconv"
 	"strings"
 	"time"
-)
-
-// Prefixes that mark a cell's number as a date, time or duration, measured in days. The replacement number
-// formats add these prefixes. Each prefix starts with a character that XML does not allow, so it cannot occur in
-// a cell's own text.
-const (
-	mark         = "\uffff"
-	dateMark     = mark + "d"
-	dateTimeMark = mark + "b"
-	timeMark     = mark + "t"
-	durationMark = mark + "e"
 )
 
 const (
@@ -30,29 +18,14 @@ const (
 	leapDay = 60
 )
 
-// writeTime formats a cell as a date, time or duration if the cell's text is a number with a prefix such as
-// dateMark. Any other text is returned unchanged. The result has millisecond precision, which is the precision
-// of a spreadsheet. It includes any components that the cell's original format would hide.
-func writeTime(text string, from1904 bool) string {
-	marked, negative := strings.CutPrefix(text, "-")
-	if !strings.HasPrefix(marked, mark) || len(marked) < len(dateMark) {
-		return text
-	}
-	kind := marked[:len(dateMark)]
-	days, err := strconv.ParseFloat(marked[len(kind):], 64)
-	if err != nil {
-		return text
-	}
-	if negative {
-		days = -days
-	}
+// writeDays formats a number of days as a date, time or duration. The result has millisecond precision, which is the
+// precision of a spreadsheet. It includes any components that the cell's format would hide.
+func (f *numberFormat) writeDays(days float64, from1904 bool) string {
 	ms := int64(math.Round(days * msPerDay))
 	switch {
-	case !(math.Abs(days) < lastDay+1):
-		return strconv.FormatFloat(days, 'f', -1, 64)
-	case kind == durationMark:
+	case f.kind == durationFormat:
 		return writeDuration(ms, 1)
-	case kind == timeMark && days < firstLikelyDate:
+	case f.kind == timeFormat && days < firstLikelyDate:
 		return writeDuration(ms, 2)
 	}
 	epoch := time.Date(1899, 12, 30, 0, 0, 0, 0, time.UTC)
@@ -61,8 +34,21 @@ func writeTime(text string, from1904 bool) string {
 	} else if 1 <= days && days < leapDay {
 		ms += msPerDay
 	}
-	t := time.UnixMilli(epoch.UnixMilli() + ms).UTC()
-	if kind == dateMark && ms%msPerDay == 0 {
+	return f.writeTime(time.UnixMilli(epoch.UnixMilli() + ms).UTC())
+}
+
+// writeISOTime is like writeDays, for a cell that stores its time in ISO 8601 rather than as a number.
+func (f *numberFormat) writeISOTime(stored string) string {
+	for _, layout := range []string{"2006-01-02T15:04:05", "20060102T150405"} {
+		if t, err := time.Parse(layout, strings.TrimSuffix(stored, "Z")); err == nil {
+			return f.writeTime(t.Round(time.Millisecond))
+		}
+	}
+	return stored
+}
+
+func (f *numberFormat) writeTime(t time.Time) string {
+	if f.kind == dateFormat && t.UnixMilli()%msPerDay == 0 {
 		return t.Format(time.DateOnly)
 	}
 	return t.Format(time.DateTime) + fraction(int64(t.Nanosecond()/1e6))

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -72,13 +71,10 @@ func (w *writer) begin(columns []transfer.Column) (err error) {
 	return w.Write(header)
 }
 
-// escapeLike matches text that looks like a workbook escape sequence, such as _x000D_. Programs disagree on
-// how to escape such text.
-var escapeLike = regexp.MustCompile(`_x[[:xdigit:]]{4}_`)
-
 func (*writer) Keeps(text []byte) bool {
 	blank := len(text) > 0 && len(bytes.TrimSpace(text)) == 0 // would be read back as an empty cell
-	return !blank && !escapeLike.Match(text) && !bytes.ContainsAny(text, "\ufffe\uffff")
+	// Programs disagree on how to write text that looks like an escape.
+	return !blank && !escapeRun.Match(text) && !bytes.ContainsAny(text, "\ufffe\uffff")
 }
 
 func (w *writer) Write(texts []string) error {

@@ -1,17 +1,17 @@
 // Package xlsx reads and writes one sheet of an Excel workbook as rows of text.
 //
-// The excelize library decodes the cells. It trusts its input, and treats an error in a sheet as the end of
-// the sheet. It is therefore given only a copy of the workbook that contains just the required parts
-// (parts.go, copy.go), each of which has been validated (check.go).
+// The excelize library writes workbooks. They are read with encoding/xml, because that library rounds numbers and times
+// for display, hides the type of a cell, and takes an error in a sheet for the end of the sheet.
 package xlsx
 
 import (
+	"cmp"
 	"encoding/json"
+	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
+	"strconv"
 	"strings"
 
 	"github.com/xuri/excelize/v2"
@@ -20,160 +20,202 @@ import (
 	"github.com/arionkv/arion/shell/warn"
 )
 
-// inMemory is the maximum size of a sheet or of the shared strings that the library keeps in memory. Larger
-// parts go to temporary files.
-const inMemory = 4 << 20
-
 type sheet struct {
-	findings
-	dir  string // holds all temporary files
-	book *excelize.File
-	rows *excelize.Rows
-	// raw reads the same rows without formatting, because formatting rounds to 15 digits. It is nil if no cell
-	// needs raw values.
-	raw      *excelize.Rows
-	numbers  numberFormats
-	number   int64
-	from1904 bool // dates count from 1904, as on old Macs
+	*selection
+	in          *partDecoder
+	texts       sharedStrings
+	formats     []*numberFormat // by style
+	row, column int
+	findings    transfer.Findings
+}
+
+// storedCell is a cell as the sheet stores it.
+type storedCell struct {
+	Name    string    `xml:"r,attr"`
+	Kind    string    `xml:"t,attr"`
+	Style   string    `xml:"s,attr"`
+	Formula *struct{} `xml:"f"`
+	Value   *string   `xml:"v"`
+	Inline  *richText `xml:"is"`
 }
 
 // Open opens the named sheet, or the first visible sheet if name is empty.
 func Open(file *io.SectionReader, name string) (_ transfer.Sheet, err error) {
-	s := &sheet{numbers: numberFormats{}}
-	if s.dir, err = os.MkdirTemp("", "arion-workbook-*"); err != nil {
+	s := &sheet{}
+	if s.selection, err = selectSheet(file, name, &s.findings); err != nil {
 		return nil, err
 	}
-	if err := s.open(file, name); err != nil {
+	if s.formats, err = readFormats(s.styles); err != nil {
+		return nil, err
+	}
+	if s.in, err = openPart(s.sheet, rowDepth); err != nil {
+		return nil, err
+	}
+	if err := s.texts.load(s.sharedStrings); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
 }
 
-func (s *sheet) open(file *io.SectionReader, name string) (err error) {
-	defer recoverAsError(&err)
-	path := filepath.Join(s.dir, "checked.xlsx")
-	parts, err := selectSheet(file, name, &s.findings)
-	if err != nil {
-		return err
-	}
-	s.from1904 = parts.from1904
-	if s.numeric, err = newNumericCells(s.dir); err != nil {
-		return err
-	}
-	if err := parts.copyChecked(path, &s.findings); err != nil {
-		return err
-	}
-	if err := s.numeric.rewind(); err != nil {
-		return err
-	}
-	if s.book, err = excelize.OpenFile(path, excelize.Options{TmpDir: s.dir, UnzipXMLSizeLimit: inMemory}); err != nil {
-		return corrupt(err)
-	}
-	if err := simplifyFormats(s.book, s.numbers); err != nil {
-		return corrupt(err)
-	}
-	if s.rows, err = s.book.Rows(copiedSheet); err == nil && (s.longIntegers || len(s.numbers) > 0) {
-		s.raw, err = s.book.Rows(copiedSheet)
-	}
-	return err
-}
-
 func (s *sheet) Name() (name string, isDefault bool) { return s.name, s.isDefault }
 
+func (s *sheet) Warnings() []warn.Warning { return s.findings.List() }
+
+func (s *sheet) Part() float64 {
+	return float64(s.in.raw.InputOffset()) / float64(max(1, s.sheet.UncompressedSize64))
+}
+
+func (s *sheet) Close() error { return s.texts.Close() }
+
 func (s *sheet) Next() (transfer.SheetRow, error) {
-	cells, err := s.nextTexts()
-	if err != nil {
-		return transfer.SheetRow{}, err
-	}
-	next := transfer.SheetRow{Number: s.number, Cells: cells, Numeric: make([]bool, len(cells))}
-	for i, text := range cells {
-		numeric, err := s.numeric.has(int(s.number), i+1)
-		if err != nil {
+	for {
+		start, err := s.in.nextElement()
+		switch {
+		case err != nil:
 			return transfer.SheetRow{}, err
+		case start.Name.Local == "mergeCell" && spansRows(attribute(start, "ref")):
+			s.findings.AddAt(fmt.Sprintf("cell %.20s", attribute(start, "ref")),
+				warn.ContentChanged.New("only the first row of the merged cells has the value"))
+		case start.Name.Local == "row" && s.in.depth == rowDepth:
+			next, err := s.readRow(start)
+			if err != nil {
+				return next, fmt.Errorf("row %d: %w", s.row, err)
+			}
+			return next, nil
 		}
-		next.Numeric[i] = numeric && isPlainNumber(text)
+	}
+}
+
+func attribute(e *xml.StartElement, name string) (value string) {
+	for _, a := range e.Attr {
+		if a.Name.Local == name {
+			value = a.Value
+		}
+	}
+	return value
+}
+
+// spansRows reports whether a range such as A1:C2 has more than one row.
+func spansRows(cells string) bool {
+	first, last, _ := strings.Cut(cells, ":")
+	_, top, _ := excelize.SplitCellName(first) // an invalid name yields -1
+	_, bottom, _ := excelize.SplitCellName(last)
+	return bottom > top
+}
+
+func (s *sheet) readRow(start *xml.StartElement) (next transfer.SheetRow, _ error) {
+	number := s.row + 1
+	if given := attribute(start, "r"); given != "" {
+		number, _ = strconv.Atoi(given) // an invalid number yields 0, which is rejected below
+	}
+	if number <= s.row || number > excelize.TotalRows {
+		return next, corrupt("the next row is out of order")
+	}
+	s.row, s.column, next.Number = number, 0, int64(number)
+	var stored struct {
+		Cells []storedCell `xml:"c"`
+	}
+	if err := s.in.decode(&stored, start); err != nil {
+		return next, err
+	}
+	size := 0
+	for _, c := range stored.Cells {
+		text, numeric, err := s.readCell(&c)
+		if err != nil {
+			return next, err
+		}
+		size += len(text)
+		if size > maxUnitBytes {
+			return next, fmt.Errorf("it is larger than the limit of %d MiB", maxUnitBytes>>20)
+		}
+		if text != "" {
+			gap := s.column - 1 - len(next.Cells)
+			next.Cells = append(append(next.Cells, make([]string, gap)...), text)
+			next.Numeric = append(append(next.Numeric, make([]bool, gap)...), numeric)
+		}
 	}
 	return next, nil
 }
 
-// isPlainNumber reports whether text is a JSON number. It is false for a numeric cell that its format has
-// turned into a date or into a code such as 01067.
-func isPlainNumber(text string) bool {
-	return strings.IndexAny(text, "-0123456789") == 0 && json.Valid([]byte(text))
-}
-
-func (s *sheet) nextTexts() (cells []string, err error) {
-	defer recoverAsError(&err)
-	if !s.rows.Next() {
-		if err := s.rows.Error(); err != nil {
-			return nil, corrupt(err)
-		}
-		return nil, io.EOF
+// readCell advances to the cell's column, and returns its text. numeric is true if that text is a JSON number, which
+// is not the case if the cell's format makes it a date or a code such as 01067.
+func (s *sheet) readCell(c *storedCell) (text string, numeric bool, err error) {
+	column := s.column + 1
+	if c.Name != "" {
+		column, _, err = excelize.CellNameToCoordinates(c.Name)
 	}
-	s.number++
-	if cells, err = s.rows.Columns(); err == nil && s.raw != nil && s.raw.Next() {
-		var raw []string
-		raw, err = s.raw.Columns(excelize.Options{RawCellValue: true})
-		for i := range min(len(cells), len(raw)) {
-			if cells[i] != raw[i] { // only numeric cells differ after formatting
-				raw[i] = expandInteger(raw[i])
-			}
-			if f := s.numbers.of(cells[i]); f != nil {
-				cells[i] = f.write(raw[i])
-				s.warnOnce(f, i+1)
-			} else if isLongInteger(raw[i]) {
-				cells[i] = raw[i]
-			}
-		}
+	if err != nil || column <= s.column || column > excelize.MaxColumns {
+		return "", false, corrupt("a cell is out of order")
 	}
+	s.column = column
+	format, err := s.formatOf(c)
 	if err != nil {
-		return nil, fmt.Errorf("row %d: %w", s.number, corrupt(err))
+		return "", false, err
 	}
-	for i, text := range cells {
-		if s.errorTexts[text] {
-			text = ""
+	if c.Value != nil {
+		text = *c.Value
+	}
+	value := strings.TrimSpace(text)
+	if c.Formula != nil && s.lacksResult(c, value) {
+		s.note(warn.FormulaNotComputed.New(
+			"a formula has no saved result; open the workbook in a spreadsheet, recalculate it and save it"))
+	}
+	switch {
+	case c.Kind == "inlineStr" && c.Inline != nil:
+		return c.Inline.String(), false, nil
+	case c.Kind == "str" || c.Kind == "inlineStr":
+		return unescape(text), false, nil
+	case value == "":
+		return "", false, nil
+	case c.Kind == "s":
+		shared, exists, err := s.texts.at(value)
+		if !exists {
+			err = corrupt("the text of the " + s.cellName() + " is missing")
 		}
-		cells[i] = writeTime(text, s.from1904)
+		return shared, false, err
+	case c.Kind == "b":
+		return cmp.Or(map[string]string{"0": "FALSE", "1": "TRUE"}[value], value), false, nil
+	case c.Kind == "d":
+		return format.writeISOTime(value), false, nil
+	case c.Kind == "e":
+		s.note(warn.ContentChanged.New("an error such as #N/A is read as an empty cell"))
+		return "", false, nil
+	case c.Kind != "" && c.Kind != "n":
+		s.note(warn.UnsupportedType.Newf(
+			"the type %.20q is not supported, so the content would be read as a number or as text", c.Kind))
 	}
-	return cells, nil
+	if !format.warning.IsZero() {
+		s.note(format.warning)
+		format.warning = warn.Warning{}
+	}
+	text = format.write(value, s.from1904)
+	return text, strings.IndexAny(text, "-0123456789") == 0 && json.Valid([]byte(text)), nil
 }
 
-// warnOnce reports the warning of format f, if it has one, for the given column of the current row. It then
-// clears the warning.
-func (s *sheet) warnOnce(f *numberFormat, column int) {
-	if !f.warning.IsZero() {
-		cell, _ := excelize.CoordinatesToCellName(column, int(s.number)) // the cell's coordinates have been validated
-		s.note(f.warning.At("cell " + cell))
-		f.warning = warn.Warning{}
+// formatOf returns a cell's number format. An invalid style cannot be ignored, because it may mark a date.
+func (s *sheet) formatOf(c *storedCell) (*numberFormat, error) {
+	style, err := strconv.Atoi(cmp.Or(strings.TrimSpace(c.Style), "0"))
+	switch {
+	case err != nil:
+		return nil, corrupt(fmt.Sprintf("the %s has an invalid style %.20q", s.cellName(), c.Style))
+	case style < 0 || style >= len(s.formats):
+		return &numberFormat{}, nil
 	}
+	return s.formats[style], nil
 }
 
-func (s *sheet) Part() float64 { return float64(s.number) / float64(max(1, s.lastRow)) }
-
-func (s *sheet) Close() (err error) {
-	for _, rows := range []*excelize.Rows{s.rows, s.raw} {
-		if rows != nil {
-			err = errors.Join(err, rows.Close())
-		}
+// lacksResult reports whether a cell with a formula and the given value has no saved result.
+func (s *sheet) lacksResult(c *storedCell, value string) bool {
+	if c.Kind == "str" || c.Kind == "inlineStr" { // the result may be empty text
+		return c.Value == nil && c.Inline == nil
 	}
-	if s.numeric != nil {
-		err = errors.Join(err, s.numeric.file.Close())
-	}
-	if s.book != nil {
-		err = errors.Join(err, s.book.Close())
-	}
-	return errors.Join(err, os.RemoveAll(s.dir))
+	return value == "" || (value == "0" && s.neverComputed)
 }
 
-// corrupt returns an error for a corrupt workbook. It does not wrap cause, which may be io.EOF and would be
-// mistaken for the normal end of the sheet.
-func corrupt(cause any) error {
-	return fmt.Errorf("the workbook is corrupt: %.200s", fmt.Sprint(cause))
-}
+// note adds a warning about the current cell.
+func (s *sheet) note(w warn.Warning) { s.findings.AddAt(s.cellName(), w) }
 
-// recoverAsError converts a panic in the library to an error. It must be called with defer.
-func recoverAsError(err *error) {
-	if cause := recover(); cause != nil {
-		*err = corrupt(cause)
-	}
+func (s *sheet) cellName() string {
+	name, _ := excelize.CoordinatesToCellName(s.column, s.row) // both have been validated
+	return "cell " + name
 }
