@@ -23,7 +23,7 @@ func TestImportRefusesAnInfinityAmongNumbers(t *testing.T) {
 		require.Equal(t, `"873" "Inf"`, s.column(",", "873|Inf", "--types v=text"))
 		for cells, want := range map[string]string{
 			"NaN|1": "null 1", "-nan|1": "null 1", "<NA>|1": "null 1", "INF|CAV": `"INF" "CAV"`, "INF|": `"INF" ""`,
-			"INF|true": `"INF" "true"`, "Info|1": `"Info" "1"`,
+			"INF|true": `"INF" "true"`, "Info|1": `"Info" "1"`, "#DIV/0!|1": "null 1", "#REF!|x": `"#REF!" "x"`,
 		} {
 			assert.Equal(t, want, s.column(",", cells, ""), cells)
 		}

@@ -60,12 +60,12 @@ func (s *Survey) column(c *column, declared cellType) *surveyedColumn {
 // isMissing reports whether text is a usual marker for a missing value. It means null only in a column whose other
 // cells are not text: NA is also the code of Namibia.
 func isMissing(text []byte) bool {
-	return len(text) <= len("NULL") && slices.ContainsFunc(missingMarkers, func(marker []byte) bool {
+	return len(text) <= len("#DIV/0!") && slices.ContainsFunc(missingMarkers, func(marker []byte) bool {
 		return bytes.EqualFold(text, marker)
 	})
 }
 
-var missingMarkers = bytes.Fields([]byte("NA N/A NULL NaN -NaN #N/A <NA>"))
+var missingMarkers = bytes.Fields([]byte("NA N/A NULL NaN -NaN <NA> #N/A #DIV/0! #VALUE! #NUM! #REF! #NAME? #NULL!"))
 
 // observe records a cell of a column whose type is to be inferred.
 func (c *surveyedColumn) observe(m *mapper, line int64, seen *cell) {
