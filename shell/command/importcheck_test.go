@@ -84,7 +84,8 @@ func TestImportRefusesACellThatIsNoSortKeyOfItsType(t *testing.T) {
 		for keyType, cell := range map[string]string{"int": "9", "time": "2031-03-25"} {
 			for _, bad := range []string{"NA", "", "1.5"} {
 				s.write("x.csv", "id,s\na,"+cell+"\na,"+bad+"\n")
-				s.refusesImport(importByID+" --sort_key_column s --sort_key_type "+keyType, "line 3: a cell of the column")
+				s.refusesImport(importByID+" --sort_key_column s --sort_key_type "+keyType,
+					"line 3: a cell of the column")
 			}
 		}
 	})
@@ -124,7 +125,8 @@ func TestImportFindsDuplicateKeysInAnEditedExport(t *testing.T) {
 	for _, end := range [][2]string{{"", ""}, {",base64_columns", ","}} {
 		simulate(t, func(t *testing.T, s *testShell) {
 			file := func(rows ...string) string {
-				return "hash_key,sort_key,value,expires" + end[0] + "\n" + strings.Join(rows, end[1]+"\n") + end[1] + "\n"
+				header := "hash_key,sort_key,value,expires" + end[0] + "\n"
+				return header + strings.Join(rows, end[1]+"\n") + end[1] + "\n"
 			}
 			s.write("x.csv", file("h,9,a,", "h,9,b,"))
 			s.refusesImport("import x.csv", "line 2 and line 3 are different")
@@ -185,7 +187,8 @@ func TestTheCopyOfAPipeHasNoName(t *testing.T) {
 			assert.NoError(t, err)
 			named = append(named, entries...)
 		})
-		s.Stdin = io.MultiReader(strings.NewReader("id,n\na,1\n"+strings.Repeat(strings.Repeat(" ", 9999)+"\n", 500)), list)
+		blankLines := strings.Repeat(strings.Repeat(" ", 9999)+"\n", 500)
+		s.Stdin = io.MultiReader(strings.NewReader("id,n\na,1\n"+blankLines), list)
 		s.ok("import - --document")
 		require.Empty(t, named)
 	})

@@ -134,8 +134,9 @@ func (c *orderCheck) compare(column int, lower, upper string) {
 
 func (c *orderCheck) refusals() []warn.Warning {
 	if c.mixed != nil {
-		return []warn.Warning{warn.SortKeyOrder.Newf("the input and the table write sort keys in different forms, such as "+
-			"%.40q and %.40q; give the --sort_key_type with which the table was filled", c.mixed[0], c.mixed[1])}
+		return []warn.Warning{warn.SortKeyOrder.Newf("the input and the table write sort keys in different forms, "+
+			"such as %.40q and %.40q; give the --sort_key_type with which the table was filled",
+			c.mixed[0], c.mixed[1])}
 	}
 	var column string
 	var found *reading

@@ -234,7 +234,8 @@ func TestExportsOfMongoDB(t *testing.T) {
 	runFileCases(t, []fileCase{
 		{"a compound id", `{"_id":{"shop": 1,"day":"x"},"n":4}`, byOID, `{"shop":1,"day":"x"}/n=4`, ""},
 		{"types in a compound id", `{"_id":{"a":{"$numberInt":"1"}}}`, document, `{"a":1}/={"_id":{"a":1}}`, ""},
-		{"numbers", row(`"a":{"$numberLong":"3"},"b":{"$numberDecimal":"1.10"},"c":{"$numberDouble":"NaN"}`), byOID, "64b7/a=3 | 64b7/b=1.10", "is null"},
+		{"numbers", row(`"a":{"$numberLong":"3"},"b":{"$numberDecimal":"1.10"},"c":{"$numberDouble":"NaN"}`), byOID,
+			"64b7/a=3 | 64b7/b=1.10", "is null"},
 		{"dates", row(`"a":{"$date":{"$numberLong":"-1000"}},"b":{ "$date" : 1500 }`), byOID, "64b7/a=1969-12-31T23:59:59Z | 64b7/b=1970-01-01T00:00:01.5Z", ""},
 		{"an expiry", row(`"v":1,"e":{"$date":"2035-03-05T10:00:00.123Z"}`), with(byOID, func(o *Options) { o.ExpiresColumn = "e" }), "64b7/v=1 expires", ""},
 		{"bytes", row(`"a":{"$binary":{"base64":"AP8=","subType":"00"}},"b":{"$binary":"AQ==","$type":"00"}`), byOID, "64b7/a=\x00\xff | 64b7/b=\x01", ""},

@@ -169,7 +169,8 @@ func (o *Options) check() error {
 func (o *Options) refuseMapping(kind string) error {
 	changesExpiry := o.ExpiresColumn+o.TTLColumn != "" || o.TTL != 0
 	if o.Model != setting.ModelRecords || o.named() || changesExpiry || len(o.Ignore) > 0 || o.SkipEmpty {
-		return fmt.Errorf("%s can only be imported into a table with the records model, without column flags or --ttl", kind)
+		return fmt.Errorf("%s can only be imported into a table with the records model, without column flags or --ttl",
+			kind)
 	}
 	return nil
 }

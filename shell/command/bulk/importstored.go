@@ -101,7 +101,7 @@ func (m *importer) compareTypes(ctx context.Context, survey *transfer.Survey) er
 	return err
 }
 
-// addStoredKeys shows the check the lowest and highest sort keys that the table has under some of the input's hash keys.
+// addStoredKeys gives the check the table's lowest and highest sort keys under some of the input's hash keys.
 func (m *importer) addStoredKeys(ctx context.Context, keys *transfer.KeyCheck) error {
 	const keysPerEnd = 10
 	ctx, cancel := context.WithTimeout(ctx, m.c.Session.Timeout)

@@ -63,7 +63,8 @@ func newNumberFormat(id int, custom map[int]string) *numberFormat {
 		f.layout = strings.ReplaceAll(found[1], `\`, "")
 	}
 	if slices.ContainsFunc(f.sections, func(s section) bool { return s.hasText }) {
-		f.warning = warn.ContentChanged.Newf("the number format %#.60q shows text that is not stored with the number", code)
+		f.warning = warn.ContentChanged.Newf(
+			"the number format %#.60q shows text that is not stored with the number", code)
 	}
 	return f
 }
