@@ -199,7 +199,8 @@ func (s *selection) chooseSheet(a archive, sheets []listedSheet, links []link, n
 		found.AddAt("", warn.SheetsNotImported.Newf("only the sheet %q is imported; --sheet takes one of %s",
 			sheets[i].Name, sheetNames(sheets)))
 	}
-	s.name, s.isDefault, s.sheet = sheets[i].Name, i == first, a[parts[sheets[i].Relation]]
+	s.name, s.isDefault = sheets[i].Name, i == first
+	s.sheet = a[parts[sheets[i].Relation]]
 	return nil
 }
 

@@ -111,7 +111,8 @@ func (s *sheet) readRow(start *xml.StartElement) (next transfer.SheetRow, _ erro
 	if number <= s.row || number > excelize.TotalRows {
 		return next, corrupt("the next row is out of order")
 	}
-	s.row, s.column, next.Number = number, 0, int64(number)
+	s.row, s.column = number, 0
+	next.Number = int64(number)
 	var stored struct {
 		Cells []storedCell `xml:"c"`
 	}
