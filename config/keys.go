@@ -125,17 +125,21 @@ func checkKeys(keys []string, path string) error {
 		if line := lineOf(path, key); line > 0 {
 			text = fmt.Sprintf("in line %d is not a setting", line)
 		}
-		problems = append(problems, Problem{Key: key, Text: text + "; did you mean " + meant(key, known) + "?"})
+		problems = append(problems, Problem{Key: key, Text: text + "; " + remedy(key, known)})
 	}
 	return problems.orNil()
 }
 
-// meant returns the known name with the smallest edit distance to key, counting two swapped letters
-// as one edit. The first wins a tie, so known must be in a fixed order.
-func meant(key string, known []string) string {
-	return slices.MinFunc(known, func(a, b string) int {
-		return edlib.OSADamerauLevenshteinDistance(key, a) - edlib.OSADamerauLevenshteinDistance(key, b)
-	})
+// remedy suggests the known name with the smallest edit distance to key, counting two swapped letters as one edit, or
+// removing the key if no name is close. The first wins a tie, so known must be in a fixed order.
+func remedy(key string, known []string) string {
+	const maxEdits = 4
+	edits := func(name string) int { return edlib.OSADamerauLevenshteinDistance(key, name) }
+	nearest := slices.MinFunc(known, func(a, b string) int { return edits(a) - edits(b) })
+	if edits(nearest) > maxEdits {
+		return "remove it, or look up the name in docs/reference/settings.md"
+	}
+	return "did you mean " + nearest + "?"
 }
 
 // lineOf finds where a TOML file sets a key, 0 = not found.

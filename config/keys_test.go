@@ -61,3 +61,10 @@ func TestQuotesAreSuggestedOnlyWhereThereAreNone(t *testing.T) {
 		require.Equal(t, hinted, strings.Contains(err.Error(), "must be quoted"), err)
 	}
 }
+
+func TestKeyThatResemblesNoSettingGetsNoSuggestion(t *testing.T) {
+	for _, key := range []string{"gossip.key", "raft.log_shards", "replica.max_scanners", "replica.scanner_ttl"} {
+		_, err := loadText(t, "a.toml", key+" = 1")
+		require.ErrorContains(t, err, key+" in line 1 is not a setting; remove it")
+	}
+}

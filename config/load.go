@@ -149,7 +149,8 @@ func checkEnvNames(environ []string) error {
 		// ARION_META alone is a setting of the shell, like ARION_TABLE.
 		section, _, further := strings.Cut(rest, "_")
 		if ok && further && sections[section] && !known[name] {
-			problems = append(problems, Problem{Key: name, Text: "is not a setting; did you mean " + meant(name, slices.Sorted(maps.Keys(known))) + "?"})
+			text := "is not a setting; " + remedy(name, slices.Sorted(maps.Keys(known)))
+			problems = append(problems, Problem{Key: name, Text: text})
 		}
 	}
 	slices.SortFunc(problems, func(a, b Problem) int { return strings.Compare(a.Key, b.Key) })
