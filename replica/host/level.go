@@ -66,7 +66,7 @@ func (h *Host) LevelForRequests() int32 {
 type belowMinimum struct{ error }
 
 func levelError(resp *arion.SyncResponse) error {
-	advice := cmp.Or(resp.Hint, "upgrade the meta servers, whose leader then raises the level")
+	advice := cmp.Or(resp.Hint, "an upgraded meta leader raises it within seconds")
 	return belowMinimum{fmt.Errorf(
 		"the cluster is at release level %d, and this build opens replicas only from level %d: %s",
 		resp.ReleaseLevel, release.Minimum, advice)}

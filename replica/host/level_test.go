@@ -67,7 +67,7 @@ func TestNodeOpensNothingBelowTheMinimumLevel(t *testing.T) {
 	require.NoError(t, err)
 
 	n.tell(func(*arion.SyncResponse) {})
-	require.ErrorContains(t, n.Ready(), "upgrade the meta servers")
+	require.ErrorContains(t, n.Ready(), "an upgraded meta leader raises it")
 	n.tell(func(r *arion.SyncResponse) {
 		require.Contains(t, n.commands, "upgrade.finalize")
 		r.Hint = "db1 runs an older build"
