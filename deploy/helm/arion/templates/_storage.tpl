@@ -14,7 +14,7 @@ the change only after Helm had already updated the other StatefulSet. Takes (lis
 {{- range dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" $.Release.Namespace (include "arion.set" .)) -}}
 {{- $size := .spec.resources.requests.storage }}{{ $class := .spec.storageClassName | default "" -}}
 {{- if ne (include "arion.bytes" $size) (include "arion.bytes" $values.storage) -}}
-{{- fail (printf "%s.storage is %s, and an upgrade cannot change it to %s: see \"Growing the disks\" in docs/reference/helm.md" $role $size $values.storage) -}}
+{{- fail (printf "%s.storage is %s, and an upgrade cannot change it to %s: see \"Expanding the disks\" in docs/reference/helm.md" $role $size $values.storage) -}}
 {{- end -}}
 {{- if ne $class ($values.storageClass | default "") -}}
 {{- fail (printf "%s.storageClass is %q, and an upgrade cannot change it" $role $class) -}}
