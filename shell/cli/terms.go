@@ -107,7 +107,7 @@ var Subjects = []Subject{
 	{
 		Terms:    []string{"strict mode", "strict"},
 		Commands: []string{"update", "delete", "clear_data", "import", "bins import"},
-		Page:     "docs/reference/strict.md",
+		Page:     "docs/reference/shell.md",
 	},
 	{
 		Terms:    []string{"upsert"},

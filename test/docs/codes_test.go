@@ -12,7 +12,7 @@ func codes(_ *testing.T, p *page) {
 	p.printf("\nRefusals and warnings of the shell and findings of `doctor` have a code, which is printed in " +
 		"brackets after the text.\nScripts should match the code, because any release may reword the text. " +
 		"[JSON output](shell.md#json) includes the codes.\n[Errors](errors.md) have their own page.\n")
-	p.table("Refusals", "code for [`--accept`](strict.md#letting-a-right-command-pass)", "meaning")
+	p.table("Refusals", "code for [`--accept`](shell.md#refusals)", "meaning")
 	for _, c := range warn.Codes() {
 		if c.Refuses {
 			p.row(c.Name, c.Description)

@@ -28,7 +28,7 @@ func TestCommandsOfPagesSucceed(t *testing.T) {
 		{"operating/restore.md", "", `"Ada"`},
 		{"guides/import-export.md", "", `"u1" : "zip" => "01067"`},
 		{"reference/import-export.md", "", "Leeds:007,,007,2.50"},
-		{"reference/strict.md", "", "stopped with 5"},
+		{"reference/shell.md", "", "stopped with 5"},
 		{"operating/tuning.md", "", "state = ? and id = ?: 5 calls by user anonymous examined"},
 		{"guides/tables.md", "", `"2 lamps"`},
 		{"start/shell-tour.md", "", `"user1" : "name" => "Ada Lovelace"`},
