@@ -29,8 +29,8 @@ type ConsumeOptions struct {
 	// Worker is the name under which operators see this worker, such as its host name. A random suffix is added
 	// to make it unique.
 	Worker string
-	// Filter, Args and Departures have the same meaning as in ChangesOptions. The whole group skips any change
-	// that one worker filters out, so give all workers the same filter.
+	// Filter, Args and Departures have the same meaning as in ChangesOptions. While the group has workers with a
+	// different filter, this worker logs that and waits until they have left.
 	Filter     string
 	Args       []any
 	Departures bool
@@ -78,7 +78,7 @@ func (t *Table) Consume(ctx context.Context, o ConsumeOptions, handle func(conte
 	failures, logged := 0, time.Time{}
 	for t.endOfFeed(ctx) == nil {
 		err := w.claim(ctx)
-		if transient(err) {
+		if transient(err) || errors.Is(err, group.ErrOtherFilter) {
 			failures++
 			if failures > quietFailures && time.Since(logged) >= maxHandlerPause {
 				logged = time.Now()
@@ -123,7 +123,7 @@ func (w *worker) report(ctx context.Context, do group.Action) (group.Reply, erro
 	w.mu.Lock()
 	q := group.Request{Do: do, Group: w.o.Group, Worker: w.name, Epoch: w.epoch, Ranges: w.share.Advance(w.inPage), Failure: w.failure}
 	w.mu.Unlock()
-	q.Lost = w.lost
+	q.Lost, q.Filter = w.lost, group.FilterDigest(w.filter.Encoded(), w.o.Departures)
 	sent := time.Now()
 	r, err := w.t.askGroup(ctx, q)
 	if err == nil && (do == group.Claim || !r.Fenced) {
@@ -149,6 +149,9 @@ func (w *worker) claim(ctx context.Context) error {
 		if err = w.t.CreateGroup(ctx, w.o.Group, w.o.Start); err == nil {
 			r, err = w.report(ctx, group.Claim)
 		}
+	}
+	if r.OtherFilter {
+		return group.ErrOtherFilter
 	}
 	if err == nil {
 		w.epoch, w.share = r.Epoch, r.Share

@@ -45,7 +45,8 @@ func (t *Table) Groups(ctx context.Context) ([]GroupStatus, error) {
 }
 
 // CreateGroup creates a consumer group if it does not already exist. Consume also creates the group; call
-// CreateGroup to set the group's starting position before any worker runs.
+// CreateGroup to set the group's starting position before any worker runs. The new group belongs to the
+// caller, unless the caller has the metadata right.
 func (t *Table) CreateGroup(ctx context.Context, name string, start GroupStart) error {
 	return t.placeGroup(ctx, group.Request{Do: group.Create, Group: name}, start)
 }

@@ -14,6 +14,9 @@ import (
 func (r *feedRequest) coordinate(ctx context.Context, do group.Action, ranges group.Ranges) (group.Reply, error) {
 	q := group.Request{Do: do, Group: r.cursor.Group, Worker: r.cursor.Worker, Epoch: r.cursor.Epoch, Ranges: ranges, Failure: r.failure}
 	q.Owner, q.Lost = r.params["owner"], r.lost
+	if do == group.Claim { // only a poll has the parameters of the filter
+		q.Filter = group.FilterDigest(r.filter.Encoded(), r.departures)
+	}
 	a, err := retryUnavailable(ctx, func() (feedAnswer, error) {
 		return r.callLeader(ctx, 0, &feedCall{Group: &changefeed.GroupCall{Table: r.id, Name: r.table, Request: q}})
 	})
@@ -33,6 +36,9 @@ func (r *feedRequest) claim(ctx context.Context) (fenced bool, _ error) {
 		if err = r.placeGroup(ctx, group.Create); err == nil {
 			reply, err = r.coordinate(ctx, group.Claim, nil)
 		}
+	}
+	if reply.OtherFilter {
+		return false, errUnavailable.because("%v", group.ErrOtherFilter)
 	}
 	r.cursor.Epoch, r.cursor.Ranges = reply.Epoch, reply.Share
 	return reply.Fenced, err

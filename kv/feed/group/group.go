@@ -4,6 +4,7 @@
 package group
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -55,6 +56,7 @@ type state struct {
 type member struct {
 	pace
 	Failure string `json:"failure,omitempty"`
+	Filter  string `json:"filter,omitempty"` // see Request.Filter
 }
 
 // Env holds the inputs, other than the group's state, that the outcome of a request depends on.
@@ -94,6 +96,8 @@ func newState(q *Request, env Env) *state {
 	}
 	if q.Do == CreateOwned {
 		s.Owner = q.Owner
+	} else if !env.Manages {
+		s.Owner = env.Name
 	}
 	s.begin(q.Ranges, env.NowMS)
 	return s
@@ -177,11 +181,12 @@ func (s *state) serve(q *Request, nowMS uint64) (r Reply, _ error) {
 	if q.Do == Leave {
 		s.LeftWith = failure
 	}
-	if q.Do == Leave || q.Do == Commit && !known {
+	r.OtherFilter = q.Do == Claim && s.hasOtherFilter(q)
+	if q.Do == Leave || (q.Do == Commit && !known) || r.OtherFilter {
 		s.expel(q.Worker)
 		return r, nil
 	}
-	s.Workers[q.Worker] = member{pace: own, Failure: failure}
+	s.Workers[q.Worker] = member{pace: own, Failure: failure, Filter: cmp.Or(q.Filter, s.Workers[q.Worker].Filter)}
 	if balanced, moved := s.assign(q.Worker, s.targetSlots(q.Worker)); q.Do == Claim {
 		s.Ranges = balanced
 	} else {
@@ -189,6 +194,17 @@ func (s *state) serve(q *Request, nowMS uint64) (r Reply, _ error) {
 	}
 	r.Epoch, r.Share = s.Epoch, s.Ranges.Of(q.Worker)
 	return r, nil
+}
+
+// hasOtherFilter reports whether another worker has a different filter than the worker that sent q. Each of the two
+// would skip changes that the other needs.
+func (s *state) hasOtherFilter(q *Request) bool {
+	for name, m := range s.Workers {
+		if name != q.Worker && q.Filter != "" && m.Filter != "" && m.Filter != q.Filter {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *state) owns(worker string, rs Ranges) bool {

@@ -1,6 +1,8 @@
 package group
 
 import (
+	"crypto/sha256"
+	"errors"
 	"fmt"
 	"regexp"
 
@@ -56,7 +58,18 @@ type Request struct {
 	// Lost is true if the worker found that changes it needs are no longer retained.
 	Lost  bool   `json:"lost,omitempty"`
 	Owner string `json:"owner,omitempty"`
+	// Filter is the worker's FilterDigest. If it is empty, the worker's filter is not compared with the others.
+	Filter string `json:"filter,omitempty"`
 }
+
+// FilterDigest identifies the changes that a worker receives. encoded is empty for a worker without a filter.
+func FilterDigest(encoded []byte, departures bool) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%t %s", departures, encoded)))
+}
+
+// ErrOtherFilter explains Reply.OtherFilter.
+var ErrOtherFilter = errors.New("the group's running workers have a different filter, so this worker waits until " +
+	"they have all left; to use both filters at once, use another group")
 
 // Reply is the response to a Request.
 type Reply struct {
@@ -64,6 +77,8 @@ type Reply struct {
 	Missing bool `json:"missing,omitempty"`
 	// Fenced is true if the worker no longer owned its slots, so its progress was not stored.
 	Fenced bool `json:"fenced,omitempty"`
+	// OtherFilter is true if the worker was not admitted, because a worker with a lease has a different filter.
+	OtherFilter bool `json:"other_filter,omitempty"`
 	// Rebalance is true if a Claim would change the worker's slots.
 	Rebalance bool     `json:"rebalance,omitempty"`
 	Epoch     uint64   `json:"epoch,omitempty"`
@@ -85,6 +100,9 @@ func checkName(of, name string) error {
 func (q *Request) Check() error {
 	if len(q.Owner) > maxOwnerBytes || q.Do == CreateOwned && q.Owner == "" {
 		return fmt.Errorf("%w: the owner must be a user name of 1 to %d bytes", kv.ErrInvalid, maxOwnerBytes)
+	}
+	if len(q.Filter) > 2*sha256.Size {
+		return fmt.Errorf("%w: the digest of the filter is too long", kv.ErrInvalid)
 	}
 	switch q.Do {
 	case List:

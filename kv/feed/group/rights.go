@@ -41,10 +41,12 @@ func (c Caller) scope() string { return "user " + c.Name }
 
 // admits reports whether the caller's workers may join the group.
 func (s *state) admits(c Caller) bool {
+	sameScope := s.User == c.scope() || (s.User == "" && !c.Partial)
 	if s.Owner != "" {
-		return s.Owner == c.Name
+		// A creator who has lost access to a part of the table would skip that part's changes.
+		return s.Owner == c.Name && (sameScope || s.Creator != c.Name)
 	}
-	return s.User == c.scope() || s.User == "" && !c.Partial
+	return sameScope
 }
 
 // authorise returns an error if the caller is not allowed to make the request on this group.
@@ -59,9 +61,9 @@ func (s *state) authorise(q *Request, c Caller) error {
 		return fmt.Errorf("%w: assigning a group to another owner requires the metadata right", ErrNotOwner)
 	case q.Do.Administers() && !owns:
 		return fmt.Errorf("%w: only the owner or a user with the metadata right may %s a group", ErrNotOwner, q.Do)
-	case s.admits(c):
+	case q.Do == Delete, s.admits(c):
 		return nil
-	case s.Owner != "":
+	case s.Owner != "" && !owns:
 		return fmt.Errorf("%w: the group %s belongs to a user other than %s", ErrNotOwner, q.Group, c.Name)
 	}
 	return fmt.Errorf("%w: the workers of the group %s have access to different parts of the table than this user; "+
