@@ -18,7 +18,10 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-var opDuplicate = opSpec{name: "duplicate", class: classWrite, write: true, ownID: true}
+var (
+	opDuplicate    = opSpec{name: "duplicate", class: classWrite, write: true, ownID: true}
+	opInspectRules = opSpec{name: "scan", class: classScan}
+)
 
 func (t toolTable) Duplicate(
 	ctx context.Context, slot uint16, sender uint64, changes *kv.Duplicate,
@@ -34,6 +37,16 @@ func (t toolTable) DuplicateNotes(ctx context.Context, slot uint16, from, to []b
 	arg := &arion.DuplicateRequest{Slot: int32(slot), Changes: []byte{}, NotesFrom: from, NotesTo: to}
 	return prepare(t.Table, &opDuplicate, key.HashIn(slot), frame.RPCArionDuplicate, arg, decodeDuplicated).wait(ctx)
 }
+
+func (t toolTable) DuplicateRules(ctx context.Context, slot uint16, rules, from []byte) (toolapi.Duplicated, error) {
+	arg := &arion.DuplicateRequest{Slot: int32(slot), Changes: []byte{}, Rules: rules, RulesFrom: from}
+	if len(from) == 0 {
+		arg.RulesFrom = []byte{0} // below all stored keys
+	}
+	return prepare(t.Table, &opInspectRules, key.HashIn(slot), frame.RPCArionDuplicate, arg, decodeDuplicated).wait(ctx)
+}
+
+func (t toolTable) PinnedTo(number uint64) toolapi.Table { return toolTable{t.pinnedTo(int64(number))} }
 
 func decodeDuplicated(c *pendingCall, body []byte) (toolapi.Duplicated, error) {
 	resp := arion.NewDuplicateResponse()
@@ -51,6 +64,7 @@ func decodeDuplicated(c *pendingCall, body []byte) (toolapi.Duplicated, error) {
 			ReleaseLevel: *cmp.Or(resp.ReleaseLevel, new(int32)),
 			Table:        uint64(resp.Table), Slots: key.Slots{From: uint32(resp.FirstSlot), To: uint32(resp.EndSlot)},
 			History: uint64(resp.History), Known: uint64(resp.Known), Next: clone(resp.CopyNext), Restored: resp.Restored != nil && *resp.Restored,
+			Rules: clone(resp.Rules), Hidden: resp.Hidden != nil && *resp.Hidden,
 		}, nil
 	case code.ChildRegistered:
 		return toolapi.Duplicated{}, toolapi.ErrShardSplit

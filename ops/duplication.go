@@ -30,9 +30,8 @@ type Duplication struct {
 	// ClusterID identifies the cluster that receives the changes. It is 0 until that cluster has answered, and
 	// for Apache Pegasus.
 	ClusterID int64 `json:"cluster_id,omitempty"`
-	// Undecided counts the writes that were not sent because the filter could not be evaluated. It starts at 0
-	// when the shard's leader or the duplication's settings change.
-	Undecided uint64 `json:"undecided,omitempty"`
+	// Withheld says that a filter, which may have been removed since, has kept records from the other cluster.
+	Withheld bool `json:"withheld,omitempty"`
 }
 
 // DuplicationSummary is how far a table is.
@@ -58,9 +57,8 @@ func SumDuplications(shards []Duplication) map[uint64]DuplicationSummary {
 		sum, known := all[d.ID]
 		if !known {
 			sum.Duplication = d
-		} else {
-			sum.Undecided += d.Undecided
 		}
+		sum.Withheld = sum.Withheld || d.Withheld
 		// A former leader may not know yet that it is one. Its shard counts once, with the worse of both.
 		if at := (place{d.ID, d.Slots}); !seen[at] {
 			seen[at] = true
@@ -88,4 +86,6 @@ const (
 	DuplicationCopies  DuplicationState = "copies"
 	DuplicationFollows DuplicationState = "follows"
 	DuplicationPaused  DuplicationState = "paused"
+	// DuplicationStopped means that the shard sends nothing until an operator acts; the error says how.
+	DuplicationStopped DuplicationState = "stopped"
 )

@@ -172,6 +172,7 @@ func checkCerts(name string) error {
 // AddDuplication starts a duplication that PlanDuplication returned. It connects to the destination cluster with
 // the given client options, creates the table in that cluster if necessary, and then adds the destination to the
 // source table. If the last step fails, the empty table remains and is reused by the next attempt.
+// It fails with ErrState if an earlier wipe or truncation of either table would delete or hide the other's records.
 //
 // For a duplication without an initial copy, AddDuplication waits until every shard is sending changes, because
 // a write made before then might never reach the destination.
@@ -185,7 +186,7 @@ func (a *Admin) AddDuplication(ctx context.Context, d Duplication, there ...clie
 	if err := a.checkRightToSet(ctx, &d.Table, setting.DuplicateTo, setting.DuplicationsText(d.stored(d.To))); err != nil {
 		return err
 	}
-	if err := a.ensureDestinationTable(ctx, d, there); err != nil {
+	if err := a.prepareDestination(ctx, &d, there); err != nil {
 		return err
 	}
 	if err := a.setDuplications(ctx, &d.Table, d.stored(d.To)); err != nil || !d.To.NoCopy {
@@ -214,11 +215,8 @@ func (a *Admin) openOther(ctx context.Context, metas []string, options []client.
 	return other, err
 }
 
-// ensureDestinationTable ensures that the destination cluster has a table with the same data model as the source
-// table. If the table must be created, it gets the source table's settings, except for the settings that are
-// specific to the source cluster. Its replica count is limited to the number of nodes in the destination
-// cluster. If the destination is Apache Pegasus, the table must already exist.
-func (a *Admin) ensureDestinationTable(ctx context.Context, d Duplication, options []client.Option) error {
+// prepareDestination creates or checks the destination table, and records its identity in d.
+func (a *Admin) prepareDestination(ctx context.Context, d *Duplication, options []client.Option) error {
 	other, err := a.openOther(ctx, d.To.Metas, options)
 	if err != nil {
 		return &Failure{Kind: client.ErrUnavailable, What: "the other cluster cannot be reached", Why: err.Error(),
@@ -229,32 +227,49 @@ func (a *Admin) ensureDestinationTable(ctx context.Context, d Duplication, optio
 		_, err := other.c.Table(d.To.Table).Partitions(ctx)
 		return err
 	}
+	created, err := a.ensureDestinationTable(ctx, *d, other)
+	if err != nil {
+		return err
+	}
+	d.To.Cluster = other.c.ClusterID()
+	d.To.Into, err = tableNumber(ctx, other.c, d.To.Table)
+	if err != nil || created {
+		return err
+	}
+	return a.checkEarlierWipes(ctx, *d, other)
+}
+
+// ensureDestinationTable ensures that the destination cluster has a table with the same data model as the source
+// table. If the table must be created, it gets the source table's settings, except for the settings that are
+// specific to the source cluster. Its replica count is limited to the number of nodes in the destination
+// cluster.
+func (a *Admin) ensureDestinationTable(ctx context.Context, d Duplication, other *Admin) (created bool, _ error) {
 	like := &d.Table
 	there, err := other.GetTable(ctx, d.To.Table)
 	switch {
 	case err == nil && there.Model() != like.Model():
-		return misuse("the destination table is for clients of a different protocol; see its "+setting.ModelName, "")
+		return false, misuse("the destination table is for clients of a different protocol; see its "+setting.ModelName, "")
 	case err == nil && there.ID == like.ID && sameServers(a.namedMetas(ctx), other.namedMetas(ctx)):
-		return sentToItself() // through an address that PlanDuplication did not recognise as this cluster's
+		return false, sentToItself() // through an address that PlanDuplication did not recognise as this cluster's
 	case err == nil && olderThanRestored(&there, like):
 		a.say("%s", laterWritesNote)
-		return nil
+		return false, nil
 	case !errors.Is(err, client.ErrTableNotFound):
-		return err
+		return false, err
 	}
 	envs := maps.Clone(like.Envs)
 	for _, own := range []string{setting.DuplicateTo, setting.RestoredFrom, setting.ArchiveChanges, setting.DenyClients, setting.LeaderZones} {
 		delete(envs, own)
 	}
 	if err := other.checkLevelFor(ctx, envs); err != nil {
-		return err
+		return false, err
 	}
 	nodes, err := other.ListNodes(ctx)
 	if err != nil {
-		return err
+		return false, err
 	}
 	_, err = other.CreateTable(ctx, d.To.Table, CreateOptions{Partitions: like.Partitions, Replicas: min(like.Replicas, len(nodes)), Envs: envs})
-	return err
+	return true, err
 }
 
 // checkLevelFor returns an error unless this cluster, which is the destination of a duplication, has reached the
@@ -315,14 +330,52 @@ func (a *Admin) PauseDuplication(ctx context.Context, d Duplication, paused bool
 }
 
 // MoveDuplication changes the meta server addresses of a destination cluster. The duplication keeps its ID,
-// and therefore its position. If the new addresses turn out to belong to a different cluster, the table is
-// copied again in full.
-func (a *Admin) MoveDuplication(ctx context.Context, d Duplication, metas []string) error {
+// and therefore its position.
+//
+// MoveDuplication connects to the addresses with the given client options. If they lead to a different cluster, that
+// cluster becomes the destination and gets a full copy, subject to AddDuplication's check of earlier wipes.
+// If they do not respond, the duplication stays with its cluster.
+func (a *Admin) MoveDuplication(ctx context.Context, d Duplication, metas []string, there ...client.Option) error {
 	if err := checkMetas(metas); err != nil {
 		return err
 	}
 	d.To.Metas = metas
+	if d.found && !d.To.ToPegasus() {
+		if err := a.confirmCluster(ctx, &d, there); err != nil {
+			return err
+		}
+	}
 	return a.changeDuplication(ctx, d, d.To)
+}
+
+// confirmCluster makes the cluster at d's addresses the destination of d.
+func (a *Admin) confirmCluster(ctx context.Context, d *Duplication, options []client.Option) error {
+	briefly, cancel := context.WithTimeout(ctx, a.timeout()/4) // leaves time to change the addresses anyway
+	defer cancel()
+	other, err := a.openOther(briefly, d.To.Metas, options)
+	if err != nil {
+		a.say("cannot reach the new addresses (%v); if they belong to a new cluster, run dup move again later", err)
+		return nil
+	}
+	defer other.c.Close()
+	former := d.To.Cluster
+	if former == 0 {
+		reports, _ := a.duplicationReports(ctx) // without reports, the shards continue only into an empty table
+		former = ops.SumDuplications(reports)[d.To.ID].ClusterID
+	}
+	d.To.Cluster = other.c.ClusterID()
+	if former == 0 || former == d.To.Cluster {
+		return nil
+	}
+	d.To.Into, err = tableNumber(ctx, other.c, d.To.Table)
+	if err == nil {
+		err = a.checkEarlierWipes(ctx, *d, other)
+	}
+	if err != nil && !errors.Is(err, client.ErrTableNotFound) { // the shards wait for a missing table
+		return err
+	}
+	a.say("the addresses belong to cluster %d, which replaces cluster %d and gets a full copy", d.To.Cluster, former)
+	return nil
 }
 
 // RemoveDuplication stops and removes a duplication. The data in the destination cluster is kept.
@@ -335,7 +388,7 @@ func (a *Admin) RemoveDuplication(ctx context.Context, d Duplication) error {
 type DuplicationStatus struct {
 	Table, As string
 	Metas     []string // the configured addresses or, if all were replaced, the ones that the senders have discovered
-	State     string   // for example starts, copies, follows or paused
+	State     string   // for example starts, copies, follows, paused or stopped
 	// Shards is the number of shards that have reported. Behind is meaningless while it is 0.
 	Shards  int
 	Behind  time.Duration
@@ -381,6 +434,9 @@ func statusOf(table string, to Destination, sum ops.DuplicationSummary) Duplicat
 		Table: table, As: to.Table, Metas: to.Metas, State: string(sum.State), Shards: sum.Shards,
 		Behind: time.Duration(sum.BehindMS) * time.Millisecond, Trouble: sum.Error,
 		Name: to.Name, Filter: to.Filter, ClusterID: sum.ClusterID,
+	}
+	if s.Trouble == "" && len(to.Filter) == 0 && (sum.Withheld || len(to.RemovedFilter) > 0) {
+		s.Trouble = "the copy is incomplete: it lacks the records that a removed filter had excluded; " + sendExcluded
 	}
 	if to.Paused {
 		s.State = string(ops.DuplicationPaused)

@@ -97,8 +97,7 @@ func (a *Admin) lostIndexNotes(ctx context.Context, table, successor string) (no
 // incoming duplications, so incomingNotes queries the table's shards. If the shards do not respond, the result
 // is also only a warning, because it must remain possible to swap out a broken table.
 func (a *Admin) incomingNotes(ctx context.Context, table string) []string {
-	const effect = "the source cluster will copy its table over the new records without deleting any extra ones, so " +
-		"the two tables will differ; run dup rm on the source cluster to stop the duplication"
+	const effect = "the duplication will stop unless the new table is empty; see dup ls on the source cluster"
 	ctx, cancel := context.WithTimeout(ctx, a.timeout()/4)
 	defer cancel()
 	notes := arrivalNotes{table: a.c.Table(table)}

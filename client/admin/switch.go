@@ -51,7 +51,7 @@ func (d Duplication) CheckSwitch() error {
 	if d.To.Paused {
 		return misuse("the duplication is paused", "run dup resume to resume it")
 	}
-	if len(d.To.Filter) > 0 {
+	if hasHadFilter(&d.To) {
 		return filtered()
 	}
 	// denying writes does not stop a bulk load
@@ -69,9 +69,13 @@ func (d Duplication) CheckSwitch() error {
 	return nil
 }
 
+func hasHadFilter(to *Destination) bool { return len(to.Filter) > 0 || len(to.RemovedFilter) > 0 }
+
+const sendExcluded = "to send all records, run dup rm, and dup add without a filter"
+
 func filtered() error {
-	return &Failure{Kind: ErrState, What: "the duplication has a filter, so the other cluster is missing records",
-		Advice: "remove the filter with set_xdr_filter, which also sends the missing records"}
+	return &Failure{Kind: ErrState, What: "the duplication has a filter or has had one, so the other cluster is missing " +
+		"records", Advice: sendExcluded}
 }
 
 // Switch performs a planned failover. The destination of d takes over with every write that this cluster has
@@ -110,6 +114,11 @@ func (a *Admin) Switch(ctx context.Context, d Duplication, o SwitchOptions) (met
 			Advice: "run dup ls to see how far it is behind"}
 	}
 	defer h.there.c.Close()
+	if h.addsWayBack {
+		if err := h.checkEarlierWipes(ctx); err != nil {
+			return nil, h.stopped(err)
+		}
+	}
 	if err := h.switchOver(ctx); err != nil {
 		return nil, h.stopped(err)
 	}
@@ -134,6 +143,8 @@ type handover struct {
 	// mayDeny is set if the local table denies writes for a switchover, or a request to do so may have been
 	// applied.
 	mayDeny bool
+	// addsWayBack is set if the other table is not duplicated to the local one yet.
+	addsWayBack bool
 }
 
 // stopped wraps an error from switchOver in a Failure whose kind indicates the state in which the table was
@@ -162,7 +173,7 @@ func (h *handover) stopped(err error) error {
 // writes would then not reach the destination.
 func (h *handover) checkSending(t Table) error {
 	d, err := Duplication{To: h.to}.within(t)
-	if err == nil && len(d.To.Filter) > 0 {
+	if err == nil && hasHadFilter(&d.To) {
 		return filtered()
 	}
 	if err == nil && d.To.Paused {
@@ -365,6 +376,10 @@ func (h *handover) await(ctx context.Context, what string, done func(sum ops.Dup
 		}
 		reports = slices.DeleteFunc(reports, func(r ops.Duplication) bool { return r.ID != h.to.ID })
 		sum := ops.SumDuplications(reports)[h.to.ID]
+		if sum.Withheld {
+			obstacle = filtered()
+			return true, nil
+		}
 		astray := h.number != 0 && slices.ContainsFunc(reports, func(r ops.Duplication) bool { return r.Into != 0 && r.Into != h.number })
 		if sum.Error != "" && sum.Error != h.trouble {
 			h.trouble = sum.Error
@@ -424,8 +439,11 @@ func (h *handover) planTakeOver(ctx context.Context) (t Table, all []Destination
 	if i < 0 { // the reverse duplication may list meta servers that this cluster has since replaced
 		i = indexOfDestination(h.there.withPresentMetas(ctx, all), back)
 	}
+	h.addsWayBack = i < 0
 	switch {
 	case i < 0:
+		back.Cluster = h.here.c.ClusterID()
+		back.Into, err = tableNumber(ctx, h.here.c, h.from.Name)
 		all = append(all, back)
 	case all[i].Paused:
 		err = errors.New("the duplication back to this cluster is paused; run dup resume on the other cluster")

@@ -23,17 +23,11 @@ func (h *handover) proveEqual(ctx context.Context, deniedBefore bool) error {
 		return nil
 	}
 	var there Table
-	oneWay := false
 	err := h.here.step(ctx, func(ctx context.Context) (err error) {
-		var all []Destination
-		if there, all, err = h.planTakeOver(ctx); err != nil {
-			return err
-		}
-		now, err := duplicationsOf(&there)
-		oneWay = len(all) > len(now)
+		there, _, err = h.planTakeOver(ctx)
 		return err
 	})
-	if err != nil || !oneWay {
+	if err != nil || !h.addsWayBack {
 		return err
 	}
 	h.here.say("comparing the two tables while writes are denied")

@@ -49,7 +49,8 @@ func (s *session) setFilter(_ *view, q *question) string {
 	edit := func(all []setting.Duplication) ([]setting.Duplication, error) {
 		refusal = errDatacenter
 		if i := findDatacenter(all, name); i >= 0 {
-			all[i].Name, all[i].Filter = name, filter
+			all[i].Name = name
+			all[i].SetFilter(filter, s.front.o.Router.NowMS())
 			refusal = setting.CheckDuplications(all)
 		}
 		return all, refusal

@@ -15,8 +15,8 @@ import (
 )
 
 // duplicate applies a page of changes from another Arion cluster. A request without changes only
-// asks for the shard's slots and position, or for its notes. Routing errors fail the RPC; other errors are returned
-// in the response, where there is room for an explanation.
+// asks for the shard's slots and position, its notes or its rules. Routing errors fail the RPC; other errors are
+// returned in the response, where there is room for an explanation.
 func (f *Front) duplicate(req *rpc.Request, arg *arion.DuplicateRequest) {
 	var w *kv.Duplicate
 	if len(arg.Changes) > 0 {
@@ -42,13 +42,18 @@ func (f *Front) duplicate(req *rpc.Request, arg *arion.DuplicateRequest) {
 			req.Reply(&arion.DuplicateResponse{
 				Err: base.ErrorCodeOf(code.OK), Table: int64(d.Table), FirstSlot: int32(d.Slots.From), EndSlot: int32(d.Slots.To),
 				History: int64(d.History), Known: int64(d.Known), CopyNext: append([]byte{}, d.Next...), Restored: &d.Restored, NowMs: new(int64(d.NowMS)),
-				Notes: d.Notes, ReleaseLevel: &d.ReleaseLevel,
+				Notes: d.Notes, ReleaseLevel: &d.ReleaseLevel, Rules: d.Rules, Hidden: &d.Hidden,
 				Tracks: new(true), TracksKeys: new(true), ExactExpiry: new(true),
 			})
 		}
 	}
 	if w == nil && len(arg.NotesTo) > 0 {
 		f.inbound.DuplicateNotes(req.Who(), req.AppID, uint16(arg.Slot), bytes.Clone(arg.NotesFrom), bytes.Clone(arg.NotesTo), reply)
+		return
+	}
+	if w == nil && len(arg.RulesFrom) > 0 {
+		rules, from := bytes.Clone(arg.Rules), bytes.Clone(arg.RulesFrom)
+		f.inbound.DuplicateRules(req.Who(), req.AppID, uint16(arg.Slot), rules, from, reply)
 		return
 	}
 	f.inbound.Duplicate(req.Who(), req.AppID, uint16(arg.Slot), uint64(arg.Table), w, reply)

@@ -16000,12 +16000,16 @@ func (p *ConsumersResponse) String() string {
 //   - Changes
 //   - NotesFrom
 //   - NotesTo
+//   - Rules
+//   - RulesFrom
 type DuplicateRequest struct {
 	Slot      int32  `thrift:"slot,1" db:"slot" json:"slot"`
 	Table     int64  `thrift:"table,2" db:"table" json:"table"`
 	Changes   []byte `thrift:"changes,3" db:"changes" json:"changes"`
 	NotesFrom []byte `thrift:"notes_from,4" db:"notes_from" json:"notes_from,omitempty"`
 	NotesTo   []byte `thrift:"notes_to,5" db:"notes_to" json:"notes_to,omitempty"`
+	Rules     []byte `thrift:"rules,6" db:"rules" json:"rules,omitempty"`
+	RulesFrom []byte `thrift:"rules_from,7" db:"rules_from" json:"rules_from,omitempty"`
 }
 
 func NewDuplicateRequest() *DuplicateRequest {
@@ -16022,6 +16026,14 @@ func (p *DuplicateRequest) IsSetNotesFrom() bool {
 
 func (p *DuplicateRequest) IsSetNotesTo() bool {
 	return p.NotesTo != nil
+}
+
+func (p *DuplicateRequest) IsSetRules() bool {
+	return p.Rules != nil
+}
+
+func (p *DuplicateRequest) IsSetRulesFrom() bool {
+	return p.RulesFrom != nil
 }
 
 func (p *DuplicateRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -16081,6 +16093,26 @@ func (p *DuplicateRequest) Read(ctx context.Context, iprot thrift.TProtocol) err
 		case 5:
 			if fieldTypeId == thrift.STRING {
 				if err := p.ReadField5(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 6:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField6(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 7:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField7(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -16148,6 +16180,24 @@ func (p *DuplicateRequest) ReadField5(ctx context.Context, iprot thrift.TProtoco
 	return nil
 }
 
+func (p *DuplicateRequest) ReadField6(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBinary(ctx); err != nil {
+		return thrift.PrependError("error reading field 6: ", err)
+	} else {
+		p.Rules = v
+	}
+	return nil
+}
+
+func (p *DuplicateRequest) ReadField7(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBinary(ctx); err != nil {
+		return thrift.PrependError("error reading field 7: ", err)
+	} else {
+		p.RulesFrom = v
+	}
+	return nil
+}
+
 func (p *DuplicateRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "duplicate_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -16166,6 +16216,12 @@ func (p *DuplicateRequest) Write(ctx context.Context, oprot thrift.TProtocol) er
 			return err
 		}
 		if err := p.writeField5(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField6(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField7(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -16247,6 +16303,36 @@ func (p *DuplicateRequest) writeField5(ctx context.Context, oprot thrift.TProtoc
 	return err
 }
 
+func (p *DuplicateRequest) writeField6(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetRules() {
+		if err := oprot.WriteFieldBegin(ctx, "rules", thrift.STRING, 6); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 6:rules: ", p), err)
+		}
+		if err := oprot.WriteBinary(ctx, p.Rules); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.rules (6) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 6:rules: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *DuplicateRequest) writeField7(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetRulesFrom() {
+		if err := oprot.WriteFieldBegin(ctx, "rules_from", thrift.STRING, 7); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 7:rules_from: ", p), err)
+		}
+		if err := oprot.WriteBinary(ctx, p.RulesFrom); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.rules_from (7) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 7:rules_from: ", p), err)
+		}
+	}
+	return err
+}
+
 func (p *DuplicateRequest) String() string {
 	if p == nil {
 		return "<nil>"
@@ -16270,6 +16356,8 @@ func (p *DuplicateRequest) String() string {
 //   - ExactExpiry
 //   - TracksKeys
 //   - ReleaseLevel
+//   - Rules
+//   - Hidden
 type DuplicateResponse struct {
 	Err       *base.ErrorCode `thrift:"err,1" db:"err" json:"err"`
 	Hint      string          `thrift:"hint,2" db:"hint" json:"hint"`
@@ -16287,6 +16375,8 @@ type DuplicateResponse struct {
 	ExactExpiry  *bool  `thrift:"exact_expiry,14" db:"exact_expiry" json:"exact_expiry,omitempty"`
 	TracksKeys   *bool  `thrift:"tracks_keys,15" db:"tracks_keys" json:"tracks_keys,omitempty"`
 	ReleaseLevel *int32 `thrift:"release_level,16" db:"release_level" json:"release_level,omitempty"`
+	Rules        []byte `thrift:"rules,17" db:"rules" json:"rules,omitempty"`
+	Hidden       *bool  `thrift:"hidden,18" db:"hidden" json:"hidden,omitempty"`
 }
 
 func NewDuplicateResponse() *DuplicateResponse {
@@ -16344,6 +16434,14 @@ func (p *DuplicateResponse) IsSetTracksKeys() bool {
 
 func (p *DuplicateResponse) IsSetReleaseLevel() bool {
 	return p.ReleaseLevel != nil
+}
+
+func (p *DuplicateResponse) IsSetRules() bool {
+	return p.Rules != nil
+}
+
+func (p *DuplicateResponse) IsSetHidden() bool {
+	return p.Hidden != nil
 }
 
 func (p *DuplicateResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -16510,6 +16608,26 @@ func (p *DuplicateResponse) Read(ctx context.Context, iprot thrift.TProtocol) er
 					return err
 				}
 			}
+		case 17:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField17(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 18:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField18(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -16659,6 +16777,24 @@ func (p *DuplicateResponse) ReadField16(ctx context.Context, iprot thrift.TProto
 	return nil
 }
 
+func (p *DuplicateResponse) ReadField17(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBinary(ctx); err != nil {
+		return thrift.PrependError("error reading field 17: ", err)
+	} else {
+		p.Rules = v
+	}
+	return nil
+}
+
+func (p *DuplicateResponse) ReadField18(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 18: ", err)
+	} else {
+		p.Hidden = &v
+	}
+	return nil
+}
+
 func (p *DuplicateResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "duplicate_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -16707,6 +16843,12 @@ func (p *DuplicateResponse) Write(ctx context.Context, oprot thrift.TProtocol) e
 			return err
 		}
 		if err := p.writeField16(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField17(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField18(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -16923,6 +17065,36 @@ func (p *DuplicateResponse) writeField16(ctx context.Context, oprot thrift.TProt
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 16:release_level: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *DuplicateResponse) writeField17(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetRules() {
+		if err := oprot.WriteFieldBegin(ctx, "rules", thrift.STRING, 17); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 17:rules: ", p), err)
+		}
+		if err := oprot.WriteBinary(ctx, p.Rules); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.rules (17) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 17:rules: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *DuplicateResponse) writeField18(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetHidden() {
+		if err := oprot.WriteFieldBegin(ctx, "hidden", thrift.BOOL, 18); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 18:hidden: ", p), err)
+		}
+		if err := oprot.WriteBool(ctx, bool(*p.Hidden)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.hidden (18) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 18:hidden: ", p), err)
 		}
 	}
 	return err

@@ -571,6 +571,8 @@ struct duplicate_request {
   3: binary changes              // a duplicate; empty: only asks; see docs/formats/calls.md
   4: optional binary notes_from  // instead of changes: read the notes of transactions with names from here; see docs/formats/record.md
   5: optional binary notes_to    // and below this; copy_next of the response says where to go on; see docs/formats/record.md
+  6: optional binary rules       // wipes and truncations to check; see docs/formats/calls.md
+  7: optional binary rules_from  // instead of changes: list the rules, or check them from this stored key on
 }
 
 struct duplicate_response {
@@ -589,6 +591,8 @@ struct duplicate_response {
   14: optional bool exact_expiry // the cluster takes puts with an expiry in milliseconds, see package kv/feed
   15: optional bool tracks_keys  // as tracks, for a table of model records
   16: optional i32 release_level // of the cluster; servers before level 8 do not tell
+  17: optional binary rules      // the shard's own wipes and truncations, if the request's rules are empty
+  18: optional bool hidden       // the request's rules would hide a live record
 }
 
 // What follows is about a partition of an ordered table. Servers that do not lead it pass

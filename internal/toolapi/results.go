@@ -28,6 +28,9 @@ type Duplicated struct {
 	ReleaseLevel int32
 	// Notes is the page that DuplicateNotes has asked for.
 	Notes []byte
+	// Rules and Hidden are the results of DuplicateRules.
+	Rules  []byte
+	Hidden bool
 }
 
 // ErrShardSplit means that the shard no longer stores all of a request's slots.

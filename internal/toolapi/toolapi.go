@@ -46,6 +46,14 @@ type Table interface {
 	// DuplicateNotes reads the notes on duplicated transactions whose names are in [from, to), from the shard that stores
 	// the slot; see txn.Arrivals. The result's Next is the name at which to continue.
 	DuplicateNotes(ctx context.Context, slot uint16, from, to []byte) (Duplicated, error)
+	// DuplicateRules inspects the shard that stores the slot. If rules is empty, the result's Rules is a page with the
+	// shard's wipes and truncations. Otherwise rules is such a page from another table, and the result says whether it
+	// would hide a live record at or after the stored key from. If Next is not empty, the check must continue there.
+	// Servers of release 1.3 return neither result.
+	DuplicateRules(ctx context.Context, slot uint16, rules, from []byte) (Duplicated, error)
+	// PinnedTo returns a handle whose calls fail with client.ErrTableReplaced unless the table has the given number. The
+	// number 0 pins the handle to the table that serves its first call.
+	PinnedTo(number uint64) Table
 	// DuplicateToPegasus sends puts and removes to a table of Apache Pegasus, which knows the sender as clusterID. There
 	// must be at least one change, and all must belong to one partition.
 	DuplicateToPegasus(ctx context.Context, clusterID int8, changes []feed.Change) error

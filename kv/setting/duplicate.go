@@ -31,6 +31,24 @@ type Duplication struct {
 	Name string `json:"name,omitempty"`
 	// Filter, unless it is empty, is an expression of Aerospike that a record must match to be sent. It needs a Name.
 	Filter []byte `json:"filter,omitempty"`
+	// RemovedFilter is a former Filter. It still applies to the writes made up to RemovedMS, in Unix milliseconds.
+	RemovedFilter []byte `json:"removed_filter,omitempty"`
+	RemovedMS     uint64 `json:"removed_ms,omitempty"`
+	// Cluster is the id of the receiving cluster, and Into the number of the receiving table. If they are 0, each shard
+	// stays with the cluster and table that it has reached first.
+	Cluster int64  `json:"cluster,omitempty"`
+	Into    uint64 `json:"into,omitempty"`
+}
+
+// SetFilter replaces the filter. An empty filter lets all writes after nowMS pass.
+func (d *Duplication) SetFilter(filter []byte, nowMS uint64) {
+	switch {
+	case len(filter) > 0:
+		d.RemovedFilter, d.RemovedMS = nil, 0
+	case len(d.Filter) > 0:
+		d.RemovedFilter, d.RemovedMS = d.Filter, nowMS
+	}
+	d.Filter = filter
 }
 
 // maxFilterBytes bounds a filter, which every server gets with the table's settings.

@@ -28,8 +28,8 @@ func describeSwap(state *catalog.State, c *catalog.SwapTables) ops.Swap {
 		n.plans(state, t.Name)
 	}
 	n.add("grants stay with the table names, and apply to the records that each name has after the swap")
-	n.add("neither table is the source of a duplication; a duplication into either name continues and writes to that name's " +
-		"new records")
+	n.add("neither table is the source of a duplication; a duplication into either name stops, unless that name's new " +
+		"table is empty")
 	return ops.Swap{Names: c.Names, IDs: c.IDs, Token: tokenOf(c), Notes: n}
 }
 

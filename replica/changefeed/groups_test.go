@@ -29,7 +29,8 @@ func TestRightsOfGroups(t *testing.T) {
 	}{
 		{"root", group.Create, "all", nil}, {"bob", group.Claim, "all", nil}, {"dan", group.Claim, "all", kv.ErrForbidden},
 		{"dan", group.List, "", kv.ErrForbidden}, {"bob", group.Reset, "all", kv.ErrForbidden}, {"bob", group.Delete, "all", kv.ErrForbidden},
-		{"ada", group.Claim, "all", kv.ErrInvalid}, {"ada", group.Create, "part", nil}, {"bob", group.Claim, "part", kv.ErrForbidden},
+		{"ada", group.Claim, "all", kv.ErrInvalid}, {"ada", group.Create, "part", nil},
+		{"bob", group.Claim, "part", kv.ErrForbidden},
 		{"root", group.Reset, "part", nil}, {"ada", group.Claim, "part", nil}, {"bob", group.Create, "a b", kv.ErrInvalid},
 	} {
 		_, err := ask(step.user, step.do, step.name)

@@ -56,16 +56,18 @@ type cursor struct {
 	Metas, Given []string `json:",omitempty"`
 	// Cluster is the id of the cluster that has named Metas. Releases before 1.1 neither store nor read it.
 	Cluster int64 `json:",omitempty"`
-	// Left is the cluster that Cluster has replaced. The sender returns to it if the addresses lead there again.
-	// Releases before 1.2 neither store nor read it.
-	Left int64 `json:",omitempty"`
+	// OwedMS, if not 0, is the time from which the destination may lack deletes until the current copy ends.
+	OwedMS uint64 `json:",omitempty"`
 }
+
+// owedForever is the OwedMS of a destination that may lack deletes of any age.
+const owedForever = 1
 
 // anew returns the cursor with which a sender starts over; see begin.
 func (c *cursor) anew() cursor {
 	return cursor{
 		Anew: true, At: c.At, Recovered: c.Recovered, RestampedMS: c.RestampedMS, Former: cmp.Or(c.Table, c.Former),
-		Metas: c.Metas, Given: c.Given, Cluster: c.Cluster, Left: c.Left,
+		Metas: c.Metas, Given: c.Given, Cluster: c.Cluster, Filtered: c.Filtered, OwedMS: cmp.Or(c.OwedMS, c.UntilMS),
 	}
 }
 

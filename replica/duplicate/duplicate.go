@@ -10,9 +10,9 @@
 //     copy.
 //
 // Errors are retried from the cursor. The sender starts over with a full copy (errAnew) if the
-// changes it needs are gone, if it is more than maxBehind behind, or if the other table has been
-// replaced or may have lost data. The other table is the one that has its name now. The receiving
-// side is in packages gate and apply.
+// changes it needs are gone, if it is more than maxBehind behind, or if the other table may have
+// lost data. It writes to one table of one cluster only; see receiver.go. The receiving side is in
+// packages inbound and apply.
 package duplicate
 
 import (
@@ -23,11 +23,13 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/toolapi"
@@ -61,8 +63,11 @@ type Source interface {
 	Unlocked() bool
 }
 
-// remote is the destination table. toolapi.Table implements it.
+// remote is the destination table.
 type remote interface {
+	// Successor returns the number of the table that has the destination's name now, if that table is unused.
+	// Otherwise it returns 0.
+	Successor(ctx context.Context, model setting.Model) (uint64, error)
 	Duplicate(ctx context.Context, slot uint16, sender uint64, changes *kv.Duplicate) (toolapi.Duplicated, error)
 	DuplicateToPegasus(ctx context.Context, clusterID int8, changes []feed.Change) error
 	Partitions(ctx context.Context) (int, error)
@@ -99,6 +104,7 @@ type Runner struct {
 	// Env supplies the network. It may be set before the first Tick.
 	Env env.Env
 
+	editor  atomic.Pointer[Editor]
 	certs   string
 	now     func() time.Time
 	log     *logrus.Entry
@@ -236,6 +242,8 @@ const (
 	// maxBehind is how old changes may be. It is half of the time for which deletes are remembered,
 	// since they may come by way of a third cluster. Whoever is behind further is sent a copy.
 	maxBehind = apply.KeepDeletesMS / 2 * time.Millisecond
+	// maxOwed is the age up to which tombstones are certain to exist, with a margin for clocks and for idleNote.
+	maxOwed = apply.KeepDeletesMS*time.Millisecond - time.Hour
 	// letIn is the assumed upper bound on the time between a write's admission by the gate and its
 	// proposal to the log.
 	letIn = time.Second
@@ -252,6 +260,11 @@ type errAnew struct{ why string }
 
 func (e errAnew) Error() string { return "restarting with a full copy of the table: " + e.why }
 
+// A stoppedError says why the sender cannot continue until an operator acts.
+type stoppedError struct{ error }
+
+func stopped(format string, args ...any) error { return stoppedError{fmt.Errorf(format, args...)} }
+
 // run repeats step until ctx ends. No error is final, since an operator may mend the other cluster
 // at any time. Status shows the latest error, and only the first of an outage is logged.
 func (s *sending) run(ctx context.Context) {
@@ -259,6 +272,9 @@ func (s *sending) run(ctx context.Context) {
 	failing := false
 	for ctx.Err() == nil {
 		err := s.step(ctx)
+		if errors.Is(err, client.ErrTableReplaced) {
+			err = s.adoptSuccessor(ctx)
+		}
 		if ctx.Err() != nil {
 			return
 		}
@@ -271,6 +287,9 @@ func (s *sending) run(ctx context.Context) {
 		case errors.As(err, &anew):
 			log.WithField("reason", anew.why).Info("restarting duplication with a full copy of the table")
 			s.cursor = s.cursor.anew()
+			if anew == errRecovered {
+				s.cursor.OwedMS = owedForever
+			}
 			continue
 		case !failing:
 			log.WithError(err).Warn("cannot send changes to the destination cluster; retrying")
@@ -300,7 +319,9 @@ func (s *sending) step(ctx context.Context) error {
 	if err := s.loadFilter(); err != nil {
 		return err
 	}
-	to, receiver, err := s.runner.connect(ctx, &s.To, s.learnt())
+	pinned := s.To
+	pinned.Into = s.into()
+	to, receiver, err := s.runner.connect(ctx, &pinned, s.learnt())
 	if err != nil {
 		return err
 	}
@@ -314,6 +335,8 @@ func (s *sending) step(ctx context.Context) error {
 	switch {
 	case s.cursor.Table == 0:
 		return s.begin(ctx)
+	case pinned.Into != 0 && pinned.Into != s.cursor.Table:
+		return errAnew{"the duplication has a new destination table"}
 	case s.cursor.Copying:
 		return s.copy(ctx)
 	}

@@ -56,9 +56,9 @@ func TestPartOfTheOtherSideIsAway(t *testing.T) {
 
 func TestCopiesAnew(t *testing.T) {
 	for name, happen := range map[string]func(*world){
-		"changes are gone":       func(w *world) { w.fill("new"); w.forgotten = uint64(len(w.batches)) },
-		"idle table is replaced": func(w *world) { w.number++; clear(w.there) },
-		"paused for too long":    func(w *world) { w.runner.Tick(nil); time.Sleep(maxBehind + time.Hour) },
+		"changes are gone":        func(w *world) { w.fill("new"); w.forgotten = uint64(len(w.batches)) },
+		"idle table is recovered": func(w *world) { w.history++; clear(w.there) },
+		"paused for too long":     func(w *world) { w.runner.Tick(nil); time.Sleep(maxBehind + time.Hour) },
 	} {
 		inWorld(t, toArion, func(t *testing.T, w *world) {
 			w.fill("old")
@@ -169,7 +169,7 @@ func TestLagWhilePaused(t *testing.T) {
 		w.runner.Tick(nil)
 		require.EqualValues(t, 120_000, w.run(time.Minute).BehindMS, "for the next leader")
 		require.Empty(t, w.there)
-		require.Equal(t, maxBehind, w.runner.Needs(w, 1))
+		require.Equal(t, 2*time.Minute+noteMargin, w.runner.Needs(w, 1))
 		w.target.To.Paused = false
 		w.run(time.Second)
 		require.Equal(t, w.records, w.there)

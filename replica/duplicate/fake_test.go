@@ -201,6 +201,14 @@ func (w *world) Slots() key.Slots {
 
 // The remote.
 
+func (w *world) Successor(context.Context, setting.Model) (uint64, error) {
+	defer w.lock()()
+	if w.restored || len(w.there) > 0 {
+		return 0, nil
+	}
+	return w.number, nil
+}
+
 func (w *world) Duplicate(_ context.Context, slot uint16, _ uint64, d *kv.Duplicate) (toolapi.Duplicated, error) {
 	defer w.lock()()
 	out := toolapi.Duplicated{Table: w.number, History: w.history, Restored: w.restored, NowMS: nowMS() + w.thereAheadMS,

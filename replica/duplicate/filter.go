@@ -3,11 +3,8 @@ package duplicate
 import (
 	"bytes"
 	"context"
-	"encoding/hex"
 	"errors"
 	"slices"
-
-	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
@@ -20,24 +17,22 @@ import (
 
 // In a table that uses the bins model, a duplication filter can withhold records from the destination. A full
 // copy, in either direction, treats a missing record as deleted. The cursor therefore has a flag that shows that
-// records were withheld. The flag stays set until an unfiltered copy has sent them.
+// records were withheld. The flag stays set for the life of the duplication, even if its filter is removed.
 
-// loadFilter compiles the duplication's filter. If the filter has been removed, it returns errAnew to restart
-// with a full copy.
+// loadFilter compiles the duplication's filter, or else its removed filter.
 func (s *sending) loadFilter() error {
-	if len(s.To.Filter) == 0 {
-		if s.cursor.Filtered {
-			return errAnew{"the duplication's filter was removed"}
-		}
+	encoded := s.To.Filter
+	if len(encoded) == 0 {
+		encoded = s.To.RemovedFilter
+	}
+	if len(encoded) == 0 || s.filter != nil {
 		return nil
 	}
-	s.cursor.Filtered = true
-	if s.filter == nil {
-		var code uint8
-		if s.filter, code = bins.NewFilter(s.To.Filter); code != bins.OK {
-			return errors.New("the filter is not a valid expression")
-		}
+	filter, code := bins.NewFilter(encoded)
+	if code != bins.OK {
+		return errors.New("the filter is not a valid expression")
 	}
+	s.filter, s.cursor.Filtered = filter, true
 	return nil
 }
 
@@ -55,7 +50,8 @@ func (s *sending) holdIfOutdated(ctx context.Context) error {
 // passes reports whether c passes the filter and should be sent. Deletes and truncations are always sent,
 // because they have no bins to evaluate.
 func (s *sending) passes(c *feed.Change) (bool, error) {
-	if s.filter == nil || c.Kind != feed.Put {
+	removed := len(s.To.Filter) == 0
+	if s.filter == nil || c.Kind != feed.Put || (removed && c.TimeMS > s.To.RemovedMS) {
 		return true, nil
 	}
 	r, err := row.Decode(c.Value)
@@ -66,25 +62,12 @@ func (s *sending) passes(c *feed.Change) (bool, error) {
 	out, err := row.Read(&rec, &row.Request{
 		Key: c.Key, Set: r.Set, Filter: s.filter, NowMS: uint64(s.runner.now().UnixMilli()),
 	})
-	if errors.Is(err, row.ErrUndecided) {
-		s.noteUndecided(r.Set, c.Key[key.SlotLen:], err)
-		return false, nil
+	switch {
+	case !errors.Is(err, row.ErrUndecided):
+		return err == nil && out.Code == bins.OK, err
+	case removed: // the operator's way to continue
+		return true, nil
 	}
-	return err == nil && out.Code == bins.OK, err
-}
-
-// loggedUndecided is the number of skipped records that a sender names in the log.
-const loggedUndecided = 100
-
-// noteUndecided counts and logs a record that is skipped because the filter could not be evaluated. Stopping the
-// duplication instead would withhold all later writes.
-func (s *sending) noteUndecided(set, digest []byte, cause error) {
-	s.mu.Lock()
-	s.status.Undecided++
-	count := s.status.Undecided
-	s.mu.Unlock()
-	if count <= loggedUndecided {
-		record := logrus.Fields{"table": s.Table, "set": string(set), "digest": hex.EncodeToString(digest)}
-		s.runner.log.WithFields(record).WithError(cause).Warn("duplication skipped a record")
-	}
+	return false, stopped("the record with digest %x in set %q can be neither sent nor skipped: %w; simplify or remove "+
+		"the filter with set_xdr_filter", c.Key[key.SlotLen:], r.Set, err)
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -37,7 +36,7 @@ type endpoint struct {
 type link struct {
 	// These function fields hide the client's types. Otherwise every package that can reach a Runner would
 	// compile the client's generic methods again.
-	table   func(name string) remote
+	table   func(name string, number uint64) remote
 	cluster func() int64
 	end     context.CancelFunc
 
@@ -58,11 +57,9 @@ func endpointKey(d *setting.Duplication) string {
 }
 
 // table returns the destination table of a duplication, and the identity of the table's cluster. It connects to
-// that cluster on first use. The last argument identifies the cluster that the sender has used so far, if any.
-// That cluster is used again, unless it is gone and another one has most of the configured addresses.
+// that cluster on first use. The last argument identifies the duplication's cluster, if it has one yet.
 //
-// The method returns an error if the client is connected to one cluster but the configured addresses now lead to
-// another; see survey.check.
+// The method returns an error if the configured addresses now lead to another cluster; see survey.check.
 func (r *Runner) table(ctx context.Context, d *setting.Duplication, known metaGroup) (remote, metaGroup, error) {
 	e, err := r.endpointOf(ctx, d)
 	if err != nil {
@@ -80,8 +77,8 @@ func (r *Runner) table(ctx context.Context, d *setting.Duplication, known metaGr
 	if err != nil {
 		return nil, known, err
 	}
-	if found.check(wanted.cluster, d.Metas) != nil && e.isGone(ctx, wanted) {
-		wanted = metaGroup{cluster: found.majority(), left: wanted.cluster}
+	if err := found.check(wanted.cluster, d.Metas); err != nil {
+		return nil, known, err
 	}
 	l := e.find(wanted.cluster)
 	if l == nil {
@@ -93,21 +90,10 @@ func (r *Runner) table(ctx context.Context, d *setting.Duplication, known metaGr
 		l = addLink(e, c, &r.done)
 	}
 	now := e.groupOf(l, wanted)
-	if err := found.check(now.cluster, d.Metas); err != nil {
-		return nil, known, err
+	if wanted.cluster != 0 && now.cluster != wanted.cluster {
+		return nil, known, errOtherCluster(d.Metas, now.cluster, wanted.cluster)
 	}
-	return l.table(d.Table), now, nil
-}
-
-// isGone reports whether none of a cluster's meta servers responds.
-func (e *endpoint) isGone(ctx context.Context, g metaGroup) bool {
-	if l := e.find(g.cluster); l != nil {
-		g = e.groupOf(l, g)
-	}
-	responds := func(addr string) bool {
-		return takeSurvey(ctx, []string{addr}, e.options).answers[g.cluster] > 0
-	}
-	return !slices.ContainsFunc(g.metas, responds) && ctx.Err() == nil
+	return l.table(d.Table, d.Into), now, nil
 }
 
 // endpointOf returns the duplication's endpoint, creating it on first use.
@@ -177,7 +163,7 @@ func addLink(e *endpoint, c *client.Client, running *sync.WaitGroup) *link {
 		return l
 	}
 	ctx, cancel := context.WithCancel(e.ctx)
-	table := func(name string) remote { return toolapi.OfTable(c.Table(name)) }
+	table := func(name string, number uint64) remote { return remoteTableOf(c.Table(name), number) }
 	l := &link{table: table, cluster: c.ClusterID, end: cancel}
 	l.usedAt = time.Now()
 	e.links = append(e.links, l)
@@ -202,7 +188,7 @@ func addLink(e *endpoint, c *client.Client, running *sync.WaitGroup) *link {
 func (e *endpoint) groupOf(l *link, wanted metaGroup) metaGroup {
 	now := wanted
 	if id := l.cluster(); id != wanted.cluster {
-		now = metaGroup{cluster: id, left: wanted.cluster}
+		now = metaGroup{cluster: id}
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()

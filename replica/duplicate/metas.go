@@ -13,7 +13,6 @@ import (
 type metaGroup struct {
 	cluster int64
 	metas   []string // meta server addresses as reported by the cluster; nil until it has reported them
-	left    int64    // ID of the previous destination cluster, which this one replaced, or 0
 }
 
 // trusted returns the addresses that determine which cluster is the destination. Normally these are only the
@@ -27,13 +26,13 @@ func (g metaGroup) trusted(given []string) []string {
 	return slices.Concat(g.metas, without(given, g.metas))
 }
 
-// learnt returns the destination cluster stored in the cursor. It returns the zero value if an operator has
-// since configured different addresses.
+// learnt returns the destination cluster: the one in the setting, or else the one in the cursor. The cursor no longer
+// counts once an operator has configured different addresses.
 func (s *sending) learnt() metaGroup {
-	if !slices.Equal(s.cursor.Given, s.To.Metas) {
-		return metaGroup{}
+	if !slices.Equal(s.cursor.Given, s.To.Metas) || (s.To.Cluster != 0 && s.To.Cluster != s.cursor.Cluster) {
+		return metaGroup{cluster: s.To.Cluster}
 	}
-	return metaGroup{s.cursor.Cluster, s.cursor.Metas, s.cursor.Left}
+	return metaGroup{s.cursor.Cluster, s.cursor.Metas}
 }
 
 // keepMetas saves the current destination cluster and its meta servers in the cursor, unless the cursor already
@@ -46,7 +45,7 @@ func (s *sending) keepMetas(ctx context.Context) error {
 	}
 	before := s.cursor
 	s.cursor.Metas, s.cursor.Given = now.metas, s.To.Metas
-	s.cursor.Cluster, s.cursor.Left = now.cluster, now.left
+	s.cursor.Cluster = now.cluster
 	err := s.note(ctx)
 	if err != nil {
 		s.cursor = before

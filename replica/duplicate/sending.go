@@ -32,7 +32,7 @@ type sending struct {
 	to       remote
 	receiver metaGroup // the cluster of to
 	cursor   cursor
-	filter   *bins.Filter // nil sends everything
+	filter   *bins.Filter // the current or the removed filter; nil sends everything
 	loaded   bool
 	news     bool // something was sent since the cursor was written down
 	notedAt  time.Time
@@ -141,6 +141,7 @@ func (s *sending) tell(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.at, s.status.ClusterID = s.cursor, known.cluster
+	s.status.Withheld = s.cursor.Filtered
 	if s.status.Metas = strings.Join(metas, ","); !s.To.ToPegasus() {
 		s.status.Into = s.cursor.Table
 	}
@@ -148,6 +149,8 @@ func (s *sending) tell(err error) {
 		s.status.UntilMS = s.cursor.UntilMS
 	}
 	switch {
+	case errors.As(err, new(stoppedError)):
+		s.status.State, s.status.Error = ops.DuplicationStopped, err.Error()
 	case err != nil:
 		s.status.Error = err.Error()
 	case s.To.Paused:
@@ -193,7 +196,7 @@ func (s *sending) ask(ctx context.Context) error {
 			return fmt.Errorf("the destination cluster is below release level %d, so it cannot store everything that "+
 				"this cluster sends: upgrade it, and the duplication resumes", oldestReceiver)
 		}
-		if len(places) > 0 && d.Table != places[0].Table {
+		if (s.into() != 0 && d.Table != s.into()) || (len(places) > 0 && d.Table != places[0].Table) {
 			return client.ErrTableReplaced
 		}
 		places = append(places, d)
@@ -217,37 +220,14 @@ func (s *sending) probe(ctx context.Context) error {
 	}
 	for i := range s.places {
 		if !s.cursor.fits(&s.places[i]) {
-			return errReplaced
+			return errRecovered
 		}
 	}
 	s.probedAt = s.runner.now()
 	return nil
 }
 
-var errReplaced = errAnew{"the destination table was replaced, or was recovered from a replica that was missing " +
-	"changes"}
-
-var errRestored = errors.New("the destination table was restored from a backup, and a full copy from this table " +
-	"(which accepts no writes) would undo the restore; run `dup rm` on this cluster to end the duplication, " +
-	"then `dup add` if you want to copy anyway")
-
-// spareRestored keeps a standby from copying itself into a restored table that has replaced its
-// destination. That is the way back to the active side, where somebody has rolled back bad writes which
-// the standby still has.
-func (s *sending) spareRestored(ctx context.Context) error {
-	standsBy := s.draining() != endNone
-	if !standsBy || s.cursor.Former == 0 || s.To.ToPegasus() {
-		return nil
-	}
-	s.places = nil
-	if err := s.ask(ctx); err != nil {
-		return err
-	}
-	if there := s.places[0]; there.Restored && there.Table != s.cursor.Former {
-		return errRestored
-	}
-	return nil
-}
+var errRecovered = errAnew{"a destination shard was recovered from a replica that was missing changes"}
 
 // begin starts a duplication by recording the feed position from which changes are sent after the
 // copy.
@@ -255,9 +235,6 @@ func (s *sending) spareRestored(ctx context.Context) error {
 // The cursor is stored twice. The first write makes the shard retain deletes, and comes before the
 // position is read. The second makes the position known to future leaders.
 func (s *sending) begin(ctx context.Context) error {
-	if err := s.spareRestored(ctx); err != nil {
-		return err
-	}
 	if err := s.note(ctx); err != nil {
 		return err
 	}
@@ -267,7 +244,8 @@ func (s *sending) begin(ctx context.Context) error {
 	}
 	next := cursor{Table: pegasusTable, At: now.At, BeganMS: now.UntilMS, UntilMS: now.UntilMS, Copying: !s.To.NoCopy || s.cursor.Anew}
 	next.Metas, next.Given, next.RestampedMS = s.cursor.Metas, s.cursor.Given, s.cursor.RestampedMS
-	next.Cluster, next.Left = s.cursor.Cluster, s.cursor.Left
+	next.Cluster = s.cursor.Cluster
+	next.Filtered, next.OwedMS = s.cursor.Filtered, s.cursor.OwedMS
 	earlier := s.cursor.At.History
 	next.Recovered = s.cursor.Recovered || earlier != 0 && earlier != now.At.History
 	if !s.To.ToPegasus() {
@@ -276,7 +254,17 @@ func (s *sending) begin(ctx context.Context) error {
 			return err
 		}
 		next.Table = s.places[0].Table
+		first := next.Table != s.cursor.Former
+		if first {
+			next.OwedMS = 0
+			if s.cursor.Former != 0 && s.places[0].Restored {
+				next.OwedMS = owedForever
+			}
+		}
 		for _, d := range s.places {
+			if first { // the destination keeps its own records, even if this table has wiped its copies of them
+				d.Known = 0
+			}
 			next.Places = append(next.Places, remoteShard{d.Slots, d.History, d.Known})
 		}
 	}
@@ -291,6 +279,9 @@ func (s *sending) begin(ctx context.Context) error {
 // copy sends the next part of the initial copy. Progress is stored only every noteEvery and at the
 // end, so a new leader may send some parts again.
 func (s *sending) copy(ctx context.Context) error {
+	if err := s.checkCopy(); err != nil {
+		return err
+	}
 	if err := s.announce(ctx); err != nil {
 		return err
 	}
@@ -308,9 +299,26 @@ func (s *sending) copy(ctx context.Context) error {
 	s.cursor.From = part.To
 	if part.Last {
 		s.cursor.Copying, s.cursor.Recovered, s.cursor.From = false, false, nil
+		s.cursor.OwedMS = 0
 	}
 	if part.Last || s.runner.now().Sub(s.notedAt) > noteEvery {
 		return s.note(ctx)
+	}
+	return nil
+}
+
+// checkCopy returns an error if a full copy would miss deletes, or send records that a filter had excluded.
+//
+// A filtered copy, or one to Apache Pegasus, does not delete the records that it lacks. It carries deletes only as
+// tombstones, which expire.
+func (s *sending) checkCopy() error {
+	const remedy = "to copy the table afresh, run dup rm, drop or rename the destination table, and run dup add"
+	expired := s.cursor.OwedMS != 0 && s.runner.now().Sub(time.UnixMilli(int64(s.cursor.OwedMS))) > maxOwed
+	switch {
+	case s.cursor.Filtered && s.filter == nil:
+		return stopped("a full copy is needed, which would send the records that the removed filter had excluded; %s", remedy)
+	case expired && (s.cursor.Filtered || s.To.ToPegasus()):
+		return stopped("the destination may lack deletes that this table no longer remembers; %s", remedy)
 	}
 	return nil
 }
@@ -396,16 +404,22 @@ func awaitEntry(ctx context.Context, applied <-chan struct{}) {
 	}
 }
 
-// watch keeps the lag of a paused duplication up to date. It sends nothing, and writes no cursor down.
+// watch keeps the lag of a paused duplication up to date. It sends nothing. It stores the cursor at
+// intervals, which keeps the shard's tombstones on.
 func (s *sending) watch(ctx context.Context) error {
 	if s.cursor.Table != 0 && !s.cursor.Copying {
 		now := uint64(s.runner.now().UnixMilli())
 		// After an error, as when the changes are gone, the lag grows from where it was.
-		switch out, err := s.Source.ChangesAfter(s.cursor.At, 1); {
+		switch out, err := s.Source.MarkedChangesAfter(s.cursor.At, 1); {
 		case err == nil && len(out.Page) == 0 && !out.Owed:
-			s.cursor.UntilMS = now
+			s.cursor.At, s.cursor.UntilMS = out.At, now // the shard does not keep an old position for ever
 		case err == nil:
 			s.cursor.UntilMS = out.UntilMS // of the first change
+		}
+	}
+	if s.runner.now().Sub(s.notedAt) > idleNote {
+		if err := s.note(ctx); err != nil {
+			return err
 		}
 	}
 	s.tell(nil)
@@ -437,7 +451,7 @@ func (s *sending) send(ctx context.Context, page []byte, part *shard.Part, track
 		return err
 	}
 	if s.tracks() && !s.cursor.fits(&s.places[0]) {
-		return errReplaced // perhaps by a table that would refuse the marks for ever
+		return errRecovered
 	}
 	wrongAfter, err := s.restampAhead(ctx, page, part != nil)
 	if err != nil {
@@ -591,8 +605,11 @@ func (s *sending) request(ctx context.Context, r *request) error {
 		if err != nil {
 			return err
 		}
+		if d.Table != s.cursor.Table {
+			return client.ErrTableReplaced
+		}
 		if !s.cursor.fits(&d) {
-			return errReplaced
+			return errRecovered
 		}
 		if len(d.Next) == 0 {
 			return nil

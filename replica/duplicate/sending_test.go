@@ -213,6 +213,13 @@ func TestCopyTellsWhatWasKnownWhenItBegan(t *testing.T) {
 		known, began := uint64(100), nowMS()
 		w.tap().answer = func(_ *kv.Duplicate, d *toolapi.Duplicated) { d.Known = known + uint64(d.Slots.From) }
 		w.fill("value")
+		w.run(0)
+		for _, d := range w.copiedParts() {
+			require.Zero(t, d.Copied.Known, "the first copy deletes none of the receiver's own records")
+		}
+		w.runner.Tick(nil)
+		w.cursor, w.received = (&cursor{Anew: true, Former: w.number}).encode(), nil
+		clear(w.there)
 		w.cutAfter(3)
 		w.run(time.Second)
 
@@ -389,7 +396,7 @@ func TestDrainingBeginsAgainAfterWritesWereAllowed(t *testing.T) {
 }
 
 // A duplication is paused to spare a cluster that is in trouble, and stays where it is.
-func TestPausedSenderTouchesNothing(t *testing.T) {
+func TestPausedSenderOnlyStoresItsCursor(t *testing.T) {
 	inWorld(t, toArion, func(t *testing.T, w *world) {
 		p := w.tap()
 		w.run(0)
@@ -399,7 +406,7 @@ func TestPausedSenderTouchesNothing(t *testing.T) {
 		status := w.run(time.Minute)
 		require.Equal(t, ops.DuplicationPaused, status.State)
 		require.False(t, status.Drained)
-		require.Equal(t, []string{"barrier", "changes", "load"}, slices.Sorted(maps.Keys(calls)))
+		require.Equal(t, []string{"barrier", "changes", "load", "note", "noted"}, slices.Sorted(maps.Keys(calls)))
 	})
 }
 

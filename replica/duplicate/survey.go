@@ -2,8 +2,6 @@ package duplicate
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -41,17 +39,17 @@ func (s survey) majority() int64 {
 	return 0
 }
 
-var errSeveralClusters = errors.New("duplication is suspended because the configured addresses belong to several " +
-	"clusters; use dup move to specify the meta servers of one cluster")
+var errSeveralClusters = stopped("the configured addresses belong to several clusters; use dup move to specify the " +
+	"meta servers of one cluster")
 
 // choose returns the cluster to connect to. The known parameter is the cluster that the sender has used so far.
 // The returned ID is 0 if the sender has no such cluster and the survey found none.
 func (s survey) choose(known metaGroup) (metaGroup, error) {
 	switch id := s.majority(); {
-	case id != 0 && (known.cluster == 0 || id == known.left):
-		return metaGroup{cluster: id}, nil
 	case known.cluster != 0:
 		return known, nil
+	case id != 0:
+		return metaGroup{cluster: id}, nil
 	case len(s.answers) > 1:
 		return known, errSeveralClusters
 	}
@@ -61,7 +59,7 @@ func (s survey) choose(known metaGroup) (metaGroup, error) {
 	return known, nil
 }
 
-// check returns an error if the addresses point to a cluster other than the one that the client is connected to,
+// check returns an error if the addresses point to a cluster other than the duplication's,
 // whose ID the caller passes in. Either cluster could be the correct one: an operator may have redirected the
 // addresses, or an unrelated cluster may have taken them over.
 //
@@ -72,10 +70,13 @@ func (s survey) check(used int64, addresses []string) error {
 	if id == 0 || id == used || s.nodeless[id] {
 		return nil
 	}
-	return fmt.Errorf("duplication is suspended because %s now points to cluster %d, but cluster %d has received the "+
-		"changes so far; to keep the old cluster, correct the address or use dup move; to use the new one, run dup rm "+
-		"and dup add",
-		strings.Join(addresses, ","), id, used)
+	return errOtherCluster(addresses, id, used)
+}
+
+func errOtherCluster(addresses []string, found, own int64) error {
+	return stopped("%s now points to cluster %d, but the duplication belongs to cluster %d; correct the address, or run "+
+		"dup move with the addresses of the cluster that should receive the changes",
+		strings.Join(addresses, ","), found, own)
 }
 
 // takeSurvey queries all addresses in parallel. It returns early once one cluster has responded at a majority

@@ -7,8 +7,8 @@ import (
 )
 
 func TestSurveyChoosesAndChecksTheCluster(t *testing.T) {
-	const old, other, left = 1, 2, 3
-	known := metaGroup{cluster: old, left: left}
+	const old, other = 1, 2
+	known := metaGroup{cluster: old}
 	for name, tc := range map[string]struct {
 		known    metaGroup
 		answers  map[int64]int // of three addresses
@@ -24,7 +24,6 @@ func TestSurveyChoosesAndChecksTheCluster(t *testing.T) {
 		"a stranger at one address":    {known: known, answers: map[int64]int{other: 1}, want: old},
 		"a stranger at most addresses": {known: known, answers: map[int64]int{other: 2}, refusal: "now points to"},
 		"empty meta servers":           {known: known, answers: map[int64]int{other: 3}, nodeless: true, want: old},
-		"the former cluster is back":   {known: known, answers: map[int64]int{left: 2}, want: left},
 	} {
 		t.Run(name, func(t *testing.T) {
 			found := survey{addresses: 3, answers: tc.answers, nodeless: map[int64]bool{other: tc.nodeless}}

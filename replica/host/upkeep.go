@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/bulkload"
 	"github.com/arionkv/arion/replica/compact"
+	"github.com/arionkv/arion/replica/duplicate"
 	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/recount"
 	"github.com/arionkv/arion/replica/throttle"
@@ -121,6 +122,9 @@ func (h *Host) ArchivedUntilMS() uint64 { return h.work.Archives.Oldest() }
 
 // Duplications returns the progress of duplication for the shards led here.
 func (h *Host) Duplications() []ops.Duplication { return h.work.Duplicates.Status() }
+
+// SetDuplicationEditor calls duplicate.Runner.SetEditor.
+func (h *Host) SetDuplicationEditor(edit duplicate.Editor) { h.work.Duplicates.SetEditor(edit) }
 
 // BulkLoads is the runner of bulk loads.
 func (h *Host) BulkLoads() *bulkload.Runner { return h.work.BulkLoads }

@@ -43,6 +43,8 @@ type Duplicated struct {
 	Restored bool
 	NowMS    uint64 // the time against which timestamps are checked; see maxAhead
 	Notes    []byte // see DuplicateNotes
+	Rules    []byte // see DuplicateRules
+	Hidden   bool
 	// ReleaseLevel is the cluster's release level, which determines what other features it supports.
 	ReleaseLevel int32
 }

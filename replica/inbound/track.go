@@ -2,8 +2,8 @@ package inbound
 
 import (
 	"github.com/arionkv/arion/auth"
-	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/host"
 )
 
 // notesBytes is the maximum size, in bytes, of the page that Receiver.DuplicateNotes returns.
@@ -27,20 +27,8 @@ func tracked(w *kv.Duplicate, here *Duplicated) *kv.Duplicate {
 // shard.Shard.Notes. The notes contain record keys, so the caller needs the Read right on the whole table.
 // done is called exactly once, possibly on another goroutine.
 func (in *Receiver) DuplicateNotes(who *auth.Caller, table int32, slot uint16, from, to []byte, done func(Duplicated, error)) {
-	r, err := in.gate.AdmitToWholeShard(who, acl.Read, table, slot)
-	if err != nil {
-		done(Duplicated{}, err)
-		return
-	}
-	r.ReadBarrier(func(err error) {
-		go func() {
-			out := Duplicated{NowMS: r.NowMS()}
-			if err == nil {
-				out.Notes, out.Next, err = r.Notes(from, to, notesBytes)
-			}
-			// after the read, because the page may be incomplete for slots that a concurrent split has moved
-			out.Destination = r.Destination()
-			done(out, err)
-		}()
+	in.inspect(who, table, slot, done, func(r *host.Replica, out *Duplicated) (err error) {
+		out.Notes, out.Next, err = r.Notes(from, to, notesBytes)
+		return err
 	})
 }

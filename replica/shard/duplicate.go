@@ -43,8 +43,7 @@ func (p *Shard) CopyPart(from []byte, maxBytes int) (Part, error) {
 	if bytes.Compare(from, lower) > 0 {
 		out.From = from
 	} else {
-		out.Page = apply.AppendRules(nil, st.Swept, slots, st.Version())
-		out.Page = apply.AppendRules(out.Page, st.Drops, slots, st.Version())
+		out.Page = rulesPage(&st, slots)
 	}
 	err = scanRecords(h, engine.IterOptions{Lower: out.From, Upper: upper, Bulk: true, Label: "duplicate"}, func(k, value []byte, stored record.Header) error {
 		if st.Remembers(stored) && eval.Visible(0, st.Drops, k, value, stored.Expire, stored.Index, stored.WriteTimeMS) { // or was before it expired

@@ -27,6 +27,8 @@ var levelSamples = []levelSample{
 	{0, setting.DuplicateTo,
 		`[{"id":1,"metas":["a:1"],"table":"t","certs":"c","paused":true,"pegasus_id":2,"no_copy":true}]`},
 	{0, setting.DuplicateTo, `[{"id":1,"metas":["a:1"],"table":"t","paused":true,"name":"n","filter":"ww=="}]`},
+	{0, setting.DuplicateTo, `[{"id":1,"metas":["a:1"],"table":"t","removed_filter":"ww==","removed_ms":1}]`},
+	{0, setting.DuplicateTo, `[{"id":1,"metas":["a:1"],"table":"t","cluster":1,"into":1}]`},
 }
 
 // settingsWithoutLevel are safe in any cluster: a release either honours such a setting, or rejects its name.

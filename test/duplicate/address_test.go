@@ -108,12 +108,17 @@ func (r *redirected) restartSender() {
 	r.sender.Restart("replica1")
 }
 
-// redirectWhileStopped points the address at the second cluster while the first is down, and then starts the first.
+// redirectWhileStopped points the address at the second cluster while the first is down, confirms the
+// second, and then starts the first.
 func (r *redirected) redirectWhileStopped() {
 	for _, name := range r.first.Names() {
 		r.first.Stop(name)
 	}
 	r.pointAt(r.second.MetaList())
+	time.Sleep(time.Minute)
+	r.requireLacks(r.second, "before")
+	require.Contains(r.t, r.shell("dup ls -o csv --columns state"), "stopped")
+	r.shell("dup move t " + r.addr)
 	r.requireSendsTo(r.second)
 	for _, name := range r.first.Names() {
 		r.first.Restart(name)
@@ -131,13 +136,16 @@ func TestRestartedSenderStaysWhereTheAddressLeads(t *testing.T) {
 	})
 }
 
-func TestSenderReturnsToTheClusterThatItHasLeft(t *testing.T) {
+func TestSenderReturnsToItsFormerClusterOnlyIfConfirmed(t *testing.T) {
 	withBalancer(t, func(_ *testing.T, r *redirected) {
 		r.redirectWhileStopped()
 		r.sender.Stop("replica1")
 		r.pointAt(r.first.MetaList())
 		r.sender.Restart("replica1")
 		r.sender.set("after", "", "v", 0)
+		time.Sleep(time.Minute)
+		r.requireLacks(r.first, "after")
+		r.shell("dup move t " + r.addr)
 		r.requireSendsTo(r.first)
 		r.requireLacks(r.second, "after")
 	})

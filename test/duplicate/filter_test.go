@@ -74,35 +74,122 @@ func TestFilter(t *testing.T) {
 	require.Error(t, err)
 	require.Contains(t, out, "has a filter")
 	require.Equal(t, "ok", here.Ask(set+"null"))
-	holds(there, 1, 4, 5, 7, 8)
+	write(here, 2)
+	holds(there, 2, 4, 7, 8)
 }
 
-func TestDoctorReportsRecordsThatAFilterCouldNotDecide(t *testing.T) {
-	t.Parallel()
-	a, b := startModel(t, "bins", 1, 1), startModel(t, "bins", 1, 1)
+// setFilter calls xdr-set-filter for the duplication eu.
+func (s *site) setFilter(expression string) {
+	s.t.Helper()
+	time.Sleep(time.Second)
+	require.NoError(s.t, s.withBins(table, func(b *client.Bins) error {
+		answer, err := b.Info(s.t.Context(), "xdr-set-filter:dc=eu;namespace=t;exp="+expression)
+		require.Equal(s.t, "ok", answer)
+		return err
+	}))
+	time.Sleep(time.Second)
+}
+
+func (s *site) pause() {
+	s.run("dup pause %s", table)
+	time.Sleep(3 * time.Second) // for the sender to stop
+}
+
+func (s *site) removeFromSet(set string) {
+	require.NoError(s.t, s.withBins(table, func(b *client.Bins) error {
+		_, err := b.Operate(s.t.Context(), client.BinName(set, "k"), nil, client.BinWrite{Remove: true})
+		return err
+	}))
+}
+
+func withFilter(t *testing.T, filter string, test func(t *testing.T, a, b *site)) {
+	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
+		sites := startSites(t, w, "bins", 2, 1)
+		sites[0].duplicateTo(sites[1], "--name eu --xdr_filter "+filter)
+		test(t, sites[0], sites[1])
+	})
+}
+
+func TestRemovedFilterStillWithholdsEarlierWrites(t *testing.T) {
+	withFilter(t, above(2), func(t *testing.T, a, b *site) {
+		a.putInSet(table, "withheld", 1)
+		a.putInSet(table, "sent", 5)
+		b.awaitSets(table, "sent")
+		a.pause()
+		a.putInSet(table, "pending", 1)
+		a.setFilter("null")
+		a.putInSet(table, "later", 1)
+		a.run("dup resume %s", table)
+		a.awaitDelivery()
+		b.awaitSets(table, "later", "sent")
+
+		a.pause()
+		a.putInSet(table, "copied", 1)
+		pass(16*time.Hour, a, b)
+		a.run("dup resume %s", table)
+		a.awaitDelivery()
+		b.awaitSets(table, "copied", "later", "sent")
+		require.Contains(t, a.run("dup ls -o json"), "the copy is incomplete")
+		a.refuses("has had one", "dup switch %s --keep_later_writes", table)
+
+		a.run("dup rm %s", table)
+		a.duplicateTo(b, "")
+		b.awaitSets(table, "copied", "later", "pending", "sent", "withheld")
+		a.run("dup switch %s", table)
+	})
+}
+
+func TestFilteredDuplicationDeliversDeletesOrStops(t *testing.T) {
+	withFilter(t, above(2), func(t *testing.T, a, b *site) {
+		for _, set := range []string{"early", "kept", "late"} {
+			a.putInSet(table, set, 5)
+		}
+		b.awaitSets(table, "early", "kept", "late")
+		time.Sleep(10 * time.Second) // for the senders to store their progress
+		a.pause()
+		for range 8 {
+			pass(8*time.Hour, a, b)
+			time.Sleep(time.Second) // a paused sender wakes once a second
+		}
+		a.removeFromSet("late")
+		pass(16*time.Hour, a, b) // only a tombstone in a full copy can deliver the delete now
+		a.run("dup resume %s", table)
+		a.awaitDelivery()
+		b.awaitSets(table, "early", "kept")
+
+		a.pause()
+		a.removeFromSet("early")
+		pass(2*day, a, b)
+		a.run("dup resume %s", table)
+		a.awaitOutput("dup ls -o json", "copy the table afresh")
+		require.Contains(t, a.run("dup ls -o json"), `"stopped"`)
+
+		a.run("dup rm %s", table)
+		b.run("table drop %s", table)
+		a.duplicateTo(b, "--name eu --xdr_filter "+above(2))
+		b.awaitSets(table, "kept")
+	})
+}
+
+func TestUndecidedFilterStopsTheDuplication(t *testing.T) {
 	costly, err := ael.Compile(strings.Repeat("$.s.contains(needle: 'y') or ", 10)+"$.s.strlen() == 1", ael.Filter)
 	require.NoError(t, err)
-	a.shell("dup add t --name eu --xdr_filter " + base64.StdEncoding.EncodeToString(costly.Expression) +
-		" --to " + b.MetaList())
-	here, there := a.bins(), b.bins()
-	large, small := client.BinName("s", "large"), client.BinName("s", "small")
-	write := func(name *client.BinRecord, size int) {
-		text := bins.Op{Code: bins.OpWrite, Particle: bins.ParticleString, Name: "s", Value: make([]byte, size)}
-		_, err := here.Operate(t.Context(), name, []bins.Op{text}, client.BinWrite{})
-		require.NoError(t, err)
-	}
-	write(large, 900_000)
-	write(small, 1)
-	cluster.Eventually(t, patience, "the later record, and a warning", func() error {
-		if _, err := there.Get(t.Context(), small.Set, small.Digest); err != nil {
-			return err
+	withFilter(t, base64.StdEncoding.EncodeToString(costly.Expression), func(t *testing.T, a, b *site) {
+		write := func(set string, size int) {
+			ops := []bins.Op{{Code: bins.OpWrite, Particle: bins.ParticleString, Name: "s", Value: make([]byte, size)}}
+			require.NoError(t, a.withBins(table, func(b *client.Bins) error {
+				_, err := b.Operate(t.Context(), client.BinName(set, "k"), ops, client.BinWrite{})
+				return err
+			}))
 		}
-		out, _ := arion(t, "--meta "+a.MetaList()+" doctor") // a finding may set the exit status
-		if !strings.Contains(out, "a duplication has skipped records") {
-			return fmt.Errorf("%w: %s", errDifferent, out)
-		}
-		return nil
+		a.putInSet(table, "unknown", 1) // lacks the bin, so it is excluded
+		write("small", 1)
+		b.awaitSets(table, "small")
+		a.awaitDelivery()
+
+		write("large", 900_000)
+		a.awaitOutput("dup ls -o json", fmt.Sprintf("%x", client.BinName("large", "k").Digest))
+		a.setFilter("null")
+		b.awaitSets(table, "large", "small")
 	})
-	_, err = there.Get(t.Context(), large.Set, large.Digest)
-	require.ErrorIs(t, err, client.ErrNotFound)
 }

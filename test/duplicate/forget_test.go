@@ -101,22 +101,22 @@ func TestRefusalsNameTheLimit(t *testing.T) {
 	})
 }
 
-// A filtered copy deletes nothing that it lacks, so after a long pause only the rule can carry a truncation.
+// A copy keeps the receiver's own records, so after a long pause only the rule can truncate them.
 func TestTruncationOutlastsAPauseOfThreeDays(t *testing.T) {
 	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
 		sites := startSites(t, w, "bins", 1, 2)
 		a, b := sites[0], sites[1]
-		a.duplicateTo(b, "--name eu --xdr_filter "+above(2))
-		for set, n := range map[string]byte{"early": 5, "late": 5, "kept": 5, "withheld": 1} {
-			a.putInSet(table, set, n)
-		}
+		a.duplicateTo(b, "")
+		a.putInSet(table, "kept", 1)
+		b.putInSet(table, "early", 1)
+		b.putInSet(table, "late", 1)
 		b.awaitSets(table, "early", "kept", "late")
 		a.run("dup pause %s", table)
 		a.awaitOutput("dup ls", "paused")
 		time.Sleep(2 * time.Second) // for the sender to stop
 		require.NoError(t, a.truncate(table, "early"))
 		pass(2*day, sites...)
-		require.NoError(t, a.truncate(table, "late")) // when the shard no longer keeps tombstones
+		require.NoError(t, a.truncate(table, "late"))
 		a.awaitSweeps()
 		a.run("shard split %s.0", table)
 		a.awaitOutput("shard list "+table, "8000-ffff")

@@ -19,7 +19,8 @@ func TestWorkerWithAnotherFilterWaitsForTheOthers(t *testing.T) {
 		inbox := c.Connect().Table("inbox")
 		write := func(status string) {
 			for i := range 40 {
-				require.NoError(t, inbox.Set(t.Context(), fmt.Append(nil, status, i), nil, fmt.Appendf(nil, `{"status":%q}`, status)))
+				value := fmt.Appendf(nil, `{"status":%q}`, status)
+				require.NoError(t, inbox.Set(t.Context(), fmt.Append(nil, status, i), nil, value))
 			}
 		}
 		ignore := func(context.Context, client.Change) error { return nil }

@@ -29,6 +29,7 @@ import (
 func (s *Server) aerospike(deps Deps, endpoint *arion.NodeEndpoint) *aerospike.Front {
 	s.metas = peer.New(s.pool, s.host.Metas)
 	s.metas.MetaTimeout = changeTimeout
+	s.host.SetDuplicationEditor(s.replaceDuplication)
 	return aerospike.New(aerospike.Options{
 		Gate: s.gate, Router: s.router, Inventory: s.local, Guard: s.node.Guard, NodeID: endpoint.NodeID, Address: endpoint.RPCAddress, Cluster: s.cfg.Node.Cluster,
 		Peers: func() (peers []aerospike.Peer) {

@@ -56,15 +56,6 @@ func (s *Server) registerGauges(reg prometheus.Registerer) error {
 				}
 				return behind
 			}),
-		gauge("duplication_undecided_writes",
-			"Writes that duplications skipped because their filter exceeded the limit on work, among the shards led by "+
-				"this server.",
-			func() (skipped float64) {
-				for _, d := range s.host.Duplications() {
-					skipped += float64(d.Undecided)
-				}
-				return skipped
-			}),
 		gauge("trash_bytes", "Disk space used by removed replicas that have not been deleted yet.",
 			func() float64 { return float64(s.host.TrashBytes()) }),
 		gauge("raft_log_bytes", "Disk space used by the raft log.",

@@ -49,7 +49,7 @@ func DuplicateVerbs() []cli.Verb {
 			Example: "dup rm temp --dry-run\ndup rm temp --to 10.0.1.1:34601 --dry-run",
 			Aliases: []string{"remove_dup", "duplication remove"}, Min: 1, Max: 1, Flags: dupToFlag, Run: runRemoveDup, Changes: true,
 		}, {
-			Use: "dup move <table> <metas>", Short: "change the addresses of the receiving cluster's meta servers; nothing is copied again",
+			Use: "dup move <table> <metas>", Short: "change the addresses of the receiving cluster's meta servers, or confirm a new cluster",
 			Example: "dup move temp 10.0.1.4:34601,10.0.1.5:34601 --dry-run\ndup move temp 10.0.1.4:34601 --to 10.0.1.1:34601 --dry-run",
 			Min:     2, Max: 2, Flags: dupToFlag, Run: runMoveDup, Changes: true, Related: []string{"dup ls"},
 		}, {
@@ -225,9 +225,13 @@ func runPauseDup(act string, paused bool) func(context.Context, *cli.Run) error 
 	}
 }
 
-// runMoveDup changes the addresses of the meta servers of a duplication's destination.
+// runMoveDup changes the addresses of the meta servers of a duplication's destination. Its argument may also
+// be a profile, which supplies the credentials for identifying that cluster.
 func runMoveDup(ctx context.Context, c *cli.Run) error {
-	metas := strings.Split(c.Text(1), ",")
+	metas, proof := strings.Split(c.Text(1), ","), cli.Proof{Cert: c.Session.Cert}
+	if p, err := c.Session.Profiles.Get(c.Text(1)); err == nil && p != nil {
+		metas, proof = p.Metas, cli.Proof{Cert: p.Cert, ClusterID: p.ClusterID}
+	}
 	for _, addr := range metas {
 		if _, _, err := net.SplitHostPort(addr); err != nil {
 			return cli.Usagef(cli.Quoted(addr) + " is not an address such as 10.0.1.1:34601")
@@ -235,7 +239,7 @@ func runMoveDup(ctx context.Context, c *cli.Run) error {
 	}
 	return onDuplication(ctx, c, "use "+c.Text(1)+" as the new addresses for the duplication that sends",
 		func(ctx context.Context, a *admin.Admin, d admin.Duplication) error {
-			return a.MoveDuplication(ctx, d, metas)
+			return a.MoveDuplication(ctx, d, metas, otherOptions(c, d.To, proof)...)
 		})
 }
 
