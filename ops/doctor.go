@@ -86,7 +86,6 @@ func Findings(before, now *Cluster) []Finding {
 		d.consumerGroups()
 		d.changes()
 		d.pausedDuplications()
-		d.skippedByDuplications()
 		d.disks()
 		d.purges()
 		d.files()
