@@ -26,6 +26,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/arionkv/arion/kv"
@@ -84,13 +85,19 @@ var (
 	// The replica must be rebuilt from another; a retry will not help.
 	ErrCorruption = errors.New("engine corruption")
 	// ErrNoSpace marks a write refused by a full disk or quota. It may heal.
-	ErrNoSpace = errors.New("engine out of disk space")
+	ErrNoSpace error = noSpaceError{}
 	// ErrTooMuch answers a MultiGet whose values may take more than MaxLookup: ask for
 	// fewer keys at once. It never answers one key.
 	ErrTooMuch = errors.New("engine lookup exceeds the size limit")
 	// ErrNotExist answers Open with MustExist on a directory without a database.
 	ErrNotExist = errors.New("engine does not exist")
 )
+
+// noSpaceError also matches the system's error for a full disk.
+type noSpaceError struct{}
+
+func (noSpaceError) Error() string { return "engine out of disk space" }
+func (noSpaceError) Unwrap() error { return syscall.ENOSPC }
 
 // MaxLookup bounds the values of one MultiGet in bytes: nobody knows before how large
 // they are, and hundreds may be under way.
@@ -384,6 +391,8 @@ type Stats struct {
 	// BackgroundError is the error that stopped background work, or nil. Writes
 	// fail while it stands.
 	BackgroundError error
+	// MustReopen means that Ingest fails until the database is reopened, because it has had a background error.
+	MustReopen bool
 }
 
 // FilterDrop is the whole rule of the compaction filter in Go: mem uses it and

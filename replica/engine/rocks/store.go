@@ -242,6 +242,7 @@ func (s *store) Stats() engine.Stats {
 		WriteBytesPerSec:       rate,
 		OpenIters:              s.iters.Len(),
 		BackgroundError:        s.take("background", C.arion_background_error(s.c)),
+		MustReopen:             c.must_reopen != 0,
 	}
 }
 

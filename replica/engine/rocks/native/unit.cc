@@ -3,6 +3,7 @@
 // names must be unique across the files.
 #include "src/db.cc"
 #include "src/direct.cc"
+#include "src/failures.cc"
 #include "src/filter.cc"
 #include "src/infolog.cc"
 #include "src/ingest.cc"

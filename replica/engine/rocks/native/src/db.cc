@@ -5,7 +5,9 @@
 #include <rocksdb/options.h>
 #include <rocksdb/write_batch.h>
 #include <rocksdb/write_buffer_manager.h>
+#include <sys/statvfs.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdlib>
 #include <cstring>
@@ -109,11 +111,27 @@ static Status AwaitFlushes(arion_db* d) {
   return Status::OK();
 }
 
-// Returns the error of a database that is waiting for disk space. Such a database must get no flush requests. RocksDB
-// drops each of them and then keeps its flush thread busy for a second, and it resumes only while that thread is idle.
+// Reports whether the disk is almost completely full, and has no room for the memtables. With more space than half of
+// the reserve, a flush is worth trying, because compression may make it fit.
+static bool TooFullToFlush(arion_db* d) {
+  using P = DB::Properties;
+  constexpr uint64_t kSlackBytes = 1 << 20;
+  DB* db = d->db.get();
+  struct statvfs disk;
+  if (d->reserve_bytes == nullptr || statvfs(db->GetName().c_str(), &disk) != 0) return false;
+  const uint64_t needed = std::min(IntProperty(db, P::kCurSizeAllMemTables) + kSlackBytes, d->reserve_bytes->load() / 2);
+  return uint64_t{disk.f_bavail} * disk.f_frsize < needed &&
+         IntProperty(db, P::kNumEntriesActiveMemTable) + IntProperty(db, P::kNumEntriesImmMemTables) > 0;
+}
+
+// Returns an error if the database must get no flush request for lack of disk space. There are two cases:
+//  - A flush has failed. RocksDB drops each further request and then keeps its flush thread busy for a second, and it
+//    resumes only while that thread is idle.
+//  - A flush would fail. RocksDB would then reject all writes, and a replica that cannot apply its log cannot serve
+//    reads either.
 static Status AwaitedSpace(arion_db* d) {
-  const Status s = d->errors->Get();
-  return s.IsNoSpace() ? s : Status::OK();
+  if (const Status s = d->errors->Get(); s.IsNoSpace()) return s;
+  return TooFullToFlush(d) ? Status::NoSpace("the memtable does not fit on the disk") : Status::OK();
 }
 
 arion_result arion_flush(arion_db* d, int wait) {
@@ -239,6 +257,7 @@ void arion_get_stats(arion_db* d, arion_stats* out) {
   out->filter_dropped = d->filter->dropped.load(std::memory_order_relaxed);
   out->write_delayed = IntProperty(db, P::kActualDelayedWriteRate) > 0;
   out->write_stopped = IntProperty(db, P::kIsWriteStopped);
+  out->must_reopen = d->errors->EverFailed();
 }
 
 int arion_filter_foreign(const char* key, size_t key_len, uint32_t from, uint32_t to) {

@@ -58,6 +58,8 @@ struct arion_db {
   ~arion_db() { db.reset(); }  // destroy the database first, because its threads use the other members
 
   std::unique_ptr<rocksdb::DB> db;
+  std::unique_ptr<rocksdb::Env> env;
+  const std::atomic<uint64_t>* reserve_bytes = nullptr;  // see Reserve; null if the database is read-only
   std::shared_ptr<arion::FilterState> filter = std::make_shared<arion::FilterState>();
   std::shared_ptr<ErrorKeeper> errors = std::make_shared<ErrorKeeper>();
   std::shared_ptr<rocksdb::WriteBufferManager> budget;

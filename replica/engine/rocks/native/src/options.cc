@@ -12,6 +12,7 @@
 
 #include "counters.h"
 #include "db.h"
+#include "failures.h"
 #include "memtable.h"
 #include "reserve.h"
 #include "summary.h"
@@ -168,6 +169,9 @@ arion_result arion_open(arion_opener* opener, const char* dir, size_t len, int c
   const std::string name(dir, len);
   auto d = std::make_unique<arion_db>();
   Options o = opener->options;
+  d->env = arion::NewDatabaseEnv(o.env, name);
+  d->reserve_bytes = &opener->reserve.bytes;
+  o.env = d->env.get();
   o.create_if_missing = create != 0;
   o.compaction_filter_factory = arion::NewFilterFactory(d->filter);
   o.listeners = {opener->reserve.listener, d->errors, d->filter->clock, std::make_shared<FlushHook>(hook),

@@ -64,7 +64,7 @@ typedef struct {
   uint64_t running_compactions, running_flushes;
   uint64_t filter_dropped;
   int64_t unflushed_records;
-  uint64_t write_delayed, write_stopped;
+  uint64_t write_delayed, write_stopped, must_reopen;
 } arion_stats;
 
 // See rocks.Config.
