@@ -84,7 +84,8 @@ func (p *Shard) isMajority(replicas []int64) bool {
 
 // beforeLoad prepares for an entry that ingests a bulk load, which must be a run of its own: it
 // stores the pending run and sets m.ingesting. It returns ErrNotStaged unless the local files match
-// the entry in plan, record count and checksum. Other entries pass untouched.
+// the entry in plan, record count and checksum, and errMustReopen if the engine cannot ingest them.
+// Other entries pass untouched.
 func (m *machine) beforeLoad(h *Handle, entry command.Entry) error {
 	if entry.Kind != command.KindLoad {
 		return nil
@@ -103,8 +104,35 @@ func (m *machine) beforeLoad(h *Handle, entry command.Entry) error {
 	if staged != l {
 		return ErrNotStaged
 	}
+	if err := m.withSpace(h.Flush); err != nil { // ingesting would flush too, and a failure changes MustReopen
+		return err
+	}
+	if h.Stats().MustReopen {
+		return errMustReopen
+	}
 	m.ingesting = &l
 	return nil
+}
+
+var errMustReopen = errors.New("the database cannot ingest files until it is reopened")
+
+// reopen replaces the live engine, to which h refers, with a checkpoint of it. Readers finish with the old engine, so
+// the replica keeps serving. reopen releases h and returns a handle of the new engine, or h itself after an error.
+func (m *machine) reopen(h *Handle) (*Handle, error) {
+	name := m.dataDir.fresh(dbPrefix)
+	if err := m.withSpace(func() error { return h.Checkpoint(m.dataDir.path(name)) }); err != nil {
+		return h, err
+	}
+	if err := m.switchTo(name, true); err != nil {
+		return h, err
+	}
+	reopened, err := m.engines.acquire()
+	if err != nil {
+		return h, err
+	}
+	h.Release()
+	m.log.Info("reopened the database for a bulk load, because it has had a disk error")
+	return reopened, nil
 }
 
 // write gives the run to the engine. That of a load is ingested together with the staged files, so after

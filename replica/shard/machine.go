@@ -286,7 +286,7 @@ func (m *machine) update(entries []raft.Command) (err error) {
 	if err != nil {
 		return err
 	}
-	defer h.Release()
+	defer func() { h.Release() }()
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("apply after entry %d: %v", m.applied.Load(), r)
@@ -297,7 +297,13 @@ func (m *machine) update(entries []raft.Command) (err error) {
 			m.began = time.Now()
 			m.beginRun(len(entries[i].Cmd))
 		}
-		if err := m.applyEntry(h, entries[i]); err != nil {
+		err := m.applyEntry(h, entries[i])
+		if errors.Is(err, errMustReopen) {
+			if h, err = m.reopen(h); err == nil {
+				err = m.applyEntry(h, entries[i])
+			}
+		}
+		if err != nil {
 			return err
 		}
 		if m.batch.Size() >= maxRunBytes || i == len(entries)-1 || m.marker != 0 || m.ingesting != nil {
