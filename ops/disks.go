@@ -21,7 +21,7 @@ const (
 // The states of a Disk.
 const (
 	DiskOK       = "ok"
-	DiskFull     = "full"     // its replicas accept only deletes
+	DiskFull     = "full"     // its replicas accept at most deletes
 	DiskFailed   = "failed"   // failed or not mounted
 	DiskRemoving = "removing" // its replicas are being moved to the other disks
 )
@@ -41,6 +41,9 @@ type Disk struct {
 
 // refusingMetric is 1 while a node rejects writes to some or all of its replicas for lack of disk space.
 const refusingMetric = "arion_replica_disk_full"
+
+const whatFreesSpace = "Dropping a table with -r 1 still works, and so do deletes until the disk is almost completely " +
+	"full; see docs/operating/disk-full.md"
 
 // closed reports whether replica r was closed because this disk failed. The replica must be on the same node as
 // the disk.
@@ -120,8 +123,8 @@ func (d *doctor) eachDisk(n *Node) {
 				"free space on it, or stop using it; node remove_disk "+n.Advertised()+" "+disk.Tag)
 		case disk.State == DiskFull:
 			d.find(codeDiskFull, Critical, subject, "disk "+disk.Tag+" is full",
-				evidence+". Replicas whose data or raft log is on this disk accept only deletes. The node's disks are used by "+
-					describeUses(d.usage(n)), roomAdvice(n, &disk))
+				evidence+". Replicas whose data or raft log is on this disk reject writes. "+whatFreesSpace+
+					". The node's disks are used by "+describeUses(d.usage(n)), roomAdvice(n, &disk))
 		case percent < diskWarning:
 			d.find(codeDiskFilling, Warning, subject, "disk "+disk.Tag+" is filling up", evidence, roomAdvice(n, &disk))
 		}
@@ -144,7 +147,7 @@ func (d *doctor) disks() {
 		switch {
 		case n.Metrics.Sum(refusingMetric) > 0 && !partlyFull(n):
 			d.find(codeDiskFull, Critical, subject, "it rejects writes because it is out of disk space", evidence+
-				"; the limit is replica.disk_low_water. Deletes and drops still work, see docs/operating/alerts.md",
+				"; the limit is replica.disk_low_water. "+whatFreesSpace,
 				spaceAdvice(uses))
 		case percent < diskCritical:
 			d.find(codeDiskFilling, Critical, subject, "the disk is filling up", evidence, spaceAdvice(uses))

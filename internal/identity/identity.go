@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/headroom"
 )
 
 // FileName is the identity file inside a node's directory.
@@ -238,7 +239,8 @@ func writeLocked(path string, id Identity) error {
 	if err != nil {
 		return err
 	}
-	if err := durable.ReplaceFile(path, append(raw, '\n')); err != nil {
+	replace := func() error { return durable.ReplaceFile(path, append(raw, '\n')) }
+	if err := headroom.Use(filepath.Dir(path), replace); err != nil {
 		return fmt.Errorf("write node identity: %w", err)
 	}
 	return nil

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"syscall"
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/headroom"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/ops"
 )
@@ -18,10 +18,6 @@ import (
 const (
 	obeyedFile   = "obeyed.json"
 	obeyedFormat = 1
-	// reserveFile keeps room for the next answer: a full disk must not keep the node
-	// from giving up replicas, which frees it.
-	reserveFile = "obeyed.reserve"
-	minReserve  = 64 << 10
 )
 
 // Obeyed is the last answer of the meta servers that the node acted on. It is stored with the data
@@ -60,23 +56,16 @@ func ReadObeyed(dir string) (Obeyed, error) {
 	return o, nil
 }
 
-// write stores o durably, which must happen before the answer is acted on. If the disk is full, it
-// deletes the reserve file and tries again.
+// write stores o durably, which must happen before the answer is acted on. It may use the headroom,
+// because the answer may remove replicas, which frees the disk.
 func (o Obeyed) write(dir string) error {
 	o.Format = obeyedFormat
 	raw, err := json.Marshal(o)
 	if err != nil {
 		return err
 	}
-	path, reserve := filepath.Join(dir, obeyedFile), filepath.Join(dir, reserveFile)
-	err = durable.ReplaceFile(path, append(raw, '\n'))
-	if errors.Is(err, syscall.ENOSPC) && fsys.Remove(reserve) == nil {
-		return durable.ReplaceFile(path, append(raw, '\n'))
-	}
-	if st, missing := fsys.Stat(reserve); err == nil && (missing != nil || st.Size() < int64(len(raw))) {
-		_ = fsys.WriteFile(reserve, make([]byte, 2*len(raw)+minReserve), 0o600) // if there is room; it is tried again with the next answer
-	}
-	return err
+	path := filepath.Join(dir, obeyedFile)
+	return headroom.Use(dir, func() error { return durable.ReplaceFile(path, append(raw, '\n')) })
 }
 
 // refusal is the error for an answer that the node must not act on, because the catalog and the

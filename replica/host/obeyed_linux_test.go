@@ -12,12 +12,12 @@ import (
 // TestObeyedOnAFullDisk: there is room for an answer more than there is.
 func TestObeyedOnAFullDisk(t *testing.T) {
 	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); err != nil {
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=33m"); err != nil {
 		t.Skipf("a small disk takes root: %v", err)
 	}
 	defer func() { require.NoError(t, syscall.Unmount(dir, 0)) }()
 	require.NoError(t, Obeyed{ClusterName: "first"}.write(dir))
-	require.ErrorIs(t, os.WriteFile(filepath.Join(dir, "data"), make([]byte, 2<<20), 0o644), syscall.ENOSPC)
+	require.ErrorIs(t, os.WriteFile(filepath.Join(dir, "data"), make([]byte, 33<<20), 0o644), syscall.ENOSPC)
 	require.NoError(t, Obeyed{ClusterName: "second"}.write(dir))
 	got, err := ReadObeyed(dir)
 	require.NoError(t, err)

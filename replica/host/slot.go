@@ -244,7 +244,11 @@ func (h *Host) openShard(s *slot) (p *shard.Shard, err error) {
 	h.mu.Unlock()
 	dir, replay := h.DirOf(&a), h.replay(s)
 	if replay == nil || shard.HasData(dir) {
-		return h.o.Open(&a, dir, replay, h.Poke)
+		err = h.WithHeadroom(&a, func() error { // opening a database writes files
+			p, err = h.o.Open(&a, dir, replay, h.Poke)
+			return err
+		})
+		return p, err
 	}
 	err = h.aside(s, func(context.Context) error {
 		p, err = h.o.Open(&a, dir, replay, h.Poke)

@@ -9,11 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/headroom"
 )
 
 // A snapshot on its way from one replica to another: the files of an engine
@@ -259,7 +259,7 @@ func (s *streamReader) content(f fsys.File, size uint64, sum uint32) (uint32, er
 func (s *streamReader) write(f fsys.File, b []byte) error {
 	for {
 		n, err := f.Write(b)
-		if b = b[n:]; !errors.Is(err, syscall.ENOSPC) {
+		if b = b[n:]; !headroom.Exhausted(err) {
 			return err
 		}
 		if s.stopped() {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/disks"
+	"github.com/arionkv/arion/internal/headroom"
 	"github.com/arionkv/arion/ops"
 )
 
@@ -80,4 +81,9 @@ func (d *Disk) freeShare(bytes int64) float64 {
 func (d *Disk) sharesSpace(other *Disk) bool {
 	a, b := d.device.Load(), other.device.Load()
 	return d == other || a != nil && b != nil && *a != nil && *a == *b
+}
+
+// WithHeadroom calls write, and repeats it with space from the headroom of a replica's disk if that disk is full.
+func (s *Set) WithHeadroom(a *arion.ReplicaAssignment, write func() error) error {
+	return headroom.UseSparingly(s.rootOf(a), write)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/headroom"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/shard"
 )
@@ -28,34 +29,38 @@ func (s *Set) ToTrash(a *arion.ReplicaAssignment) error {
 			return err
 		}
 	}
-	to, err := s.placeInTrash(a)
-	if err != nil {
-		return err
-	}
-	err = fsys.Rename(s.DirOf(a), to)
+	err := s.discard(a, s.DirOf(a))
 	if errors.Is(err, os.ErrNotExist) {
 		err = s.RemoveLog(a.Group, a.ReplicaID) // without a directory, nothing would trigger the log's removal later
 	}
 	if err != nil {
 		return err
 	}
-	return s.forgetPlace(a)
+	return headroom.Use(s.Dir, func() error { return s.forgetPlace(a) })
 }
 
 // DatabaseToTrash moves a database that a replica no longer uses to the trash. Deleting it from the trash
 // does not affect the replica's raft log.
-func (s *Set) DatabaseToTrash(a *arion.ReplicaAssignment, dir string) error {
-	to, err := s.placeInTrash(a)
-	if err != nil {
+func (s *Set) DatabaseToTrash(a *arion.ReplicaAssignment, dir string) error { return s.discard(a, dir) }
+
+// discard moves dir to the trash of a replica's disk. Even that needs a little space. If there is none, discard deletes
+// dir instead, just as the trash of a full disk would be emptied at once. A disputed replica is not deleted.
+func (s *Set) discard(a *arion.ReplicaAssignment, dir string) error {
+	trash := filepath.Join(s.rootOf(a), trashDir)
+	err := s.WithHeadroom(a, func() error {
+		if err := fsys.MkdirAll(trash, 0o755); err != nil {
+			return err
+		}
+		return fsys.Rename(dir, filepath.Join(trash, nameOf(a)+"."+strconv.FormatInt(time.Now().Unix(), 10)))
+	})
+	if !headroom.Exhausted(err) || isDisputed(dir) {
 		return err
 	}
-	return fsys.Rename(dir, to)
-}
-
-// placeInTrash creates the trash directory on a replica's disk if necessary, and returns a new path in it.
-func (s *Set) placeInTrash(a *arion.ReplicaAssignment) (string, error) {
-	trash := filepath.Join(s.rootOf(a), trashDir)
-	return filepath.Join(trash, nameOf(a)+"."+strconv.FormatInt(time.Now().Unix(), 10)), fsys.MkdirAll(trash, 0o755)
+	if _, err := fsys.Stat(dir); err != nil {
+		return err
+	}
+	s.Log.WithField("dir", dir).Warn("deleting a replica at once, because the disk is too full to move it to the trash")
+	return deleteReplica(dir, s.RemoveLog)
 }
 
 // EmptyTrash immediately deletes all replicas in the trash, and returns the number deleted.
