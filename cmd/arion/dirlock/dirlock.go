@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/headroom"
 )
 
 // FileName is the lock file inside the directory. It stays after the process;
@@ -85,12 +86,15 @@ func (l *Lock) Release() {
 }
 
 // record writes this process's ID to the lock file. It is used only for the error message of other
-// processes and for their decision whether to wait.
+// processes and for their decision whether to wait. A full disk is therefore no error.
 func record(file *os.File) error {
 	if err := file.Truncate(0); err != nil {
 		return err
 	}
 	_, err := file.WriteAt([]byte(strconv.Itoa(os.Getpid())+"\n"), 0)
+	if headroom.Exhausted(err) {
+		return nil
+	}
 	return err
 }
 
