@@ -42,8 +42,8 @@ type Disk struct {
 // refusingMetric is 1 while a node rejects writes to some or all of its replicas for lack of disk space.
 const refusingMetric = "arion_replica_disk_full"
 
-const whatFreesSpace = "Dropping a table with -r 1 still works, and so do deletes until the disk is almost completely " +
-	"full; see docs/operating/disk-full.md"
+const whatFreesSpace = "Dropping a table with -r 1 still works, and so do deletes until the disk is almost " +
+	"completely full; see docs/operating/disk-full.md"
 
 // closed reports whether replica r was closed because this disk failed. The replica must be on the same node as
 // the disk.

@@ -192,7 +192,8 @@ func TestRestartAfterAFailedManifestUpdate(t *testing.T) {
 	t.Run("merges that fail meanwhile leave no files", func(t *testing.T) {
 		r := twoTables(t)
 		faultfs.Inject(t, r.root, syncManifest)
-		faultfs.Inject(t, r.root, faultfs.Fault{Pattern: "sync db/*.sst", Skip: 1, Times: math.MaxInt, Err: syscall.ENOSPC})
+		syncTables := faultfs.Fault{Pattern: "sync db/*.sst", Skip: 1, Times: math.MaxInt, Err: syscall.ENOSPC}
+		faultfs.Inject(t, r.root, syncTables)
 		for range 3 {
 			require.ErrorIs(t, r.merge(), engine.ErrNoSpace)
 		}
