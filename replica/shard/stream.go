@@ -259,7 +259,8 @@ func (s *streamReader) content(f fsys.File, size uint64, sum uint32) (uint32, er
 func (s *streamReader) write(f fsys.File, b []byte) error {
 	for {
 		n, err := f.Write(b)
-		if b = b[n:]; !headroom.Exhausted(err) {
+		b = b[n:]
+		if !headroom.Exhausted(err) {
 			return err
 		}
 		if s.stopped() {
