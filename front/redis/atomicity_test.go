@@ -143,7 +143,7 @@ func TestAThrottleCountsAKeyByKeyTransactionOnce(t *testing.T) {
 	c := start(t, gatetest.Options{Shards: 2, Envs: map[string]string{
 		setting.RedisTransactions: "key_by_key", "replica.write_throttling": "1*reject*0",
 	}}).dial()
-	c.transaction(numbered(10, "SET k%[1]d v, EXPIRE k%[1]d 100, ")+"PING", "*["+strings.Repeat("+OK :1 ", 10)+"+PONG]")
+	c.transaction(numbered(10, "SET k%[1]d v, GET k%[1]d, ")+"PING", "*["+strings.Repeat("+OK $v ", 10)+"+PONG]")
 }
 
 // A writer sets the keys in order to a rising number, so at any moment they are sorted and differ by at most one.

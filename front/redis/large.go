@@ -74,7 +74,7 @@ func (b *batch) runEachAtomically(units []*unit) (resultBytes int) {
 	var plain, compound []*unit
 	for _, u := range units {
 		switch {
-		case !u.large && u.needsTransaction(false):
+		case !u.large && b.needsTransaction(u, false):
 			compound = append(compound, u)
 		case !u.large:
 			plain = append(plain, u)

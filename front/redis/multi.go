@@ -319,7 +319,7 @@ func (b *batch) runOnOneKey(guarded bool) error {
 		if reading && !guarded && !large {
 			p = b.s.purposeOfRead()
 		}
-		if needed := u.needsTransaction(guarded); needed || large || reading {
+		if needed := b.needsTransaction(u, guarded); needed || large || reading {
 			if err := b.transact(p); needed || !isLimit(err) {
 				return err
 			}
@@ -329,16 +329,6 @@ func (b *batch) runOnOneKey(guarded bool) error {
 		return cmp.Or[error](b.units[0].limit, replyError(b.units[0].err))
 	}
 	return nil
-}
-
-// needsTransaction reports whether a kv.Edit could apply the unit in part. An Edit that reaches a limit keeps the
-// changes of its earlier operations. The argument is true if the first operation is a guard, which changes nothing.
-func (u *unit) needsTransaction(guarded bool) bool {
-	traits, _ := object.Check(u.ops)
-	if guarded {
-		traits.Ops--
-	}
-	return traits.Writes && traits.Ops > 1
 }
 
 // verdict consumes the results of a request that checks watched keys. It returns errConflict if any of them
