@@ -37,7 +37,8 @@ func GroupVerbs() []cli.Verb {
 		Min:     1, Max: 1, Changes: true, Run: createGroup, Related: []string{"group list"},
 		Flags: func(f *pflag.FlagSet) {
 			addStartFlag(f, "start", client.StartNow, "starting position")
-			f.String("owner", "", "only this user's workers may join the group; default: any user who can read the table")
+			f.String("owner", "", "only this user's workers may join the group; "+
+				"default: you or, if you have the right metadata, any reader")
 		},
 	}, {
 		Use: "group owner <name> [user]", Short: "set the owner of a consumer group; only the owner's workers may join it",
