@@ -31,7 +31,8 @@ var (
 	variableUse   = regexp.MustCompile(`\$\{([^}]*)\}`)
 	arrayPosition = regexp.MustCompile(`\[\d+\]`)
 	punctuation   = regexp.MustCompile(`^\$value[.\[]|[^\pL\pN]`)
-	structure     = regexp.MustCompile(`(^[_$]|[.*])|.`)
+	// structure captures the punctuation and symbols of a path that neither separate words nor quote a name.
+	structure = regexp.MustCompile(`(^_|\B-|-\B|[^-\pL\pN_ "\[\]])|.`)
 )
 
 // quotingMistakes looks for escapes and variables in the quoted strings of an expression that do not mean what they
@@ -149,7 +150,7 @@ func respelling(path, table string, known []string) (written, meant string) {
 func letters(path string) string { return strings.ToLower(punctuation.ReplaceAllString(path, "")) }
 
 // sameField reports whether two paths differ only in case and word separators. It is false for id and _id, for user_id
-// and user.id, and for value and $value.
+// and user.id, for value and $value, and for names such as "+1" and "-1".
 func sameField(a, b string) bool {
 	a, b = strings.TrimPrefix(a, "$value["), strings.TrimPrefix(b, "$value[")
 	return letters(a) == letters(b) && structure.ReplaceAllString(a, "$1") == structure.ReplaceAllString(b, "$1")

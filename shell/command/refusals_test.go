@@ -132,6 +132,19 @@ func TestUpdateOfOneRecordRefusesAnotherSpelling(t *testing.T) {
 	})
 }
 
+func TestNamesThatDifferInASymbolAreDifferentFields(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`set h 1 '{"votes":{"😀":1,"+1":1,"A+":1,"B":1,"c++":1,"first name":1}}'`)
+		update := func(name string) string { return `update h 1 --set 'votes["` + name + `"] = 1'` }
+		for _, name := range []string{"😎", "-1", "1", "A-", "B-", "c#"} {
+			s.ok(update(name))
+		}
+		for _, name := range []string{"C++", "first-name"} {
+			assert.Contains(t, s.ends(ExitRefused, update(name)), "[misspelt-field]")
+		}
+	})
+}
+
 func TestSpellingsOfSQLAreRefused(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.Variables = map[string]string{"w": "paid"}
