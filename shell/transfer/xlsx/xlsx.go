@@ -162,7 +162,7 @@ func (s *sheet) readCell(c *storedCell) (text string, numeric bool, err error) {
 			"a formula has no saved result; open the workbook in a spreadsheet, recalculate it and save it"))
 	}
 	switch {
-	case c.Kind == "inlineStr" && c.Inline != nil:
+	case c.Inline != nil && (c.Kind == "inlineStr" || value == ""):
 		return c.Inline.String(), false, nil
 	case c.Kind == "str" || c.Kind == "inlineStr":
 		return unescape(text), false, nil
