@@ -121,6 +121,19 @@ func TestImportComparesSortKeysWithTheStoredOnes(t *testing.T) {
 	}
 }
 
+func TestImportAddsToATableWhoseSortKeysAreAlreadyInTextOrder(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		const line = importByID + " --sort_key_column s"
+		s.ok("multi_set a 2 x 10 x")
+		for _, sortKey := range []string{"2", "11"} {
+			s.write("x.csv", "id,s\na,"+sortKey+"\n")
+			s.ok(line)
+			require.JSONEq(t, `{"id":"a","s":`+sortKey+`}`, s.ok("get a "+sortKey+" -o raw"))
+		}
+		s.refusesImport(line+" --sort_key_type int", "different forms")
+	})
+}
+
 func TestImportFindsDuplicateKeysInAnEditedExport(t *testing.T) {
 	for _, end := range [][2]string{{"", ""}, {",base64_columns", ","}} {
 		simulate(t, func(t *testing.T, s *testShell) {

@@ -129,10 +129,11 @@ func shortened(key []byte) []byte {
 
 // Conclude returns the refusals and remarks about all records. place describes a line of a file.
 func (k *KeyCheck) Conclude(place func(file int, line int64) string) (found []warn.Warning, err error) {
-	var previous, neighbour keyEntry // the last entry of the input, and the last of any origin
+	var previous, lastStored, neighbour keyEntry // the last entry of the input, of the table, and of either
 	var different, identical int64
 	var example string
-	order, merged := newOrderCheck(&k.options, false), newOrderCheck(&k.options, true)
+	order, stored := newOrderCheck(&k.options, false), newOrderCheck(&k.options, false)
+	merged := newOrderCheck(&k.options, true)
 	err = k.sorter.each(func(entry []byte) {
 		e := keyEntry(entry)
 		if e.sharesHashKey(neighbour) && (e.file() == storedFile) != (neighbour.file() == storedFile) {
@@ -141,6 +142,10 @@ func (k *KeyCheck) Conclude(place func(file int, line int64) string) (found []wa
 		neighbour = append(neighbour[:0], entry...)
 		switch {
 		case e.file() == storedFile:
+			if e.sharesHashKey(lastStored) {
+				stored.observe(lastStored.sortKey(), e.sortKey())
+			}
+			lastStored = append(lastStored[:0], entry...)
 			return
 		case !e.sharesHashKey(previous):
 		case k.ownKeys[e.file()] && k.ownKeys[previous.file()] &&
@@ -165,10 +170,12 @@ func (k *KeyCheck) Conclude(place func(file int, line int64) string) (found []wa
 	if identical > 0 {
 		found = append(found, remark("the input repeats %s exactly; each is stored once", plural.Count(identical, "record")))
 	}
-	if refusals := order.refusals(); len(refusals) > 0 {
-		return append(found, refusals...), err
+	refusals := order.refusals()
+	// If the table's own keys do not sort by value, the input has no order to spoil.
+	if len(refusals) == 0 && (merged.mixed != nil || len(stored.refusals()) == 0) {
+		refusals = merged.refusals()
 	}
-	return append(found, merged.refusals()...), err
+	return append(found, refusals...), err
 }
 
 func (k *KeyCheck) describe(e keyEntry) string {

@@ -50,7 +50,7 @@ func (m *mapper) readKey(r *row, w *wanted) (key []byte, blank bool, err error) 
 	}
 	if err != nil && cmp.Or(w.keyType, keyText) != keyText {
 		m.warnings.add(r.line, warn.SortKeyOrder.Newf("a cell of the column %.60q is no sort key of the type %s, "+
-			"and its row would be rejected; correct the cell, or keep the text with --sort_key_type text",
+			"and its row would be rejected; correct the cell, or give its column the type text in --sort_key_type",
 			c.name, w.keyType))
 	}
 	return key, len(c.text) == 0 && !c.explicit, m.faultOf(w, err)
