@@ -92,7 +92,9 @@ func (q *inquiry) round(ctx context.Context) (last verdict) {
 			<-answers
 		}
 	}()
-	known := false // some server may have the call; if none has, asking again would not help
+	known := false      // some server may have the call; if none has, asking again would not help
+	var rejection error // of the login
+	admitted := false
 	for askNext(); open > 0; {
 		var late <-chan time.Time
 		if q.hedge {
@@ -107,6 +109,10 @@ func (q *inquiry) round(ctx context.Context) (last verdict) {
 				return last
 			}
 			known = known || code.Of(last.err) != code.HandlerNotFound
+			admitted = admitted || a.err == nil
+			if code.Of(a.err) == code.Unauthenticated {
+				rejection = last.err
+			}
 			if last.referral != "" && len(asked) < maxMetas {
 				todo = slices.Insert(todo, 0, last.referral)
 			}
@@ -114,6 +120,9 @@ func (q *inquiry) round(ctx context.Context) (last verdict) {
 				askNext()
 			}
 		}
+	}
+	if rejection != nil && !admitted { // further rounds would only turn the denial into a timeout
+		return verdict{err: rejection}
 	}
 	last.retry = known
 	return last
