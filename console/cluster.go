@@ -25,18 +25,20 @@ type clusterView struct {
 	MayChange string `json:"may_change"`
 	// User is who has logged in; empty where nobody is asked to.
 	User string `json:"user"`
+	// Login differs for each login, also of the same user.
+	Login string `json:"login,omitempty"`
 	// Rights are the user's rights on the cluster, and RightsAnywhere the rights on tables of some name.
 	Rights         *string `json:"rights,omitempty"`
 	RightsAnywhere *string `json:"rights_anywhere,omitempty"`
 }
 
 type findingView struct {
-	Severity string     `json:"severity"`
-	Subject  string     `json:"subject"`
-	What     string     `json:"what"`
-	Evidence string     `json:"evidence"`
-	Next     []stepView `json:"next"`
-	Code     string     `json:"code"`
+	Severity string `json:"severity"`
+	Subject  string `json:"subject"`
+	What     string `json:"what"`
+	Evidence string `json:"evidence"`
+	Next     []Step `json:"next"`
+	Code     string `json:"code"`
 }
 
 type metaView struct {
@@ -166,6 +168,9 @@ func (v *visitor) cluster(w http.ResponseWriter, r *http.Request) {
 func (v *visitor) viewOf(before, now *ops.Cluster, r *http.Request) clusterView {
 	view := viewOf(before, now)
 	view.MayChange, view.User = textOf(v.mayChange(r)), v.proof.User
+	if v.named() {
+		view.Login = v.id
+	}
 	if v.proof.Token != "" {
 		view.User = "a token"
 	}
@@ -188,7 +193,7 @@ func viewOf(before, now *ops.Cluster) clusterView {
 	addStrain(&v, now)
 	for _, f := range found {
 		v.Findings = append(v.Findings,
-			findingView{f.Severity.String(), f.Subject, f.What, f.Evidence, stepsOf(f.Next), f.Code})
+			findingView{f.Severity.String(), f.Subject, f.What, f.Evidence, StepsOf(f.Next), f.Code})
 	}
 	if len(found) > 0 && found[0].Severity != ops.Note {
 		v.State = found[0].Severity.String()

@@ -26,6 +26,7 @@ import (
 // of these, so the servers check each user's rights as for any other client. In a cluster without
 // authentication all requests use one anonymous visitor.
 type visitor struct {
+	id       string // tells this login from others; unlike the cookie, it grants nothing
 	metas    func() []string
 	proof    command.Proof
 	open     opener
@@ -39,8 +40,7 @@ type visitor struct {
 	mu     sync.Mutex
 	client *client.Client // made when first needed
 
-	// seen is the time of the last request, and proven that of the last login. Both are guarded by logins.mu.
-	seen, proven time.Time
+	seen time.Time // of the last request; guarded by logins.mu
 }
 
 // opener connects to the cluster with the given credentials. It returns client.ErrDenied if the
@@ -49,7 +49,7 @@ type opener func(context.Context, command.Proof) (*client.Client, error)
 
 func (l *logins) newVisitor(proof command.Proof) *visitor {
 	return &visitor{metas: l.metas, open: l.open, proof: proof, looks: looks{turn: make(chan struct{}, 1)},
-		sessions: make(sessions, idleSessions), seen: time.Now(), proven: time.Now(), log: l.log, access: l.access}
+		sessions: make(sessions, idleSessions), seen: time.Now(), id: rand.Text(), log: l.log, access: l.access}
 }
 
 // named reports whether the visitor has credentials.
@@ -101,8 +101,6 @@ const (
 	cookie = "__Host-arion" // browsers take it over TLS only, and give it to this host alone
 	// visitorLife is the idle time after which a login expires.
 	visitorLife = time.Hour
-	// proofLife is the longest time between two logins with the token of an active visitor.
-	proofLife = 30 * time.Second
 	// loginTimeout leaves time for the check of a password, before which others may wait for theirs.
 	loginTimeout = 15 * time.Second
 	// maxVisitors bounds the logins, and with them the connections, that a console keeps. Beyond it
@@ -187,10 +185,6 @@ func (l *logins) find(key string) *visitor {
 // stillValid asks a meta server whether the visitor's password or token is still accepted, and ends the login if it is
 // not. Only an explicit rejection counts: users stay logged in while the meta servers are unreachable.
 func (l *logins) stillValid(ctx context.Context, key string, v *visitor) bool {
-	if l.isRejectedAgain(ctx, v) {
-		l.leave(key)
-		return false
-	}
 	var who ops.Identity
 	cluster, err := v.ask(ctx)
 	if err == nil {
@@ -201,27 +195,6 @@ func (l *logins) stillValid(ctx context.Context, key string, v *visitor) bool {
 		return false
 	}
 	return true
-}
-
-// isRejectedAgain logs in with the visitor's token on a new connection, at most once per proofLife, and reports
-// whether it was rejected. The visitor's own client may be unable to ask once its token has lapsed.
-func (l *logins) isRejectedAgain(ctx context.Context, v *visitor) bool {
-	l.mu.Lock()
-	due := v.proof.Token != "" && time.Since(v.proven) > proofLife
-	if due {
-		v.proven = time.Now()
-	}
-	l.mu.Unlock()
-	if !due {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), loginTimeout)
-	defer cancel()
-	fresh, err := v.open(ctx, v.proof)
-	if err == nil {
-		_ = fresh.Close()
-	}
-	return errors.Is(err, client.ErrDenied)
 }
 
 // cookieFor returns the name of the cookie for a request's server. Browsers send a host's cookies to all its ports, so

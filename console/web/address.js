@@ -21,7 +21,7 @@ export const addressOf = (place, query = []) => `#/${place.map(encodeURIComponen
 
 // remember adds the address to the browser's history without reloading the page.
 export function remember(address) {
-  if (address !== location.hash) history.pushState(null, '', address);
+  if (address !== location.hash) history.pushState(history.state, '', address);
 }
 
 // keyToText encodes a hash key or sort key for a URL: unchanged if it is text, and otherwise in the form

@@ -49,7 +49,7 @@ const Denied = () => html`<h1>Not available</h1>
 
 async function readCluster() {
   const cluster = await get('cluster');
-  if (cluster.user) noteLogin();
+  if (cluster.login) noteLogin(cluster.login);
   return cluster;
 }
 
@@ -67,7 +67,7 @@ function App() {
   const outdated = useOutdated() || (staysOpen && 'the meta servers are not responding');
   useEffect(() => {
     const show = () => { setAddress(old => ({...addressNow(), visit: old.visit + 1})); scrollTo(0, 0); };
-    const moved = ({oldURL}) => leaving(show, () => history.pushState(null, '', oldURL));
+    const moved = ({oldURL}) => leaving(show, () => history.pushState(history.state, '', oldURL));
     addEventListener('hashchange', moved);
     return () => removeEventListener('hashchange', moved);
   }, []);

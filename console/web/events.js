@@ -12,7 +12,9 @@ export function Events({cluster, place: [subject = ''], query}) {
   const [kind, setKind] = useState(Object.keys(kinds).find(k => kinds[k] === query.get('kind')) ?? 'All');
   const [wanted, setWanted] = useState(subject);
   // Typing is no step for the browser's Back button, so it replaces the address.
-  useEffect(() => history.replaceState(null, '', addressOf(['events', wanted], kinds[kind] ? [['kind', kinds[kind]]] : [])), [wanted, kind]);
+  useEffect(() => {
+    history.replaceState(history.state, '', addressOf(['events', wanted], kinds[kind] ? [['kind', kinds[kind]]] : []));
+  }, [wanted, kind]);
   const {data, error} = usePoll(() => run(['cluster', 'events', '-n', 0]), 3);
   const text = cluster.nodes.find(n => n.address === wanted)?.name ?? wanted; // events have the names of nodes
   const fits = e => e.kind.startsWith(kinds[kind]) && `${e.subject} ${e.event} ${e.by}`.toLowerCase().includes(text.toLowerCase());

@@ -405,6 +405,7 @@ components:
               percent: {type: [number, "null"]}
               left: {type: string}
         user: {type: string, description: "who has logged in; empty where nobody is asked to"}
+        login: {type: string, description: "differs for each login, and grants nothing; absent without logins"}
         may_change: {type: string, description: "empty, or why the caller may only look"}
         rights: {type: string, description: "the user's rights on the cluster, such as list,control; absent without logins"}
         rights_anywhere: {type: string, description: "the user's rights on tables of some name"}

@@ -3,22 +3,36 @@
 
 // All tabs share the cookie, so a login or a logout in one tab changes the user of the others.
 const tabs = new BroadcastChannel('login');
-let loggedIn = false;
+let login = null; // the id of the login whose data the document has received
 
-// noteLogin records that the document has received a user's data.
-export function noteLogin() {
-  loggedIn = true;
-}
-
-// discardSession reloads the document if it has shown a user's data. It also removes the fragment of the address,
-// which may contain keys or a command.
-export function discardSession() {
-  if (!loggedIn) return;
-  loggedIn = false;
+// startAgain reloads the document without the fragment of its address, which may contain keys or a command.
+function startAgain() {
+  login = null;
   document.body.hidden = true;
   history.replaceState(null, '', location.pathname);
   location.reload();
 }
+
+// A script cannot delete the entries of the tab's history. Each entry therefore records its login, and is erased when
+// the Back button reaches it after that login has ended.
+function claimEntry() {
+  const owner = history.state?.login;
+  if (owner && owner !== login) startAgain();
+  else if (!owner) history.replaceState({login}, '');
+}
+
+// noteLogin records that the document has received the data of a login.
+export function noteLogin(id) {
+  login = id;
+  claimEntry();
+}
+
+// discardSession starts again if the document or its address belongs to a login.
+export function discardSession() {
+  if (login || history.state?.login) startAgain();
+}
+
+addEventListener('popstate', () => login && claimEntry());
 
 // changeUser must be called after each login and logout.
 export function changeUser() {

@@ -2,6 +2,8 @@ package console_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -24,7 +26,10 @@ import (
 )
 
 // securedStage is a stage with logins. Its client is root.
-func securedStage(t *testing.T) *stage {
+func securedStage(t *testing.T) *stage { return secure(t, stageOf) }
+
+// secure starts a cluster with logins, by serve or stageOf.
+func secure(t *testing.T, start func(*testing.T, cluster.Options, string, ...client.Option) *stage) *stage {
 	certs := filepath.Join(t.TempDir(), "certs")
 	require.NoError(t, cert.Init(certs))
 	authority, err := cert.OpenAuthority(certs)
@@ -40,7 +45,7 @@ func securedStage(t *testing.T) *stage {
 	}
 	o := oneMeta
 	o.Change = func(name string, c *config.Config) { c.TLS.Certs = issue(name, true) }
-	s := stageOf(t, o, filepath.Join(certs, cert.AuthorityFile), client.WithCertificate(issue(cert.Root, false)))
+	s := start(t, o, filepath.Join(certs, cert.AuthorityFile), client.WithCertificate(issue(cert.Root, false)))
 	s.certs = certs
 	return s
 }
@@ -80,14 +85,18 @@ func (s *stage) logOut() {
 	s.awaitLoginForm()
 }
 
-// awaitLoginForm tolerates that the document is reloaded meanwhile.
 func (s *stage) awaitLoginForm() {
 	s.Helper()
-	cluster.Eventually(s, patience, "the login form", func() error {
+	s.untilReloaded(`!!document.querySelector('input[name=user]')`)
+}
+
+// untilReloaded is like until, but tolerates that the document is reloaded meanwhile.
+func (s *stage) untilReloaded(expression string) {
+	s.Helper()
+	cluster.Eventually(s, patience, expression, func() error {
 		ctx, cancel := context.WithTimeout(s.browser, 5*time.Second) // a poll of the discarded document never ends
 		defer cancel()
-		return chromedp.Do(ctx, chromedp.Poll[chromedp.Void](
-			`!document.body.hidden && !!document.querySelector('input[name=user]')`,
+		return chromedp.Do(ctx, chromedp.Poll[chromedp.Void](`!document.body.hidden && `+expression,
 			chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(time.Second)))
 	})
 }
@@ -126,27 +135,79 @@ func TestNothingSurvivesTheEndOfALogin(t *testing.T) {
 	}
 }
 
-func TestChangedPasswordEndsTheLoginAtItsNextRequest(t *testing.T) {
+func TestBackShowsNoAddressOfAnEndedLogin(t *testing.T) {
 	s := securedStage(t)
+	s.table("payroll")
+	require.NoError(t, s.client.Table("payroll").Set(t.Context(), []byte("ceo"), []byte("salary"), []byte("a million")))
+	s.addUser("ada", "admin", "*")
+	s.addUser("bob", "viewer", "*")
+	s.open("")
+	s.logIn("ada")
+	visit := func(address, text string) {
+		evaluate[string](s, fmt.Sprintf("location.hash = %q", address))
+		s.shows(text)
+	}
+	visit("#/data/payroll?hash_key_is=ceo", "a million")
+	visit("#/shell/get ceo salary", "Tab completes")
+	visit("#/tables", "all 3")
+	s.back(`location.hash.includes('shell/get')`)
+	visit("#/tables", "all 3")
+
+	s.logOut()
+	s.back(`!location.hash && document.querySelector('input[name=user]')`)
+	s.logIn("bob")
+	s.back(`!location.hash && document.body.innerText.includes('Log out')`)
+}
+
+// back goes to the previous entry of the tab's history, and waits until a condition holds there.
+func (s *stage) back(condition string) {
+	s.Helper()
+	index := evaluate[int](s, "setTimeout(() => history.back()), navigation.currentEntry.index")
+	s.untilReloaded(fmt.Sprintf("navigation.currentEntry.index === %d && !!(%s)", index-1, condition))
+}
+
+func TestLapsedCredentialsEndTheLoginAtItsNextRequest(t *testing.T) {
+	s := secure(t, serve)
 	s.table("shop")
+	provider := oidctest.Start(t)
 	s.addUser("ada", "writer", "shop")
 	s.addUser("bob", "writer", "shop")
-	pages := console.New(s.cluster.Metas(), filepath.Join(s.certs, cert.AuthorityFile))
-	defer pages.Close()
+	s.addUser("eve", "writer", "shop")
+	s.changeAccess(acl.Change{Do: acl.DoProvider, OIDC: provider.Provider},
+		acl.Change{Do: acl.DoGrant, User: "group:dev", Role: "writer", Tables: "shop"},
+		acl.Change{Do: acl.DoAddToken, User: "eve", Hash: secrets.HashToken(sampleToken)})
 	post := func(call, body string, cookies []*http.Cookie) *httptest.ResponseRecorder {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, console.API+call, strings.NewReader(body))
 		for _, c := range cookies {
 			r.AddCookie(c)
 		}
-		pages.ServeHTTP(w, r)
+		s.faults.ServeHTTP(w, r)
 		return w
 	}
 	const write = `{"line": "set a b c", "table": "shop"}`
-	ada := post("login", `{"user": "ada", "password": "secret"}`, nil).Result().Cookies()
-	s.setPassword("bob", "another")
-	require.Equal(t, http.StatusOK, post("run", write, ada).Code)
-	s.setPassword("ada", "another")
-	require.Equal(t, http.StatusUnauthorized, post("run", write, ada).Code)
+	for _, c := range []struct {
+		name, login string
+		lapse       func()
+	}{
+		{"changed password", `{"user": "ada", "password": "secret"}`, func() { s.setPassword("ada", "another") }},
+		{"dropped user", `{"token": "` + sampleToken + `"}`,
+			func() { s.changeAccess(acl.Change{Do: acl.DoDropUser, User: "eve"}) }},
+		{"removed provider", `{"token": "` + provider.Token(nil) + `"}`,
+			func() { s.changeAccess(acl.Change{Do: acl.DoProvider}) }},
+	} {
+		var cookies []*http.Cookie
+		s.cluster.Eventually("the login", func() error { // the provider's keys are fetched in the background
+			w := post("login", c.login, nil)
+			if cookies = w.Result().Cookies(); len(cookies) == 0 {
+				return errors.New(w.Body.String())
+			}
+			return nil
+		})
+		s.setPassword("bob", c.name)
+		require.Equal(t, http.StatusOK, post("run", write, cookies).Code, c.name)
+		c.lapse()
+		require.Equal(t, http.StatusUnauthorized, post("run", write, cookies).Code, c.name)
+	}
 }
 
 func TestServersOnOneHostKeepTheirOwnLogins(t *testing.T) {
