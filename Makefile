@@ -198,6 +198,7 @@ setup-console: ## install the prerequisites of the console tests
 	@scripts/bootstrap.sh chromium fonts-inter curl python3-httptools $$(command -v npm >/dev/null || echo npm)
 	@scripts/unpack-servers.sh prometheus
 	@scripts/fetch-axe.sh
+	@scripts/sample-clients.sh
 
 .PHONY: test-console
 test-console: setup-console ## test the console in Chromium, with axe, and the dashboard with Prometheus; screenshots go to bin/screenshots

@@ -37,14 +37,32 @@ function about([set, name], go, python) {
 
 const goPolicy = (generation, ttl) => `policy := aerospike.NewWritePolicy(${generation}, ${ttl})\npolicy.GenerationPolicy = aerospike.EXPECT_GEN_EQUAL\n`;
 
+const serverName = 'ARION_SERVER_NAME is the name that arion cert node has given this server.';
+
+const goLogin = (host, port) => `// ${serverName}
+authority, err := os.ReadFile("ca.crt")
+login := aerospike.NewClientPolicy()
+login.TlsConfig = &tls.Config{RootCAs: x509.NewCertPool()}
+login.TlsConfig.RootCAs.AppendCertsFromPEM(authority)
+login.User, login.Password = os.Getenv("ARION_USER"), os.Getenv("ARION_PASSWORD")
+host := &aerospike.Host{Name: ${json(host)}, Port: ${port}, TLSName: os.Getenv("ARION_SERVER_NAME")}
+client, err := aerospike.NewClientWithPolicyAndHost(login, host)`;
+
+const pythonLogin = (host, port) => `import os
+import aerospike
+# ${serverName}
+client = aerospike.client({
+    "hosts": [(${json(host)}, ${port}, os.environ["ARION_SERVER_NAME"])],
+    "tls": {"enable": True, "cafile": "ca.crt"},
+    "user": os.environ["ARION_USER"], "password": os.environ["ARION_PASSWORD"],
+})`;
+
 export function open({table, node, secured}) {
-  const login = mark => (secured ? `${mark} This cluster requires TLS and a login: see docs/guides/aerospike.md.\n` : '');
   const [, host, port] = node.match(/^\[?(.*?)\]?:(\w+)$/);
-  return {
-    Go: `${login('//')}client, err := aerospike.NewClient(${json(host)}, ${port})\nnamespace := ${table}`,
-    Python: `import aerospike\n${login('#')}` +
-      `client = aerospike.client({"hosts": [(${json(host)}, ${port})]}).connect()\nnamespace = ${table}`,
-  };
+  const go = secured ? goLogin(host, port) : `client, err := aerospike.NewClient(${json(host)}, ${port})`;
+  const python = secured ? pythonLogin(host, port) :
+    `import aerospike\nclient = aerospike.client({"hosts": [(${json(host)}, ${port})]})`;
+  return {Go: `${go}\nnamespace := ${table}`, Python: `${python}\nnamespace = ${table}`};
 }
 
 export const get = key => about(key, 'record, err := client.Get(nil, key)', '_, meta, bins = client.get(key)');

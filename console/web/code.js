@@ -5,7 +5,6 @@ import {Tabs} from './parts.js';
 // Code shows an action, which maps languages to code, after the code that connects to the table.
 export function Code({action, table, model, cluster}) {
   const [wanted, setLanguage] = useState('Shell');
-  const language = wanted in action ? wanted : 'Shell';
   const name = JSON.stringify(table);
   const opening = {
     Shell: `use ${name}`,
@@ -16,9 +15,11 @@ export function Code({action, table, model, cluster}) {
       secured: !!cluster.user,
     }),
   };
+  const languages = Object.keys(action).filter(language => language in opening);
+  const language = languages.includes(wanted) ? wanted : 'Shell';
   return html`<section class="card code">
     <div class="heading"><h2>Equivalent code</h2>
-      <${Tabs} label="Language" names=${Object.keys(action)} chosen=${language} choose=${setLanguage} /></div>
+      <${Tabs} label="Language" names=${languages} chosen=${language} choose=${setLanguage} /></div>
     <pre tabindex="0">${opening[language] + '\n' + action[language]}</pre></section>`;
 }
 

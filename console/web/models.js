@@ -7,7 +7,7 @@
 // indexOf gives the index that some filters choose, in a model whose indexes the shell lists.
 // In put, a ttl of null keeps the record's expiry. isConditional is false for a key whose writes can have no condition.
 // open gives the code that comes before these, from the quoted table, the quoted meta servers, one node, and whether
-// the cluster has logins.
+// the cluster has logins. It omits a language whose client cannot connect to that cluster.
 import * as aerospike from './aerospike.js';
 import * as http from './http.js';
 import {bytesOf, keyName, parseExactly, quote, rawOf, textOf} from './format.js';
@@ -83,10 +83,9 @@ const records = {
 const txn = ([hash, sort], old, mutation) =>
   `result, err := table.Txn(${go(hash)}).\n\tIf(client.HasVersion(${go(sort)}, ${versionOf(old)})).\n\tThen(client.${mutation}).\n\tCommit(ctx)`;
 
-function openOxia({table, node, secured}) {
-  const login = secured ? '# This cluster requires TLS and a token: see docs/guides/oxia.md.\n' : '';
-  return `import oxia\n${login}client = oxia.Client("${node}", namespace=${table})`;
-}
+// Oxia's Python client has neither TLS nor logins.
+const openOxia = ({table, node, secured}) =>
+  (secured ? {} : {Python: `import oxia\nclient = oxia.Client("${node}", namespace=${table})`});
 
 const ordered = {
   keys: ['Key'],
@@ -95,7 +94,7 @@ const ordered = {
   caution: 'This write removes the record from its secondary indexes and detaches it from its session, if it has any.',
   scan: ([from, to, index]) => `scan ${word(from)} ${word(to)}` + flag('--index', index),
   record: r => ({...r, key: [bytesOf(r.key)], name: [r.key]}),
-  open: place => ({Go: openInGo(place), Python: openOxia(place)}),
+  open: place => ({Go: openInGo(place), ...openOxia(place)}),
   isConditional: () => true,
   get: ([key]) => ({
     Shell: `get ${quote(key)}`,
