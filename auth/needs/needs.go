@@ -132,6 +132,13 @@ var Calls = map[string]Need{
 	frame.RPCArionForward:      {ForNodes, 0},
 }
 
+// DryRunSuffix turns the name of a call that changes the catalog into the name of its dry run. A server that cannot
+// make the dry run does not know that name, and so never executes the call by mistake.
+const DryRunSuffix = "_DRY_RUN"
+
+// Of returns the rights that a call, or its dry run, requires.
+func Of(name string) Need { return Calls[strings.TrimSuffix(name, DryRunSuffix)] }
+
 // commands lists the per-server remote commands that require something other than the default, which is
 // Control on the cluster. The meta leader's commands are declared with their rights in ops/metacmd.
 var commands = map[string]acl.Rights{

@@ -181,8 +181,9 @@ func outcomeOf(reply response) error {
 // meta runs a call on whichever meta server takes it and fills in reply, whose fields mean nothing
 // after an error.
 func (a *Admin) meta(ctx context.Context, c operation, arg frame.Message, reply response) error {
+	c, end := c.inDryRun(ctx)
 	outcome := func() error { return outcomeOf(reply) }
-	return c.wrap(toolapi.OfClient(a.c).MetaCall(ctx, c.rpc, arg, reply, c.repeatable, outcome))
+	return end(c.wrap(toolapi.OfClient(a.c).MetaCall(ctx, c.rpc, arg, reply, c.repeatable, outcome)))
 }
 
 // askNode makes a call on the server at addr, see despiteSilence. It is for calls that change nothing,

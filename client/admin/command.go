@@ -56,6 +56,7 @@ func (a *Admin) Command(ctx context.Context, addr, command string, args ...strin
 
 // send runs a command on one server, and returns the undecoded reply.
 func (a *Admin) send(ctx context.Context, addr string, q commandRequest) (string, error) {
+	q, end := q.inDryRun(ctx)
 	var reply base.String
 	if err := a.nodeCall(ctx, addr, frame.RPCCLICall, q, &reply); err != nil {
 		return "", operation{op: "remote-command", target: addr}.wrap(err)
@@ -68,7 +69,7 @@ func (a *Admin) send(ctx context.Context, addr string, q commandRequest) (string
 		return "", &Refusal{Text: reply.V + ": not active on this server", Code: fault.Unknown,
 			Try: "run server_info to check the server versions, or remote_command help to list the available commands"}
 	}
-	return reply.V, nil
+	return reply.V, end(nil)
 }
 
 // commandRequest is a command whose encoding starts with the extra field fault.AskField and, if typed is set,

@@ -63,7 +63,7 @@ type record struct {
 type Layout struct {
 	home    string
 	node    identity.ID
-	dryRun  bool // do not write labels to new disks
+	dryRun  bool // write neither labels nor the record
 	editing sync.Mutex
 	now     atomic.Pointer[record] // copy-on-write
 }
@@ -73,6 +73,13 @@ func Single(home string) *Layout {
 	l := &Layout{home: home}
 	l.now.Store(&record{Format: format, Disks: []Disk{{Tag: HomeTag}}, Replicas: map[string]Place{}})
 	return l
+}
+
+// DryRun returns a copy of the layout whose changes are checked, but not written to any disk.
+func (l *Layout) DryRun() *Layout {
+	dry := &Layout{home: l.home, node: l.node, dryRun: true}
+	dry.now.Store(l.now.Load())
+	return dry
 }
 
 // Read loads the layout from a node's directory. It does not modify any file.
@@ -148,7 +155,7 @@ func (l *Layout) edit(change func(*record) error) error {
 	if err := change(r); err != nil {
 		return err
 	}
-	if len(r.Disks) > 1 && (!slices.Equal(r.Disks, old.Disks) || !maps.Equal(r.Replicas, old.Replicas)) {
+	if !l.dryRun && len(r.Disks) > 1 && (!slices.Equal(r.Disks, old.Disks) || !maps.Equal(r.Replicas, old.Replicas)) {
 		if len(old.Disks) == 1 {
 			if err := identity.RequireDisks(l.home); err != nil {
 				return err

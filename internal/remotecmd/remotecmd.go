@@ -21,7 +21,12 @@ type Command struct {
 	Args string // argument synopsis, for help
 	Help string // one sentence
 	Run  Func
+	// DryRun, if set, makes the checks of Run without changing anything.
+	DryRun Func
 }
+
+// DryRunPrefix turns the name of a command into the name of its dry run. If the command has none, that name is unknown.
+const DryRunPrefix = "dry-run:"
 
 // Registry is a set of commands. Safe for concurrent use.
 type Registry struct {
@@ -49,10 +54,14 @@ func (r *Registry) Add(c Command) {
 // Call runs a command and returns its text. An unknown name is answered with a
 // text that says so, as the tools expect.
 func (r *Registry) Call(name string, args []string) string {
+	plain, dry := strings.CutPrefix(name, DryRunPrefix)
 	r.mu.RLock()
-	c, ok := r.commands[name]
+	c := r.commands[plain]
 	r.mu.RUnlock()
-	if !ok {
+	if dry {
+		c.Run = c.DryRun
+	}
+	if c.Run == nil {
 		return fmt.Sprintf("unknown command '%s', try help", name)
 	}
 	text, err := c.Run(args)

@@ -133,6 +133,9 @@ func (s *Service) LeaderAddress() (addr string, self bool) {
 
 // commit proposes c, and returns a rejection by the catalog as an error.
 func (s *Service) commit(ctx context.Context, c catalog.Command) (catalog.Result, error) {
+	if stopsBefore(ctx, c) {
+		return s.tryOnCopy(c)
+	}
 	r, err := s.Group.Propose(ctx, c)
 	if errors.Is(err, raft.ErrBelowMinimum) && s.RaiseObstacle() != "" {
 		return r, fault.Errorf(fault.WrongState, "%s", s.RaiseObstacle())

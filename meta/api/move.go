@@ -23,7 +23,9 @@ type Move struct {
 // MoveShard executes m. A membership change is recorded in the catalog and then carried out step by step,
 // like a repair; MoveShard does not wait for it to finish.
 func (s *Service) MoveShard(ctx context.Context, state *catalog.State, t *catalog.Table, index int32, m Move) error {
-	s.Tracker.NoteManualMove() // do this first, so that the balancer sees the move as manual from the start
+	if !isDryRun(ctx) {
+		s.Tracker.NoteManualMove() // do this first, so that the balancer sees the move as manual from the start
+	}
 	switch v := s.Tracker.Shard(t, index); {
 	case m.To != nil || m.From != nil:
 		return s.changeMembers(ctx, state, t, index, m)
@@ -71,7 +73,7 @@ func (s *Service) transfer(ctx context.Context, state *catalog.State, t *catalog
 	switch {
 	case leader.ID == 0 || from == nil || to.ID == 0:
 		return invalid("the shard has no leader, or no follower that could take over")
-	case to.ID == leader.ID:
+	case to.ID == leader.ID, isDryRun(ctx):
 		return nil
 	}
 	return fault.Wrap(fault.TryAgain, peer.ChangeMember(ctx, s.Caller, from.RPCAddress, &arion.ChangeMemberRequest{

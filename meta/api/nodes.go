@@ -147,7 +147,11 @@ func (s *Service) ReplaceNode(ctx context.Context, state *catalog.State, n *cata
 // ForgetNode removes a refused server from the tracker, or else a dead node from the catalog, and returns its
 // address. The catalog rejects the removal while a replica is still assigned to the node.
 func (s *Service) ForgetNode(ctx context.Context, state *catalog.State, name string) (addr string, err error) {
-	if refused, err := s.Tracker.ForgetRefusal(name); refused {
+	forget := s.Tracker.ForgetRefusal
+	if isDryRun(ctx) {
+		forget = s.Tracker.CheckForgetRefusal
+	}
+	if refused, err := forget(name); refused {
 		return name, fault.Wrap(fault.WrongState, err)
 	}
 	n, err := s.NodeKnownAs(state, name)

@@ -89,6 +89,10 @@ func (s *Service) DropTable(ctx context.Context, name string, id int32, reserveS
 		reserveSec = int64(s.Reserve.Seconds())
 	}
 	cmd := &catalog.DropTable{Name: name, NowUnixSec: s.Now().Unix(), ReserveSec: reserveSec, SuccessIfNotExist: ifExists}
+	if isDryRun(ctx) { // it must not share its result with a real request
+		_, err := s.commitByName(ctx, name, id, cmd)
+		return err
+	}
 	found := s.Group.State()
 	for {
 		droppedAt, err, _ := s.drops.Do(fmt.Sprint(id, " ", name), func() (any, error) {

@@ -67,7 +67,7 @@ func auditedOutcome(answer string) error {
 
 // Rights returns the rights on the cluster that a meta server requires for the command with this name.
 func Rights(name string) acl.Rights {
-	if c := named(name); c != nil {
+	if c := namedOrDryRun(name); c != nil {
 		return c.Rights
 	}
 	return needs.Command(name)

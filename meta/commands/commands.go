@@ -97,7 +97,7 @@ func (s *Server) accept(req *rpc.Request) {
 // call runs a command on the leader and returns the reply for the client. If one attempt got no reply and a
 // later attempt fails, the error mentions the earlier attempt, because it may have taken effect.
 func (s *Server) call(ctx context.Context, q *admin.Command, f form) string {
-	c := named(q.Cmd)
+	c := namedOrDryRun(q.Cmd)
 	if c == nil {
 		return s.local.Call(q.Cmd, q.Arguments)
 	}
@@ -125,7 +125,7 @@ func (s *Server) acceptForwarded(req *rpc.Request) {
 	if !req.DecodeOrFail(q) {
 		return
 	}
-	c, f := named(q.Cmd), formOf(req)
+	c, f := namedOrDryRun(q.Cmd), formOf(req)
 	if c == nil {
 		req.Fail(code.Busy)
 		return

@@ -74,6 +74,22 @@ func (t *Tracker) Awaited(known []*catalog.Node) bool {
 func (t *Tracker) ForgetRefusal(addr string) (refused bool, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	refused, err = t.checkForgetRefusalLocked(addr)
+	if refused && err == nil {
+		delete(t.refused, addr)
+		t.changed.Fire()
+	}
+	return refused, err
+}
+
+// CheckForgetRefusal returns what ForgetRefusal would, and changes nothing.
+func (t *Tracker) CheckForgetRefusal(addr string) (refused bool, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.checkForgetRefusalLocked(addr)
+}
+
+func (t *Tracker) checkForgetRefusalLocked(addr string) (refused bool, err error) {
 	r, refused := t.refused[addr]
 	if !refused {
 		return false, nil
@@ -81,8 +97,6 @@ func (t *Tracker) ForgetRefusal(addr string) (refused bool, err error) {
 	if n := t.nodes[r.Node.NodeID]; n != nil && t.now().Sub(n.heard) < syncWindow {
 		return true, fmt.Errorf("%s is running: stop it first", addr)
 	}
-	delete(t.refused, addr)
-	t.changed.Fire()
 	return true, nil
 }
 

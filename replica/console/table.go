@@ -84,15 +84,18 @@ func (c *Console) Register(r *remotecmd.Registry) {
 			Help: "replicas whose requested compaction is waiting for disk space",
 		},
 		{
-			Name: ops.AddDiskCommand, Args: "[TAG:]DIR", Run: c.addDiskCommand,
+			Name: ops.AddDiskCommand, Args: "[TAG:]DIR",
+			Run: addDiskWith(c.o.Host.AddDisk), DryRun: addDiskWith(c.o.Host.CheckAddDisk),
 			Help: "add an empty directory as a disk for replicas; prints its tag",
 		},
 		{
-			Name: ops.RemoveDiskCommand, Args: "TAG [give-up]", Run: c.removeDisk,
+			Name: ops.RemoveDiskCommand, Args: "TAG [give-up]",
+			Run: removeDiskWith(c.o.Host.RemoveDisk), DryRun: removeDiskWith(c.o.Host.CheckRemoveDisk),
 			Help: "move all replicas off a disk, or abandon the replicas of a failed disk; prints how many remain",
 		},
 		{
-			Name: ops.MoveToDiskCommand, Args: "TABLE_ID.SHARD TAG", Run: c.moveToDisk,
+			Name: ops.MoveToDiskCommand, Args: "TABLE_ID.SHARD TAG",
+			Run: moveToDiskWith(c.o.Host.Move), DryRun: moveToDiskWith(c.o.Host.CheckMove),
 			Help: "move a replica to another disk of this server; prints 1 while the move is in progress, then 0",
 		},
 	} {

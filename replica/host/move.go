@@ -34,6 +34,15 @@ var ErrNoReplica = errors.New("the node has no replica of shard")
 // last two arguments are the tags of the source and destination disks. The source tag is optional, but must
 // match the replica's current disk if it is given.
 func (h *Host) Move(table, index int32, from, to string) (arrived bool, _ error) {
+	return h.startMove(table, index, from, to, false)
+}
+
+// CheckMove returns what Move would, but does not start the move, and does not report an earlier failure.
+func (h *Host) CheckMove(table, index int32, from, to string) (arrived bool, _ error) {
+	return h.startMove(table, index, from, to, true)
+}
+
+func (h *Host) startMove(table, index int32, from, to string, dryRun bool) (arrived bool, _ error) {
 	target, err := h.DiskByTag(to)
 	if err != nil {
 		return false, err
@@ -44,7 +53,11 @@ func (h *Host) Move(table, index int32, from, to string) (arrived bool, _ error)
 		return false, fmt.Errorf("%w %v", ErrNoReplica, id)
 	}
 	m := found[0]
-	switch err := cmp.Or(storage.TakeError(&m.slot.moveErr), target.Failure(), m.from.Failure()); {
+	var earlier error
+	if !dryRun {
+		earlier = storage.TakeError(&m.slot.moveErr)
+	}
+	switch err := cmp.Or(earlier, target.Failure(), m.from.Failure()); {
 	case err != nil:
 		return false, err
 	case from != "" && from != m.from.Tag():
@@ -60,7 +73,10 @@ func (h *Host) Move(table, index int32, from, to string) (arrived bool, _ error)
 		return false,
 			fmt.Errorf("disk %s has no room for %d MB: a move must leave free space of at least 2 x replica.disk_low_water", to, bytes>>20)
 	}
-	if !m.slot.moveTo.CompareAndSwap(nil, target) {
+	if dryRun && m.slot.moveTo.Load() == nil {
+		return false, nil
+	}
+	if dryRun || !m.slot.moveTo.CompareAndSwap(nil, target) {
 		return false, fmt.Errorf("the replica of %v is being moved to another disk", id)
 	}
 	h.pokeMover()

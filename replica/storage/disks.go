@@ -395,11 +395,26 @@ func (s *Set) AddDisk(text string) (string, error) {
 	return added.Tag, nil
 }
 
+// CheckAddDisk returns what AddDisk would, but does not add the disk.
+func (s *Set) CheckAddDisk(text string) (string, error) {
+	added, err := s.Layout.DryRun().Add(text)
+	return added.Tag, err
+}
+
 // RemoveDisk starts moving a disk's replicas to the other disks, and returns the number still on it. Call it
 // again to check progress. If the disk has failed, its replicas cannot be moved, and RemoveDisk returns an
 // error unless giveUp is set. With giveUp, the replicas are abandoned, and the meta servers replace them
 // immediately.
 func (s *Set) RemoveDisk(tag string, giveUp bool) (left int, _ error) {
+	return s.removeDisk(tag, giveUp, false)
+}
+
+// CheckRemoveDisk returns what RemoveDisk would, but does not start the removal.
+func (s *Set) CheckRemoveDisk(tag string, giveUp bool) (left int, _ error) {
+	return s.removeDisk(tag, giveUp, true)
+}
+
+func (s *Set) removeDisk(tag string, giveUp, dryRun bool) (left int, _ error) {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
 	if recorded, found := s.Layout.Disk(tag); found && recorded.Removed && countByDisk(s.Layout.Places())[tag] == 0 {
@@ -415,6 +430,8 @@ func (s *Set) RemoveDisk(tag string, giveUp bool) (left int, _ error) {
 	case failure != nil && left > 0 && !giveUp:
 		return left, fmt.Errorf(
 			"%w; its %d replicas cannot be moved. Restore the disk, or abandon the replicas with --give-up", failure, left)
+	case dryRun:
+		return left, s.Layout.DryRun().Remove(tag, failure != nil)
 	case failure != nil && s.Active(d):
 		s.Changed()
 		return left, nil // the replicas must close first

@@ -23,32 +23,21 @@ func (s *testShell) hasDisks() {
 	}})
 }
 
-func TestDryRunFindsWhatTheServersWouldRefuse(t *testing.T) {
+// The fake servers have no dry runs, like those of Apache Pegasus. Package test/console tests those of real servers.
+func TestDryRunSaysThatTheServersHaveNotCheckedIt(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.hasDisks()
-		s.says("node.list", "address id alive state zone replicas leaders copies away\n"+node0+" 0a true active - 1 1 0 -\n"+
-			node1+" 0b true active - 0 0 0 -\n"+node1+" 0c false replaced - 1 0 0 5s")
-		s.says("meta.list", "a:1 1 100 voting leader")
-		s.says("upgrade.status", "address role alive version knows_level cluster_level\na:1 meta true 0.2.0 2 1\nb:1 replica true 0.1.0 1 1")
-		for line, cause := range map[string]string{
-			"node replace nonsense": "no node has", "node drain nonsense": "no node has", "node resume nonsense": "no node has",
-			"node forget nonsense": "no node has", "node replace " + node0: "is not waiting", "node forget 0a": "is alive",
-			"node move_to_disk " + node0 + " temp.0 ssd9": "no disk", "node move_to_disk " + node0 + " temp.1 ssd1": "no replica of",
-			"node remove_disk " + node0 + " ssd9": "no disk", "cluster add_meta nonsense": "not an address",
-			"cluster remove_meta b:1": "no meta server has", "cluster finalize": "b:1 is not responding or does not",
-			"table replicas temp 9": "1 to 5",
-			"create new -r 9":       "1 to 5", "create temp -p 8": "exists with 4", "create temp -p 4 -f": "exists with 4",
-		} {
-			assert.Contains(t, s.ends(ExitFailed, line+" --dry-run"), cause, line)
-		}
-		s.rejects(map[string]string{"create new -p 3 --dry-run": "power of two", "node add_disk replica1 /d --dry-run": "has the address"})
+		s.rejects(map[string]string{"node add_disk replica1 /d --dry-run": "has the address"})
+		assert.Contains(t, s.ends(ExitUsage, "create new -p 3 --dry-run"), "power of two")
 		s.ends(ExitNotFound, "backup create file:x misspelt --dry-run")
 		for _, line := range []string{
-			"node replace " + node1, "node forget 0c", "node add_disk " + node0 + " /missing", "node remove_disk " + node0 + " ssd1",
-			"node move_to_disk " + node0 + " temp.0 ssd1", "backup cancel nightly", "user drop ada",
+			"node replace " + node1, "node add_disk " + node0 + " /missing", "node remove_disk " + node0 + " ssd1",
+			"node move_to_disk " + node0 + " temp.0 ssd1", "backup cancel nightly", "user drop ada", "drop temp",
+			"rename temp new", "table replicas temp 2",
 		} {
-			assert.Contains(t, s.ok(line+" --dry-run"), "; not checked: whether", line)
+			assert.Contains(t, s.ok(line+" --dry-run"), "; not checked: whether the servers would accept it", line)
 		}
+		require.Equal(t, "3", s.cells("replicas", "table list --like temp"))
 		s.says("upgrade.status", "address role alive version knows_level cluster_level\na:1 meta true 0.2.0 2 2")
 		require.Contains(t, s.ok("cluster finalize --dry-run"), "would change nothing")
 	})

@@ -34,7 +34,7 @@ func TestScriptFinalizesAnUpgradeOnlyWithYes(t *testing.T) {
 func TestDryRunOfARecoveryNeedsAnAnswer(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.says("shard.recover", "error: its nodes answer")
-		require.Contains(t, s.ok("shard recover all --dry-run"), "its nodes answer")
+		require.Contains(t, s.ends(ExitFailed, "shard recover all --dry-run"), "its nodes answer")
 		s.kv.Meta(0).Stop()
 		require.NotEqual(t, ExitOK, s.run("shard recover all --dry-run"))
 	})

@@ -169,12 +169,9 @@ func TestCreatingATableThatExists(t *testing.T) {
 // A dry run is how a script is checked before it meets production, so it must find a misspelt table.
 func TestDryRunChecksItsTable(t *testing.T) {
 	for _, line := range []string{
-		"rename %s new",
 		"drop %s",
 		"table double %s",
 		"table replicas %s 5",
-		"table idempotent %s true",
-		"disable_atomic_idempotent %s",
 		"compact start %s",
 		"bulk_load pause %s",
 		"bulk_load clear %s",
@@ -185,17 +182,6 @@ func TestDryRunChecksItsTable(t *testing.T) {
 			s.ends(ExitNotFound, fmt.Sprintf(line, "tmep")+" --dry-run")
 		})
 	}
-	scenario(t, "a new name must be free", func(t *testing.T, s *testShell) {
-		s.ends(ExitFailed, "rename temp other --dry-run")
-		s.ok("drop other")
-		s.ok("rename temp other --dry-run")
-	})
-	scenario(t, "an id to recall must be that of a dropped table", func(t *testing.T, s *testShell) {
-		s.ends(ExitNotFound, "recall 2 --dry-run")
-		s.ok("drop other")
-		s.ok("recall 2 --dry-run")
-		require.Zero(t, s.kv.Count(frame.RPCRecallApp))
-	})
 	onTwoSites(t, "a duplication must be new", func(t *testing.T, s *twoSites) {
 		s.readyToSwitch()
 		s.rejects(map[string]string{"dup add temp --dry-run --to " + s.to: "already"})

@@ -21,8 +21,8 @@ import (
 	"github.com/arionkv/arion/test/cluster"
 )
 
-// terminal runs a line as arion shell does, and requires that it succeeds.
-func (s *stage) terminal(line string) {
+// tryInTerminal runs a line as arion shell --yes does, up to the first command that fails.
+func (s *stage) tryInTerminal(line string) (exit int, output string) {
 	s.Helper()
 	var out strings.Builder
 	session := &command.Session{
@@ -32,9 +32,17 @@ func (s *stage) terminal(line string) {
 	defer session.Close()
 	commands, err := parse.Line(line)
 	require.NoError(s, err)
-	for _, words := range commands {
-		require.Zero(s, session.Run(s.Context(), words), "%s: %s", line, &out)
+	for i := 0; i < len(commands) && exit == 0; i++ {
+		exit = session.Run(s.Context(), commands[i])
 	}
+	return exit, out.String()
+}
+
+// terminal is tryInTerminal for a line that must succeed.
+func (s *stage) terminal(line string) {
+	s.Helper()
+	exit, output := s.tryInTerminal(line)
+	require.Zero(s, exit, "%s: %s", line, output)
 }
 
 // suggests opens the first page, and waits until a finding suggests a command.
@@ -88,7 +96,7 @@ func TestReplaceALostDiskAsSuggested(t *testing.T) {
 	s.table("users")
 	lost := s.cluster.Replicas()[0]
 	addr := s.cluster.Addr(lost)
-	require.Contains(t, s.call("POST", "run", `{"line": "node replace `+addr+`"}`), "WOULD_FAIL")
+	require.Contains(t, s.call("POST", "run", `{"line": "node replace `+addr+`"}`), "is not waiting")
 
 	s.cluster.Stop(lost)
 	s.open("shell/node drain " + addr + " --dry-run")
@@ -133,8 +141,8 @@ func TestBackupsInS3(t *testing.T) {
 
 	s := newStage(t)
 	s.table("users")
-	s.terminal("use users; set ada name Lovelace; envs set changes.archive " + location)
-	s.follow("envs set changes.keep 86400 --table users", "users")
+	s.terminal("use users; set ada name Lovelace; envs set changes.keep 86400")
+	s.terminal("envs set changes.archive " + location + " --table users")
 	backup := "backup create " + location + " users"
 	s.suggests("code", backup)
 	s.shows("(in a terminal)")

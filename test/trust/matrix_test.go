@@ -202,7 +202,7 @@ func TestEveryCall(t *testing.T) {
 			}
 			c := dial(t, s.Addr(server), dir)
 			for _, name := range names {
-				need, known := needs.Calls[name]
+				need, known := needs.Calls[strings.TrimSuffix(name, needs.DryRunSuffix)]
 				require.True(t, known || name != unforwarded(name), "%s of %s is in no table: enter it in needs.Calls", name, server)
 				require.Contains(t, calls.All, unforwarded(name), "enter it in test/calls, so that it is tried")
 				if calls.All[unforwarded(name)].Result == nil || need.Scope == needs.ByCommand {
@@ -219,8 +219,10 @@ func TestEveryCall(t *testing.T) {
 	}
 }
 
-// unforwarded is the call that metas pass on to each other under this name.
-func unforwarded(name string) string { return strings.TrimSuffix(name, "_FWD") }
+// unforwarded is the call that metas pass on to each other under this name, or whose dry run it is.
+func unforwarded(name string) string {
+	return strings.TrimSuffix(strings.TrimSuffix(name, "_FWD"), needs.DryRunSuffix)
+}
 
 var rewrite = flag.Bool("rewrite", false, "write the table of calls into docs/reference/security.md")
 

@@ -16,7 +16,8 @@ import (
 // audit writes an admin RPC and its outcome to the audit log. It runs before the reply is sent, and only on
 // the server that the client called. For a complete history, combine the audit logs of all meta servers.
 func (s *front) audit(req *rpc.Request, name string, q any, outcome code.Code) {
-	e := auth.Event{Remote: req.Remote, Call: name, Table: strings.Join(tablesOf(s.Group.State(), q), ","), Want: needs.Calls[name].Want}
+	tables := strings.Join(tablesOf(s.Group.State(), q), ",")
+	e := auth.Event{Remote: req.Remote, Call: name, Table: tables, Want: needs.Of(name).Want}
 	if outcome == code.ACLDeny {
 		e.Err = acl.ErrRefused
 	} else if outcome != code.OK {

@@ -97,7 +97,7 @@ func (s *front) accept(m *method, req *rpc.Request) {
 		req.Reply(r)
 	}
 	origin := s.OriginOf(req)
-	if err := s.refusal(req.Who(), needs.Calls[m.name], q); err != nil {
+	if err := s.refusal(req.Who(), needs.Of(m.name), q); err != nil {
 		send(s.finish(m, m.newReply(), &code.Error{Code: s.denial(), Hint: err.Error()}))
 	} else if !s.Go(func(ctx context.Context) {
 		defer req.Rescue()

@@ -38,7 +38,7 @@ func newFront(d *dispatch.Dispatcher) *front {
 
 // serve registers the RPC handlers with mux and the HTTP handlers with pages.
 func (s *front) serve(mux *rpc.Mux, pages *obs.HTTP) {
-	for _, m := range s.methods() {
+	for _, m := range append(s.methods(), dryRuns(s.methods())...) {
 		s.register(mux, m)
 	}
 	mux.Handle(frame.RPCNegotiation, func(req *rpc.Request) {

@@ -115,7 +115,8 @@ func createGroup(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	plan := cli.Plan{Act: "create the consumer group " + cli.Quoted(c.Text(0)) + ", unless it exists"}
+	plan := cli.Plan{Act: "create the consumer group " + cli.Quoted(c.Text(0)) + ", unless it exists",
+		Unchecked: "whether the table's shards would accept it"}
 	return carryOut(ctx, c, plan, func(ctx context.Context, t *client.Table) error {
 		groups, _ := t.Groups(ctx) // only needed for the note; CreateGroup reports any error
 		if slices.ContainsFunc(groups, func(g client.GroupStatus) bool { return g.Name == c.Text(0) }) {
@@ -135,7 +136,7 @@ func setGroupOwner(ctx context.Context, c *cli.Run) error {
 		return cli.Usagef("specify either a user or --none")
 	}
 	plan := cli.Plan{Act: "set the owner of the consumer group " + cli.Quoted(name) + " to " + cmp.Or(owner, "nobody")}
-	return carryOut(ctx, c, plan, func(ctx context.Context, t *client.Table) error {
+	return changeGroup(ctx, c, plan, func(ctx context.Context, t *client.Table) error {
 		return t.SetGroupOwner(ctx, name, owner)
 	})
 }
@@ -164,9 +165,13 @@ func deleteGroup(ctx context.Context, c *cli.Run) error {
 // discardPosition runs a command that discards a consumer group's position in the feed, and therefore needs
 // confirmation.
 func discardPosition(ctx context.Context, c *cli.Run, act string, do func(context.Context, *client.Table) error) error {
-	plan := cli.Plan{Act: act, Object: c.Text(0), Lost: true}
+	return changeGroup(ctx, c, cli.Plan{Act: act, Object: c.Text(0), Lost: true}, do)
+}
+
+// changeGroup runs a command on a consumer group that must exist.
+func changeGroup(ctx context.Context, c *cli.Run, plan cli.Plan, do func(context.Context, *client.Table) error) error {
 	groups, err := groupsOf(ctx, c)
-	switch i := slices.IndexFunc(groups, func(g client.GroupStatus) bool { return g.Name == plan.Object }); {
+	switch i := slices.IndexFunc(groups, func(g client.GroupStatus) bool { return g.Name == c.Text(0) }); {
 	case err != nil: // the command itself will report the error
 		plan.Unchecked = "whether the group exists"
 	case i < 0:
@@ -178,6 +183,11 @@ func discardPosition(ctx context.Context, c *cli.Run, act string, do func(contex
 }
 
 func carryOut(ctx context.Context, c *cli.Run, plan cli.Plan, do func(context.Context, *client.Table) error) error {
+	if c.Previews() { // the shards have no dry run, but a listing shows whether the table exists
+		if _, err := groupsOf(ctx, c); errors.Is(err, client.ErrTableNotFound) {
+			return err
+		}
+	}
 	if proceed, err := c.Proceed(plan); !proceed {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/dryrun"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -110,7 +111,7 @@ func runLevel(ctx context.Context, c *cli.Run) error {
 		}
 		return p, err
 	}
-	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+	return dryrun.Change(ctx, c, look, func(ctx context.Context, a *admin.Admin) error {
 		old, err := a.SetLevel(ctx, to)
 		if err != nil {
 			return err
@@ -123,7 +124,7 @@ func runLevel(ctx context.Context, c *cli.Run) error {
 }
 
 // runSettings shows or changes the cluster-wide settings, which are stored in the catalog and not in the
-// servers' configuration files. A dry run checks the name but not the value.
+// servers' configuration files.
 func runSettings(ctx context.Context, c *cli.Run) error {
 	args := c.Texts(0)
 	if len(args) < 2 {
@@ -141,10 +142,9 @@ func runSettings(ctx context.Context, c *cli.Run) error {
 	}
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		_, err := admin.Call(ctx, a, metacmd.Setting, args[0])
-		return cli.Plan{Act: fmt.Sprintf("change setting %s to %s", args[0], args[1]),
-			Unchecked: "whether the value is valid for this setting"}, err
+		return cli.Plan{Act: fmt.Sprintf("change setting %s to %s", args[0], args[1])}, err
 	}
-	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+	return dryrun.Change(ctx, c, look, func(ctx context.Context, a *admin.Admin) error {
 		return c.Message(a.SetSetting(ctx, args[0], inServersForm(args[0], args[1])))
 	})
 }

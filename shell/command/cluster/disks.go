@@ -7,6 +7,7 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/dryrun"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -53,9 +54,8 @@ func onNode(run func(context.Context, *cli.Run, cli.Node) error) func(context.Co
 }
 
 func runAddDisk(ctx context.Context, c *cli.Run, node cli.Node) error {
-	p := cli.Plan{Act: "add the disk " + c.Text(1) + " to " + c.Text(0), Check: diskCheck{dryRun{c}, node}.addDisk,
-		Unchecked: "whether the directory exists on the node and is empty, and whether the tag is unused"}
-	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
+	p := cli.Plan{Act: "add the disk " + c.Text(1) + " to " + c.Text(0)}
+	return dryrun.Change(ctx, c, dryrun.Fixed(p), func(ctx context.Context, a *admin.Admin) error {
 		tag, err := a.AddDisk(ctx, node.Target(), c.Text(1))
 		if err != nil {
 			return err
@@ -65,12 +65,12 @@ func runAddDisk(ctx context.Context, c *cli.Run, node cli.Node) error {
 }
 
 func runRemoveDisk(ctx context.Context, c *cli.Run, node cli.Node) error {
-	p := cli.Plan{Act: "move all replicas off disk " + c.Text(1) + " of " + c.Text(0), Object: c.Text(1), Lost: c.FlagOn("give-up"),
-		Check: diskCheck{dryRun{c}, node}.removeDisk, Unchecked: "whether the other disks have room for its replicas"}
+	p := cli.Plan{Act: "move all replicas off disk " + c.Text(1) + " of " + c.Text(0), Object: c.Text(1),
+		Lost: c.FlagOn("give-up"), Unchecked: "whether the other disks have room for its replicas"}
 	if p.Lost {
 		p.Radius = "if the disk has failed, its replicas are discarded"
 	}
-	return c.ChangeFor(ctx, cli.JobWait, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
+	return dryrun.ChangeFor(ctx, c, cli.JobWait, dryrun.Fixed(p), func(ctx context.Context, a *admin.Admin) error {
 		if err := a.RemoveDisk(ctx, node.Target(), c.Text(1), p.Lost); err != nil {
 			return err
 		}
@@ -82,13 +82,9 @@ func runMoveToDisk(ctx context.Context, c *cli.Run, node cli.Node) error {
 	var s admin.Shard
 	look := func(ctx context.Context, a *admin.Admin) (_ cli.Plan, err error) {
 		s, err = a.Shard(ctx, c.Text(1))
-		return cli.Plan{Act: "move the replica of " + c.Text(1) + " on " + c.Text(0) + " to disk " + c.Text(2),
-			Check: func(ctx context.Context, a *admin.Admin, _ *cli.Plan) error {
-				return diskCheck{dryRun{c}, node}.moveToDisk(ctx, a, &s)
-			},
-			Unchecked: "whether the disk has room for it"}, err
+		return cli.Plan{Act: "move the replica of " + c.Text(1) + " on " + c.Text(0) + " to disk " + c.Text(2)}, err
 	}
-	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
+	return dryrun.ChangeFor(ctx, c, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.MoveToDisk(ctx, node.Target(), s, c.Text(2)); err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/dryrun"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -155,5 +156,7 @@ func runJobCancel(ctx context.Context, c *cli.Run, kind, object string) error {
 	case admin.JobBackup:
 		p.Radius = "the backup plan is cancelled too, and creates no further backups"
 	}
-	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error { return c.Message(a.CancelJob(ctx, kind, object)) })
+	return dryrun.Change(ctx, c, dryrun.Fixed(p), func(ctx context.Context, a *admin.Admin) error {
+		return c.Message(a.CancelJob(ctx, kind, object))
+	})
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/dryrun"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -81,8 +83,22 @@ func runMetas(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 
 func runFinalize(ctx context.Context, c *cli.Run) error {
 	p := cli.Plan{Act: "finalize the upgrade", Radius: "no server can be downgraded to the previous release afterwards",
-		Object: "finalize", Lost: true, Check: dryRun{c}.finalize}
-	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error { return c.Message(a.FinalizeUpgrade(ctx)) })
+		Object: "finalize", Lost: true}
+	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
+		servers, _ := a.Versions(ctx) // they only refine the description
+		present, highest := 0, 0
+		for _, s := range servers {
+			present, highest = s.ClusterLevel, max(highest, s.KnownLevel)
+		}
+		if len(servers) > 0 && highest <= present {
+			p.Act = "change nothing"
+			p.Radius = fmt.Sprintf("the release level is %d, and no server supports a higher level", present)
+		}
+		return p, nil
+	}
+	return dryrun.Change(ctx, c, look, func(ctx context.Context, a *admin.Admin) error {
+		return c.Message(a.FinalizeUpgrade(ctx))
+	})
 }
 
 // recoverTimeout is the default timeout of shard recovery. It is longer than usual because recovery must wait
@@ -90,8 +106,7 @@ func runFinalize(ctx context.Context, c *cli.Run) error {
 const recoverTimeout = 6 * cli.DefaultTimeout
 
 // runRecover sends shard.recover twice. The first call omits the argument "yes", so the meta servers only
-// describe what they would do, and that description becomes the plan. In a dry run, a refusal by the meta
-// servers is shown as the result rather than as an error.
+// describe what they would do, and that description becomes the plan.
 func runRecover(ctx context.Context, c *cli.Run) error {
 	if c.Session.Timeout == cli.DefaultTimeout {
 		c.Session.Timeout = recoverTimeout
@@ -99,9 +114,6 @@ func runRecover(ctx context.Context, c *cli.Run) error {
 	}
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		text, err := a.RecoverShards(ctx, c.Text(0), false)
-		if _, refused := errors.AsType[*admin.Refusal](err); refused && c.FlagOn("dry_run") {
-			text, err = err.Error(), nil
-		}
 		p := cli.Plan{Act: "recover " + c.Text(0), Object: c.Text(0), Lost: true}
 		if err == nil {
 			shards := len(leadingShard.FindAllString(text, -1))
@@ -154,7 +166,7 @@ func describeRecovery(preview string, shards int, people bool) (radius string, n
 // runAddMeta adds a meta server to the raft group. It also prints the value of meta.servers with which the
 // new server must be started: the current voters and the new server itself.
 func runAddMeta(ctx context.Context, c *cli.Run) error {
-	return changeMetas(ctx, c, "add", dryRun{c}.addMeta, func(ctx context.Context, a *admin.Admin) (string, error) {
+	return changeMetas(ctx, c, "add", func(ctx context.Context, a *admin.Admin) (string, error) {
 		before := a.VotingMetas(ctx)
 		text, err := a.AddMeta(ctx, c.Text(0))
 		return text + "\nand with meta.servers = " + strings.Join(append(before, c.Text(0)), ","), err
@@ -162,17 +174,17 @@ func runAddMeta(ctx context.Context, c *cli.Run) error {
 }
 
 func runRemoveMeta(ctx context.Context, c *cli.Run) error {
-	return changeMetas(ctx, c, "remove", dryRun{c}.removeMeta, func(ctx context.Context, a *admin.Admin) (string, error) { return a.RemoveMeta(ctx, c.Text(0)) })
+	return changeMetas(ctx, c, "remove", func(ctx context.Context, a *admin.Admin) (string, error) {
+		return a.RemoveMeta(ctx, c.Text(0))
+	})
 }
 
 func changeMetas(
-	ctx context.Context, c *cli.Run, act string,
-	check func(context.Context, *admin.Admin, *cli.Plan) error, change func(context.Context, *admin.Admin) (string, error),
+	ctx context.Context, c *cli.Run, act string, change func(context.Context, *admin.Admin) (string, error),
 ) error {
 	p := cli.Plan{Act: act + " the meta server " + c.Text(0), Radius: "this changes the quorum of the meta servers",
-		Object: c.Text(0),
-		Check:  check, Unchecked: "whether the meta servers can change their membership now"}
-	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
+		Object: c.Text(0)}
+	return dryrun.Change(ctx, c, dryrun.Fixed(p), func(ctx context.Context, a *admin.Admin) error {
 		text, err := change(ctx, a)
 		if refused, ok := errors.AsType[*admin.Refusal](err); ok {
 			refused.Try = "only one membership change can run at a time; run cluster metas to see whether another is in progress"

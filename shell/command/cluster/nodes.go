@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/dryrun"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -33,7 +34,7 @@ func NodeVerbs() []cli.Verb {
 		}, {
 			Use: "node resume <node>", Short: "return a drained node to service",
 			Example: "node resume 127.0.0.1:34803 --dry-run\nnode resume 127.0.0.1:34803 --dry-run -o json",
-			Min:     1, Max: 1, Run: nodeVerb("return to service the node", false, nil, (*admin.Admin).ResumeNode),
+			Min:     1, Max: 1, Run: nodeVerb("return to service the node", false, (*admin.Admin).ResumeNode),
 			Changes: true,
 		}, {
 			Use: "node drain_status [node]", Short: "show the progress of drains",
@@ -48,12 +49,12 @@ func NodeVerbs() []cli.Verb {
 			Use:     "node replace <node>",
 			Short:   "declare the old disk of a server that restarted empty as lost, and rebuild its replicas",
 			Example: "node replace 127.0.0.1:34803 --dry-run\nnode replace 127.0.0.1:34803 --dry-run -o json",
-			Min:     1, Max: 1, Run: nodeVerb("permanently discard the disk of the previous node at", true, dryRun.replace,
+			Min:     1, Max: 1, Run: nodeVerb("permanently discard the disk of the previous node at", true,
 				(*admin.Admin).ReplaceNode), Changes: true,
 		}, {
 			Use: "node forget <node>", Short: "remove a dead node that has no replicas left from the catalog",
 			Example: "node forget 127.0.0.1:34809 --dry-run\nnode forget 127.0.0.1:34809 --dry-run -o json",
-			Min:     1, Max: 1, Run: nodeVerb("forget", true, dryRun.forget, (*admin.Admin).ForgetNode), Changes: true,
+			Min:     1, Max: 1, Run: nodeVerb("forget", true, (*admin.Admin).ForgetNode), Changes: true,
 		}, {
 			Use: "node disk [node]", Short: "show the disks of the nodes",
 			Example: "node disk\nnode disk 127.0.0.1:34801 --bytes\nnode disk 127.0.0.1:34801 --shards",
@@ -179,15 +180,12 @@ func drainFlags(f *pflag.FlagSet) {
 // nodeChange applies a change to the node named by the command's first argument. The plan shows how many
 // replicas the node stores. If the "asking" parameter is true, an interactive user must confirm by typing the
 // node's address.
-func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, check nodeCheck, then func(context.Context, *admin.Admin) error) error {
+func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, then dryrun.Act) error {
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		p := cli.Plan{Act: act + " " + c.Text(0)}
 		node, err := cli.FindNode(ctx, a, c.Text(0))
 		if err != nil {
 			return p, err
-		}
-		p.Check = func(ctx context.Context, a *admin.Admin, p *cli.Plan) error {
-			return dryRun{c}.node(ctx, a, p, node.Name, check)
 		}
 		if asking {
 			p.Object = c.Text(0)
@@ -195,7 +193,7 @@ func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, check 
 		p.Radius, err = holdingsOf(ctx, a, node.Name)
 		return p, err
 	}
-	return c.ChangeFor(ctx, cli.JobWait, look, then)
+	return dryrun.ChangeFor(ctx, c, cli.JobWait, look, then)
 }
 
 // holdingsOf describes the replicas of a node: as the node reports them, or else as the catalog records them.
@@ -228,7 +226,7 @@ func runDrain(ctx context.Context, c *cli.Run) error {
 	if c.FlagOn("leaders") {
 		act = "move all leaders off"
 	}
-	return nodeChange(ctx, c, act, true, nil, func(ctx context.Context, a *admin.Admin) error {
+	return nodeChange(ctx, c, act, true, func(ctx context.Context, a *admin.Admin) error {
 		text, err := a.DrainNode(ctx, node, c.FlagOn("leaders"))
 		if err != nil {
 			return err
@@ -263,9 +261,13 @@ func sayStuck(c *cli.Run, node string) {
 
 // nodeVerb returns the run function of a command that changes the node named by its only argument and prints
 // the servers' reply.
-func nodeVerb(act string, asking bool, check nodeCheck, change func(*admin.Admin, context.Context, string) (string, error)) func(context.Context, *cli.Run) error {
+func nodeVerb(
+	act string, asking bool, change func(*admin.Admin, context.Context, string) (string, error),
+) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
-		return nodeChange(ctx, c, act, asking, check, func(ctx context.Context, a *admin.Admin) error { return c.Message(change(a, ctx, c.Text(0))) })
+		return nodeChange(ctx, c, act, asking, func(ctx context.Context, a *admin.Admin) error {
+			return c.Message(change(a, ctx, c.Text(0)))
+		})
 	}
 }
 

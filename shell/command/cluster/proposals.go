@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/dryrun"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -145,7 +146,7 @@ func proposeSteps(ctx context.Context, c *cli.Run, find func(context.Context, *a
 		return cli.Plan{Act: strings.Replace(what, "%s", p.subject, 1), Radius: fmt.Sprintf("table %s, led by %s, %s",
 			cli.Quoted(p.Table), p.Leader, plural.Count(len(p.Followers)+1, "replica"))}, nil
 	}
-	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+	return dryrun.Change(ctx, c, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.Propose(ctx, p.Partition, false, todo...); err != nil {
 			return err
 		}
@@ -243,7 +244,7 @@ func runPropose(ctx context.Context, c *cli.Run) error {
 	}
 	step := admin.Step{Kind: kind, Target: c.FlagText("target"), Node: c.FlagText("node")}
 	p := cli.Plan{Act: fmt.Sprintf("propose %s of partition %d.%d on %s to %s", name, id.Table, id.Index, step.Node, step.Target)}
-	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
+	return dryrun.Change(ctx, c, dryrun.Fixed(p), func(ctx context.Context, a *admin.Admin) error {
 		for _, typed := range []*string{&step.Target, &step.Node} {
 			if cli.IsNodeID(*typed) { // proposals cannot carry node ids, only addresses
 				n, err := cli.FindNode(ctx, a, *typed)

@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/dryrun"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -65,10 +66,9 @@ func runShardSplit(ctx context.Context, c *cli.Run) error {
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		s, err := a.Shard(ctx, c.Text(0))
 		radius := fmt.Sprintf("%s; writes to the shard pause briefly", plural.Count(s.Partitions, "partition"))
-		return cli.Plan{Act: "split shard " + c.ForPeople(c.Text(0), s.Name), Radius: radius,
-			Unchecked: "whether the shard can be split at that slot now"}, err
+		return cli.Plan{Act: "split shard " + c.ForPeople(c.Text(0), s.Name), Radius: radius}, err
 	}
-	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+	return dryrun.Change(ctx, c, look, func(ctx context.Context, a *admin.Admin) error {
 		slot, err := strconv.ParseUint(c.Optional(1, "0"), 16, 16)
 		// either "cancel" or an invalid slot, which the meta servers report
 		if len(c.Args) > 1 && (err != nil || slot == 0) {

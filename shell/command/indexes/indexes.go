@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/dryrun"
 	"github.com/arionkv/arion/shell/command/tables"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -89,18 +90,19 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 	}
 	title := titleOf(table, x.Name)
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
-		t, all, err := describe(ctx, c, a, table)
+		t, _, err := describe(ctx, c, a, table)
 		if err != nil {
 			return cli.Plan{}, err
 		}
-		p := cli.Plan{Act: "build the " + title + " on " + strings.Join(x.Paths, ", "), Radius: tables.Radius(ctx, a, t)}
-		if slices.ContainsFunc(all, named(x.Name)) {
-			p.Unchecked = "whether the existing index with that name has the same definition"
-		}
-		return p, nil
+		act := "build the " + title + " on " + strings.Join(x.Paths, ", ")
+		return cli.Plan{Act: act, Radius: tables.Radius(ctx, a, t)}, nil
 	}
-	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
-		if err := c.Brief(ctx, func(ctx context.Context) error { return a.StartIndex(ctx, table, x) }); err != nil {
+	start := func(ctx context.Context, a *admin.Admin) error {
+		return c.Brief(ctx, func(ctx context.Context) error { return a.StartIndex(ctx, table, x) })
+	}
+	// StartIndex sends no change if the index exists, so a dry run of the whole command would go on to wait.
+	return c.ChangeFor(ctx, cli.JobWait, dryrun.Checked(look, start), func(ctx context.Context, a *admin.Admin) error {
+		if err := start(ctx, a); err != nil {
 			return err
 		}
 		job := admin.IndexJob(table, x.Name)
@@ -176,7 +178,7 @@ func runDrop(ctx context.Context, c *cli.Run) error {
 		}
 		return cli.Plan{Act: "drop the " + titleOf(table, name), Radius: "queries that need it will fail", Object: name}, err
 	}
-	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+	return dryrun.Change(ctx, c, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.DropIndex(ctx, table, name); err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/dryrun"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -79,7 +80,7 @@ func runDouble(ctx context.Context, c *cli.Run, table string) error {
 		return cli.Plan{Act: fmt.Sprintf("give table %s %s instead of %d", cli.Quoted(table), plural.Count(count, "partition"), t.Partitions),
 			Radius: "no data is moved; this cannot be undone", Object: table}
 	})
-	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+	return dryrun.Change(ctx, c, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.DoublePartitions(ctx, table, count); err != nil {
 			return err
 		}
@@ -139,7 +140,7 @@ func runCompact(ctx context.Context, c *cli.Run, table string) error {
 		}
 		return a.StartCompaction(ctx, table, options)
 	}
-	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
+	return dryrun.ChangeFor(ctx, c, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := c.Brief(ctx, func(ctx context.Context) error { return start(ctx, a) }); err != nil {
 			return err
 		}

@@ -21,32 +21,15 @@ import (
 // replica that was assigned to a failed server does not start until it is replaced.
 const wholeTimeout = 3 * time.Second
 
-// checkCreation performs the dry run of create. If the table already exists, it updates p to show that
-// nothing would change.
-func checkCreation(ctx context.Context, c *cli.Run, p *cli.Plan, name string, o admin.CreateOptions) error {
-	if o.Partitions&(o.Partitions-1) != 0 || o.Partitions == 1 && cmp.Or(o.Envs[setting.ModelName], cli.ModelRecords) == cli.ModelRecords {
-		return cli.Usagef("the number of partitions must be a power of two, and at least 2 for the records model")
-	}
-	if err := checkReplicaCount(c, o.Replicas); err != nil {
-		return err
-	}
-	t := findLiveTable(ctx, c, name)
-	if t == nil {
-		p.Unchecked = "whether the name is allowed, and whether enough nodes are in service"
-		return nil
-	}
-	o = onlyAsGiven(c, o, t)
-	shape := plural.Count(t.Partitions, "partition") + " of " + plural.Count(t.Replicas, "replica")
-	if o.FailIfExists || !matchesRequest(t, o) {
-		return c.WouldFail(fmt.Sprintf("table %s exists with %s and the model %s", cli.Quoted(name), shape, t.Model()), "table show "+cli.AsWord(name)+" describes it")
-	}
-	if differences := o.Differences(*t); len(differences) > 0 {
-		return c.WouldFail("table "+cli.Quoted(name)+" exists with "+strings.Join(differences, "; "),
+// planForExisting returns the plan of create for a table that exists. The meta servers compare only its shape and model
+// with the request, so the settings are compared here, as admin.CreateTable does after their reply.
+func planForExisting(c *cli.Run, t *admin.Table, o admin.CreateOptions) (cli.Plan, error) {
+	if differences := o.Differences(*t); len(differences) > 0 && matchesRequest(t, o) {
+		return cli.Plan{}, c.WouldFail("table "+cli.Quoted(t.Name)+" exists with "+strings.Join(differences, "; "),
 			"use envs set to change its settings")
 	}
-	p.Act, p.Unchecked = fmt.Sprintf("leave table %s unchanged, because it already exists with %s", cli.Quoted(name),
-		shape), "whether the table is available"
-	return nil
+	return cli.Plan{Act: fmt.Sprintf("leave table %s unchanged, because it already exists with %s of %s",
+		cli.Quoted(t.Name), plural.Count(t.Partitions, "partition"), plural.Count(t.Replicas, "replica"))}, nil
 }
 
 // onlyAsGiven fills in the options that the user did not specify, and returns the result. It takes the missing

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/dryrun"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -242,7 +243,7 @@ func onEnvs(ctx context.Context, c *cli.Run, what string, sets map[string]string
 		}
 		return p, err
 	}
-	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+	return dryrun.Change(ctx, c, look, func(ctx context.Context, a *admin.Admin) error {
 		text, err := f(ctx, a, table)
 		if err == nil {
 			err = c.DoneWithWarnings(render.Summary{Text: text}, warningsOf(removes))

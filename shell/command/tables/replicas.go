@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/dryrun"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -52,11 +53,9 @@ func runReplicaCount(ctx context.Context, c *cli.Run) error {
 		if n < t.Replicas {
 			p.Object = table
 		}
-		p.Unchecked = "whether enough nodes are in service"
-		p.Check = func(context.Context, *admin.Admin, *cli.Plan) error { return checkReplicaCount(c, n) }
 		return p
 	})
-	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+	return dryrun.Change(ctx, c, look, func(ctx context.Context, a *admin.Admin) error {
 		old, err := a.SetReplicaCount(ctx, table, n)
 		if err != nil {
 			return err
@@ -66,14 +65,6 @@ func runReplicaCount(ctx context.Context, c *cli.Run) error {
 			Fields: []render.Field{{Name: "from", Value: old}, {Name: "to", Value: n}},
 		})
 	})
-}
-
-// checkReplicaCount fails a dry run if n is outside the range of valid replica counts.
-func checkReplicaCount(c *cli.Run, n int) error {
-	if n < 0 || n > admin.MaxReplicas {
-		return c.WouldFail(fmt.Sprintf("a table must have 1 to %d replicas, not %d", admin.MaxReplicas, n), "")
-	}
-	return nil
 }
 
 func runIdempotent(ctx context.Context, c *cli.Run) error {
@@ -101,14 +92,8 @@ func switchIdempotent(on bool) func(context.Context, *cli.Run) error {
 }
 
 func setIdempotent(ctx context.Context, c *cli.Run, on bool) error {
-	if err := needsTable(ctx, c, c.Text(0)); err != nil {
-		return err
-	}
 	act := fmt.Sprintf("set atomic_idempotent of table %s to %t", cli.Quoted(c.Text(0)), on)
-	if allowed, err := c.Proceed(cli.Plan{Act: act}); !allowed {
-		return err
-	}
-	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+	return dryrun.Change(ctx, c, dryrun.Fixed(cli.Plan{Act: act}), func(ctx context.Context, a *admin.Admin) error {
 		was, err := a.AtomicIdempotent(ctx, c.Text(0))
 		if err != nil {
 			return err

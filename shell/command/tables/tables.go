@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/dryrun"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/warn"
 )
@@ -250,17 +251,22 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 	}
 	act := fmt.Sprintf("create table %s with %s of %s", cli.Quoted(name), plural.Count(partitions, "partition"), plural.Count(c.FlagInt("replica_count"), "replica"))
 	o := admin.CreateOptions{Partitions: partitions, Replicas: c.FlagInt("replica_count"), Envs: envs, FailIfExists: c.FlagOn("fail_if_exist")}
-	p := cli.Plan{Act: act}
-	if c.Previews() {
-		if err := checkCreation(ctx, c, &p, name, o); err != nil {
-			return err
+	var before *admin.Table // the servers' reply does not show whether the table already existed
+	look := func(ctx context.Context, _ *admin.Admin) (cli.Plan, error) {
+		before = findLiveTable(ctx, c, name)
+		if o = onlyAsGiven(c, o, before); before != nil && c.Previews() {
+			return planForExisting(c, before, o)
 		}
+		return cli.Plan{Act: act}, nil
 	}
-	if allowed, err := c.Proceed(p); !allowed {
-		return err
-	}
-	before := findLiveTable(ctx, c, name) // the servers' reply does not show whether the table already existed
-	id, whole, err := createToFit(ctx, c, name, onlyAsGiven(c, o, before))
+	return dryrun.ChangeFor(ctx, c, cli.JobWait, look, func(ctx context.Context, _ *admin.Admin) error {
+		return create(ctx, c, name, o, before)
+	})
+}
+
+// create creates a table and prints the result. before is the table that had the name earlier, or nil.
+func create(ctx context.Context, c *cli.Run, name string, o admin.CreateOptions, before *admin.Table) error {
+	id, whole, err := createToFit(ctx, c, name, o)
 	if err != nil {
 		return err
 	}
@@ -357,7 +363,7 @@ func runDrop(ctx context.Context, c *cli.Run) error {
 			Notes: notes,
 		}
 	})
-	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+	return dryrun.Change(ctx, c, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.DropTable(ctx, c.Text(0), options); err != nil {
 			return err
 		}
@@ -378,10 +384,7 @@ func runRecall(ctx context.Context, c *cli.Run) error {
 	}
 	notes := recallNotes(visibleTables(ctx, c), id)
 	plan := cli.Plan{Act: fmt.Sprintf("recall table %d", id), Notes: notes}
-	if allowed, err := c.Proceed(plan); !allowed {
-		return err
-	}
-	return c.AdministerFor(ctx, createTimeout, func(ctx context.Context, a *admin.Admin) error {
+	return dryrun.ChangeFor(ctx, c, createTimeout, dryrun.Fixed(plan), func(ctx context.Context, a *admin.Admin) error {
 		t, err := a.RecallTable(ctx, id, c.Optional(1, ""))
 		if err != nil {
 			return err
@@ -402,22 +405,19 @@ func runRecall(ctx context.Context, c *cli.Run) error {
 }
 
 // droppedID returns the id of the dropped table that the command's first argument names. A numeric argument is
-// always treated as an id. Only a dry run checks that a dropped table has this id; a real run leaves the check
-// to the meta servers. If several dropped tables have the given name, droppedID returns an error that lists
+// always treated as an id. If several dropped tables have the given name, droppedID returns an error that lists
 // their ids.
 func droppedID(ctx context.Context, c *cli.Run) (int32, error) {
 	name := c.Text(0)
-	id, notID := strconv.ParseInt(name, 10, 32)
-	if notID == nil && !c.FlagOn("dry_run") {
+	id, err := strconv.ParseInt(name, 10, 32)
+	if err == nil {
 		return int32(id), nil
 	}
 	found, err := listTables(ctx, c, admin.StatusDropped)
-	found = slices.DeleteFunc(found, func(t admin.Table) bool { return notID != nil && t.Name != name || notID == nil && t.ID != int32(id) })
+	found = slices.DeleteFunc(found, func(t admin.Table) bool { return t.Name != name })
 	switch {
 	case err != nil:
 		return 0, err
-	case len(found) == 0 && notID == nil:
-		return 0, &cli.Refusal{Code: cli.CodeNotFound, What: fmt.Sprintf("no dropped table has the id %d", id), Try: "ls -s dropped shows the ids", Exit: cli.ExitNotFound}
 	case len(found) == 0:
 		return 0,
 			cli.Usagef("no table " + cli.Quoted(name) + " has been dropped; ls -s dropped shows the tables that can be recalled")
@@ -429,38 +429,19 @@ func droppedID(ctx context.Context, c *cli.Run) (int32, error) {
 	return found[0].ID, nil
 }
 
-// needsTable fails a dry run if the table does not exist. A real run leaves this check to the meta servers,
-// which perform it atomically with the change.
-func needsTable(ctx context.Context, c *cli.Run, name string) error {
-	if !c.FlagOn("dry_run") {
-		return nil
-	}
-	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		_, err := a.GetTable(ctx, name)
-		return err
-	})
-}
-
 // runRename renames a table, which keeps its id and its data. The session's current table name is not
 // updated, so that a script can put another table under the old name and continue with that table.
 func runRename(ctx context.Context, c *cli.Run) error {
-	if err := needsTable(ctx, c, c.Text(0)); err != nil {
-		return err
-	}
-	if c.FlagOn("dry_run") && findLiveTable(ctx, c, c.Text(1)) != nil {
-		return fmt.Errorf("%s: %w", cli.Quoted(c.Text(1)), admin.ErrTableExists)
-	}
 	act := fmt.Sprintf("rename table %s to %s", cli.Quoted(c.Text(0)), cli.Quoted(c.Text(1)))
 	notes := renameNotes(visibleTables(ctx, c), c.Text(0), c.Text(1))
 	plan := cli.Plan{Act: act, Radius: "running Pegasus clients keep using the table under its old name until they " +
 		"restart", Object: c.Text(0), Notes: notes}
-	if allowed, err := c.Proceed(plan); !allowed {
-		return err
-	}
 	// Close the session's client, which caches table ids by name. Replica servers identify tables by id, so the
 	// cache would let the old name reach this table. This also applies if the rename's reply is lost.
-	defer c.Session.Close()
-	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+	if !c.Previews() {
+		defer c.Session.Close()
+	}
+	return dryrun.Change(ctx, c, dryrun.Fixed(plan), func(ctx context.Context, a *admin.Admin) error {
 		if err := a.RenameTable(ctx, c.Text(0), c.Text(1)); err != nil {
 			return err
 		}

@@ -1,0 +1,140 @@
+package console_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/console"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command"
+	"github.com/arionkv/arion/test/cluster"
+)
+
+// Each line is refused, and then the line after it is accepted. They run in this order on one cluster. NODE and OTHER
+// are replica servers, SPARE is one that has stopped, and META is a meta server that has stopped.
+var refusedAndAccepted = [][2]string{
+	{"table create users -r 5", "table create users -p 4 -r 2"},
+	{"table create users -p 8", "table create orders -r 3 -e changes.keep=600"},
+	{"table create orders -e changes.keep=5", "table create staging -r 3"},
+	{"table replicas users 4", "table replicas users 3"},
+	{"table double staging 4", "table double staging"},
+	{"table idempotent users true", "table idempotent users false"},
+	{"table swap users missing", "table swap users staging"},
+	{"table rename users orders", "table rename users people"},
+	{"table rename missing other", ""},
+	{"table idempotent missing false", ""},
+	{"table recall 99", ""},
+	{"table drop missing", "table drop people"},
+	{"table recall people orders", "table recall people"},
+	{"envs set storage.model bins --table orders", "envs set business.info blue --table orders"},
+	{"envs del business.info --table missing", "envs del business.info --table orders"},
+	{"envs clear missing --all", "envs clear people --all"},
+	{"compact start people --target_level 3 --keep_permanent=false", "compact start people"},
+	{"index create missing by_a a", "index create orders by_a a"},
+	{"index create orders by_a b", "index create orders by_a a"},
+	{"index drop orders by_b", "index drop orders by_a"},
+	{"group create g --table missing", "group create g --table orders"},
+	{"group owner h --none --table orders", "group owner g --none --table orders"},
+	{"group reset h --to copy --table orders", "group reset g --to copy --table orders"},
+	{"group delete h --table orders", "group delete g --table orders"},
+	{"node add_disk NODE DIRECTORY/missing", "node add_disk NODE extra:DIRECTORY"},
+	{"node move_to_disk NODE orders.0 missing", "node move_to_disk NODE orders.0 extra"},
+	{"node remove_disk OTHER data", "node remove_disk NODE extra"},
+	{"node drain 0123456789abcdef", "node drain OTHER --leaders"},
+	{"node resume 0123456789abcdef", "node resume OTHER"},
+	{"node replace NODE", ""}, // see TestReplaceALostDiskAsSuggested
+	{"node forget NODE", "node forget SPARE"},
+	{"shard lead orders.9 NODE", "shard lead orders.0 NODE"},
+	{"balance -g orders.0 -p copy_sec -f SPARE -t NODE", ""},
+	{"shard add orders.0 NODE", ""},
+	{"shard remove orders.0 SPARE", ""},
+	{"shard recover missing", ""},
+	{"cluster level fast", "cluster level freezed"},
+	{"shard remove orders.0 OTHER", "cluster level steady"},
+	{"shard split orders.0 nonsense", "shard split orders.0"},
+	{"job cancel backup:missing", "job cancel drain:OTHER"},
+	{"cluster settings copies many", "cluster settings copies 3"},
+	{"", "cluster finalize"},
+	{"cluster remove_meta NODE", "cluster remove_meta META"},
+	{"cluster add_meta nonsense", "cluster add_meta META"},
+}
+
+// The dry runs of these commands count records with the command's own walk, and the shell's tests compare the counts.
+var countingDryRuns = []string{"del", "multi_del_range", "update", "delete"}
+
+// catalog describes everything that the commands above change.
+func (s *stage) catalog() string {
+	var text strings.Builder
+	a := admin.New(s.client)
+	tables, err := a.ListTables(s.Context(), admin.StatusUnknown)
+	require.NoError(s, err)
+	for _, t := range tables {
+		fmt.Fprintln(&text, t.Name, t.Partitions, t.Replicas, t.Status == admin.StatusDropped, t.Envs["business.info"],
+			len(t.Envs["records.indexes"]))
+	}
+	events, err := a.MetaCommand(s.Context(), "event.list")
+	require.NoError(s, err)
+	return fmt.Sprint(&text, strings.Count(events, "@127.0.0.1"), " changes by users")
+}
+
+func TestDryRunsAgreeWithTheirCommands(t *testing.T) {
+	s := serve(t, cluster.Options{Metas: 3, Replicas: 4}, "")
+	c := s.cluster
+	spare, meta := c.Replicas()[3], c.MetaNames()[2]
+	s.terminal("node drain " + c.Addr(spare))
+	c.Stop(spare)
+	c.Stop(meta)
+	names := strings.NewReplacer("NODE", c.Addr(c.Replicas()[0]), "OTHER", c.Addr(c.Replicas()[1]),
+		"SPARE", c.Addr(spare), "META", c.Addr(meta), "DIRECTORY", t.TempDir())
+	tested := map[string]bool{}
+	for _, pair := range refusedAndAccepted {
+		refused, accepted := names.Replace(pair[0]), names.Replace(pair[1])
+		tested[command.Name(strings.Fields(refused+" "+accepted))] = true
+		if refused != "" {
+			dryExit, dryOutput := s.tryInTerminal(refused + " --dry-run")
+			exit, output := s.tryInTerminal(refused)
+			assert.NotZero(t, exit, "%s: %s", refused, output)
+			assert.Equal(t, exit, dryExit, "%s: %s%s", refused, dryOutput, output)
+		}
+		if accepted == "" {
+			continue
+		}
+		before := s.catalog()
+		c.Eventually(accepted, func() error { // it may have to wait for the effect of an earlier command
+			exit, output := s.tryInTerminal(accepted + " --dry-run")
+			if exit != 0 || strings.Contains(output, "whether the servers would accept it") {
+				return fmt.Errorf("the dry run prints %s", output)
+			}
+			return nil
+		})
+		assert.Equal(t, before, s.catalog(), "the dry run of %s has changed the cluster", accepted)
+		s.eventuallySucceeds(accepted, s.tryInTerminal)
+	}
+
+	for _, name := range countingDryRuns {
+		tested[name] = true
+	}
+	for _, group := range cli.Groups() {
+		for _, v := range group.Verbs {
+			if v.Changes && console.StepsOf(v.Name())[0].Command {
+				assert.True(t, tested[v.Name()], "add a case for %s", v.Name())
+			}
+		}
+	}
+}
+
+// eventuallySucceeds repeats a command, which may have to wait for an election or for an earlier command.
+func (s *stage) eventuallySucceeds(line string, run func(string) (int, string)) {
+	s.Helper()
+	s.cluster.Eventually(line, func() error {
+		if exit, output := run(line); exit != 0 {
+			return fmt.Errorf("exit status %d: %s", exit, output)
+		}
+		return nil
+	})
+}
