@@ -45,7 +45,8 @@ func (c operation) inDryRun(ctx context.Context) (operation, func(error) error) 
 	if !ok || (c.repeatable && !c.changes) {
 		return c, unchanged
 	}
-	c.rpc, c.repeatable, c.changes = c.rpc+needs.DryRunSuffix, true, false
+	c.rpc += needs.DryRunSuffix
+	c.repeatable, c.changes = true, false
 	return c, d.end
 }
 

@@ -78,7 +78,9 @@ type route struct {
 }
 
 func (m *metrics) route(name string, h Handler) *route {
-	return &route{handler: h, name: name, need: needs.Of(name), latency: m.latency.WithLabelValues(name), counts: m.requests}
+	return &route{
+		handler: h, name: name, need: needs.Of(name), latency: m.latency.WithLabelValues(name), counts: m.requests,
+	}
 }
 
 // count counts a request that ended with c. Counters are created on first use, so codes that never

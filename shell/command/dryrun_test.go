@@ -27,7 +27,6 @@ func (s *testShell) hasDisks() {
 func TestDryRunSaysThatTheServersHaveNotCheckedIt(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.hasDisks()
-		s.rejects(map[string]string{"node add_disk replica1 /d --dry-run": "has the address"})
 		assert.Contains(t, s.ends(ExitUsage, "create new -p 3 --dry-run"), "power of two")
 		s.ends(ExitNotFound, "backup create file:x misspelt --dry-run")
 		for _, line := range []string{

@@ -198,7 +198,8 @@ func TestLapsedCredentialsEndTheLoginAtItsNextRequest(t *testing.T) {
 		var cookies []*http.Cookie
 		s.cluster.Eventually("the login", func() error { // the provider's keys are fetched in the background
 			w := post("login", c.login, nil)
-			if cookies = w.Result().Cookies(); len(cookies) == 0 {
+			cookies = w.Result().Cookies()
+			if len(cookies) == 0 {
 				return errors.New(w.Body.String())
 			}
 			return nil

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
@@ -115,6 +116,9 @@ func runRecover(ctx context.Context, c *cli.Run) error {
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		text, err := a.RecoverShards(ctx, c.Text(0), false)
 		p := cli.Plan{Act: "recover " + c.Text(0), Object: c.Text(0), Lost: true}
+		if errors.Is(err, client.ErrNotSupported) && c.FlagOn("dry_run") {
+			return p.Fixed(ctx, a) // the preview says that it is unchecked
+		}
 		if err == nil {
 			shards := len(leadingShard.FindAllString(text, -1))
 			p.Radius, p.Notes = describeRecovery(withShardNames(ctx, c, a, text), shards, c.Session.Printer.People())

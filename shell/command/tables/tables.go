@@ -254,7 +254,8 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 	var before *admin.Table // the servers' reply does not show whether the table already existed
 	look := func(ctx context.Context, _ *admin.Admin) (cli.Plan, error) {
 		before = findLiveTable(ctx, c, name)
-		if o = onlyAsGiven(c, o, before); before != nil && c.Previews() {
+		o = onlyAsGiven(c, o, before)
+		if before != nil && c.Previews() {
 			return planForExisting(c, before, o)
 		}
 		return cli.Plan{Act: act}, nil
