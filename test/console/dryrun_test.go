@@ -16,7 +16,8 @@ import (
 )
 
 // Each line is refused, and then the line after it is accepted. They run in this order on one cluster. NODE and OTHER
-// are replica servers, SPARE is one that has stopped, and META is a meta server that has stopped.
+// are replica servers, SPARE is one that has stopped, and META is a meta server that has stopped. FOLLOWER is a
+// node that follows in the shard orders.0 at that moment.
 var refusedAndAccepted = [][2]string{
 	{"table create users -r 5", "table create users -p 4 -r 2"},
 	{"table create users -p 8", "table create orders -r 3 -e changes.keep=600"},
@@ -49,7 +50,7 @@ var refusedAndAccepted = [][2]string{
 	{"node resume 0123456789abcdef", "node resume OTHER"},
 	{"node replace NODE", ""}, // see TestReplaceALostDiskAsSuggested
 	{"node forget NODE", "node forget SPARE"},
-	{"shard lead orders.9 NODE", "shard lead orders.0 NODE"},
+	{"shard lead orders.9 NODE", "shard lead orders.0 FOLLOWER"},
 	{"balance -g orders.0 -p copy_sec -f SPARE -t NODE", ""},
 	{"shard add orders.0 NODE", ""},
 	{"shard remove orders.0 SPARE", ""},
@@ -91,6 +92,16 @@ func TestDryRunsAgreeWithTheirCommands(t *testing.T) {
 	c.Stop(meta)
 	names := strings.NewReplacer("NODE", c.Addr(c.Replicas()[0]), "OTHER", c.Addr(c.Replicas()[1]),
 		"SPARE", c.Addr(spare), "META", c.Addr(meta), "DIRECTORY", t.TempDir())
+	run := func(line string) (int, string) {
+		if strings.Contains(line, "FOLLOWER") {
+			shard, err := admin.New(s.client).Shard(t.Context(), "orders.0")
+			if err != nil || len(shard.Followers) == 0 {
+				return 1, fmt.Sprint("there is no follower: ", err)
+			}
+			line = strings.ReplaceAll(line, "FOLLOWER", shard.Followers[0])
+		}
+		return s.tryInTerminal(line)
+	}
 	tested := map[string]bool{}
 	for _, pair := range refusedAndAccepted {
 		refused, accepted := names.Replace(pair[0]), names.Replace(pair[1])
@@ -106,14 +117,14 @@ func TestDryRunsAgreeWithTheirCommands(t *testing.T) {
 		}
 		before := s.catalog()
 		c.Eventually(accepted, func() error { // it may have to wait for the effect of an earlier command
-			exit, output := s.tryInTerminal(accepted + " --dry-run")
+			exit, output := run(accepted + " --dry-run")
 			if exit != 0 || strings.Contains(output, "whether the servers would accept it") {
 				return fmt.Errorf("the dry run prints %s", output)
 			}
 			return nil
 		})
 		assert.Equal(t, before, s.catalog(), "the dry run of %s has changed the cluster", accepted)
-		s.eventuallySucceeds(accepted, s.tryInTerminal)
+		s.eventuallySucceeds(accepted, run)
 	}
 
 	for _, name := range countingDryRuns {
