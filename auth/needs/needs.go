@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/idl/arion/dryname"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
@@ -132,12 +133,8 @@ var Calls = map[string]Need{
 	frame.RPCArionForward:      {ForNodes, 0},
 }
 
-// DryRunSuffix turns the name of a call that changes the catalog into the name of its dry run. A server that cannot
-// make the dry run does not know that name, and so never executes the call by mistake.
-const DryRunSuffix = "_DRY_RUN"
-
 // Of returns the rights that a call, or its dry run, requires.
-func Of(name string) Need { return Calls[strings.TrimSuffix(name, DryRunSuffix)] }
+func Of(name string) Need { return Calls[strings.TrimSuffix(name, dryname.CallSuffix)] }
 
 // commands lists the per-server remote commands that require something other than the default, which is
 // Control on the cluster. The meta leader's commands are declared with their rights in ops/metacmd.

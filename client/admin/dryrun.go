@@ -4,8 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/arionkv/arion/auth/needs"
-	"github.com/arionkv/arion/internal/remotecmd"
+	"github.com/arionkv/arion/idl/arion/dryname"
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
@@ -45,7 +44,7 @@ func (c operation) inDryRun(ctx context.Context) (operation, func(error) error) 
 	if !ok || (c.repeatable && !c.changes) {
 		return c, unchanged
 	}
-	c.rpc += needs.DryRunSuffix
+	c.rpc += dryname.CallSuffix
 	c.repeatable, c.changes = true, false
 	return c, d.end
 }
@@ -57,6 +56,6 @@ func (q commandRequest) inDryRun(ctx context.Context) (commandRequest, func(erro
 		return q, unchanged
 	}
 	q.Command = new(*q.Command)
-	q.Cmd = remotecmd.DryRunPrefix + q.Cmd
+	q.Cmd = dryname.CommandPrefix + q.Cmd
 	return q, d.end
 }

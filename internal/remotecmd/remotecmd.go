@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/arionkv/arion/idl/arion/dryname"
 )
 
 // Func runs one command. The returned text goes to the operator as it is; an
@@ -24,9 +26,6 @@ type Command struct {
 	// DryRun, if set, makes the checks of Run without changing anything.
 	DryRun Func
 }
-
-// DryRunPrefix turns the name of a command into the name of its dry run. If the command has none, that name is unknown.
-const DryRunPrefix = "dry-run:"
 
 // Registry is a set of commands. Safe for concurrent use.
 type Registry struct {
@@ -54,7 +53,7 @@ func (r *Registry) Add(c Command) {
 // Call runs a command and returns its text. An unknown name is answered with a
 // text that says so, as the tools expect.
 func (r *Registry) Call(name string, args []string) string {
-	plain, dry := strings.CutPrefix(name, DryRunPrefix)
+	plain, dry := strings.CutPrefix(name, dryname.CommandPrefix)
 	r.mu.RLock()
 	c := r.commands[plain]
 	r.mu.RUnlock()

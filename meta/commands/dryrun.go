@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/arionkv/arion/internal/remotecmd"
+	"github.com/arionkv/arion/idl/arion/dryname"
 	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/ops/metacmd"
 )
@@ -20,7 +20,7 @@ var withDryRun = []string{
 // namedOrDryRun is like named, but also finds the dry runs. A dry run needs the same rights and arguments as its
 // command, and its reply is empty.
 func namedOrDryRun(name string) *command {
-	plain, dry := strings.CutPrefix(name, remotecmd.DryRunPrefix)
+	plain, dry := strings.CutPrefix(name, dryname.CommandPrefix)
 	if !dry || !slices.Contains(withDryRun, plain) {
 		return named(name)
 	}

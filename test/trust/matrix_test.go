@@ -27,6 +27,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/arion/dryname"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -202,7 +203,7 @@ func TestEveryCall(t *testing.T) {
 			}
 			c := dial(t, s.Addr(server), dir)
 			for _, name := range names {
-				need, known := needs.Calls[strings.TrimSuffix(name, needs.DryRunSuffix)]
+				need, known := needs.Calls[strings.TrimSuffix(name, dryname.CallSuffix)]
 				require.True(t, known || name != unforwarded(name), "%s of %s is in no table: enter it in needs.Calls", name, server)
 				require.Contains(t, calls.All, unforwarded(name), "enter it in test/calls, so that it is tried")
 				if calls.All[unforwarded(name)].Result == nil || need.Scope == needs.ByCommand {
@@ -221,7 +222,7 @@ func TestEveryCall(t *testing.T) {
 
 // unforwarded is the call that metas pass on to each other under this name, or whose dry run it is.
 func unforwarded(name string) string {
-	return strings.TrimSuffix(strings.TrimSuffix(name, "_FWD"), needs.DryRunSuffix)
+	return strings.TrimSuffix(strings.TrimSuffix(name, "_FWD"), dryname.CallSuffix)
 }
 
 var rewrite = flag.Bool("rewrite", false, "write the table of calls into docs/reference/security.md")

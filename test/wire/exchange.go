@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/arionkv/arion/auth/needs"
+	"github.com/arionkv/arion/idl/arion/dryname"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/calls"
 )
@@ -90,7 +90,7 @@ func Decode(reply []byte) (Answer, error) {
 	if len(body) == 0 {
 		return a, nil
 	}
-	call, ok := calls.All[strings.TrimSuffix(strings.TrimSuffix(name, "_FWD"), needs.DryRunSuffix)]
+	call, ok := calls.All[strings.TrimSuffix(strings.TrimSuffix(name, "_FWD"), dryname.CallSuffix)]
 	if !ok || call.Result == nil {
 		return a, fmt.Errorf("no result type for %s", name)
 	}

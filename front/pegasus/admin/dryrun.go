@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/arionkv/arion/auth/needs"
+	"github.com/arionkv/arion/idl/arion/dryname"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/meta/catalog"
@@ -24,7 +24,7 @@ func dryRuns(methods []*method) (all []*method) {
 			continue
 		}
 		dry := *m
-		dry.name, dry.writes = m.name+needs.DryRunSuffix, false
+		dry.name, dry.writes = m.name+dryname.CallSuffix, false
 		dry.serve = func(ctx context.Context, state *catalog.State, q frame.Message, r reply) error {
 			return api.DryRun(ctx, func(ctx context.Context) error { return m.serve(ctx, state, q, r) })
 		}
