@@ -62,6 +62,10 @@ func checkWipesOf(ctx context.Context, wiped, kept linkedTable) error {
 		return &Failure{Kind: client.ErrDenied, Cause: err,
 			What:   "checking for earlier wipes requires the read right on both tables",
 			Advice: "grant that right, or drop the other cluster's table and run dup add"}
+	case errors.Is(err, client.ErrTimeout):
+		return &Failure{Kind: client.ErrTimeout, Cause: err, Why: err.Error(),
+			What:   "the check for earlier wipes did not finish, and nothing was changed",
+			Advice: "the check may scan both tables; run the command again with a longer --timeout"}
 	case hidden:
 		return &Failure{Kind: ErrState,
 			What: fmt.Sprintf("%s was wiped or truncated earlier, and duplication would apply that to older records of %s",
