@@ -51,6 +51,9 @@ func TestImportDecidesTypesFromWholeColumns(t *testing.T) {
 			"1,250|0,125": "1.250 0.125", "1,234,567|5": "1234567 5", "1\u00a0234|12": "1234 12", "5%|$4": `"5%" "$4"`,
 			"1.5|2,5": `"1.5" "2,5"`, "101,102,103|104": `"101,102,103" "104"`, "612 345 678|": `"612 345 678" ""`,
 			"10.100.200.100|": `"10.100.200.100" ""`, "356,064|008": `"356,064" "008"`,
+			"1,25|2,5": "1.25 2.5", "5.|3.5": "5 3.5", "1e5|2e-05": "1e5 2e-05", "+1.5|-2": "1.5 -2",
+			"1.|2.": `"1." "2."`, "1E5|12E3": `"1E5" "12E3"`, "+4930123|-1": `"+4930123" "-1"`,
+			"+1.5550100|+49.30123": `"+1.5550100" "+49.30123"`,
 		} {
 			for _, delimiter := range []string{",", ";", "\t"} {
 				assert.Equal(t, want, s.column(delimiter, cells, ""), "%q with %q", cells, delimiter)
@@ -75,13 +78,15 @@ func TestImportRefusesAnOpenDecimalSeparator(t *testing.T) {
 				require.Equal(t, tc.comma, s.column(tc.delimiter, tc.cells, "--decimal_comma"+types))
 			}
 		}
-		for _, file := range []string{"id,v\na,\"1,2\"\n", "id;v;w\na;356,064;2,5\nb;840;1\n"} {
+		for _, file := range []string{
+			"id,v\na,\"1,2\"\n", "id;v;w\na;356,064;2,5\nb;840;1\n", "id;v;w\na;52.520;1,5\nb;48.137;2,5\n",
+		} {
 			s.write("x.csv", file)
 			s.refusesImport(importByID, "[ambiguous-number]")
 		}
 		for file, want := range map[string]string{
 			"id;v;w\na;1,250;2,5\n": "1.250", "id;v;w\na;1.200;2.5\n": "1.200", "id,v,w\na,\"1,250\",2.5\n": "1250",
-			"id;v;w\na;1.200;2,5\nb;3;1\n": "1200", "id;v;w\na;1.200;2,5\n": "1200",
+			"id;v;w\na;1.200;2,5\nb;3;1\n":     "1200",
 			"id,v,w\na,\"6,718\",1\nb,776,2\n": "6718", "id,v,w\na,\"12,426\",\"6,718\"\nb,\"1,158\",776\n": "12426",
 		} {
 			s.write("x.csv", file)

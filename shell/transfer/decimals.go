@@ -79,12 +79,10 @@ func isInThrees(text []byte) bool {
 	return len(text) == 3 && countDigits(text) == 3
 }
 
-// mayBeList reports whether a number with a decimal comma could also be two whole numbers.
+// mayBeList reports whether a number with a decimal comma is two rising digits, like the answers to a multiple choice.
 func mayBeList(n number) bool {
-	if n.group != 0 || len(n.whole) == 0 || len(n.exponent) > 0 {
-		return false
-	}
-	return len(n.fraction) <= len(",5") || (n.fraction[1] != '0' && n.whole[0] != '0')
+	isPair := n.sign == 0 && len(n.whole) == 1 && len(n.fraction) == len(",5") && len(n.exponent) == 0
+	return isPair && n.whole[0] < n.fraction[1]
 }
 
 // areCodes reports whether the cells look like lists of codes or telephone numbers, such as 612 345 678.
@@ -121,9 +119,12 @@ func (s *separators) decide(all convention, declared bool) (decimal byte, doubt 
 		return ',', s.listComma
 	case all.flag != 0:
 		return all.flag, ""
-	case s.openComma == "" && (s.openPoint == "" || !mayGroup):
+	case s.openComma == "" && (s.openPoint == "" || onlyPoints || !mayGroup):
 		return '.', ""
-	case s.openComma != "" && !s.uneven && !declared: // 356,064 may be two codes
+	case s.openComma == "" && s.plain && onlyCommas:
+		return ',', ""
+	case s.openComma == "" || s.openPoint != "": // 52.520 may be a coordinate, whatever the other columns have
+	case !s.uneven && !declared: // 356,064 may be two codes
 	case onlyPoints:
 		return '.', ""
 	case onlyCommas:

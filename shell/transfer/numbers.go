@@ -89,16 +89,21 @@ func (n *number) hasLeadingZero() bool { return len(n.whole) > 1 && n.whole[0] =
 
 func (n *number) isInteger() bool { return len(n.fraction)+len(n.exponent) == 0 }
 
-// mayBeCode reports whether the text is more likely a code than a quantity: 007, +49301234, "5.", the identifier
-// 12e3, or a whole number beyond 64 bits.
-func (n *number) mayBeCode() bool {
+// isCode reports whether the text is a code rather than a quantity: 007, +49301234, or a whole number beyond 64 bits.
+func (n *number) isCode() bool {
 	if n.isInteger() && len(n.whole) > 18 {
 		if _, err := strconv.ParseInt(string(n.appendJSON(nil)), 10, 64); err != nil {
 			return true
 		}
 	}
+	const shortestPhoneNumber = 7
+	return n.hasLeadingZero() || (n.sign == '+' && n.isInteger() && len(n.whole) >= shortestPhoneNumber)
+}
+
+// mayBeCode reports whether codes and quantities both have the number's form: +49, "5." or 12e3.
+func (n *number) mayBeCode() bool {
 	bareExponent := len(n.fraction) == 0 && len(n.exponent) > 0 && countDigits(n.exponent[1:]) > 0
-	return n.sign == '+' || n.hasLeadingZero() || len(n.fraction) == 1 || bareExponent
+	return n.sign == '+' || len(n.fraction) == 1 || bareExponent
 }
 
 // appendJSON appends n as a JSON number. It keeps all digits, because queries compare and add numbers exactly.

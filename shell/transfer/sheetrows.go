@@ -67,11 +67,14 @@ func (r *sheetRows) peek(i int) bool {
 	for len(r.ahead) <= i && r.err == nil {
 		var next SheetRow
 		next, r.err = r.sheet.Next()
+		hasText := slices.ContainsFunc(next.Cells, func(text string) bool { return text != "" })
 		for len(next.Cells) > 0 && strings.TrimSpace(next.Cells[len(next.Cells)-1]) == "" {
 			next.Cells = next.Cells[:len(next.Cells)-1]
 		}
 		if r.err == nil && len(next.Cells) > 0 {
 			r.ahead = append(r.ahead, next)
+		} else if r.err == nil && hasText {
+			r.m.warnings.skip(next.Number, remark("skipped, because it has only white space"))
 		}
 	}
 	return i < len(r.ahead)

@@ -36,6 +36,10 @@ type surveyedColumn struct {
 	separators
 	infinity string // describes the first cell that is an infinity
 	inexact  bool   // a float cannot hold some number
+	// possibleCode describes the first cell such as +49 or 12e3. It is a number only if hasQuantity is true, because
+	// some other cell is negative or has a fraction.
+	possibleCode string
+	hasQuantity  bool
 	// hours counts the cells of a time column that are both a Unix time and a date with an hour.
 	hours  int64
 	stored []cellType // the types of this field in the table's documents
@@ -110,9 +114,14 @@ func (c *surveyedColumn) observeNumber(m *mapper, line int64, text []byte, typed
 	} else {
 		var ok bool
 		n, ok = c.separators.observe(line, text, m.delimiter)
-		if !ok || n.mayBeCode() {
+		if !ok || n.isCode() {
 			return false
 		}
+	}
+	if typed || !n.mayBeCode() {
+		c.hasQuantity = c.hasQuantity || n.sign == '-' || !n.isInteger()
+	} else if c.possibleCode == "" {
+		c.possibleCode = describeCell(line, text)
 	}
 	const exactDigits = 15
 	if m.Model == setting.ModelBins && (len(text) > exactDigits || len(n.exponent) > 0) {
@@ -157,7 +166,7 @@ func (c *surveyedColumn) kind() cellType {
 	case cells == 0 && (c.missing == 0 || (len(c.stored) > 0 && !slices.Contains(c.stored, typeText))):
 		return typeEmpty
 	case cells == 0:
-	case c.numbers == cells && !c.areMixed() && !c.areCodes():
+	case c.numbers == cells && !c.areMixed() && !c.areCodes() && (c.possibleCode == "" || c.hasQuantity):
 		return typeNumber
 	case c.bools == cells:
 		return typeBool
@@ -205,7 +214,7 @@ func (s *Survey) Conclude() (Inferred, []warn.Warning) {
 	for _, c := range s.columns {
 		if c.kind() == typeNumber {
 			all.points = all.points || c.point != "" || c.groupsWithCommas()
-			all.commas = all.commas || c.comma != "" || (c.listComma != "" && c.declared != "")
+			all.commas = all.commas || c.comma != ""
 		}
 	}
 	inferred := Inferred{Types: map[string]cellType{}, Commas: map[string]bool{}, List: []string{}}
@@ -260,7 +269,7 @@ func (s *Survey) concludeType(c *surveyedColumn, inferred *Inferred, found *Find
 			c.name, typesFlag(c.name, typeNumber)))
 	case c.numbers >= c.texts && c.numbers > 0:
 		found.add(0, remark("the column %.60q is stored as text: %s", c.name,
-			cmp.Or(c.firstText, "its cells are not all numbers of one kind")))
+			cmp.Or(c.firstText, c.possibleCode, "its cells are not all numbers of one kind")))
 	}
 }
 

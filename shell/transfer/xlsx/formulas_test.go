@@ -66,3 +66,10 @@ func TestErrorCellsAreEmpty(t *testing.T) {
 	require.Equal(t, "2: | 3:#1", values)
 	require.Contains(t, warnings, "cell B2: an error")
 }
+
+func TestARowOfOnlySpacesIsReported(t *testing.T) {
+	spaces := `<row r="3"><c t="inlineStr"><is><t> </t></is></c></row><row r="4"><c/></row>`
+	values, warnings := read(t, workbook(t, header+row(2, `<v>1</v>`)+spaces+row(5, `<v>2</v>`), nil), "People")
+	require.Equal(t, "2:1 | 5:2", values)
+	require.Equal(t, "line 3: skipped, because it has only white space", warnings)
+}
