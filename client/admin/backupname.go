@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/internal/timeouts"
 )
 
 // unnamedPlan matches the names that PlanName gives to backups without a name.
@@ -22,7 +23,7 @@ func (a *Admin) PlanName(ctx context.Context, o BackupOptions) (string, error) {
 	}
 	plans, err := a.BackupPlans(ctx)
 	if err != nil && !errors.Is(err, client.ErrNotSupported) { // a server that lacks the command has no plans
-		return "", fmt.Errorf("choose a name for the backup's plan: %w", err)
+		return "", timeouts.Expose(fmt.Errorf("choose a name for the backup's plan: %w", err))
 	}
 	return freePlanName(plans, o)
 }
