@@ -572,7 +572,7 @@ struct duplicate_request {
   4: optional binary notes_from  // instead of changes: read the notes of transactions with names from here; see docs/formats/record.md
   5: optional binary notes_to    // and below this; copy_next of the response says where to go on; see docs/formats/record.md
   6: optional binary rules       // wipes and truncations to check; see docs/formats/calls.md
-  7: optional binary rules_from  // instead of changes: list the rules, or check them from this stored key on
+  7: optional binary rules_from  // instead of changes: list the rules, or check them from this stored key on; see docs/formats/calls.md
 }
 
 struct duplicate_response {
