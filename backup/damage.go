@@ -52,11 +52,16 @@ func noteDamage(ctx context.Context, s store.Store, object string, failure error
 	return failure
 }
 
-// noteIntact removes the marker of an object that has been repaired. If that fails, the next backup removes it.
-func noteIntact(ctx context.Context, s store.Store, object string) {
-	if marked, _ := s.Has(ctx, object+damagedSuffix); marked {
-		_ = s.Remove(ctx, object+damagedSuffix)
+// noteIntact removes the marker of an object that has been repaired.
+func noteIntact(ctx context.Context, s store.Store, object string) error {
+	marker := object + damagedSuffix
+	if marked, err := s.Has(ctx, marker); !marked || err != nil {
+		return err
 	}
+	if err := s.Remove(ctx, marker); err != nil {
+		return fmt.Errorf("%s is intact, but a restore will refuse it until you delete %s: %w", object, marker, err)
+	}
+	return nil
 }
 
 // An Inventory is a listing of a store's files.

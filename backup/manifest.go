@@ -441,7 +441,7 @@ func (f *File) verify(ctx context.Context, s store.Store, key []byte) error {
 	}
 	_, err = io.Copy(io.Discard, r)
 	if err == nil {
-		noteIntact(ctx, s, ObjectOf(f.SHA256, key))
+		err = noteIntact(ctx, s, ObjectOf(f.SHA256, key))
 	}
 	return errors.Join(err, r.Close())
 }
