@@ -7,7 +7,6 @@
 package archive
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -127,7 +126,7 @@ func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) er
 	if err := r.awaitMount(ctx, t, at); err != nil {
 		return err
 	}
-	if err := cmp.Or(store.CheckEndpoint(ctx, at, t.URL), store.CheckKey(ctx, at, store.Mark)); err != nil {
+	if err := store.CheckKey(ctx, at, store.Mark); err != nil {
 		return err
 	}
 	at = store.Guard(at)

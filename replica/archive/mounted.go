@@ -2,7 +2,6 @@ package archive
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/arionkv/arion/backup/store"
@@ -13,11 +12,12 @@ import (
 // or if ctx is done. During the wait, the shard retains its changes for as long as the changes.keep setting
 // allows.
 //
-// A directory counts as mounted once it contains a backup. Changes cannot be restored without a backup to start
-// from, so waiting for the first backup loses nothing.
+// A location counts as mounted once a backup has claimed it. Changes cannot be restored without a backup to start
+// from, so waiting for the first backup loses nothing. That applies to a bucket too: until it is claimed, nothing shows
+// whether this server has the right key.
 func (r *Runner) awaitMount(ctx context.Context, t Target, at store.Store) error {
 	for first := true; ; first = false {
-		if err := store.CheckMount(ctx, at); !errors.Is(err, store.ErrNotMounted) {
+		if claimed, err := at.Has(ctx, store.Mark); claimed || err != nil {
 			return err
 		}
 		t.Task.Report(fmt.Errorf("%s: %w", t.URL, store.ErrNotMounted))

@@ -256,13 +256,17 @@ func TestServersAgreeOnTheKeyBeforeAnyUpload(t *testing.T) {
 				f.refuses("backup create s3://a users --wait", "disagree on the encryption key")
 				require.Empty(f, a.below(""))
 
+				f.must("envs set changes.archive s3://a --table users")
+				f.must("set key sort early --table users")
+				time.Sleep(15 * time.Second)
+				require.Empty(f, a.below("changes/"), "before the first backup")
+
 				// The location has been claimed while the replica server was down.
 				stores, err := store.Configured("", keys.meta)
 				require.NoError(f, err)
 				at, err := stores.Open("s3://a")
 				require.NoError(f, err)
 				require.NoError(f, at.Put(f.ctx, store.Mark, 4, strings.NewReader("test")))
-				f.must("envs set changes.archive s3://a --table users")
 				f.must("set key sort later --table users")
 				time.Sleep(15 * time.Second)
 				require.Empty(f, a.below("changes/"))
