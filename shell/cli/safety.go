@@ -43,14 +43,14 @@ type Plan struct {
 // nothingChecked is the value of Plan.Unchecked for a plan that was made without querying the servers.
 const nothingChecked = "whether the servers would accept it"
 
-// check runs p.Check. If the server does not support the check or denies access, the dry run still succeeds
+// check runs p.Check. If the server does not support the check, the dry run still succeeds
 // and reports that nothing was checked.
 func (p *Plan) check(ctx context.Context, a *admin.Admin) error {
 	if p.Check == nil {
 		return nil
 	}
 	err := p.Check(ctx, a, p)
-	if errors.Is(err, client.ErrNotSupported) || errors.Is(err, client.ErrDenied) {
+	if errors.Is(err, client.ErrNotSupported) {
 		p.Unchecked = nothingChecked
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/idl/arion/dryname"
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -39,6 +40,13 @@ func TestDryRunSaysThatTheServersHaveNotCheckedIt(t *testing.T) {
 		require.Equal(t, "3", s.cells("replicas", "table list --like temp"))
 		s.says("upgrade.status", "address role alive version knows_level cluster_level\na:1 meta true 0.2.0 2 2")
 		require.Contains(t, s.ok("cluster finalize --dry-run"), "would change nothing")
+	})
+}
+
+func TestDryRunThatIsDeniedFails(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.refuse(frame.RPCDropApp+dryname.CallSuffix, "ERR_ACL_DENY")
+		require.Contains(t, s.ends(ExitRefused, "drop temp --dry-run"), "ERR_ACL_DENY")
 	})
 }
 

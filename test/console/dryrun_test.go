@@ -127,6 +127,12 @@ func TestDryRunsAgreeWithTheirCommands(t *testing.T) {
 		s.eventuallySucceeds(accepted, run)
 	}
 
+	s.terminal("create twice -p 2 -r 1 -e default_ttl=60")
+	exit, output := s.tryInTerminal("create twice -p 2 -r 1 -e default_ttl=60 --dry-run")
+	assert.Zero(t, exit, output)
+	assert.Contains(t, output, "unchanged")
+	assert.NotContains(t, output, "succeed")
+
 	for _, name := range countingDryRuns {
 		tested[name] = true
 	}

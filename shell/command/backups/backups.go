@@ -3,6 +3,7 @@ package backups
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/client/admin/verify"
 	"github.com/arionkv/arion/internal/duration"
@@ -105,7 +107,8 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 		Unchecked: "whether the servers can write to the location"}
 	p.Check = func(ctx context.Context, a *admin.Admin, _ *cli.Plan) error {
 		for _, table := range tables {
-			if _, err := a.GetTable(ctx, table); err != nil {
+			// A backup needs no right to list its tables.
+			if _, err := a.GetTable(ctx, table); err != nil && !errors.Is(err, client.ErrDenied) {
 				return err
 			}
 		}

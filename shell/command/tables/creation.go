@@ -21,10 +21,10 @@ import (
 // replica that was assigned to a failed server does not start until it is replaced.
 const wholeTimeout = 3 * time.Second
 
-// planForExisting returns the plan of create for a table that exists. The meta servers compare only its shape and model
-// with the request, so the settings are compared here, as admin.CreateTable does after their reply.
+// planForExisting returns the plan of create for a table that exists with the requested shape and model. The meta
+// servers compare nothing else, so the settings are compared here, as admin.CreateTable does after their reply.
 func planForExisting(c *cli.Run, t *admin.Table, o admin.CreateOptions) (cli.Plan, error) {
-	if differences := o.Differences(*t); len(differences) > 0 && matchesRequest(t, o) {
+	if differences := o.Differences(*t); len(differences) > 0 {
 		return cli.Plan{}, c.WouldFail("table "+cli.Quoted(t.Name)+" exists with "+strings.Join(differences, "; "),
 			"use envs set to change its settings")
 	}
@@ -56,7 +56,8 @@ func createToFit(ctx context.Context, c *cli.Run, name string, o admin.CreateOpt
 		return id, whole, err
 	}
 	o.Replicas = 1
-	if id, whole, err = createTable(ctx, c, name, o); err == nil {
+	id, whole, err = createTable(ctx, c, name, o)
+	if err == nil && !c.Previews() {
 		_, _ = fmt.Fprintln(c.Session.Printer.Err, "the table has only one replica, because this cluster has one "+
 			"replica server: if that server's disk fails, the records are lost")
 	}

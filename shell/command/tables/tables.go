@@ -255,7 +255,7 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 	look := func(ctx context.Context, _ *admin.Admin) (cli.Plan, error) {
 		before = findLiveTable(ctx, c, name)
 		o = onlyAsGiven(c, o, before)
-		if before != nil && c.Previews() {
+		if before != nil && c.Previews() && matchesRequest(before, o) {
 			return planForExisting(c, before, o)
 		}
 		return cli.Plan{Act: act}, nil
@@ -268,7 +268,7 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 // create creates a table and prints the result. before is the table that had the name earlier, or nil.
 func create(ctx context.Context, c *cli.Run, name string, o admin.CreateOptions, before *admin.Table) error {
 	id, whole, err := createToFit(ctx, c, name, o)
-	if err != nil {
+	if err != nil || c.Previews() { // a dry run succeeds if the table exists
 		return err
 	}
 	if !whole {
