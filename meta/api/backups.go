@@ -169,7 +169,7 @@ func (s *Service) CancelPlan(ctx context.Context, state *catalog.State, name str
 		return fault.Errorf(fault.NotFound, "there is no plan %q", name)
 	}
 	p, _ := plan.Parse(was) // an unreadable plan can be cancelled too
-	if began := MillisOf(cmp.Or(p.Run, p.Last.ID)); began >= s.unusedSecond("").Unix()*1000 {
+	if began := MillisOf(cmp.Or(p.Run, p.Last.ID)); began >= s.unusedSecond("").Unix()*1000 && !isDryRun(ctx) {
 		s.cancelledMS.Store(began)
 	}
 	return s.apply(ctx, &catalog.ChangePlan{Name: name, Was: was})

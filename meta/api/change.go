@@ -124,7 +124,11 @@ func (s *Service) audit(ctx context.Context, d catalog.Difference, outcome error
 	if d.Before != nil && d.Before.Name != table {
 		table = d.Before.Name + "," + table
 	}
+	call := changeCall
+	if isDryRun(ctx) {
+		call += " (dry run)"
+	}
 	s.Guard.Audit(who, auth.Event{
-		Remote: who.Address(), Call: changeCall, Table: table, Settings: d.Settings(), Want: acl.Metadata, Err: outcome,
+		Remote: who.Address(), Call: call, Table: table, Settings: d.Settings(), Want: acl.Metadata, Err: outcome,
 	})
 }
