@@ -94,6 +94,8 @@ type tableView struct {
 	Delayed  *float64    `json:"delayed_per_sec"` // by throttling
 	Rejected *float64    `json:"rejected_per_sec"`
 	Backup   *backupView `json:"backup,omitempty"`
+	// BackupUnknown is set if no backup was found, but not all locations could be examined.
+	BackupUnknown bool `json:"backup_unknown,omitempty"`
 
 	QueueP99   *float64           `json:"queue_p99_ms"`
 	Rejections map[string]float64 `json:"busy_per_sec,omitempty"` // by cause
@@ -234,13 +236,14 @@ func tableViews(before, now *ops.Cluster) []tableView {
 	for _, t := range now.Tables {
 		s := services[t.Name]
 		whole, writable, _ := ops.Health(t.Places)
-		size := sizes[t.ID].Total()
+		size, backed := sizes[t.ID].Total(), ops.BackupOf(now, &t)
 		all = append(all, tableView{
 			ID: t.ID, Name: t.Name, Partitions: t.Partitions, Shards: len(t.Places), Whole: whole, Writable: writable, Replicas: t.Replicas,
 			Bytes: sizes[t.ID].Largest(), Records: size.Records, loadView: viewOfLoad(loads[t.Name]), Model: t.Model,
 			ReadP99: known(1000 * s.ReadP99), WriteP99: known(1000 * s.WriteP99), Delayed: known(s.Delayed), Rejected: known(s.Rejected),
 			QueueP99: known(1000 * s.QueueP99), Rejections: s.Rejections,
-			Backup: viewOfBackup(ops.BackupOf(now, &t)), KeyOrder: t.KeyOrder, Troubles: troubleViews(now, &t),
+			Backup: viewOfBackup(backed), BackupUnknown: backed.Unknown,
+			KeyOrder: t.KeyOrder, Troubles: troubleViews(now, &t),
 		})
 	}
 	return all

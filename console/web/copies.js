@@ -14,14 +14,14 @@ export function Copies({cluster: {tables}}) {
   if (!data) return html`<h1>Backups and duplications</h1><${Loading} error=${error} />`;
   const {plans, duplications} = data;
   // A user who may not see the backups or duplications cannot conclude that there are none.
-  const unknown = plans.refused || duplications.refused;
-  const worstLoss = unknown ? 'unknown' : html`<strong class="critical">everything</strong>`;
+  const unknown = t => plans.refused || duplications.refused || t.unexamined;
+  const worstLoss = t => unknown(t) ? 'unknown' : html`<strong class="critical">everything</strong>`;
   return html`<h1>Backups and duplications</h1>
     <section><h2>If this cluster were lost now</h2>
       <${Grid} caption="What would be lost" search="name" empty="There are no tables yet." rows=${tables.map(t => lossOf(t, duplications.rows))} columns=${[
         {name: 'name', label: 'Table', show: t => html`<a href=${'#/table/' + encodeURIComponent(t.name)}>${t.name}</a>`},
-        {name: 'seconds', label: 'You would lose', wide: true, show: t => (t.by ? `the writes of the last ${duration(t.seconds)}` : worstLoss)},
-        {name: 'by', label: 'Protected by', wide: true, show: t => t.by || (unknown ? 'unknown' : 'neither a backup nor a duplication')},
+        {name: 'seconds', label: 'You would lose', wide: true, show: t => (t.by ? `the writes of the last ${duration(t.seconds)}` : worstLoss(t))},
+        {name: 'by', label: 'Protected by', wide: true, show: t => t.by || (unknown(t) ? 'unknown' : 'neither a backup nor a duplication')},
       ]} />
       <p class="quiet">This takes into account the newest backup of each table whose files are all present, change archives, and duplications that have finished their initial copy. It assumes that they are stored outside the cluster.</p></section>
     <section><h2>Backup plans</h2><${Problem} text=${plans.refused} />
@@ -48,5 +48,5 @@ function lossOf(table, duplications) {
   const {backup} = table;
   if (backup) copies.push({seconds: backup.age_seconds, by: `the backups of plan ${backup.plan}${backup.archived ? ' and its change archive' : ''}`});
   const best = copies.sort((a, b) => a.seconds - b.seconds)[0] ?? {seconds: Infinity, mark: 'troubled'};
-  return {name: table.name, ...best};
+  return {name: table.name, unexamined: table.backup_unknown, ...best};
 }

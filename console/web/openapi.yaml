@@ -345,6 +345,7 @@ components:
             plan: {type: string}
             archived: {type: boolean, description: the archive of changes continues the backup}
             age_seconds: {type: number}
+        backup_unknown: {type: boolean, description: "no backup was found, but a location could not be examined"}
         reads_per_sec: {type: [number, "null"]}
         writes_per_sec: {type: [number, "null"]}
         scans_per_sec: {type: [number, "null"]}
