@@ -28,7 +28,7 @@ export function Record({chosen, ...rest}) {
 function describeExpiry(old, ttl) {
   if (ttl === null) return old.expires ? 'Its expiry stays as it is.' : 'It stays permanent.';
   if (ttl) return `The record will expire after ${plural(ttl, 'second')}.`;
-  return 'The record will have no TTL of its own.';
+  return 'The record will have no TTL of its own, so the default_ttl of the table applies, if it has one.';
 }
 
 function describeCondition(model, key) {

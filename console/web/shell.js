@@ -1,5 +1,5 @@
 // The shell in the page: the commands of arion shell, without those that touch files.
-import {html, useEffect, useRef, useState} from './lib/preact.js';
+import {html, useEffect, useLayoutEffect, useRef, useState} from './lib/preact.js';
 import {complete, execute} from './api.js';
 import {agree} from './parts.js';
 
@@ -16,6 +16,12 @@ export function Shell({cluster, place: [command = '']}) {
   const [shown, setShown] = useState(0); // the length of the running entry's output
   const input = useRef(), end = useRef();
   useEffect(() => { input.current.focus(); }, []);
+  // A dialog returns the focus while the field is read-only. Chromium then ignores typing until it is focused anew.
+  useLayoutEffect(() => {
+    if (busy) return;
+    input.current.blur();
+    input.current.focus();
+  }, [busy]);
   useEffect(() => { end.current.scrollIntoView({block: 'nearest'}); }, [log.length, busy, shown]);
 
   const enter = async e => {
@@ -43,7 +49,6 @@ export function Shell({cluster, place: [command = '']}) {
       entry.text += error.message;
     }
     setBusy(false);
-    setTimeout(() => input.current && input.current.focus());
   };
 
   const key = async e => {

@@ -128,6 +128,8 @@ func TestSuggestionsResolveTheirFindings(t *testing.T) {
 		s.follow(c.suggestion, c.name)
 		s.awaitNoFinding(c.code)
 	}
+	s.do(chromedp.KeyEvent("help")) // the prompt accepts keys after a dialog
+	s.until(`document.querySelector('` + commandLine + `').value === 'help'`)
 }
 
 func TestBackupsInS3(t *testing.T) {
