@@ -591,7 +591,7 @@ struct duplicate_response {
   14: optional bool exact_expiry // the cluster takes puts with an expiry in milliseconds, see package kv/feed
   15: optional bool tracks_keys  // as tracks, for a table of model records
   16: optional i32 release_level // of the cluster; servers before level 8 do not tell
-  17: optional binary rules      // the shard's own wipes and truncations, if the request's rules are empty
+  17: optional binary rules      // the shard's own rules, if the request has none; see docs/formats/calls.md
   18: optional bool hidden       // the request's rules would hide a live record
 }
 
