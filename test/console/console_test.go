@@ -353,9 +353,8 @@ func TestLogin(t *testing.T) {
 	s.shows("You do not have the rights for this page.")
 	s.open("shell/drop users")
 	s.do(chromedp.SendKeys(`//textarea[@aria-label="Command"]`, "\r"))
-	s.do(chromedp.SendKeys("dialog input", "users"))
-	s.press("Confirm")
 	s.shows("ERR_ACL_DENY")
+	require.False(t, evaluate[bool](s, `!!document.querySelector('dialog')`), "a denied change needs no confirmation")
 	s.open("")
 	s.logOut()
 
