@@ -87,9 +87,10 @@ func (w *world) lock() (unlock func()) {
 
 // run lets the shard be led for a while.
 func (w *world) run(d time.Duration) ops.Duplication {
+	targets := []Target{w.target}
 	w.mu.Unlock()
 	defer w.mu.Lock()
-	w.runner.Tick([]Target{w.target})
+	w.runner.Tick(targets)
 	time.Sleep(d)
 	synctest.Wait()
 	return w.runner.Status()[0]
