@@ -41,6 +41,9 @@ while read -r dir; do
   packages[$module]+=" ./$(realpath --relative-to="$module" "$dir")"
 done < <(since AMR '*.go' "${1:-}" | grep -v /testdata/ | xargs -r dirname | sort -u)
 root=$PWD
+# Cached findings contain absolute paths. With a cache shared between checkouts, the linter stops recognising generated
+# files once another checkout has been deleted.
+export GOLANGCI_LINT_CACHE=${GOLANGCI_LINT_CACHE:-$root/.build/golangci-lint}
 for module in "${!packages[@]}"; do
   read -ra dirs <<<"${packages[$module]}"
   if [[ $module == . ]]; then workspace=$root/go.work; else workspace=off; fi
