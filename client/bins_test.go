@@ -341,8 +341,8 @@ func TestBinsWaitForTheSuccessorOfADeadLeader(t *testing.T) {
 		s.Node(0).Stop()
 		time.AfterFunc(2*time.Second, func() { s.leadAll(1) })
 		table := must(s.tab.Bins(t.Context()))
-		defer table.Close()
 		must(table.Operate(t.Context(), ada, addOne, client.BinWrite{}))
+		require.NoError(t, table.Close())
 	})
 }
 

@@ -75,7 +75,7 @@ func TestFileWithoutRowsImportsNothing(t *testing.T) {
 			require.Contains(t, s.ok("import x.csv "+flags), "0 records imported")
 		}
 		s.refusesImport("import x.csv --hash_key_column id --spread", `no column "id"`)
-		s.write("x.csv", "Unauthorized\n")
+		s.write("x.csv", "Forbidden\n")
 		s.refusesImport("import x.csv --document", "looks like data")
 		s.write("x.csv", "\n")
 		require.Contains(t, s.ok("import x.csv --hash_key_column sku --spread"), "0 records imported")

@@ -82,7 +82,7 @@ func (f *fixture) protection() (tables, codes []string) {
 	}
 	for _, found := range findings {
 		if strings.HasPrefix(found.Subject, "backups ") {
-			codes = append(codes, string(found.Code))
+			codes = append(codes, found.Code)
 		}
 	}
 	return tables, codes

@@ -236,7 +236,7 @@ func (s *stage) asRoot(line string) string {
 		Metas: s.cluster.Metas(), Timeout: patience, Printer: &render.Printer{Out: &out, Err: &out, Format: render.JSON},
 	}
 	if s.certs != "" {
-		session.Proof.Cert = filepath.Join(s.certs, cert.Root)
+		session.Cert = filepath.Join(s.certs, cert.Root)
 	}
 	defer session.Close()
 	commands, err := parse.Line(line)

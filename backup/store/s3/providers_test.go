@@ -50,12 +50,13 @@ func TestArchivedObjects(t *testing.T) {
 			w.Header().Set("Last-Modified", "Thu, 17 Dec 2026 03:00:00 GMT")
 			w.Header().Set("X-Amz-Storage-Class", tc.class)
 			w.Header().Set("X-Amz-Archive-Status", tc.tier)
-			if r.Method == http.MethodHead {
+			switch {
+			case r.Method == http.MethodHead:
 				w.Header().Set("Content-Length", "0")
-			} else if r.URL.Query().Has("list-type") {
+			case r.URL.Query().Has("list-type"):
 				_, _ = fmt.Fprintf(w, "<ListBucketResult><Contents><Key>prefix/%s</Key>"+
 					"<StorageClass>%s</StorageClass></Contents></ListBucketResult>", name, tc.class)
-			} else if r.Method == http.MethodGet && !tc.readable {
+			case r.Method == http.MethodGet && !tc.readable:
 				refuse(w, http.StatusForbidden, "InvalidObjectState")
 			}
 		}
