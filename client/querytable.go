@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
@@ -47,7 +48,7 @@ func (t *Table) describeForQuery(ctx context.Context) (query.Description, error)
 // level: Pegasus rejects all queries anyway, and fakekv accepts all.
 func levelOf(snap *route.Snapshot) int32 {
 	if snap.Level == 0 && snap.Number == 0 {
-		return release.Latest
+		return version.Level
 	}
 	return snap.Level
 }

@@ -87,10 +87,36 @@ const (
 	ForgottenRules Feature = 14
 	// ClockBackEntries makes setting a shard's clock back remove the index entries of the rows that it deletes.
 	ClockBackEntries Feature = 14
+	// Times compares timestamps as instants, and adds the function time.
+	Times Feature = 15
+	// ComputedUpdates lets an update compute a field from the record's other fields.
+	ComputedUpdates Feature = 15
+	// Retention lets a write bypass the default TTL or give a TTL only on creation, and lets expressions read and set
+	// a record's expiry.
+	Retention Feature = 15
+	// RestoredExpiries lets a restore shift or clear the expiries of the restored records.
+	RestoredExpiries Feature = 15
+	// OnePerHashKey lets a select return the first matching record of each hash key.
+	OnePerHashKey Feature = 15
+	// FeedTimes records since when a shard's change feed is complete, so that a reader can start at a past time.
+	FeedTimes Feature = 15
+	// BatchedChanges lets one write update or delete many records under one filter.
+	BatchedChanges Feature = 15
+	// WholeEdits makes a transaction or script on one Redis key change nothing if it exceeds a limit.
+	WholeEdits Feature = 15
+	// DurableDeletes makes the generation of a record of the bins model continue after a durable delete.
+	DurableDeletes Feature = 15
+	// UndecidedFilters fails a write of the bins model whose filter cannot be evaluated, instead of skipping it.
+	UndecidedFilters Feature = 15
+	// VersionBases makes the versions of a new table start at a base of its own.
+	VersionBases Feature = 15
 )
 
 // Latest is the highest release level that this build supports.
 const Latest = 14
+
+// Next is the level that is being built. Only tests reach it; see docs/design/0091-release-level-15.md.
+const Next = Latest + 1
 
 // Minimum is the lowest level at which this build runs a cluster: the level of the previous release. The meta leader
 // raises an older cluster to it. Features up to this level are tested only against the level of a log entry or of

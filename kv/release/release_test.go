@@ -21,6 +21,8 @@ func TestLevelsNeverChange(t *testing.T) {
 		12: {Allowances, MeteredPatterns, CompletedPages, UserNumbers, Extents},
 		13: {Aerospike82, LastSecond, FewerDeltas},
 		14: {OriginalResults, ForgottenRules, ClockBackEntries},
+		15: {Times, ComputedUpdates, Retention, RestoredExpiries, OnePerHashKey, FeedTimes, BatchedChanges, WholeEdits,
+			DurableDeletes, UndecidedFilters, VersionBases},
 	}
 	count := 0
 	for level, features := range pinned {
@@ -29,7 +31,7 @@ func TestLevelsNeverChange(t *testing.T) {
 			count++
 		}
 	}
-	require.Len(t, pinned, Latest+1)
+	require.Len(t, pinned, Next+1)
 	source, err := os.ReadFile("release.go")
 	require.NoError(t, err)
 	require.Equal(t, strings.Count(string(source), " Feature = "), count, "a feature is not pinned")

@@ -11,10 +11,10 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // bins answers in the protocol of Aerospike's clients: reads, writes and scans of one table,
@@ -108,7 +108,7 @@ func (c *Cluster) binsAnswerLocked(out []byte, m *aerospike.Message, digest stri
 		r, _ := row.Decode(stored.Value)
 		return appendBins(out, aerospike.Message{Generation: uint32(r.Generation)}, nil, all(r.Bins))
 	}
-	after, done, err := row.Write(&w, stored, row.Now{Level: release.Latest})
+	after, done, err := row.Write(&w, stored, row.Now{Level: version.Level})
 	switch {
 	case err != nil || after.Keep:
 	case after.Remove:

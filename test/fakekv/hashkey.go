@@ -3,11 +3,11 @@ package fakekv
 import (
 	"slices"
 
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/eval"
 	stored "github.com/arionkv/arion/replica/record"
@@ -30,7 +30,7 @@ func (r *request) evaluator(name []byte, w kv.Write) *eval.Evaluator {
 	if r.h.Reroutes {
 		kv.UseOwnRules(w)
 	}
-	return &eval.Evaluator{Store: hashKey{r: r, name: name}, Rules: eval.RulesOf(w, release.Latest)}
+	return &eval.Evaluator{Store: hashKey{r: r, name: name}, Rules: eval.RulesOf(w, version.Level)}
 }
 
 func (r *request) moment() eval.Moment {
@@ -75,7 +75,8 @@ func (h hashKey) Change(e txn.Effect) error {
 
 // runAll carries out all parts, or leaves the table as it was. No read or change of the fake fails.
 func (r *request) runAll(parts []kv.Part) kv.Verdict {
-	step := eval.Step{Shard: r, Moment: r.moment(), Rules: eval.RulesOf(&kv.KeyStep{Metered: true}, release.Latest), MaxResults: kv.MaxTransactionResults}
+	rules := eval.RulesOf(&kv.KeyStep{Metered: true}, version.Level)
+	step := eval.Step{Shard: r, Moment: r.moment(), Rules: rules, MaxResults: kv.MaxTransactionResults}
 	settings, _ := setting.Parse(r.t.envs) // a bad setting keeps its default
 	step.MaxValue = settings.MaxValueSize
 	done, v, _ := step.Run(parts)
