@@ -92,7 +92,8 @@ func (a *Admin) WaitSplit(ctx context.Context, shard string) (now Shard, ran boo
 // RecoverShards rebuilds the shards that have permanently lost their quorum, each from its most up-to-date
 // surviving replica. The argument "which" is a table name, a shard name or "all". Acknowledged writes may be
 // lost, so RecoverShards only reports what it would do unless the argument "really" is true. Make a backup
-// afterwards, because older backups cannot be restored to a time after the recovery.
+// afterwards, because older backups cannot be restored to a time after the recovery. If only some of the shards
+// can be rebuilt, it rebuilds those, and returns an error that lists the outcome for each shard.
 //
 // If the meta leader has just been elected, for example after `arion meta recover`, RecoverShards waits until
 // the leader has received the nodes' reports.

@@ -54,7 +54,9 @@ func TestRecoverGoesOnAfterAShardThatCannotBeSaved(t *testing.T) {
 	l.Silence(1, 2)
 	l.Answer = metatest.StatusOf(metatest.Address(3), 3, 1, &arion.ReplicaReport{TableID: 2, Group: 7, ReplicaID: 3},
 		&arion.ReplicaReport{TableID: 3, Group: l.Catalog.Shard(3, 0).Group, ReplicaID: 3})
-	require.Regexp(t, `^1.0 refused: .*\n2.0 failed: .*\n3.0 is being rebuilt`, l.Says("shard.recover all yes"))
+	_, err := l.Run("shard.recover", "all", "yes")
+	require.Error(t, err, "a script must learn that shards are still without a leader")
+	require.Regexp(t, `^1.0 +refused: .*\n2.0 +failed: .*\n3.0 +is being rebuilt`, err.Error())
 	l.Refuses("shard.recover all yes", "wait for it") // sent again, it leaves the new group alone
 }
 

@@ -89,7 +89,7 @@ func firstMoves(state *catalog.State, what string, moves []placement.Move) (firs
 }
 
 // recoverShards serves shard.recover and returns one line per shard. Without `yes` it is a dry run. With
-// `yes`, it returns an error only if no shard could be recovered.
+// `yes`, it recovers as many shards as it can, and returns the lines as an error if any shard is left.
 func recoverShards(ctx context.Context, r request) (string, error) {
 	really := len(r.args) == 2
 	if really && r.args[1] != "yes" {
@@ -107,10 +107,10 @@ func recoverShards(ctx context.Context, r request) (string, error) {
 	for _, one := range all {
 		rows = append(rows, []any{fmt.Sprintf("%d.%d", one.Table.ID, one.Shard), recoveryText(one)})
 	}
-	switch possible := slices.ContainsFunc(all, func(one api.Recovery) bool { return one.Err == nil }); {
-	case really && !possible:
-		return "", fault.Errorf(fault.Of(all[len(all)-1].Err), "%s", strings.TrimSpace(ops.Aligned(rows)))
-	case possible && !really:
+	switch left := slices.IndexFunc(all, func(one api.Recovery) bool { return one.Err != nil }); {
+	case really && left >= 0:
+		return "", fault.Errorf(fault.Of(all[left].Err), "%s", strings.TrimSpace(ops.Aligned(rows)))
+	case !really && slices.ContainsFunc(all, func(one api.Recovery) bool { return one.Err == nil }):
 		rows = append(rows, []any{"nothing was changed; add `yes` (in the shell, --yes) to do it"})
 	}
 	return ops.Aligned(rows), nil

@@ -169,8 +169,7 @@ func TestAllServersPutBack(t *testing.T) {
 	cluster.Eventually(t, patience, "a plan", func() error { return v.command("shard.recover", "last written at", "all") })
 	require.NoError(t, v.command("repair.status", "older copy"))
 	require.Empty(t, v.Leaders(context.Background()))
-	cluster.Eventually(t, patience, "recovery",
-		func() error { return v.command("shard.recover", "is being rebuilt", "all", "yes") })
+	v.recoverAll(t)
 	require.NoError(t, evening.Verify(context.Background()))
 	cluster.Eventually(t, patience, "all replicas", func() error { return v.Whole(context.Background(), partitions, copies) })
 	agreed(t, v)
