@@ -13518,12 +13518,14 @@ func (p *TxnRequest) String() string {
 //   - Held
 //   - Got
 //   - Fault
+//   - Results
 type TxnResponse struct {
 	Status  int32              `thrift:"status,1" db:"status" json:"status"`
 	Version int64              `thrift:"version,2" db:"version" json:"version"`
 	Held    bool               `thrift:"held,3" db:"held" json:"held"`
 	Got     []*VersionedRecord `thrift:"got,4" db:"got" json:"got"`
 	Fault   *int32             `thrift:"fault,5" db:"fault" json:"fault,omitempty"`
+	Results []byte             `thrift:"results,6" db:"results" json:"results,omitempty"`
 }
 
 func NewTxnResponse() *TxnResponse {
@@ -13536,6 +13538,10 @@ func (p *TxnResponse) GetVersion() int64 {
 
 func (p *TxnResponse) IsSetFault() bool {
 	return p.Fault != nil
+}
+
+func (p *TxnResponse) IsSetResults() bool {
+	return p.Results != nil
 }
 
 func (p *TxnResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -13595,6 +13601,16 @@ func (p *TxnResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 		case 5:
 			if fieldTypeId == thrift.I32 {
 				if err := p.ReadField5(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 6:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField6(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -13673,6 +13689,15 @@ func (p *TxnResponse) ReadField5(ctx context.Context, iprot thrift.TProtocol) er
 	return nil
 }
 
+func (p *TxnResponse) ReadField6(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBinary(ctx); err != nil {
+		return thrift.PrependError("error reading field 6: ", err)
+	} else {
+		p.Results = v
+	}
+	return nil
+}
+
 func (p *TxnResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "txn_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -13691,6 +13716,9 @@ func (p *TxnResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 			return err
 		}
 		if err := p.writeField5(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField6(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -13773,6 +13801,21 @@ func (p *TxnResponse) writeField5(ctx context.Context, oprot thrift.TProtocol) (
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 5:fault: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *TxnResponse) writeField6(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetResults() {
+		if err := oprot.WriteFieldBegin(ctx, "results", thrift.STRING, 6); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 6:results: ", p), err)
+		}
+		if err := oprot.WriteBinary(ctx, p.Results); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.results (6) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 6:results: ", p), err)
 		}
 	}
 	return err
