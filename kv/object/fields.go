@@ -14,7 +14,7 @@ func (r *run) field(name []byte) (Record, bool) {
 // exist.
 func (r *run) fieldsHead() (keyMS uint64, f Fault) {
 	keyMS = r.defaultMS()
-	r.walk(nil, false, func(name []byte, rec Record) bool {
+	r.walkToHead(false, func(name []byte, rec Record) bool {
 		if len(name) == 0 {
 			f = WrongType
 			return true

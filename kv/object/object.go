@@ -112,6 +112,8 @@ type Env struct {
 	DefaultTTL uint32
 	// StampsFields is true if Store.ExpireFields gives the fields a new version.
 	StampsFields bool
+	// SkipsValues is true if finding the object's type or expiry is not charged for the value of its first field.
+	SkipsValues bool
 }
 
 // run is the state of one call of Run.
@@ -180,6 +182,15 @@ func (r *run) get(name []byte) (Record, bool) {
 // walk visits the unexpired records, starting at the given name. If the source is a Store, each record counts
 // towards MaxWork.
 func (r *run) walk(from []byte, values bool, visit func(name []byte, rec Record) bool) {
+	r.walkCharging(from, values, true, visit)
+}
+
+// walkToHead is like walk, for a visit function that stops at the first field and ignores that field's value.
+func (r *run) walkToHead(values bool, visit func(name []byte, rec Record) bool) {
+	r.walkCharging(nil, values, !r.SkipsValues, visit)
+}
+
+func (r *run) walkCharging(from []byte, values, chargesValues bool, visit func(name []byte, rec Record) bool) {
 	if r.err != nil {
 		return
 	}
@@ -187,6 +198,9 @@ func (r *run) walk(from []byte, values bool, visit func(name []byte, rec Record)
 	r.err = r.src.Walk(from, values, func(name []byte, rec Record) bool {
 		if rec.Over(r.NowMS) {
 			return true
+		}
+		if !chargesValues && len(name) > 0 {
+			rec.Value = nil
 		}
 		if r.store != nil {
 			fits = r.chargeWork(r.cost(name, len(rec.Value)))

@@ -18,7 +18,7 @@ func (r *run) str() (Record, Type) {
 // method, which calls it after finding no string value. The record may nevertheless be a string value, because a
 // concurrent write may have replaced the fields with a string in the meantime.
 func (r *run) first() (first Record, t Type) {
-	r.walk(nil, true, func(name []byte, rec Record) bool {
+	r.walkToHead(true, func(name []byte, rec Record) bool {
 		if first, t = rec, Fields; len(name) == 0 {
 			first.Value, t = bytes.Clone(rec.Value), String
 		} else {

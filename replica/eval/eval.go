@@ -37,6 +37,8 @@ type Evaluator struct {
 	Rules Rules
 	// Meter, if not nil, limits the amount of work.
 	Meter *Meter
+	// Decoded, if not nil, caches expressions.
+	Decoded *Decoded
 	// FilterWork is the Meter.Work used by the last call of Branch if its conditions included a filter, and
 	// otherwise 0.
 	FilterWork int
@@ -127,7 +129,7 @@ func (e *Evaluator) testTxn(w *kv.Txn) (kv.Verdict, error) {
 	if e.FilterWork = 0; !kv.HasFilter(w.If) {
 		return e.Test(w.If)
 	}
-	metered := Evaluator{Store: e.Store, Rules: e.Rules, Meter: new(Meter), hashKey: w.HashKey}
+	metered := Evaluator{Store: e.Store, Rules: e.Rules, Meter: new(Meter), Decoded: e.Decoded, hashKey: w.HashKey}
 	v, err := metered.Test(w.If)
 	e.FilterWork = metered.Meter.Work
 	return v, err

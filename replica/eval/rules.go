@@ -33,6 +33,9 @@ const (
 	// ConditionsFirst tests the conditions of all parts before applying any mutation. Without it, conditions
 	// and mutations are processed one hash key at a time.
 	ConditionsFirst
+	// SkipsValues does not charge for the value of a hash key's first field when an operation only needs the key's
+	// type or expiry. Without it, that value may be charged again for each operation.
+	SkipsValues
 )
 
 // Has reports whether r includes rule.
@@ -55,6 +58,7 @@ func RulesOf(w kv.Write, level int32) (rules Rules) {
 		{NoLargeExpiry, steps && step.Pipeline},
 		{StampsFields, release.StampedRules.In(level)},
 		{ConditionsFirst, release.ConditionsFirst.In(level)},
+		{SkipsValues, release.WholeEdits.In(level)},
 	} {
 		if row.holds {
 			rules |= row.rule

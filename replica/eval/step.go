@@ -23,6 +23,8 @@ type Step struct {
 	Rules Rules
 	// MaxValue and MaxResults are as in a kv.KeyStep.
 	MaxValue, MaxResults int
+	// Decoded is as in an Evaluator.
+	Decoded *Decoded
 	Meter
 
 	evaluator Evaluator
@@ -83,6 +85,7 @@ func (s *Step) open(p *kv.Part) {
 	s.buffer = Buffer{base: s.Shard.Open(p), now: s.Moment, rules: s.Rules, meter: &s.Meter, names: s.buffer.names, changes: changes{lowest: none}}
 	s.evaluator.Store, s.evaluator.Rules, s.evaluator.Meter = &s.buffer, s.Rules, &s.Meter
 	s.evaluator.hashKey, s.evaluator.maxValue = p.HashKey, s.MaxValue
+	s.evaluator.Decoded = s.Decoded
 }
 
 func (s *Step) run(p *kv.Part, out *kv.PartResult) (kv.Verdict, error) {
@@ -135,5 +138,8 @@ func (s *Step) runInOrder(p *kv.Part, out *kv.PartResult) (kv.Verdict, error) {
 
 // Env returns the environment in which the operations of package object run.
 func (m Moment) Env(hashKey []byte, maxValue int, rules Rules) object.Env {
-	return object.Env{NowMS: m.NowMS, KeyLen: len(hashKey), MaxValue: maxValue, DefaultTTL: m.DefaultTTL, StampsFields: rules.Has(StampsFields)}
+	return object.Env{
+		NowMS: m.NowMS, KeyLen: len(hashKey), MaxValue: maxValue, DefaultTTL: m.DefaultTTL,
+		StampsFields: rules.Has(StampsFields), SkipsValues: rules.Has(SkipsValues),
+	}
 }
