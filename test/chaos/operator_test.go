@@ -114,10 +114,8 @@ func (v View) command(name, want string, args ...string) error {
 func (v View) recoverAll(t *testing.T) {
 	t.Helper()
 	cluster.Eventually(t, patience, "recovery", func() error {
-		err := v.command("shard.recover", "", "all", "yes")
-		if err != nil {
-			t.Log(err)
-		}
+		report, err := v.Admin.RecoverShards(t.Context(), "all", true)
+		t.Log(report, err)
 		return err
 	})
 }
