@@ -39,3 +39,10 @@ func (t *Table) exchangeTTL(ctx context.Context, hashKey, sortKey []byte, ttl ti
 		}
 	}
 }
+
+// ExpireAtMutation is like ExpireMutation, but the record expires at the given time.
+func ExpireAtMutation(sortKey []byte, expires time.Time) Mutation {
+	m := ExpireMutation(sortKey, 0)
+	m.expires = expires
+	return m
+}

@@ -198,6 +198,16 @@ func (c *Run) RefuseEmpty(flags ...string) error {
 	return nil
 }
 
+// ConfiningKey returns the bytes of a flag that confines a command to a key or prefix, or nil if it is not given. An
+// empty value in any form, such as from an unset variable, is a usage error, because it would confine nothing.
+func (c *Run) ConfiningKey(flag string) ([]byte, error) {
+	key, err := c.FlagBytes(flag)
+	if err == nil && len(key) == 0 && c.Flags.Changed(flag) {
+		return nil, Usagef("--" + flag + " is empty: give it a value or omit it")
+	}
+	return key, err
+}
+
 // JSONFlag adds -j, the Pegasus shell's flag for JSON output.
 func JSONFlag(f *pflag.FlagSet) { f.BoolP("json", "j", false, "the same as -o json") }
 

@@ -57,7 +57,7 @@ func (m *mapper) newHeader(names headRow) *header {
 // either is ambiguous or ignores all columns of that name.
 func (m *mapper) flagNames(c *column) bool {
 	roles := append([]*wanted{m.sortKey, m.set, m.expires, m.ttl}, m.ignore...)
-	if !m.KeyChosen && m.KeyPrefix == "" {
+	if !m.KeyChosen && m.hasKeyColumn() {
 		roles = append(append(roles, m.key), m.key.parts...)
 	}
 	return slices.ContainsFunc(roles, func(w *wanted) bool { return w != nil && w.folded == c.folded })
@@ -193,7 +193,7 @@ func (m *mapper) recogniseExport(names []string) *cells.Header {
 	if export == nil || len(m.ColumnNames) > 0 || m.format.hasBackslashes() || (m.Literal && export.List < 0) {
 		return nil
 	}
-	m.ownKeys = m.HashKey+m.SortKey+m.KeyPrefix == ""
+	m.ownKeys = m.HashKey+m.SortKey == "" && m.hasKeyColumn()
 	m.wholeExport = export.Whole && !m.named()
 	m.keylessAllowed = m.wholeExport && export.List < 0
 	return export

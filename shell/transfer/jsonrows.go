@@ -53,7 +53,7 @@ func (r *jsonRows) next() (*row, error) {
 	if err == nil {
 		err = r.members.each(r.text, r.add)
 	}
-	r.isFrame = !r.begun && r.array == 0 && r.row.looksLikeFrame(r.typed.m.KeyPrefix == "")
+	r.isFrame = !r.begun && r.array == 0 && r.row.looksLikeFrame(r.typed.m.hasKeyColumn())
 	if m := r.typed.m; !r.begun && !m.named() && r.row.isExported(m) {
 		m.ownKeys, m.wholeExport = true, true
 	}

@@ -164,8 +164,8 @@ func (k *KeyCheck) Conclude(place func(file int, line int64) string) (found []wa
 		previous = append(previous[:0], entry...)
 	})
 	if different > 0 {
-		found = append(found, warn.DuplicateKey.Newf("%s, and %s would be lost in all; %s --accept %s keeps the last row",
-			example, plural.Count(different, "record"), k.adviceOnDuplicates(), warn.DuplicateKey.Name))
+		found = append(found, warn.DuplicateKey.Newf("%s, and %s would be lost in all; %s --accept %s %s",
+			example, plural.Count(different, "record"), k.adviceOnDuplicates(), warn.DuplicateKey.Name, k.ifAccepted()))
 	}
 	if identical > 0 {
 		found = append(found, remark("the input repeats %s exactly; each is stored once", plural.Count(identical, "record")))
@@ -188,8 +188,21 @@ func (k *KeyCheck) describe(e keyEntry) string {
 	return fmt.Sprintf("the key %.60q", e.hashKey())
 }
 
+// ifAccepted says what the import does with different rows that have one key.
+func (k *KeyCheck) ifAccepted() string {
+	switch {
+	case k.options.Merge:
+		return "merges them in their order"
+	case k.options.NoOverwrite:
+		return "keeps the first row"
+	}
+	return "keeps the last row"
+}
+
 func (k *KeyCheck) adviceOnDuplicates() string {
 	switch {
+	case k.options.ConstantKey != "" && !k.options.Spread:
+		return "--sort_key_column with a unique column keeps all rows, and"
 	case k.options.Model == setting.ModelBins:
 		return "--key_column selects another key, and"
 	case k.options.Model == setting.ModelOrdered:

@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/shell/warn"
 )
 
-// A key comes from one column, is joined from several, or is generated.
+// A key comes from one column, is joined from several, is generated, or is constant.
 
 // wantKey is like mapper.want, but for a flag that names a key column. Such a flag may list several columns, as
 // in "city,day".
@@ -37,6 +37,9 @@ func (m *mapper) readKey(r *row, w *wanted) (key []byte, blank bool, err error) 
 	switch {
 	case w == m.key && m.KeyPrefix != "":
 		return m.generateKey(r)
+	case w == m.key && m.ConstantKey != "":
+		m.warnOfTotal(r, r.firstText())
+		return []byte(m.ConstantKey), false, nil
 	case len(w.parts) > 0 && r.find(w.folded) == nil: // prefer a single column whose name contains the comma
 		return m.joinKey(r, w)
 	}

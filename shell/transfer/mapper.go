@@ -49,7 +49,7 @@ func newMapper(o Options, f Format) *mapper {
 	} else {
 		m.key = m.wantKey(o.HashKey, m.UsualKey(), "--key_column")
 	}
-	if o.KeyPrefix == "" {
+	if o.hasKeyColumn() {
 		m.needed = append(m.needed, m.key)
 	}
 	for _, name := range o.Types.names {
@@ -240,6 +240,9 @@ func (m *mapper) expiryOf(r *row) (time.Time, error) {
 			return time.Time{}, fmt.Errorf("%s: %w", at.name, err)
 		}
 		m.noteZone(at, zoned)
+		if !t.IsZero() {
+			t = t.Add(m.ExpiresAfter)
+		}
 		return t, nil
 	}
 	ttl := m.TTL

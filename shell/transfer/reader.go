@@ -88,6 +88,10 @@ type Options struct {
 	SortKeyTypes []string
 	// KeyPrefix, if not empty, generates each row's hash key from this prefix and the row's number.
 	KeyPrefix string
+	// ConstantKey, if not empty, is the hash key of all records.
+	ConstantKey string
+	// Merge and NoOverwrite say that the caller merges each record into a stored one, or keeps the stored one.
+	Merge, NoOverwrite bool
 	// Ignore lists the columns to omit.
 	Ignore []string
 
@@ -95,6 +99,8 @@ type Options struct {
 	// to records that have neither.
 	ExpiresColumn, TTLColumn string
 	TTL                      time.Duration
+	// ExpiresAfter is added to the times in ExpiresColumn.
+	ExpiresAfter time.Duration
 	// NoTTL is true if the caller discards expiry times.
 	NoTTL bool
 	// Zone is the time zone for times that do not specify one. nil means UTC.
@@ -139,8 +145,14 @@ func (o *Options) decimalFlag() byte {
 // named reports whether the options specify how columns are mapped to records. If they do, the column names that
 // the export command writes have no special meaning.
 func (o *Options) named() bool {
-	return o.Spread || o.Document || o.HashKey+o.SortKey+o.Value+o.KeyPrefix != ""
+	return o.Spread || o.Document || o.HashKey+o.SortKey+o.Value != "" || !o.hasKeyColumn()
 }
+
+// hasKeyColumn reports whether the hash keys come from the file.
+func (o *Options) hasKeyColumn() bool { return o.KeyPrefix+o.ConstantKey == "" }
+
+// Replaces reports whether a record replaces a stored record with the same key.
+func (o *Options) Replaces() bool { return !o.Merge && !o.NoOverwrite }
 
 func (o *Options) check() error {
 	switch {
@@ -151,6 +163,12 @@ func (o *Options) check() error {
 		return errors.New("--document stores the whole row as the value; leave out --value_column")
 	case o.KeyPrefix != "" && o.HashKey != "":
 		return errors.New("--generate_keys cannot be combined with a flag that names the key column")
+	case o.ConstantKey != "" && o.HashKey+o.KeyPrefix != "":
+		return errors.New("--constant_hash_key cannot be combined with --hash_key_column or --generate_keys")
+	case o.Merge && o.NoOverwrite:
+		return errors.New("--merge and --no_overwrite cannot be combined")
+	case o.Merge && o.Spread:
+		return errors.New("--merge needs --document; --spread already keeps the other records of each hash key")
 	case o.Literal && o.Escapes:
 		return errors.New("--escapes and --no_escapes cannot be combined")
 	case o.DecimalComma && o.DecimalPoint:

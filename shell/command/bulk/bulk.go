@@ -54,8 +54,9 @@ func copyFlags(f *pflag.FlagSet) {
 	f.StringP("target_cluster_name", "c", "",
 		"profile name or meta servers of the target cluster; default: the current cluster")
 	f.StringP("target_app_name", "a", "", "table to copy to (required)")
-	walk.TableFilterFlags(f)
+	walk.SelectionFlags(f)
 	walk.Flags(f)
+	cli.DryRunFlag(f)
 	f.IntP("max_batch_count", "b", 500, "records per batch")
 	f.BoolP("no_overwrite", "n", false, "do not overwrite records that already exist in the target")
 	f.BoolP("no_ttl", "e", false, "copy the records without their TTLs")
@@ -79,9 +80,12 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 	}
 	defer closeTarget()
 	target = target.Pinned()
-	selected, err := walk.ReadSelection(c, walk.PegasusFilter)
+	selected, err := walk.TableSelection(c)
 	if err != nil {
 		return err
+	}
+	if c.FlagOn("dry_run") {
+		return previewCopy(ctx, c, selected, target)
 	}
 	selected.Expiry, selected.PageSize = !c.FlagOn("no_ttl"), c.FlagInt("max_batch_count")
 	expiry := expiryRules{table: target.Name(), defaultTTL: time.Duration(optionalSettings(ctx, c, target).DefaultTTL) * time.Second}
@@ -126,6 +130,26 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 			{Name: "copied", Value: n}, {Name: "kept", Value: state.Kept}, {Name: "expired", Value: state.Expired},
 		},
 	}, append(warnings, expiry.warnings()...))
+}
+
+// previewCopy counts the records that copy_data would read, and says what would happen to those of the target.
+func previewCopy(ctx context.Context, c *cli.Run, selected walk.Selection, target *client.Table) error {
+	selected.NoValue = true
+	n, err := countMatches(ctx, c, selected)
+	if err != nil {
+		return err
+	}
+	p := cli.Plan{
+		Act: fmt.Sprintf("copy %s from %s to %s",
+			plural.Count(n, "record"), cli.Quoted(c.Session.Table), cli.Quoted(target.Name())),
+		Radius: "records with the same keys would be replaced",
+		Fields: []render.Field{{Name: "would_copy", Value: n}},
+	}
+	if c.FlagOn("no_overwrite") {
+		p.Radius = "those that the target already has would be skipped"
+	}
+	_, err = c.Proceed(p)
+	return err
 }
 
 // copyTarget opens the target table, which may be in another cluster, and verifies that it exists.
@@ -320,8 +344,8 @@ func wipeAll(ctx context.Context, t *client.Table, model string, w client.Wipe) 
 	return errors.Join(b.Truncate(ctx, "", w.Before), b.Close())
 }
 
-// countMatches counts the records that clear_data would delete. It saves no checkpoint, because a real run
-// that resumed from the checkpoint would skip records that were counted but not deleted.
+// countMatches counts the selected records for a dry run. It saves no checkpoint, because a real run that
+// resumed from the checkpoint would skip records that were only counted.
 func countMatches(ctx context.Context, c *cli.Run, selected walk.Selection) (int64, error) {
 	w, err := walk.New(ctx, c, selected, nil)
 	if err != nil {

@@ -47,7 +47,7 @@ func exportFlags(f *pflag.FlagSet) {
 	f.StringArray("types", nil,
 		"parquet with --fields: COLUMN=TYPE,…, where TYPE is text, integer, number, bool, time or date")
 	noEscapesFlag(f)
-	walk.TableFilterFlags(f)
+	walk.SelectionFlags(f)
 	walk.Flags(f)
 	f.Bool("overwrite", false, "overwrite the file if it exists")
 }
@@ -120,7 +120,7 @@ func runExport(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	selected, err := walk.ReadSelection(c, walk.PegasusFilter)
+	selected, err := walk.TableSelection(c)
 	if err != nil {
 		return err
 	}

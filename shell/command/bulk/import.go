@@ -26,7 +26,7 @@ import (
 //
 // A record that cannot be parsed, or that the table will never accept, is appended to the rejects file. The
 // import then continues, but exits with status 1. Any other error stops the import and saves a resume file. A
-// resumed import repeats the whole failed batch, which is safe because each write replaces its record.
+// resumed import repeats the whole failed batch, which is safe because all its writes are idempotent.
 type importer struct {
 	c           *cli.Run
 	model       setting.Model
@@ -66,6 +66,7 @@ type importState struct {
 	Written     int64  `json:"written"`
 	Rejected    int64  `json:"rejected"`
 	Expired     int64  `json:"expired"`
+	Kept        int64  `json:"kept,omitempty"` // records that --no_overwrite has skipped
 	// FilesDone is the number of completed files, and Earlier is how many of the Records came from those files.
 	// Current is the name of the file after them.
 	FilesDone int    `json:"files_done,omitempty"`
@@ -130,7 +131,14 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	defer func() { _ = release() }() // no writes are pending
 	hashes := newHashExpiries(c, t, &settings)
 	defer hashes.close()
-	m.target = hashes.around(m.target)
+	switch {
+	case m.options.Merge:
+		m.target = m.merge
+	case m.options.NoOverwrite:
+		m.target = m.addMissing
+	default:
+		m.target = hashes.around(m.target)
+	}
 	m.setOldRejectsAside()
 	err = m.run(ctx)
 	if lost := m.commitRejects(); lost != nil {
@@ -146,14 +154,20 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	}
 	s := m.state
 	text := fmt.Sprintf("%s imported into %s", plural.Count(s.Written, "record"), cli.Quoted(c.Session.Table))
+	fields := []render.Field{
+		{Name: "written", Value: s.Written}, {Name: "expired", Value: s.Expired}, {Name: "rejected", Value: s.Rejected},
+	}
+	if m.options.NoOverwrite {
+		text += fmt.Sprintf(", %d left unchanged", s.Kept)
+		fields = append(fields, render.Field{Name: "kept", Value: s.Kept})
+	}
 	if s.Expired > 0 {
 		text += fmt.Sprintf(", %d already expired", s.Expired)
 	}
 	if s.Rejected > 0 {
 		text += fmt.Sprintf(", %d rejected: see %s", s.Rejected, render.SafeText(m.rejectsPath))
 	}
-	return m.finish(render.Summary{Text: text, Fields: []render.Field{
-		{Name: "written", Value: s.Written}, {Name: "expired", Value: s.Expired}, {Name: "rejected", Value: s.Rejected}}})
+	return m.finish(render.Summary{Text: text, Fields: fields})
 }
 
 func newImporter(c *cli.Run, model setting.Model, table string) *importer {
@@ -199,8 +213,14 @@ func (m *importer) step(ctx context.Context) error {
 		return err
 	}
 	m.pace.Wait(read)
-	if err := m.write(ctx, batch); err != nil {
-		return err
+	rounds := []*importBatch{batch}
+	if !m.options.Replaces() {
+		rounds = batch.rounds()
+	}
+	for _, round := range rounds {
+		if err := m.write(ctx, round); err != nil {
+			return err
+		}
 	}
 	m.state.Records += int64(read)
 	m.show(read)

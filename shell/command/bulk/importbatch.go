@@ -61,6 +61,21 @@ func (b *importBatch) splitRepeats() (last *importBatch, replaced map[int]*impor
 	return last, replaced
 }
 
+// rounds divides the batch into batches with distinct keys. Writing them one after another writes the records of each
+// key in the order of the file.
+func (b *importBatch) rounds() (rounds []*importBatch) {
+	seen := make(map[string]int, len(b.records))
+	for i, r := range b.records {
+		key := string(appendIdentity(nil, r))
+		if seen[key] == len(rounds) {
+			rounds = append(rounds, &importBatch{})
+		}
+		rounds[seen[key]].add(r, b.lines[i])
+		seen[key]++
+	}
+	return rounds
+}
+
 // appendIdentity appends the identity of r to dst. Two records have the same identity if writing one replaces
 // the other.
 func appendIdentity(dst []byte, r transfer.Record) []byte {

@@ -50,9 +50,12 @@ func (m *importer) check(ctx context.Context) error {
 	}
 	plan := &importPlan{GeneratesKeys: m.c.FlagOn("generate_keys")}
 	m.state.Plan = plan
-	if m.options.Document && m.options.HashKey == "" && !plan.GeneratesKeys {
+	if m.options.Document && m.options.HashKey+m.options.ConstantKey == "" && !plan.GeneratesKeys {
 		if err := m.chooseKey(ctx); err != nil {
 			return err
+		}
+		if plan.GeneratesKeys && !m.options.Replaces() {
+			return cli.Usagef("the rows have no id by which to find stored records; name it with --hash_key_column")
 		}
 	}
 	pass, err := m.checkRows(ctx)
@@ -61,6 +64,9 @@ func (m *importer) check(ctx context.Context) error {
 	}
 	if err != nil {
 		return err
+	}
+	if (pass.snapshot || pass.survey.HasChanges()) && !m.options.Replaces() {
+		return cli.Usagef("--merge and --no_overwrite do not apply to RDB files and incremental exports")
 	}
 	if err := m.compareTypes(ctx, pass.survey); err != nil {
 		return err

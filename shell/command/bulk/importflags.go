@@ -19,12 +19,15 @@ func importFlags(f *pflag.FlagSet) {
 		"or rdb; default: detected from the file's extension and content")
 	f.String("hash_key_column", "",
 		"column, JSON field or path (such as user.id) that holds the hash key; a,b joins two columns; default hash_key")
+	f.String("constant_hash_key", "", "hash key of all records, for a file that has no such column")
 	f.String("sort_key_column", "",
 		"column that holds the sort key; default sort_key, or an empty sort key if that column is missing")
 	f.StringSlice("sort_key_type", nil,
 		"text, int or time for each column of the sort key; int and time are stored in a form that sorts by value")
 	valueColumnFlags(f)
 	f.Bool("spread", false, "store each remaining column as a separate record, with the column name as its sort key")
+	f.Bool("merge", false, "set each row's fields in the stored document, which keeps its other fields and its expiry")
+	f.Bool("no_overwrite", false, "skip records that already exist")
 	expiryColumnFlags(f)
 	sharedImportFlags(f)
 	f.Int("source_database", 0, "rdb: the database to import")
@@ -75,6 +78,7 @@ func decimalFlags(f *pflag.FlagSet) {
 func expiryColumnFlags(f *pflag.FlagSet) {
 	f.String("expires_column", "",
 		"column that holds the expiry time; default expires, or none if other column flags are given")
+	f.String("expires_after", "", "duration to add to the time in --expires_column, such as 30d")
 	f.String("ttl_column", "", "column that holds the TTL; default ttl_seconds, or none if other column flags are given")
 	f.String("ttl", "", "TTL for records that have no expiry in the file, such as 3600, 12h or 7d")
 	f.Bool("no_ttl", false, "ignore the expiry times in the file")
@@ -123,7 +127,13 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 		ExpiresColumn: c.FlagText("expires_column"), TTLColumn: c.FlagText("ttl_column"), DateOrder: c.FlagText("date_order"),
 		Set: c.FlagText("set"), SetColumn: c.FlagText("set_column"), KeyType: c.FlagText("key_type"), DecimalComma: c.FlagOn("decimal_comma"),
 		ShortRows: c.FlagOn("allow_short_rows"), DecimalPoint: c.FlagOn("decimal_point"), NoTTL: c.FlagOn("no_ttl"),
+		Merge: c.FlagOn("merge"), NoOverwrite: c.FlagOn("no_overwrite"),
 	}
+	constantKey, err := c.ConfiningKey("constant_hash_key")
+	if err != nil {
+		return o, err
+	}
+	o.ConstantKey = string(constantKey)
 	o.SortKeyTypes, _ = c.Flags.GetStringSlice("sort_key_type") // nil if the command does not define the flag
 	o.Ignore, _ = c.Flags.GetStringSlice("ignore_columns")      // pflag has already validated the flag
 	o.Text, _ = c.Flags.GetStringSlice("text_columns")          // nil if the command does not define the flag
@@ -156,14 +166,14 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 	if o.Delimiter, err = transfer.ParseDelimiter(delimiter); err != nil {
 		return o, cli.Usagef(err.Error())
 	}
-	if err := cli.CheckTTL("--ttl", c.FlagText("ttl")); err != nil {
+	if o.TTL, err = durationFlag(c, "ttl"); err != nil {
 		return o, err
 	}
-	if c.Flags.Changed("ttl") {
-		if o.TTL, err = transfer.ParseTTL(c.FlagText("ttl")); err != nil || strings.HasPrefix(c.FlagText("ttl"), "-") {
-			return o, cli.Usagef("--ttl is " + cli.Quoted(c.FlagText("ttl")) +
-				"; give a number of seconds, or a duration such as 90m, 12h, 7d or 4w")
-		}
+	if o.ExpiresAfter, err = durationFlag(c, "expires_after"); err != nil {
+		return o, err
+	}
+	if c.Flags.Changed("expires_after") && (o.ExpiresAfter == 0 || o.ExpiresColumn == "") {
+		return o, cli.Usagef("--expires_after needs a duration such as 30d, and the times of an --expires_column")
 	}
 	if c.FlagOn("no_ttl") && (c.Flags.Changed("ttl") || o.ExpiresColumn+o.TTLColumn != "") {
 		return o, cli.Usagef("--no_ttl cannot be combined with --ttl, --ttl_column or --expires_column")
@@ -178,6 +188,20 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 		}
 	}
 	return o, nil
+}
+
+// durationFlag parses a flag in the format of a TTL. It returns 0 if the flag is not given.
+func durationFlag(c *cli.Run, name string) (time.Duration, error) {
+	text := c.FlagText(name)
+	if err := cli.CheckTTL("--"+name, text); err != nil || !c.Flags.Changed(name) {
+		return 0, err
+	}
+	d, err := transfer.ParseTTL(text)
+	if err != nil || strings.HasPrefix(text, "-") {
+		return 0, cli.Usagef("--" + name + " is " + cli.Quoted(text) +
+			"; give a number of seconds, or a duration such as 90m, 12h, 7d or 4w")
+	}
+	return d, nil
 }
 
 func readTypes(c *cli.Run, o *transfer.Options) (none transfer.Types, _ error) {

@@ -152,7 +152,7 @@ func (m *importer) checkStoredRecords(ctx context.Context, pass *checkedRows) er
 		return nil
 	}
 	doubt := pass.lacksKey
-	if doubt == "" && stored > 0 && !pass.survey.HasChanges() {
+	if doubt == "" && stored > 0 && m.options.Replaces() && !pass.survey.HasChanges() {
 		doubt, err = m.findReplaced(ctx)
 	}
 	if mayNotRead(err) {

@@ -91,7 +91,7 @@ func (m *importer) finish(s render.Summary) error {
 	if m.state.Rejected > 0 {
 		m.c.Exit = cli.ExitFailed
 	}
-	if m.state.Written == 0 && m.state.Expired > 0 {
+	if m.state.Written+m.state.Kept == 0 && m.state.Expired > 0 {
 		m.c.Exit = cli.ExitFailed
 		m.findings.add(warn.Warning{Text: "every record has already expired; an expiry time in the file takes " +
 			"precedence over --ttl, and --no_ttl ignores it"})
@@ -180,7 +180,7 @@ func (m *importer) chosenFlags() []string {
 	plan, o := m.state.Plan, &m.options
 	words := append([]string{}, m.state.Layout.Flags(m.format, o)...)
 	switch {
-	case !o.Document || o.HashKey != "" || m.c.FlagOn("generate_keys"):
+	case !o.Document || o.HashKey+o.ConstantKey != "" || m.c.FlagOn("generate_keys"):
 	case plan.GeneratesKeys:
 		words = append(words, "--generate_keys")
 	default:

@@ -48,10 +48,14 @@ func openTarget(ctx context.Context, c *cli.Run, t *client.Table, model setting.
 	}, func() error { return nil }, nil
 }
 
+func rowOf(r transfer.Record) client.Row {
+	return client.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expires: r.Expires}
+}
+
 func writeRows(ctx context.Context, c *cli.Run, t *client.Table, batch []transfer.Record) (map[int]error, error) {
 	rows := make([]client.Row, len(batch))
 	for i, r := range batch {
-		rows[i] = client.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expires: r.Expires}
+		rows[i] = rowOf(r)
 	}
 	call, cancel := context.WithTimeout(ctx, c.Session.Timeout)
 	defer cancel()

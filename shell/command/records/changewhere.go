@@ -93,9 +93,9 @@ func updateWhere(ctx context.Context, c *cli.Run, where string, actions *expr.Up
 // readChangeQuery builds the query for a filtered update or delete. It rejects empty or zero values for flags
 // that restrict the change, because ignoring them would change more records than intended.
 func readChangeQuery(c *cli.Run, where string) (client.Query, error) {
-	hashKey, hashErr := confiningKey(c, "hash_key")
-	prefix, prefixErr := confiningKey(c, "prefix")
-	cursor, cursorErr := confiningKey(c, "cursor")
+	hashKey, hashErr := c.ConfiningKey("hash_key")
+	prefix, prefixErr := c.ConfiningKey("prefix")
+	cursor, cursorErr := c.ConfiningKey("cursor")
 	q := client.Query{
 		Where: where, Scan: true, Index: c.FlagText("index"), HashKey: hashKey, SortKeyPrefix: prefix,
 		Limit: c.FlagInt("limit"), Cursor: string(cursor),
@@ -110,17 +110,6 @@ func readChangeQuery(c *cli.Run, where string) (client.Query, error) {
 		return q, cli.Usagef("--table and the table argument refer to different tables; specify only one")
 	}
 	return q, cmp.Or(hashErr, prefixErr, cursorErr, c.RefuseEmpty("index"))
-}
-
-// confiningKey returns the decoded value of a flag, such as --hash_key, that restricts which records a command
-// changes. It returns a usage error if the flag is given but its decoded value is empty, for example because it
-// names an empty file or is just "hex:".
-func confiningKey(c *cli.Run, flag string) ([]byte, error) {
-	key, err := c.FlagBytes(flag)
-	if err == nil && len(key) == 0 && c.Flags.Changed(flag) {
-		return nil, cli.Usagef("--" + flag + " is empty: give it a value or omit it")
-	}
-	return key, err
 }
 
 // everyRecord is the filter used for a statement that has no where clause.

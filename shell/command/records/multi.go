@@ -49,9 +49,9 @@ func MultiVerbs() []cli.Verb {
 		}, {
 			Use:     "sortkey_count <hash_key>",
 			Short:   "count the records of one hash key",
-			Example: "sortkey_count user1\ncount user1 -o json",
+			Example: "sortkey_count user1\ncount user1 -o json\ncount sensor7 --from 2031-03 --below 2031-04",
 			Aliases: []string{"count"},
-			Min:     1, Max: 1, Flags: cli.WhereFlags, AnyReplica: true, Run: runSortKeyCount,
+			Min:     1, Max: 1, Flags: sortKeyCountFlags, AnyReplica: true, Run: runSortKeyCount,
 		},
 	}
 }
@@ -195,7 +195,14 @@ func deletedIfPresent(keys int) string {
 }
 
 func runSortKeyCount(ctx context.Context, c *cli.Run) error {
-	where, err := c.Where()
+	selected, err := walk.ReadSelection(c, walk.PegicFilter)
+	if err == nil {
+		err = selected.ReadRange(c)
+	}
+	if err != nil {
+		return err
+	}
+	where, err := selected.Filter()
 	if err != nil {
 		return err
 	}
@@ -209,6 +216,11 @@ func runSortKeyCount(ctx context.Context, c *cli.Run) error {
 		}
 		return c.Answered(cli.SummaryWith(strconv.FormatInt(n, 10), "count", n))
 	})
+}
+
+func sortKeyCountFlags(f *pflag.FlagSet) {
+	walk.BoundFlags(f)
+	walk.RecordFilterFlags(f)
 }
 
 // fetched returns the summary of a multi-get. The result is incomplete if --limit has truncated it.

@@ -2,7 +2,6 @@ package records
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"strings"
 
@@ -30,22 +29,20 @@ func scanFlags(f *pflag.FlagSet) {
 // whereas hash_scan excludes its stop key by default.
 func runScan(ctx context.Context, c *cli.Run) error {
 	s, err := walk.ReadSelection(c, walk.PegicFilter)
-	within, boundsErr := walk.ReadBounds(c)
-	switch err = cmp.Or(err, boundsErr); {
-	case err != nil:
-	case len(c.Args) == 0 && c.FlagOn("reverse"):
+	if err != nil {
+		return err
+	}
+	switch {
+	case len(c.Args) > 0:
+		s.Reverse = c.FlagOn("reverse")
+		if s.HashKey, err = c.Bytes(0); err == nil {
+			err = s.ReadRange(c)
+		}
+	case c.FlagOn("reverse"):
 		err = cli.Usagef(
 			"--reverse needs a hash key, because records are ordered only within a hash key; use scan <hash_key> --reverse")
-	case len(c.Args) == 0 && walk.HasBounds(c):
-		err = cli.Usagef("--from, --to and --below need a hash key, because records are ordered only within a hash key; " +
-			"use scan <hash_key> --from <sort_key>")
-	case len(c.Args) == 0:
-	case s.HashKeys.Type != client.NoFilter || c.FlagInt("partition") >= 0:
-		err = cli.Usagef("a hash key cannot be combined with a filter on hash keys or partitions")
-	default:
-		s.Within = within
-		s.Reverse = c.FlagOn("reverse")
-		s.HashKey, err = c.Bytes(0)
+	case walk.HasBounds(c):
+		err = walk.BoundsNeedHashKey("use scan <hash_key> --from <sort_key>")
 	}
 	if err != nil {
 		return err
@@ -113,13 +110,7 @@ func openScanner(ctx context.Context, c *cli.Run, selected walk.Selection) (*cli
 }
 
 func newScanner(ctx context.Context, c *cli.Run, s walk.Selection) (*client.Scanner, error) {
-	switch t, err := c.Session.CurrentTable(ctx); {
-	case err != nil:
-		return nil, err
-	case s.Within != nil:
-		return t.Scan(s.HashKey, *s.Within, s.Options()), nil
-	}
-	scanners, err := walk.Scanners(ctx, c, s.Options(), 1)
+	scanners, err := walk.Scanners(ctx, c, s, 1)
 	if err != nil {
 		return nil, err
 	}

@@ -85,7 +85,7 @@ func outputFlags(f *pflag.FlagSet) {
 }
 
 func countFlags(f *pflag.FlagSet) {
-	walk.TableFilterFlags(f)
+	walk.SelectionFlags(f)
 	f.BoolP("precise", "c", false, "accepted for compatibility with old scripts; the count is always exact")
 	f.BoolP("diff_hash_key", "d", false, "also count the distinct hash keys")
 	f.BoolP("stat_size", "a", false, "also show the total size of keys and values")
@@ -249,7 +249,7 @@ type totals struct {
 // runCountData counts records by scanning, so with concurrent writes the result is not a point-in-time count.
 // Values are fetched only for --stat_size, or for a filter that the shell evaluates itself.
 func runCountData(ctx context.Context, c *cli.Run) error {
-	selected, err := walk.ReadSelection(c, walk.PegasusFilter)
+	selected, err := walk.TableSelection(c)
 	if err != nil {
 		return err
 	}

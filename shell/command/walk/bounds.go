@@ -51,6 +51,43 @@ func ReadBounds(c *cli.Run) (*client.Range, error) {
 	return &client.Range{Start: from, Stop: to, StopInclusive: to != nil}, nil
 }
 
+// BoundsNeedHashKey returns the usage error for bounds without a hash key. It ends with the given advice.
+func BoundsNeedHashKey(advice string) error {
+	return cli.Usagef("--from, --to and --below need a hash key, because records are ordered only within a hash key; " +
+		advice)
+}
+
+// ReadRange confines s to s.HashKey, and to the range that the flags of BoundFlags give.
+func (s *Selection) ReadRange(c *cli.Run) (err error) {
+	if s.HashKeys.Type != client.NoFilter || (c.Flags.Changed("partition") && c.FlagInt("partition") >= 0) {
+		return cli.Usagef("a hash key cannot be combined with a filter on hash keys or partitions")
+	}
+	s.Within, err = ReadBounds(c)
+	return err
+}
+
+// SelectionFlags adds the flags with which a command that reads the table selects records as scan does.
+func SelectionFlags(f *pflag.FlagSet) {
+	f.String("hash_key", "", "only this hash key")
+	BoundFlags(f)
+	TableFilterFlags(f)
+}
+
+// TableSelection parses the flags of SelectionFlags.
+func TableSelection(c *cli.Run) (Selection, error) {
+	s, err := ReadSelection(c, PegasusFilter)
+	if err != nil {
+		return s, err
+	}
+	switch s.HashKey, err = c.ConfiningKey("hash_key"); {
+	case s.HashKey != nil:
+		err = s.ReadRange(c)
+	case err == nil && HasBounds(c):
+		err = BoundsNeedHashKey("add --hash_key")
+	}
+	return s, err
+}
+
 // RangeSelection parses a hash key, its filters, and a range of sort keys given either by the flags of
 // BoundFlags or by two further arguments. An empty stop key means that the range extends to the last record
 // of the hash key.

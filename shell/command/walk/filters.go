@@ -143,6 +143,12 @@ func NamedFilterFlags(f *pflag.FlagSet) {
 	namedValueFlags(f)
 }
 
+// RecordFilterFlags is like NamedFilterFlags, for a command on one hash key.
+func RecordFilterFlags(f *pflag.FlagSet) {
+	namedFlags(f, "", "sort key")
+	namedValueFlags(f)
+}
+
 // SortKeyFlags adds the filters on sort keys.
 func SortKeyFlags(f *pflag.FlagSet) {
 	namedFlags(f, "", "sort key")

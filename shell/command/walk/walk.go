@@ -86,6 +86,7 @@ var ScopeFlags = []string{
 	"prefix", "suffix", "contains", "hash_prefix", "hash_suffix", "hash_contains", "value_prefix", "value_suffix", "value_contains", "value_equals",
 	"where", "arg", "args", "partition", "target_cluster_name", "target_app_name", "no_overwrite", "no_ttl", "format", "stat_size",
 	"hash_key_column", "sort_key_column", "value_column", "spread", "escapes", "no_escapes",
+	"hash_key", "from", "to", "below",
 }
 
 // Scope returns the arguments and flags that must not change when a command is resumed. It compares only
@@ -154,7 +155,7 @@ func New(ctx context.Context, c *cli.Run, selected Selection, extra any) (*Walk,
 		if c.Session.Allow == nil {
 			w.Path = ResumeFile(c, t.Name())
 		}
-		err = w.start(ctx, selected.Options())
+		err = w.start(ctx)
 	}
 	if err != nil {
 		return nil, err
@@ -168,9 +169,10 @@ const walkScanners = 32
 
 // start records the initial cursors and discards the scanners, so that a new walk runs exactly like a resumed
 // one.
-func (w *Walk) start(ctx context.Context, o client.ScanOptions) error {
-	o.Reuse = true
-	scanners, err := Scanners(ctx, w.Command, o, walkScanners)
+func (w *Walk) start(ctx context.Context) error {
+	selected := w.selected
+	selected.Reuse = true
+	scanners, err := Scanners(ctx, w.Command, selected, walkScanners)
 	if err != nil {
 		return err
 	}
@@ -314,11 +316,20 @@ var importScopeFlags = []string{
 	"document", "ignore_columns", "delimiter", "encoding",
 	"expires_column", "ttl_column", "ttl", "time_zone", "date_order", "column_names", "header", "null", "skip_empty", "sheet", "source_database",
 	"types", "generate_keys", "century_start", "header_line", "also_null", "allow_short_rows",
+	"constant_hash_key", "merge", "expires_after",
 }
 
-// Scanners divides the table among at most the given number of scanners, or returns a single scanner if
-// --partition is set. It reads no records.
-func Scanners(ctx context.Context, c *cli.Run, o client.ScanOptions, split int) ([]*client.Scanner, error) {
+// Scanners divides the table among at most the given number of scanners. It returns a single scanner for a hash key,
+// or if --partition is set. It reads no records.
+func Scanners(ctx context.Context, c *cli.Run, selected Selection, split int) ([]*client.Scanner, error) {
+	o := selected.Options()
+	if selected.Within != nil {
+		t, err := c.Session.CurrentTable(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return []*client.Scanner{t.Scan(selected.HashKey, *selected.Within, o)}, nil
+	}
 	t, count, err := c.Session.ExistingTable(ctx)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package walk
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -70,32 +71,72 @@ var keyTests = map[client.FilterType]string{
 	client.MatchPostfix: "ends_with(%s, ?)",
 }
 
-// Query returns the selection as a query, for the checks of package cli.
-func (s *Selection) Query() client.Query {
-	where := s.where
-	require := func(test string, operand []byte) {
-		filter, err := expr.ParseFilter(test, operand)
+// A keyTest is a filter with one parameter.
+type keyTest struct {
+	text    string
+	operand []byte
+}
+
+// boundTests returns the tests that are equivalent to s.Within.
+func (s *Selection) boundTests() (tests []keyTest) {
+	r := cmp.Or(s.Within, &client.Range{})
+	if len(r.Start) > 0 {
+		text := map[bool]string{false: "$sort_key >= ?", true: "$sort_key > ?"}[r.StartExclusive]
+		tests = append(tests, keyTest{text, r.Start})
+	}
+	if len(r.Stop) > 0 {
+		text := map[bool]string{false: "$sort_key < ?", true: "$sort_key <= ?"}[r.StopInclusive]
+		tests = append(tests, keyTest{text, r.Stop})
+	}
+	return tests
+}
+
+// patternTests returns the test, if any, that is equivalent to a filter on the key at path.
+func patternTests(path string, f client.Filter) []keyTest {
+	if len(f.Pattern) == 0 {
+		return nil
+	}
+	return []keyTest{{fmt.Sprintf(keyTests[f.Type], path), f.Pattern}}
+}
+
+// withTests adds tests to where, which may be nil. Tests that exceed the limits of an expression are left out, and
+// cause an error.
+func withTests(where *expr.Filter, tests []keyTest) (_ *expr.Filter, omitted error) {
+	for _, test := range tests {
+		filter, err := expr.ParseFilter(test.text, test.operand)
 		if err == nil {
 			filter, err = expr.And(where, filter)
 		}
-		if err == nil { // past the limits of an expression, the checks examine more records than are selected
+		if err == nil {
 			where = filter
 		}
+		omitted = cmp.Or(omitted, err)
 	}
-	if where != nil && len(s.HashKeys.Pattern) > 0 {
-		require(fmt.Sprintf(keyTests[s.HashKeys.Type], "$hash_key"), s.HashKeys.Pattern)
+	return where, omitted
+}
+
+// Filter returns the filter that selects the same records among those of s.HashKey, or nil if all are selected.
+func (s *Selection) Filter() (*expr.Filter, error) {
+	where, err := withTests(s.where, append(s.boundTests(), patternTests("$sort_key", s.SortKeys)...))
+	if err != nil || s.value != nil {
+		return nil, cli.Usagef("the filters exceed the limits of one expression; use scan --count")
+	}
+	return where, nil
+}
+
+// Query returns the selection as a query, for the checks of package cli.
+func (s *Selection) Query() client.Query {
+	var tests []keyTest
+	if s.where != nil {
+		tests = patternTests("$hash_key", s.HashKeys)
 	}
 	if r := s.Within; r != nil && (cli.IsTime(string(r.Start)) || cli.IsTime(string(r.Stop))) {
-		if len(r.Start) > 0 {
-			require(map[bool]string{false: "$sort_key >= ?", true: "$sort_key > ?"}[r.StartExclusive], r.Start)
-		}
-		if len(r.Stop) > 0 {
-			require(map[bool]string{false: "$sort_key < ?", true: "$sort_key <= ?"}[r.StopInclusive], r.Stop)
-		}
+		tests = append(tests, s.boundTests()...)
 	}
-	if where != nil && len(s.SortKeys.Pattern) > 0 {
-		require(fmt.Sprintf(keyTests[s.SortKeys.Type], "$sort_key"), s.SortKeys.Pattern)
+	if s.where != nil || len(tests) > 0 {
+		tests = append(tests, patternTests("$sort_key", s.SortKeys)...)
 	}
+	where, _ := withTests(s.where, tests) // without some tests, the checks examine more records than are selected
 	return client.Query{HashKey: s.HashKey, Where: where.String()}
 }
 
