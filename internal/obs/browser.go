@@ -13,7 +13,7 @@ import (
 // count as well.
 func (h *HTTP) RouteChange(pattern, help string, handler http.Handler) {
 	h.Route(pattern, help, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if name := browserHeader(r, h.strict); name != "" {
+		if name := browserHeader(r); name != "" {
 			http.Error(w, "this request is not allowed from a browser (header "+name+"): use curl or the shell",
 				http.StatusForbidden)
 			return
@@ -22,8 +22,8 @@ func (h *HTTP) RouteChange(pattern, help string, handler http.Handler) {
 	}))
 }
 
-// browserHeader names a header that only browsers send, or is empty. For strict, see HTTPOptions.Strict.
-func browserHeader(r *http.Request, strict bool) string {
+// browserHeader names a header that only browsers send, or is empty.
+func browserHeader(r *http.Request) string {
 	h := r.Header
 	for name := range h {
 		if name == "Origin" || name == "Referer" || strings.HasPrefix(name, "Sec-") {
@@ -34,7 +34,7 @@ func browserHeader(r *http.Request, strict bool) string {
 		return "User-Agent"
 	}
 	// Some browsers let a page replace User-Agent, but no page can remove this header. Rebinding needs a host name.
-	if strict && h["Accept-Language"] != nil && !hostname.IsAddress(r.Host) {
+	if h["Accept-Language"] != nil && !hostname.IsAddress(r.Host) {
 		return "Accept-Language"
 	}
 	return ""

@@ -17,7 +17,7 @@ func TestBrowsersChangeNothing(t *testing.T) {
 	}{
 		{"User-Agent", "Go-http-client/1.1", http.StatusOK}, // Pegasus's admin-cli
 		{"User-Agent", "curl/7.88.1", http.StatusOK},
-		{"Accept-Language", "*", http.StatusOK}, // Deno's fetch, under the host name example.com
+		{"Accept-Language", "*", http.StatusForbidden}, // under the host name example.com
 		{"User-Agent", "Mozilla/5.0 (X11; Linux x86_64)", http.StatusForbidden},
 		{"Origin", "null", http.StatusForbidden},
 		{"referer", "http://example.org/", http.StatusForbidden},
@@ -40,9 +40,8 @@ func TestALanguageMarksABrowserOnlyUnderAHostName(t *testing.T) {
 		"rebound.example:34601": "Accept-Language", "192.0.2.1:34601": "", "localhost:34601": "",
 	} {
 		r := httptest.NewRequest(http.MethodGet, "http://"+host+"/change", nil)
-		require.Empty(t, browserHeader(r, true), host)
+		require.Empty(t, browserHeader(r), host)
 		r.Header.Set("Accept-Language", "")
-		require.Equal(t, want, browserHeader(r, true), host)
-		require.Empty(t, browserHeader(r, false), host)
+		require.Equal(t, want, browserHeader(r), host)
 	}
 }

@@ -30,9 +30,6 @@ type HTTPOptions struct {
 	// Health says why the process should be replaced. It must not depend on
 	// other nodes, else one failure restarts the whole cluster.
 	Health func() error
-	// Strict has RouteChange also refuse Accept-Language under a host name. Deno and Apple's URLSession send that
-	// header too, so it must stay off for the kinds of server that have accepted them.
-	Strict bool
 
 	Version   string
 	GitCommit string
@@ -43,8 +40,7 @@ type HTTPOptions struct {
 //
 // It checks no credentials. Package node wraps it with access control.
 type HTTP struct {
-	mux    *http.ServeMux
-	strict bool
+	mux *http.ServeMux
 
 	console atomic.Bool // there is one
 
@@ -55,7 +51,7 @@ type HTTP struct {
 // NewHTTP makes a handler for /metrics (Prometheus text), /healthz, /readyz,
 // /version, /recentStartTime, /debug/pprof/ and a JSON index of all paths at /.
 func NewHTTP(o HTTPOptions) *HTTP {
-	h := &HTTP{mux: http.NewServeMux(), strict: o.Strict, help: map[string]string{}}
+	h := &HTTP{mux: http.NewServeMux(), help: map[string]string{}}
 	started := cmp.Or(o.Start, time.Now()).Format(time.DateTime)
 	h.mux.HandleFunc(indexPattern, h.index)
 	h.help["/"] = "this index"

@@ -85,7 +85,6 @@ func parentDir(a *arion.ReplicaAssignment, dir string) string {
 func (s *Server) http(deps Deps) http.Handler {
 	h := obs.NewHTTP(obs.HTTPOptions{
 		Registry: deps.Registry, Ready: s.Ready, Notes: s.host.Failed, Version: version.Release, GitCommit: version.Commit(),
-		Strict: deps.Onebox.Open,
 	})
 	if deps.Console != nil {
 		h.RouteConsole(deps.Console)
