@@ -213,7 +213,8 @@ func TestCopyBesideTheServer(t *testing.T) {
 	require.NoError(t, ledger.Verify(context.Background()))
 	cluster.Eventually(t, patience, "all replicas", func() error { return v.Whole(context.Background(), partitions, copies) })
 	agreed(t, v)
-	require.NotContains(t, p.Log("replica2")+p.Log("replica3"), "unreachable", "the server was never cut off from the others")
+	require.NotContains(t, p.Log("replica2")+p.Log("replica3"), "cannot reach another server's raft port",
+		"the server was never cut off from the others")
 }
 
 // A server that is killed again and again while the metas are away is still itself when

@@ -1,6 +1,7 @@
 package released
 
 import (
+	"context"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -96,6 +97,9 @@ func (s *site) info(c *client.Client, command string) string {
 }
 
 func (s *site) binRecords(c *client.Client, table string) (lines []string) {
+	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
+	defer cancel()
+	require.NoError(s.t, admin.New(c).WaitServing(ctx, table)) // a scan waits only briefly for an election
 	require.NoError(s.t, s.bins(c, table).Scan(s.t.Context(), "", 0, func(r *client.BinRecord) error {
 		line := fmt.Sprintf("%s %+q %x generation %d expires %d", r.Set, r.Key, r.Digest, r.Generation, expiry(r.Expires))
 		for _, b := range r.Bins {

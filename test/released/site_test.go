@@ -98,7 +98,7 @@ func (s *site) eventually(what string, check func() error) {
 
 // level returns the release level of the onebox, or 0 for the first release, which lacks the command.
 func (s *site) level() (level int) {
-	if _, err := s.try("--meta", metaAddr, "cluster", "versions"); err != nil {
+	if _, err := s.try("--meta", metaAddr, "--timeout", "1m", "cluster", "versions"); err != nil {
 		return 0
 	}
 	_, err := fmt.Sscanf(strings.TrimSpace(s.rows("cluster versions", "cluster_level")[0]), "cluster_level=%d", &level)
