@@ -52,22 +52,22 @@ func (l *defaultLog) with(text string) (lines []string) {
 	return lines
 }
 
+// This test runs in real time. The garbage collector reports failures from outside a simulation, so the limit on
+// messages per minute would see two different clocks.
 func TestUnhandledFailuresOfWritesAreLoggedByDefault(t *testing.T) {
 	logged := captureDefaultLog(t)
-	simulate(t, func(t *testing.T, s *sim) {
-		ctx, c := t.Context(), s.tab.Client()
-		for range 100 {
-			c.Table("unwritten").SetAsync(ctx, b("h"), nil, nil)
-			c.Table("unread").GetAsync(ctx, b("h"), nil)
-		}
-		time.Sleep(time.Second)
-		require.NoError(t, c.Close())
+	fake, tab := setup(t, client.WithTimeouts(client.Timeouts{Read: time.Minute, Write: time.Minute, Meta: time.Minute}))
+	ctx, c := background(t), tab.Client()
+	for range 100 {
+		c.Table("unwritten").SetAsync(ctx, b("h"), nil, nil)
+		c.Table("unread").GetAsync(ctx, b("h"), nil)
+	}
+	require.NoError(t, c.Drain(ctx))
 
-		// The garbage collector may report the failure from outside the bubble, so the logger uses no channel.
-		own := s.open(t, client.WithLogger(client.SlogLogger(slog.New(slog.DiscardHandler)))).Client()
-		own.Table("elsewhere").SetAsync(ctx, b("h"), nil, nil)
-		require.NoError(t, own.Drain(ctx))
-	})
+	own := open(t, fake, client.WithLogger(client.SlogLogger(slog.New(slog.DiscardHandler))))
+	own.Table("elsewhere").SetAsync(ctx, b("h"), nil, nil)
+	require.NoError(t, own.Drain(ctx))
+
 	require.Len(t, logged.with("set unwritten: table not found"), 10)
 	require.Contains(t, logged.with("set unwritten")[0], "client/unhandled.go")
 	require.Empty(t, logged.with("unread"))
