@@ -34,7 +34,9 @@ func people(t *testing.T) (s *secured, token string) {
 	_, err := admin.New(root).CreateTable(t.Context(), "temp", admin.CreateOptions{Partitions: 4})
 	require.NoError(t, err)
 	require.NoError(t, admin.New(root).WaitReady(t.Context(), "temp"))
-	return s, users(t, root, s.Metas()[0], "temp", "*")
+	token = users(t, root, s.Metas()[0], "temp", "*")
+	(&world{secured: s, root: root}).apply(t) // waits until every server knows both users
+	return s, token
 }
 
 // users makes shop, who writes a table and has a token, and ada, who reads with the password secret.
@@ -43,14 +45,12 @@ func users(t *testing.T, root *client.Client, meta, written, read string) (token
 	require.NoError(t, err)
 	secret, err := secrets.HashPassword("secret")
 	require.NoError(t, err)
-	for _, c := range []acl.Change{
+	change(t, root, meta, acl.Change{Do: acl.DoAll, Steps: []acl.Change{
 		{Do: acl.DoGrant, User: "shop", Role: "writer", Tables: written},
 		{Do: acl.DoAddToken, User: "shop", Hash: hash},
 		{Do: acl.DoGrant, User: "ada", Role: "reader", Tables: read},
 		{Do: acl.DoPassword, User: "ada", Hash: secret},
-	} {
-		change(t, root, meta, c)
-	}
+	}})
 	return token
 }
 

@@ -179,10 +179,11 @@ func TestEveryCall(t *testing.T) {
 	table, err := admin.New(root).CreateTable(context.Background(), "temp", admin.CreateOptions{Partitions: 4, Replicas: 1})
 	require.NoError(t, err)
 	callers := map[string]acl.Rights{"nobody": 0, acl.Anonymous: 0} // by the name of the certificate
+	var grants []acl.Change
 	for role, rights := range acl.BuiltIn {
-		callers[role] = rights
-		change(t, root, s.Metas()[0], acl.Change{Do: acl.DoGrant, User: role, Role: role, Tables: "*"})
+		callers[role], grants = rights, append(grants, grant(role, role, "*", ""))
 	}
+	change(t, root, s.Metas()[0], acl.Change{Do: acl.DoAll, Steps: grants}) // a node that knows one grant knows all
 	granted := s.as(t, "reader").Table("temp")
 	s.Eventually("the node knows the rules", func() error {
 		_, err := granted.Get(context.Background(), []byte("k"), nil)
