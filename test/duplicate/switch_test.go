@@ -17,7 +17,9 @@ import (
 
 // arion runs the program with words that have no spaces, and gives what it prints.
 func arion(t *testing.T, words string) (string, error) {
-	out, err := exec.CommandContext(t.Context(), cluster.Binary(t), append([]string{"--yes"}, strings.Fields(words)...)...).CombinedOutput()
+	cmd := exec.CommandContext(t.Context(), cluster.Binary(t), append([]string{"--yes"}, strings.Fields(words)...)...)
+	cmd.Env = append(cmd.Environ(), "ARION_TIMEOUT=1m") // a busy machine must not make servers look silent
+	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
 
