@@ -43,7 +43,7 @@ func TestWayOutOfCompletelyFullDisks(t *testing.T) {
 	r.write(20, 10)
 
 	fill()
-	for name := range dirs {
+	for _, name := range c.Names() {
 		r.Stop(name)
 		fill()
 		r.Restart(name)
