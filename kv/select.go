@@ -90,6 +90,7 @@ const (
 	SelectPlan                // only the chosen index, and other fields of Selected that need no read
 	SelectFold                // one row per group among the records examined for this page
 	SelectStale               // only Selected.Count, of stale entries in the named index
+	SelectFirsts              // the first matching record of each hash key, in the direction of the read
 	endOfSelectModes
 )
 

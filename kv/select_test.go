@@ -22,6 +22,7 @@ func FuzzSelect(f *testing.F) {
 	hints := Hints{Turn: TurnFirst, Also: []key.Slots{key.AllSlots}, Strict: true, Scan: true}
 	extended := Select{Mode: SelectFold, Slots: key.AllSlots, Order: []byte("o"), Fold: []byte("f"), Hints: hints}
 	f.Add(extended.appendTo([]byte{wireSelect}))
+	f.Add((&Select{Mode: SelectFirsts, Slots: key.AllSlots, Choice: Choice{Settled: true}}).appendTo([]byte{wireSelect}))
 	f.Add((&Selected{Shard: key.AllSlots, Extended: true, Stop: StopAtWork, Also: hints.Also, Reason: "r"}).AppendTo(nil))
 	f.Add((&Indexes{All: []IndexState{{Fields: x, Next: make([]byte, 70_000)}}}).AppendTo(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {

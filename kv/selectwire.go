@@ -82,6 +82,9 @@ func (q *Select) valid() bool {
 	if q.Mode == SelectStale && (q.Index == "" || q.Where != nil || len(q.HashKey)+len(q.Also) > 0) {
 		return false
 	}
+	if q.Mode == SelectFirsts && (q.Index != "" || !q.Settled || q.Chosen != 0 || len(q.Order)+len(q.Fold) > 0) {
+		return false
+	}
 	return q.Mode < endOfSelectModes && q.Turn <= TurnFurther && q.Slots.Valid() && len(q.HashKey) <= key.MaxHashKeyLen
 }
 

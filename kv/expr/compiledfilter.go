@@ -175,6 +175,11 @@ func (t *compiledTest) interpret(r *Row, doc []byte) bool {
 }
 
 func (t *compiledTest) acceptsText(text []byte) bool {
+	if t.timed() {
+		if accepted, isTimestamp := t.acceptsTimestamp(text); isTimestamp {
+			return accepted
+		}
+	}
 	if t.op == opEqual || t.op == opIn {
 		return slices.ContainsFunc(t.texts, func(c []byte) bool { return bytes.Equal(text, c) })
 	}

@@ -20,12 +20,17 @@ const (
 	formExtended = 3
 	// formElementWise is the first byte of a filter that requires release.ElementWise.
 	formElementWise = 7
+	// These forms take the place of all the above if, and only if, the expression uses an item of release level 15.
+	formFilter15 = 8
+	formPaths15  = 9
+	formUpdate15 = 10
 )
 
 // Flags in the encoded operator byte.
 const (
 	flagNegated = 0x80
 	flagOther   = 0x40
+	flagTimed   = 0x20
 )
 
 // functionShift is the bit position of the function in the first byte of an encoded path. The lower bits hold
@@ -47,10 +52,20 @@ func firstByte(form byte, extended bool) byte {
 }
 
 func (n *node) firstByte() byte {
-	if n.elementWise() {
+	switch {
+	case n.hasTest((*node).needsLevel15):
+		return formFilter15
+	case n.elementWise():
 		return formElementWise
 	}
 	return firstByte(formFilter, n.extended())
+}
+
+func firstByteOfPaths(list []path) byte {
+	if slices.ContainsFunc(list, func(p path) bool { return p.needsLevel15() }) {
+		return formPaths15
+	}
+	return firstByte(formPaths, extendedPaths(list))
 }
 
 func begin(first byte) []byte { return append(make([]byte, 0, 64), first) }
@@ -58,7 +73,7 @@ func begin(first byte) []byte { return append(make([]byte, 0, 64), first) }
 func encodeFilter(top *node) []byte { return top.appendTo(begin(top.firstByte())) }
 
 func encodePaths(list []path) []byte {
-	dst := appendCount(begin(firstByte(formPaths, extendedPaths(list))), len(list))
+	dst := appendCount(begin(firstByteOfPaths(list)), len(list))
 	for i := range list {
 		dst = list[i].appendTo(dst)
 	}
@@ -92,6 +107,9 @@ func (n *node) appendTo(dst []byte) []byte {
 	first := byte(n.op)
 	if n.negated {
 		first |= flagNegated
+	}
+	if n.timed() {
+		first |= flagTimed
 	}
 	switch {
 	case n.op.joins():
@@ -134,7 +152,7 @@ func DecodePaths(encoded []byte) (*Paths, error) {
 	for i := range list {
 		list[i] = d.path()
 	}
-	if err := d.finish(firstByte(formPaths, extendedPaths(list))); err != nil {
+	if err := d.finish(firstByteOfPaths(list)); err != nil {
 		return nil, err
 	}
 	return newPaths(list, d.all), nil
@@ -222,7 +240,8 @@ func (d *decoder) path() path {
 
 func (d *decoder) node(depth int) node {
 	first := d.Byte()
-	n := node{op: op(first &^ (flagNegated | flagOther)), negated: first&flagNegated != 0}
+	n := node{op: op(first &^ (flagNegated | flagOther | flagTimed)), negated: first&flagNegated != 0}
+	timed := first&flagTimed != 0
 	switch {
 	case !d.require(opAnd <= n.op && n.op < endOfOps && depth < MaxTerms):
 		return n
@@ -231,6 +250,7 @@ func (d *decoder) node(depth int) node {
 		n.path, n.other = d.path(), new(d.path())
 		d.require(n.other.plain())
 	case n.op.joins():
+		d.require(!timed)
 		for left := d.count(2, MaxTerms); left > 0 && d.OK(); left-- {
 			n.parts = append(n.parts, d.node(depth+1))
 		}
@@ -246,6 +266,8 @@ func (d *decoder) node(depth int) node {
 	default:
 		n.path, n.constants = d.path(), d.constants(1, 1)
 	}
+	d.require(!timed || n.compareInstants())
+	d.require((timed && n.op == opBetween) || slices.IsSortedFunc(n.constants, compareConstants))
 	for _, c := range n.constants {
 		d.require(bytes.Equal(c.source, n.path.operand(c).source))
 	}
@@ -264,6 +286,5 @@ func (d *decoder) constants(least, most int) []constant {
 		}
 		d.require(list[i].kind == k)
 	}
-	d.require(slices.IsSortedFunc(list, compareConstants))
 	return list
 }

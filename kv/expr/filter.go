@@ -60,7 +60,9 @@ type node struct {
 	parts     []node
 	path      path
 	other     *path
-	constants []constant // sorted
+	constants []constant // sorted, except for the bounds of a timed "between"
+	// instants has one element per constant if the test is timed, and is nil otherwise; see instants.go.
+	instants []instant
 	// unequalToNull marks an "is not null" that was written as "!= null". It is not encoded; see Filter.Former.
 	unequalToNull bool
 }
@@ -81,6 +83,11 @@ func (t *tally) admit(n *node) error {
 	if n.other != nil && n.path.wildcards()+n.other.wildcards() > 0 {
 		return errors.New("a path with [*] can be compared with values, but not with another path")
 	}
+	if n.path.function.isTime() {
+		if err := n.checkTimeFunction(); err != nil {
+			return err
+		}
+	}
 	sized := n.path.function == functionSize
 	for _, c := range n.constants {
 		switch {
@@ -88,7 +95,7 @@ func (t *tally) admit(n *node) error {
 			return errors.New("arrays and objects cannot be compared; test their elements or members")
 		case c.kind != kindNumber && sized:
 			return errors.New("a size can only be compared with a number")
-		case c.kind != kindText && n.path.root != rootValue && !sized:
+		case c.kind != kindText && n.path.root != rootValue && !sized && !n.path.function.isTime():
 			return errors.New("a key can only be compared with a string")
 		case c.kind != kindText && (n.op == opBeginsWith || n.op == opEndsWith || n.op == opContains && n.path.whole()):
 			return fmt.Errorf("%s needs a string here", opNames[n.op])
@@ -136,12 +143,12 @@ func newFilter(top node, encoded []byte) (*Filter, error) {
 	return &Filter{top: top, passes: top.passes(), encoded: slices.Clip(encoded)}, nil
 }
 
-// otherPath returns the right-hand path as it is evaluated. If the left-hand path uses nocase, nocase applies
-// to both sides.
+// otherPath returns the right-hand path as it is evaluated. If the left-hand path uses nocase or time, the
+// function applies to both sides.
 func (n *node) otherPath() *path {
 	other := *n.other
-	if n.path.function == functionNoCase {
-		other.function = functionNoCase
+	if n.path.function == functionNoCase || n.path.function.isTime() {
+		other.function = n.path.function
 	}
 	return &other
 }

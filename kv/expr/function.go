@@ -13,10 +13,25 @@ const (
 	noFunction function = iota
 	functionSize
 	functionNoCase
+	// functionTime is time(a). The functions after it are time(a, unit), in the order of timeUnits.
+	functionTime
+	functionSecond
+	functionMinute
+	functionHour
+	functionDay
+	functionWeek
+	functionMonth
+	functionQuarter
+	functionYear
 	endOfFunctions
 )
 
-var functionNames = [endOfFunctions]string{"", "size", "nocase"}
+var (
+	functionNames = [functionSecond]string{"", "size", "nocase", "time"}
+	timeUnits     = []string{"second", "minute", "hour", "day", "week", "month", "quarter", "year"}
+)
+
+func (f function) isTime() bool { return f >= functionTime }
 
 // apply applies the function to v. It may use buf to store the result.
 func (f function) apply(v value, buf []byte) value {
@@ -25,8 +40,26 @@ func (f function) apply(v value, buf []byte) value {
 		return sizeOf(v, buf)
 	case f == functionNoCase && (v.kind == kindText || v.kind == kindWhole):
 		return textOf(appendFolded(buf, v.data))
+	case f.isTime():
+		return f.timeOf(v, buf)
 	}
 	return v
+}
+
+// timeOf returns the canonical text of a timestamp or date, rounded down to the function's unit. For any other value,
+// the result is missing.
+func (f function) timeOf(v value, buf []byte) value {
+	if v.kind != kindText && v.kind != kindWhole {
+		return value{}
+	}
+	t, ok := parseTime(v.data)
+	if ok {
+		t = t.roundedDown(f)
+	}
+	if !ok || !t.valid() {
+		return value{}
+	}
+	return textOf(t.appendText(buf))
 }
 
 // applyAt applies the function to the value at offset i of doc. Half of buf is used to parse the value, and the
@@ -68,10 +101,15 @@ func sizeOf(v value, buf []byte) value {
 }
 
 // operand converts a constant for comparison with the path. If the path uses nocase, the constant is
-// case-folded too.
+// case-folded too. If it uses time, a timestamp or date becomes canonical, but is not rounded.
 func (p *path) operand(c constant) constant {
 	if p.function == functionNoCase && c.kind == kindText {
 		return textConstant(appendFolded(nil, c.data))
+	}
+	if p.function.isTime() && c.kind == kindText {
+		if t, ok := parseTime(c.data); ok {
+			return textConstant(t.appendText(nil))
+		}
 	}
 	return c
 }

@@ -16,6 +16,9 @@ const (
 
 	seedArrayFilter = `items[*].n between 1 and 2 and tags[*] ilike "A%" or size(address) > 1 and note is not null`
 	seedArrayUpdate = `add "x" to tags remove 3 from tags set total = total - 1, a = if_not_exists(a, [])`
+
+	seedTimeFilter = `total >= "2031-03-02 10:00+02" or tags[*] between "2031-03-02T10:00:00,5Z" and "2031" or ` +
+		`time($sort_key, "week") < "2031-03-02"`
 )
 
 func exerciseFilter(t *testing.T, f *Filter, doc []byte) {
@@ -47,6 +50,7 @@ func exercisePaths(t *testing.T, p *Paths, doc []byte) {
 func FuzzParse(f *testing.F) {
 	for _, text := range []string{
 		seedFilter, seedUpdate, seedArrayFilter, seedArrayUpdate, `items[0].n`, `size(items[*])`,
+		seedTimeFilter, `time(at, "hour")`,
 	} {
 		f.Add(text, []byte(order))
 	}
@@ -71,6 +75,9 @@ func FuzzDecode(f *testing.F) {
 	f.Add(filterOf(f, seedArrayFilter).Encoded())
 	f.Add(filterOf(f, `items[*].n is null or not tags[*] is not null`).Encoded())
 	f.Add(updateOf(f, seedArrayUpdate).Encoded())
+	f.Add(filterOf(f, seedTimeFilter).Encoded())
+	f.Add([]byte("\x08\x27\x00\x01\x00\x01a\x01\x05\x102031-03-02T10:00"))
+	f.Add(pathsOf(f, `time(at, "hour")`).Encoded())
 	f.Add(pathsOf(f, "nocase(items[*].sku)").Encoded())
 	f.Add(pathsOf(f, "items[0].n", "$sort_key").Encoded())
 	f.Fuzz(func(t *testing.T, encoded []byte) {

@@ -9,6 +9,10 @@ import (
 // EncodedLevel returns the minimum release level that supports an encoded filter, list of paths or update.
 func EncodedLevel(encoded []byte) int32 {
 	switch first := at(encoded, 0); {
+	case first >= formUpdate15:
+		return release.ComputedUpdates.Level()
+	case first >= formFilter15:
+		return release.Times.Level()
 	case first == formElementWise:
 		return release.ElementWise.Level()
 	case first > formUpdate:
@@ -23,23 +27,30 @@ func (f *Filter) Level() int32 { return EncodedLevel(f.Encoded()) }
 // LevelOf returns the minimum release level that supports the paths.
 func LevelOf(p *Paths) int32 { return EncodedLevel(p.Encoded()) }
 
-func (n *node) extended() bool {
+// hasTest reports whether any test of the filter satisfies the predicate.
+func (n *node) hasTest(satisfies func(*node) bool) bool {
 	for i := range n.parts {
-		if n.parts[i].extended() {
+		if n.parts[i].hasTest(satisfies) {
 			return true
 		}
 	}
-	return n.op > opContains || !n.path.plain()
+	return !n.op.joins() && satisfies(n)
+}
+
+func (n *node) extended() bool {
+	return n.hasTest(func(test *node) bool { return test.op > opContains || !test.path.plain() })
 }
 
 func (n *node) elementWise() bool {
-	for i := range n.parts {
-		if n.parts[i].elementWise() {
-			return true
-		}
-	}
-	return n.op.testsNull()
+	return n.hasTest(func(test *node) bool { return test.op.testsNull() })
 }
+
+// needsLevel15 takes a single test.
+func (n *node) needsLevel15() bool {
+	return n.timed() || n.path.needsLevel15() || (n.other != nil && n.other.needsLevel15())
+}
+
+func (p *path) needsLevel15() bool { return p.function.isTime() }
 
 // Former returns the filter as an earlier release parsed it, so that the cursors of that release are still recognised.
 // Up to 1.3.0, "a != null" was "not a = null". On a path with [*], 0.12.0 parsed "is null" as "= null", and "is not

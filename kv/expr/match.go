@@ -97,6 +97,11 @@ func (m *matcher) hasNull(p *path, doc []byte) bool {
 
 // accepts tests one value against the node's constants.
 func (m *matcher) accepts(n *node, a value) bool {
+	if n.timed() && (a.kind == kindText || a.kind == kindWhole) {
+		if accepted, isTimestamp := n.acceptsTimestamp(a.data); isTimestamp {
+			return accepted
+		}
+	}
 	switch {
 	case a.kind == kindMissing:
 		return false

@@ -19,14 +19,21 @@ type Narrowing struct {
 	// Ranged is true if the path after those in Equal is restricted to ranges, and not merely required to
 	// exist.
 	Ranged bool
+	// Times is not nil if the filter compares the last of the used paths with a timestamp.
+	Times *KeyTest
 }
 
 // Narrow returns the key ranges that contain the matching rows in an index on the paths p. If hashKey is not
 // empty, all rows are known to have that hash key.
 func (f *Filter) Narrow(p *Paths, hashKey []byte) Narrowing {
+	return f.NarrowWith(p, hashKey, AnyTimeForms)
+}
+
+// NarrowWith is like Narrow, for an index whose strings are known to have only the given forms.
+func (f *Filter) NarrowWith(p *Paths, hashKey []byte, forms TimeForms) Narrowing {
 	n := Narrowing{Spans: []Span{{}}}
 	for i := range p.Len() {
-		set, narrowed := f.indexBounds(&p.list[i], hashKey)
+		set, narrowed := f.indexBounds(&p.list[i], hashKey, forms.ofPath(i))
 		if !narrowed || len(n.Spans)*len(set) > MaxSpans {
 			break
 		}
@@ -36,7 +43,7 @@ func (f *Filter) Narrow(p *Paths, hashKey []byte) Narrowing {
 				longer = append(longer, Span{slices.Concat(s.From, in.From), slices.Concat(s.From, in.To)})
 			}
 		}
-		n.Spans = longer
+		n.Spans, n.Times = longer, f.keyTest(p, i, forms)
 		n.Used++
 		loose := looseness(set)
 		if loose >= loosenessOfRanges {
@@ -60,7 +67,7 @@ func (f *Filter) OtherSpans(p *Paths, hashKey []byte, most int) (others [][]Span
 	var ofArray, rest []node
 	conditions := f.top.conditions()
 	for i := range conditions {
-		if _, ok := conditions[i].bounds(array, false, indexIntervals); ok {
+		if _, ok := conditions[i].bounds(array, false, irregular.indexIntervals); ok {
 			ofArray = append(ofArray, conditions[i])
 		} else {
 			rest = append(rest, conditions[i])
@@ -92,9 +99,12 @@ func (n *node) conditions() (all []node) {
 	return all
 }
 
-func (f *Filter) indexBounds(p *path, hashKey []byte) (set []interval, narrowed bool) {
+func (f *Filter) indexBounds(p *path, hashKey []byte, forms TimeForms) (set []interval, narrowed bool) {
+	if p.wildcards() > 0 { // a record is found at its lowest key in the spans, which must be the same for every page
+		forms = irregular
+	}
 	if f != nil {
-		set, narrowed = f.top.bounds(p, false, indexIntervals)
+		set, narrowed = f.top.bounds(p, false, forms.indexIntervals)
 	}
 	if len(set) > 0 && p.wildcards() > 0 {
 		return append(set, interval{keysOf(overflowKey), true}), true
@@ -102,7 +112,11 @@ func (f *Filter) indexBounds(p *path, hashKey []byte) (set []interval, narrowed 
 	if len(hashKey) == 0 || p.root != rootHashKey {
 		return set, narrowed
 	}
-	known := []interval{indexInterval(opEqual, p.function.apply(textOf(hashKey), nil))}
+	v := p.function.apply(textOf(hashKey), nil)
+	if v.kind == kindMissing { // the rows may have no index key
+		return set, narrowed
+	}
+	known := []interval{indexInterval(opEqual, v)}
 	if narrowed {
 		known = intersect(known, set)
 	}
@@ -110,9 +124,13 @@ func (f *Filter) indexBounds(p *path, hashKey []byte) (set []interval, narrowed 
 }
 
 // DecidedBy reports whether the filter can be evaluated from the index alone, without reading the rows. This
-// requires that every index key in n.Spans belongs to a matching row, and that no row has more than one key.
+// requires that every index key in n.Spans that n.Times admits belongs to a matching row, and that no row has more
+// than one key.
 func (f *Filter) DecidedBy(p *Paths, n *Narrowing) bool {
-	return f != nil && p.multivalued == 0 && f.top.decidedBy(p.list[:n.Used])
+	if f == nil || p.multivalued > 0 || !f.top.decidedBy(p.list[:n.Used]) {
+		return false
+	}
+	return !f.top.hasTest(func(test *node) bool { return test.timed() && !test.path.equal(&p.list[n.Used-1]) })
 }
 
 func (n *node) decidedBy(paths []path) bool {
@@ -126,8 +144,12 @@ func (n *node) decidedBy(paths []path) bool {
 	case n.unbounded() && n.op != opExists, n.path.whole():
 		return false
 	}
-	cut := slices.ContainsFunc(n.constants, func(c constant) bool { return len(c.data) >= KeyCut })
-	return !cut && slices.ContainsFunc(paths, func(p path) bool { return p.equal(&n.path) })
+	return !n.hasCutConstant() && slices.ContainsFunc(paths, func(p path) bool { return p.equal(&n.path) })
+}
+
+// hasCutConstant reports whether a test has a constant that is too long for an index key.
+func (n *node) hasCutConstant() bool {
+	return slices.ContainsFunc(n.constants, func(c constant) bool { return len(c.data) >= KeyCut })
 }
 
 // NeedsMissing reports whether the filter only matches rows in which the first path is missing. Such rows

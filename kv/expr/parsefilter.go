@@ -16,10 +16,11 @@ import "slices"
 //	        | subject "is" [ "not" ] "null"
 //	        | "exists" "(" subject ")"
 //	        | ( "begins_with" | "ends_with" | "contains" ) "(" subject "," operand ")"
-//	subject = path | ( "size" | "nocase" ) "(" path ")"
+//	subject = path | ( "size" | "nocase" ) "(" path ")" | "time" "(" path [ "," unit ] ")"
 //	operand = value | path that starts with "$"
 //
-// "a != null" means "a is not null", except under "not" and for a path with [*].
+// "a != null" means "a is not null", except under "not" and for a path with [*]. Comparisons with timestamps
+// compare instants; pass the result through Filter.At before sending it to a cluster.
 func ParseFilter(text string, args ...any) (*Filter, error) {
 	p := newParser(text, args)
 	return p.filter()
@@ -128,7 +129,7 @@ func (p *parser) comparison(left path) node {
 		n = p.test(start, opIn, left, p.list()...)
 	case p.keyword("like"):
 		n = p.like(left)
-	case left.function != functionSize && p.keyword("ilike"):
+	case left.function != functionSize && !left.function.isTime() && p.keyword("ilike"):
 		left.function = functionNoCase
 		n = p.like(left)
 	default:
@@ -145,6 +146,7 @@ func (p *parser) test(offset int, o op, left path, constants ...constant) node {
 	}
 	slices.SortStableFunc(constants, compareConstants)
 	n := node{op: o, path: left, constants: constants}
+	n.compareInstantsIfSupported()
 	p.checkAt(offset, p.tally.admit(&n))
 	return n
 }
@@ -160,10 +162,12 @@ func (p *parser) between(left path) node {
 	}
 	p.tally.tests-- // the two tests are merged into one
 	from, to := low.constants[0], high.constants[0]
-	if from.kind != to.kind || compareConstants(from, to) > 0 {
+	n := node{op: opBetween, path: left, constants: []constant{from, to}}
+	timed := n.compareInstantsIfSupported()
+	if from.kind != to.kind || (!timed && compareConstants(from, to) > 0) {
 		return node{op: opIn, path: left} // an empty range matches nothing
 	}
-	return node{op: opBetween, path: left, constants: []constant{from, to}}
+	return n
 }
 
 // against parses the right-hand operand of a test. A path on the right must start with its root, such as
@@ -179,6 +183,7 @@ func (p *parser) against(n node) node {
 		p.failAt(start, "write %.40q for a string, or $value.%.40s for a member", word, word)
 	default:
 		n.constants = []constant{n.path.operand(p.constant())}
+		n.compareInstantsIfSupported()
 	}
 	p.checkAt(start, p.tally.admit(&n))
 	return n

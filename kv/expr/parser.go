@@ -138,8 +138,24 @@ func (p *parser) subject() path {
 	p.enterCall()
 	out := p.path()
 	out.function = function(i)
+	if out.function == functionTime && p.symbol(",") {
+		out.function = p.timeUnit()
+	}
 	p.need(")")
 	return out
+}
+
+// timeUnit parses the second argument of time, and returns the function that rounds to that unit.
+func (p *parser) timeUnit() function {
+	start, i := p.pos, -1
+	if p.peek() == '"' || p.peek() == '\'' {
+		i = slices.Index(timeUnits, strings.ToLower(string(p.quoted())))
+	}
+	if i < 0 {
+		p.failAt(start, `expected a unit in quotes: "%s"`, strings.Join(timeUnits, `", "`))
+		return functionTime
+	}
+	return functionSecond + function(i)
 }
 
 func (p *parser) path() (out path) {

@@ -148,7 +148,7 @@ func (p *path) passes() int {
 	switch {
 	case p.root != rootValue:
 		return 0
-	case p.plain():
+	case p.plain(), p.function.isTime() && p.wildcards() == 0:
 		return 1
 	}
 	return decodingPasses + p.wildcards()
@@ -175,8 +175,11 @@ func (p *path) check() error {
 }
 
 func (p *path) appendText(dst []byte) []byte {
-	if p.function == noFunction {
+	switch {
+	case p.function == noFunction:
 		return p.appendPlace(dst)
+	case p.function >= functionSecond:
+		return fmt.Appendf(dst, "time(%s, %q)", p.appendPlace(nil), timeUnits[p.function-functionSecond])
 	}
 	return fmt.Appendf(dst, "%s(%s)", functionNames[p.function], p.appendPlace(nil))
 }

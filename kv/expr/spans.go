@@ -89,17 +89,23 @@ func rawIntervals(n *node) (set []interval) {
 	return set
 }
 
-// indexIntervals returns the ranges of index keys whose values may satisfy a test.
-func indexIntervals(n *node) (set []interval) {
+// indexIntervals returns the ranges of index keys whose values may satisfy a test, in a path with the given forms.
+func (forms TimeForms) indexIntervals(n *node) (set []interval) {
+	ofConstant := func(o op, i int, v value) interval {
+		if n.timed() && n.instants[i] != noInstant {
+			return timeInterval(o, n.instants[i], forms)
+		}
+		return indexInterval(o, v)
+	}
 	if n.unbounded() {
 		return []interval{{Span: presentKeys}}
 	}
 	if n.op == opBetween {
-		from := indexInterval(opGreaterOrEqual, n.constants[0].value)
-		to := indexInterval(opLessOrEqual, n.constants[1].value)
+		from := ofConstant(opGreaterOrEqual, 0, n.constants[0].value)
+		to := ofConstant(opLessOrEqual, 1, n.constants[1].value)
 		return []interval{{Span: from.And(to.Span)}}
 	}
-	for _, c := range n.constants {
+	for i, c := range n.constants {
 		v := c.value
 		switch {
 		case !n.path.whole() || v.kind == kindNumber:
@@ -109,7 +115,7 @@ func indexIntervals(n *node) (set []interval) {
 			// The test treats $value as a string, but the index stores strings that look like numbers as numbers.
 			set = append(set, interval{Span: keysOf(kindNumber)})
 		}
-		set = append(set, indexInterval(n.op, v))
+		set = append(set, ofConstant(n.op, i, v))
 	}
 	return set
 }

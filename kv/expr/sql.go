@@ -38,12 +38,14 @@ func adviceOnFunction(name string) string {
 		return `use nocase(a) = "text" for a case-insensitive comparison`
 	case "len", "length", "char_length", "array_length", "cardinality":
 		return "size(a) counts elements, members or characters"
+	case "date", "date_trunc", "time_bucket", "datetime", "timestamp":
+		return `time(a) reads a timestamp, and time(a, "hour") rounds it down`
 	case "any":
 		return `a[*] = "text" tests each element of an array`
 	case "count", "sum", "min", "max", "avg":
 		return fmt.Sprintf("%s is an aggregate, and cannot be used here", name)
 	}
-	return "the available functions are exists, begins_with, ends_with, contains, size and nocase"
+	return "the available functions are exists, begins_with, ends_with, contains, size, nocase and time"
 }
 
 // isNull parses the rest of an "is null" or "is not null" test, after the word "is". A missing field counts as

@@ -76,6 +76,8 @@ func (n *node) suitableText() string {
 	switch {
 	case n.other != nil:
 		return fmt.Sprintf("(%s >= %s or %[1]s < %[2]s)", subject, n.other.appendWithRoot(nil))
+	case n.path.function.isTime():
+		return fmt.Sprintf("exists(%s)", subject)
 	case len(n.constants) > 0 && n.constants[0].kind == kindText:
 		return fmt.Sprintf(`%s >= ""`, subject)
 	case n.op == opContains: // no test tells whether a value is an array

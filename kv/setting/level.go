@@ -10,7 +10,7 @@ import (
 func ReleaseLevel(name, value string) (level int32) {
 	v, _ := Parse(map[string]string{name: value})
 	for _, x := range v.Indexes {
-		level = max(level, x.ReleaseLevel())
+		level = max(level, x.ReleaseLevel(), x.Fields.ReleaseLevel())
 	}
 	return level
 }

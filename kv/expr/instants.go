@@ -1,0 +1,123 @@
+package expr
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/kv/release"
+)
+
+// A timed test compares instants if the value and the constant are both timestamps, and otherwise works like any other
+// test. See docs/design/0092-times.md.
+
+// noInstant stands for a constant that is not a timestamp.
+var noInstant = instant{seconds: -1}
+
+func (n *node) timed() bool { return n.instants != nil }
+
+// compareInstants makes n a timed test, if it can be one, and reports whether it did.
+func (n *node) compareInstants() bool {
+	compares := n.op == opEqual || n.op.orders() || n.op == opIn || n.op == opBetween
+	if !compares || n.path.root != rootValue || n.path.function != noFunction {
+		return false
+	}
+	for i, c := range n.constants {
+		t, ok := parseTimestamp(c.data)
+		if !ok {
+			continue
+		}
+		if !n.timed() {
+			n.instants = slices.Repeat([]instant{noInstant}, len(n.constants))
+		}
+		n.instants[i] = t
+	}
+	return n.timed()
+}
+
+// compareInstantsIfSupported is compareInstants for the parser. A build that does not support release.Times reads every
+// filter as text. Delete this method when release.Latest includes that feature.
+func (n *node) compareInstantsIfSupported() bool {
+	return release.Times.In(version.Level) && n.compareInstants()
+}
+
+// acceptsTimestamp evaluates a timed test for a string. isTimestamp is false if the string must be tested as text.
+func (n *node) acceptsTimestamp(text []byte) (accepted, isTimestamp bool) {
+	t, ok := parseTimestamp(text)
+	if !ok {
+		return false, false
+	}
+	order := func(i int) int {
+		if n.instants[i] == noInstant {
+			return compare(textOf(text), n.constants[i].value)
+		}
+		return t.compare(n.instants[i])
+	}
+	switch n.op {
+	case opBetween:
+		return order(0) >= 0 && order(1) <= 0, true
+	case opLess:
+		return order(0) < 0, true
+	case opLessOrEqual:
+		return order(0) <= 0, true
+	case opGreater:
+		return order(0) > 0, true
+	case opGreaterOrEqual:
+		return order(0) >= 0, true
+	}
+	return slices.Contains(n.instants, t), true
+}
+
+// checkTimeFunction validates a test whose path has a time function.
+func (n *node) checkTimeFunction() error {
+	if n.op == opBeginsWith || n.op == opEndsWith || n.op == opContains {
+		return errors.New("a time cannot be searched for text; compare it with =, <, > or between")
+	}
+	for _, c := range n.constants {
+		_, isTime := parseTime(c.data)
+		if c.kind != kindNull && (c.kind != kindText || !isTime) {
+			return errors.New(`a time can only be compared with a timestamp or date, such as "2031-03-02T10:00:00Z"`)
+		}
+	}
+	return nil
+}
+
+// At returns the filter that a cluster at the given release level evaluates for the same text. The result can still
+// need a higher level, if it uses newer syntax.
+func (f *Filter) At(level int32) *Filter {
+	if release.Times.In(level) {
+		return f
+	}
+	return f.AsText()
+}
+
+// AsText returns the filter with timestamps compared as text, as they are below release.Times. It returns f itself if
+// that makes no difference.
+func (f *Filter) AsText() *Filter {
+	if f == nil || !f.top.hasTest((*node).timed) {
+		return f
+	}
+	text := *f
+	text.top = f.top.asText()
+	text.encoded = slices.Clip(encodeFilter(&text.top))
+	return &text
+}
+
+func (n *node) asText() node {
+	text := *n
+	text.parts, text.instants = nil, nil
+	for i := range n.parts {
+		text.parts = append(text.parts, n.parts[i].asText())
+	}
+	if n.op == opBetween && compareConstants(n.constants[0], n.constants[1]) > 0 {
+		text.op, text.constants = opIn, nil // an empty range matches nothing
+	}
+	return text
+}
+
+// BoundsTime reports whether every matching row satisfies a comparison of the ith path of p with a timestamp.
+func (f *Filter) BoundsTime(p *Paths, i int) bool {
+	return f != nil && !f.top.mayBe(true, func(test *node, result bool) bool {
+		return !result || !test.timed() || !test.path.equal(&p.list[i])
+	})
+}

@@ -1,0 +1,198 @@
+package expr
+
+import (
+	"bytes"
+	"slices"
+)
+
+// An index on a plain path sorts timestamps as text. This file finds the keys that can satisfy a timed test in such an
+// index. See docs/design/0092-times.md.
+
+// TimeForms is the set of the forms that the strings in an index have, separately for each of its first eight paths.
+// Sets are united with the operator |.
+type TimeForms uint32
+
+// AnyTimeForms is the set for an index whose content is unknown.
+const AnyTimeForms = ^TimeForms(0)
+
+// The forms of one path.
+const (
+	utcWithT     TimeForms = 1 << iota // a timestamp in UTC, with "T" and seconds
+	utcWithSpace                       // the same with a space
+	undated                            // a string that does not start with a digit
+	irregular                          // any other string
+	formsPerPath = iota
+)
+
+// TimeFormsOf returns the forms of the strings in an index key that has the given number of paths.
+func TimeFormsOf(key []byte, paths int) (forms TimeForms) {
+	for i := range paths {
+		n := firstKeyLen(key)
+		if text, ok := escapedText(key[:n]); ok {
+			forms |= timeFormOf(text) << (i * formsPerPath)
+		}
+		key = key[n:]
+	}
+	return forms
+}
+
+// escapedText returns the string in the index key of one path, with its zero bytes still escaped.
+func escapedText(key []byte) (text []byte, isText bool) {
+	if kind(at(key, 0)) != kindText {
+		return nil, false
+	}
+	return bytes.CutSuffix(key[1:], []byte{0, 1})
+}
+
+func timeFormOf(text []byte) TimeForms {
+	if !isDigit(at(text, 0)) {
+		return undated
+	}
+	_, offset, ok := parseZoned(text)
+	switch {
+	case !ok || offset != 0 || at(text, minuteLen) != ':' || text[dateLen] == 't':
+		return irregular
+	case text[dateLen] == ' ':
+		return utcWithSpace
+	}
+	return utcWithT
+}
+
+func (forms TimeForms) ofPath(i int) TimeForms {
+	return forms >> (i * formsPerPath) & (1<<formsPerPath - 1)
+}
+
+// separator returns the byte between date and time, if the timestamps of a path sort like their seconds. The path is
+// then called clean. Otherwise the result is 0.
+func (forms TimeForms) separator() byte {
+	switch forms &^ undated {
+	case 0, utcWithT:
+		return 'T'
+	case utcWithSpace:
+		return ' '
+	}
+	return 0
+}
+
+// keysOfSecond returns the keys of the timestamps within the second of t, in a clean path.
+func keysOfSecond(t instant, separator byte) Span {
+	text := t.appendText(nil)[:secondLen]
+	text[dateLen] = separator
+	return WithPrefix(appendTextPrefix(nil, text))
+}
+
+// keysOfDays returns a span that contains every spelling of t. No zone is a whole day away from UTC.
+func keysOfDays(t instant) Span {
+	keysOfDay := func(second int64) Span {
+		return WithPrefix(appendTextPrefix(nil, instant{seconds: second}.appendText(nil)[:dateLen]))
+	}
+	first, last := max(t.seconds-secondsPerDay, 0), min(t.seconds+secondsPerDay, endOfSeconds-1)
+	return Span{keysOfDay(first).From, keysOfDay(last).To}
+}
+
+// timeInterval returns the keys that may satisfy a comparison with t, in a path that has the given forms.
+func timeInterval(o op, t instant, forms TimeForms) interval {
+	same := keysOfDays(t)
+	separator := forms.separator()
+	if separator != 0 {
+		same = keysOfSecond(t, separator)
+	}
+	switch {
+	case o == opGreater:
+		o = opGreaterOrEqual
+	case o == opLess && (separator == 0 || t.nanos > 0):
+		o = opLessOrEqual
+	}
+	return interval{Span: comparisonSpan(o, same, keysOf(kindText))}
+}
+
+// KeyTest rejects index keys that are in the spans of a Narrowing only because timestamps are sorted as text.
+type KeyTest struct {
+	top      *node
+	path     *path
+	position int // of the path in the index
+	forms    TimeForms
+	// edges lists the seconds of the timestamps in the filter, as key prefixes. In a clean path, the spans are exact
+	// except in those seconds. It is nil if every key must be tested.
+	edges [][]byte
+}
+
+// maxEdges is the number of prefixes above which evaluating the tests is faster than comparing the prefixes.
+const maxEdges = 8
+
+// keyTest returns the KeyTest for the ith path of an index, or nil if that path needs none. A path with [*] has none,
+// because a query finds a record at its lowest key, which need not be the key of the matching element.
+func (f *Filter) keyTest(p *Paths, i int, forms TimeForms) *KeyTest {
+	if f == nil || p.list[i].wildcards() > 0 {
+		return nil
+	}
+	instants := f.top.appendInstants(nil, &p.list[i])
+	if len(instants) == 0 {
+		return nil
+	}
+	t := &KeyTest{top: &f.top, path: &p.list[i], position: i, forms: forms.ofPath(i)}
+	separator := t.forms.separator()
+	if separator != 0 && len(instants) <= maxEdges {
+		for _, edge := range instants {
+			t.edges = append(t.edges, keysOfSecond(edge, separator).From)
+		}
+	}
+	return t
+}
+
+// appendInstants appends the instants with which the filter compares a path.
+func (n *node) appendInstants(dst []instant, p *path) []instant {
+	for i := range n.parts {
+		dst = n.parts[i].appendInstants(dst, p)
+	}
+	for _, t := range n.instants {
+		if t != noInstant && n.path.equal(p) {
+			dst = append(dst, t)
+		}
+	}
+	return dst
+}
+
+// Admits reports whether a key within the spans can belong to a matching row. A nil KeyTest admits every key.
+func (t *KeyTest) Admits(key []byte) bool {
+	if t == nil {
+		return true
+	}
+	key = key[KeyLen(key, t.position):]
+	if t.edges != nil && !slices.ContainsFunc(t.edges, func(edge []byte) bool { return bytes.HasPrefix(key, edge) }) {
+		return true
+	}
+	text, isText := escapedText(key[:firstKeyLen(key)])
+	if !isText {
+		return true
+	}
+	if bytes.IndexByte(text, 0) >= 0 {
+		text = bytes.ReplaceAll(text, []byte{0, 0xff}, []byte{0})
+	}
+	var m matcher
+	return t.top.mayBe(true, func(test *node, result bool) bool {
+		if !test.path.equal(t.path) || test.unbounded() || test.hasCutConstant() {
+			return true
+		}
+		return m.accepts(test, textOf(text)) == result
+	})
+}
+
+// InTimeOrder reports whether all strings of the tested path are timestamps that sort like their seconds.
+func (t *KeyTest) InTimeOrder() bool { return t.forms.separator() != 0 && t.forms&undated == 0 }
+
+// Seconds takes a span of keys whose first path is time(a), where a is the tested path. It returns a span with the keys
+// of a for the same seconds. It requires InTimeOrder.
+func (t *KeyTest) Seconds(times Span) (keys Span) {
+	secondOf := func(key []byte) Span {
+		text, _ := escapedText(key[:firstKeyLen(key)])
+		if bound, ok := parseTimestamp(text); ok {
+			return keysOfSecond(bound, t.forms.separator())
+		}
+		return Span{}
+	}
+	return Span{secondOf(times.From).From, secondOf(times.To).To}
+}
+
+// SecondOf returns the prefix of a key whose first path is time(a) that identifies the second.
+func SecondOf(key []byte) []byte { return key[:min(len(key), 1+secondLen)] }

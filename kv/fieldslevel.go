@@ -1,0 +1,4 @@
+package kv
+
+// ReleaseLevel implements version.Gated.
+func (x *Index) ReleaseLevel() int32 { return x.Fields.ReleaseLevel() }
