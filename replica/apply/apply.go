@@ -217,6 +217,9 @@ func (a *Applier) Apply(storage Storage, e command.Entry, index uint64, batch *e
 	if e.Kind != command.KindWrites { // it may change the times by which records were found dead
 		a.run.vacant.reset()
 	}
+	if AwaitsBase(a.state.Version(), e.Level) {
+		a.state.Base = firstBase(a.Number)
+	}
 	previous, clockMS := a.state.AppliedIndex, a.state.ClockMS
 	a.state.AppliedIndex, a.state.ClockMS = index, stamp
 	o := &a.current

@@ -63,7 +63,10 @@ func (s State) PlanLoad(id uint64) command.LoadPlan {
 // batch is ingested with them: it has only puts, in order. Files of another plan are staged anew.
 func (s State) Ingests(e command.Entry) (command.Load, bool) {
 	l, err := command.DecodeLoad(e.Body)
-	return l, err == nil && !s.LoadEnded(l.Plan.ID) && l.Plan == s.PlanLoad(l.Plan.ID) && l.Plan.Follow == e.Follow
+	if err != nil || AwaitsBase(s.Version(), e.Level) { // the base makes the planned versions obsolete
+		return l, false
+	}
+	return l, !s.LoadEnded(l.Plan.ID) && l.Plan == s.PlanLoad(l.Plan.ID) && l.Plan.Follow == e.Follow
 }
 
 // bulkLoad records in the state that a load was ingested or given up; package shard ingests the

@@ -67,6 +67,7 @@ type fixture struct {
 	state     atomic.Pointer[apply.State]
 
 	follows, full, losesEntries atomic.Bool
+	awaitsBase                  atomic.Bool
 	reads                       atomic.Int32 // of files
 }
 

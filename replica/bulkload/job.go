@@ -83,6 +83,9 @@ func (j *job) step(ctx context.Context) error {
 	if !j.Load.Running() {
 		return j.giveUp(ctx)
 	}
+	if j.Shard.AwaitsBase() || j.plan != j.Shard.LoadState().PlanLoad(j.Load.ID) {
+		return j.awaitNextPlan(ctx)
+	}
 	staged, err := j.Shard.Staging().Staged(j.plan)
 	if errors.Is(err, fs.ErrNotExist) {
 		return j.stage(ctx)
@@ -98,6 +101,16 @@ func (j *job) step(ctx context.Context) error {
 	case <-time.After(lookEvery):
 	case <-ctx.Done():
 	}
+	return nil
+}
+
+// awaitNextPlan waits for Runner.Tick to replace the job, whose files could not be ingested. The leader of a new shard
+// proposes the entry that sets the base of its versions.
+func (j *job) awaitNextPlan(ctx context.Context) error {
+	if j.Shard.AwaitsBase() && j.Shard.Leading() {
+		return wait.Callback(ctx, j.Shard.PushClock)
+	}
+	wait.Sleep(ctx, lookEvery)
 	return nil
 }
 

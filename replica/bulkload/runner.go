@@ -20,6 +20,8 @@ import (
 // Shard is a replica on this node. *host.Replica is one.
 type Shard interface {
 	LoadState() apply.State
+	AwaitsBase() bool
+	PushClock(done func(error))
 	Staging() shard.Staging
 	NewTable(path string) (engine.TableWriter, error)
 	Leading() bool

@@ -118,7 +118,8 @@ func (s *solo) restart() {
 // entry makes the next entry of the log, as if another replica had proposed it.
 func (s *solo) entry(kind command.Kind, body []byte) raft.Command {
 	s.index++
-	cmd := command.AppendHeader(envelope{}.append(nil), command.Header{Kind: kind, StampMS: s.stampMS, Follow: s.follow.Load()})
+	header := command.Header{Kind: kind, StampMS: s.stampMS, Follow: s.follow.Load(), Level: s.releaseLevel.Load()}
+	cmd := command.AppendHeader(envelope{}.append(nil), header)
 	return raft.Command{Index: s.index, Cmd: append(cmd, body...)}
 }
 
