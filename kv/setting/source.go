@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/arionkv/arion/kv/release"
 )
 
 // Source names the table in a backup from which a table is restored. The meta server stores it in
@@ -28,9 +30,21 @@ type Source struct {
 	// Level is the release level at which a Whole restore was ordered, as release.Named gives it. All replicas replay as
 	// that level does.
 	Level int32
+	// Expiries, unless it is zero, changes the expiries of the restored records. It requires Whole.
+	Expiries RestoredExpiries
 }
 
-const skipBad, awaitRepeats, atLevel = "skip-bad", "/repeats", "/level-"
+// RestoredExpiries shifts or clears the expiry of each record that was visible at the restored moment. It requires
+// release.RestoredExpiries.
+type RestoredExpiries struct {
+	MomentMS uint64 // in Unix milliseconds
+	ShiftSec uint32 // 0 clears the expiries
+}
+
+// ReleaseLevel implements version.Gated.
+func (RestoredExpiries) ReleaseLevel() int32 { return release.RestoredExpiries.Level() }
+
+const skipBad, awaitRepeats, atLevel, withExpiries = "skip-bad", "/repeats", "/level-", "/expiry-"
 
 // String is the value of the setting: URL, id of the backup, moment, and name of the table,
 // which may have blanks.
@@ -48,6 +62,9 @@ func (s Source) String() string {
 		}
 		if s.Level > 0 {
 			until += atLevel + strconv.Itoa(int(s.Level))
+		}
+		if e := s.Expiries; e != (RestoredExpiries{}) {
+			until += fmt.Sprintf("%s%d-%d", withExpiries, e.MomentMS, e.ShiftSec)
 		}
 	}
 	return fmt.Sprintf("%s %s %s %s", escapeBlanks(s.URL), escapeBlanks(s.Backup), until, s.Table)
@@ -81,6 +98,16 @@ func source(text string) (s Source, err error) {
 
 // parseHorizon reads the horizon with its suffixes.
 func (s *Source) parseHorizon(text string) (err error) {
+	text, expiries, changed := strings.Cut(text, withExpiries)
+	if changed {
+		moment, shift, _ := strings.Cut(expiries, "-")
+		ms, badMoment := strconv.ParseUint(moment, 10, 48)
+		sec, badShift := strconv.ParseUint(shift, 10, 32)
+		if badMoment != nil || badShift != nil || ms == 0 {
+			return fmt.Errorf("expected %sMOMENT-SECONDS", withExpiries)
+		}
+		s.Expiries = RestoredExpiries{MomentMS: ms, ShiftSec: uint32(sec)}
+	}
 	text, number, named := strings.Cut(text, atLevel)
 	if named {
 		level, err := strconv.ParseUint(number, 10, 8)

@@ -95,7 +95,7 @@ func (r *Restorer) Fetch(ctx context.Context, to Target) error {
 // Replay returns the steps that a replica applies to the downloaded files in the third stage of a restore:
 // the commit decisions for transactions and, for a point-in-time restore, the archived changes.
 func (r *Restorer) Replay(ctx context.Context, from setting.Source, slots key.Slots, model setting.Model, progress Progress) shard.Replay {
-	steps := &shard.ReplaySteps{OwnVersions: from.Whole, Level: from.Level}
+	steps := &shard.ReplaySteps{OwnVersions: from.Whole, Level: from.Level, Expiries: from.Expiries}
 	if from.Whole && model != setting.ModelOrdered {
 		steps.Committed = func() ([]uint64, bool, error) {
 			src, err := r.sourceOf(ctx, from, slots)

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/release"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/deferred"
 	"github.com/arionkv/arion/replica/engine"
@@ -122,6 +123,9 @@ func (m *machine) adoptRestored(replay Replay) error {
 		}
 		r := replayed{engine: newHandle(e, "", st.Loads), state: st, slots: m.dataDir.id.Slots, level: replay.Level}
 		err = r.run(replay)
+		if err == nil && replay.Expiries != (setting.RestoredExpiries{}) {
+			err = r.changeExpiries(replay.Expiries)
+		}
 		st = r.state
 		var b engine.Batch
 		if apply.ForgetBulkLoad(&b, &st); err == nil && b.Len() > 0 {
@@ -153,6 +157,8 @@ type ReplaySteps struct {
 	OwnVersions bool
 	// Level is the release level as which the steps are carried out; see setting.Source.
 	Level int32
+	// Expiries, unless it is zero, is applied last.
+	Expiries setting.RestoredExpiries
 }
 
 // Replayer takes what an archive has.
