@@ -193,6 +193,8 @@ type ChangesCursor string
 type ChangesOptions struct {
 	// Cursor is where to go on.
 	Cursor ChangesCursor
+	// Start is where to begin without a cursor, such as StartOldest or StartAt(t). The default is StartNow.
+	Start GroupStart
 	// Copy begins, without a cursor, with the records as they are, each as a put. Nothing
 	// is missing between them and the changes that follow.
 	Copy bool
@@ -297,6 +299,10 @@ func (t *Table) Changes(ctx context.Context, o ChangesOptions) (*Changes, error)
 	if err != nil {
 		return nil, invalid(opChanges.name, t.name, "filter: %w", err)
 	}
+	start, err := o.start()
+	if err != nil {
+		return nil, invalid(opChanges.name, t.name, "%w", err)
+	}
 	c := &Changes{t: t, o: o, filter: filter}
 	if o.Cursor != "" {
 		var d changesCursor
@@ -306,10 +312,6 @@ func (t *Table) Changes(ctx context.Context, o ChangesOptions) (*Changes, error)
 		c.at, c.o.Details = d.At, o.Details || d.Details
 		c.o.InOrder = o.InOrder || d.InOrder
 	} else {
-		start := StartNow
-		if o.Copy || o.Mirror {
-			start = StartWithCopy
-		}
 		at, err := t.startOfFeed(ctx, start)
 		if err != nil {
 			return nil, err
@@ -318,6 +320,17 @@ func (t *Table) Changes(ctx context.Context, o ChangesOptions) (*Changes, error)
 	}
 	c.run(ctx, o.Cursor != "" || o.InOrder)
 	return c, nil
+}
+
+func (o *ChangesOptions) start() (GroupStart, error) {
+	if !o.Copy && !o.Mirror {
+		start := cmp.Or(o.Start, StartNow)
+		return start, start.Check()
+	}
+	if o.Start != "" && o.Start != StartWithCopy {
+		return "", fmt.Errorf("a feed cannot start both with a copy and at %.40q", o.Start)
+	}
+	return StartWithCopy, nil
 }
 
 // feedFilter parses the filter of a consumer. It returns nil if there is none.

@@ -255,7 +255,7 @@ func (w *worker) commitWipe(ctx context.Context) bool {
 func (w *worker) reads(ctx context.Context) []followed {
 	ctx, cancel := context.WithTimeout(ctx, group.Heartbeat)
 	defer cancel()
-	return followedOf(w.share.Reads(func(slot uint32) (group.Range, error) { return w.t.shardAt(ctx, slot, false) }))
+	return followedOf(w.share.Reads(func(slot uint32) (group.Range, error) { return w.t.shardAt(ctx, slot, StartNow) }))
 }
 
 // advance records the position after a handled change, or after the end of a page.

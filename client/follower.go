@@ -36,8 +36,9 @@ type changesCall struct {
 	at   followed
 	wait time.Duration
 
-	details, oldest, departures bool // see the request
-	filter                      []byte
+	details, departures bool // see the request
+	filter              []byte
+	start               GroupStart // the meaning of the zero position
 }
 
 type changesReply struct {
@@ -90,8 +91,11 @@ func (t *Table) changes(ctx context.Context, q changesCall) (changesReply, error
 	if q.details {
 		request.Details, request.EndSlot = new(true), new(int32(q.at.Slots.To))
 	}
-	if q.oldest {
+	if q.start == StartOldest {
 		request.Oldest = new(true)
+	}
+	if ms := q.start.SinceMS(); ms != 0 {
+		request.SinceMs = new(int64(ms))
 	}
 	return prepare(t, &opChanges, key.HashIn(slot), frame.RPCArionChanges, request, decodeChanges).wait(ctx)
 }

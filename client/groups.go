@@ -5,15 +5,18 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv/feed/group"
 	"github.com/arionkv/arion/kv/key"
 )
 
-// GroupStart selects the starting position of a consumer group.
+// GroupStart selects the starting position of a consumer group or a change feed: one of the constants, or the result
+// of StartAt.
 type GroupStart = group.Start
 
 // The possible starting positions of a consumer group.
@@ -22,6 +25,10 @@ const (
 	StartOldest   = group.StartOldest   // start with the oldest change that the table retains
 	StartWithCopy = group.StartWithCopy // start with a copy of the current records; see ChangesOptions.Copy
 )
+
+// StartAt selects the first change whose Change.Stamp is at or after t. Starting there fails with ErrChangesLost if the
+// table no longer retains all changes since t, and with ErrInvalidArgument if t is in the future.
+func StartAt(t time.Time) GroupStart { return group.StartAt(t) }
 
 // GroupStatus describes a consumer group.
 type GroupStatus = group.Status
@@ -84,6 +91,12 @@ func (t *Table) placeGroup(ctx context.Context, q group.Request, start GroupStar
 		return invalid(opGroup.name, t.name, "%w", err)
 	}
 	at, err := t.startOfFeed(ctx, start)
+	if errors.Is(err, ErrChangesLost) {
+		listed, unlisted := t.askGroup(ctx, group.Request{Do: group.List})
+		if unlisted != nil || q.AlreadyCreated(listed.Groups) {
+			return unlisted
+		}
+	}
 	if err == nil {
 		q.Ranges = at
 		_, err = t.askGroup(ctx, q)
@@ -94,14 +107,35 @@ func (t *Table) placeGroup(ctx context.Context, q group.Request, start GroupStar
 // startOfFeed returns the feed position that corresponds to start on each shard, together with the shard's
 // current time.
 func (t *Table) startOfFeed(ctx context.Context, start GroupStart) (group.Ranges, error) {
-	return group.RangesFrom(start, func(slot uint32) (group.Range, error) { return t.shardAt(ctx, slot, start == StartOldest) })
+	if err := t.checkStartLevel(ctx, start); err != nil {
+		return nil, err
+	}
+	return group.RangesFrom(start, func(slot uint32) (group.Range, error) { return t.shardAt(ctx, slot, start) })
 }
 
-// shardAt returns a slot range together with a change feed position. The range starts at the given slot and ends
-// where that slot's shard ends. The position is the oldest available one if the Boolean argument is true, and
-// the current one otherwise.
-func (t *Table) shardAt(ctx context.Context, slot uint32, oldest bool) (group.Range, error) {
-	r, err := t.changes(ctx, changesCall{at: followed{Slots: key.Slots{From: slot, To: key.SlotCount}}, oldest: oldest})
+// checkStartLevel returns an error if the cluster's release level does not support start.
+func (t *Table) checkStartLevel(ctx context.Context, start GroupStart) error {
+	if start.ReleaseLevel() == 0 {
+		return nil
+	}
+	snap, err := t.routingForRead(ctx)
+	if err == nil && levelOf(snap) < start.ReleaseLevel() { // the cluster may have been finalized since
+		t.refreshRouting(ctx)
+		snap, err = t.routingForRead(ctx)
+	}
+	if err != nil {
+		return t.routingError(opChanges.name, err)
+	}
+	if err := version.Check(start, levelOf(snap)); err != nil {
+		return &Error{Op: opChanges.name, Table: t.name, Partition: -1, Kind: ErrNotSupported, Cause: err}
+	}
+	return nil
+}
+
+// shardAt returns a slot range together with the change feed position that corresponds to start. The range starts at
+// the given slot and ends where that slot's shard ends.
+func (t *Table) shardAt(ctx context.Context, slot uint32, start GroupStart) (group.Range, error) {
+	r, err := t.changes(ctx, changesCall{at: followed{Slots: key.Slots{From: slot, To: key.SlotCount}}, start: start})
 	return followed{Slots: key.Slots{From: slot, To: r.end}, At: r.at, until: r.until}.asRange(), err
 }
 

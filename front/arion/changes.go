@@ -41,6 +41,7 @@ func (f *Front) changes(req *rpc.Request, arg *arion.ChangesRequest) {
 			Marked:  arg.Transactions != nil && *arg.Transactions,
 			Details: arg.GetDetails(), End: uint32(arg.GetEndSlot()), Oldest: arg.GetOldest(), Filter: arg.Filter,
 			Departures: arg.GetDepartures(), Place: int(arg.GetPlace()), PieceBytes: pieceBytes,
+			SinceMS: uint64(arg.GetSinceMs()),
 		})
 		switch c := kvcode.CodeOf(err); {
 		case err == nil:
@@ -50,7 +51,8 @@ func (f *Front) changes(req *rpc.Request, arg *arion.ChangesRequest) {
 				Model: int32(got.Model), Filtered: &got.Filtered, Place: new(int32(*got.Place)),
 				Parts: new(int64(got.Parts)),
 			})
-		case c == code.InvalidVersion || c == code.OperationDisabled || c == code.InvalidParameters && len(arg.Filter) > 0:
+		case c == code.InvalidVersion, c == code.OperationDisabled,
+			c == code.InvalidParameters && (len(arg.Filter) > 0 || arg.SinceMs != nil):
 			req.Reply(&arion.ChangesResponse{Err: base.ErrorCodeOf(c), Hint: err.Error(), Page: []byte{}, CopyNext: []byte{}})
 		default:
 			req.Fail(c)

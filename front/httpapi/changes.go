@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/internal/retry"
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/feed"
@@ -147,26 +148,30 @@ func (r *feedRequest) follow(ctx context.Context) (err error) {
 }
 
 func (r *feedRequest) startOfFeed(ctx context.Context) (group.Ranges, error) {
+	if err := version.Check(r.start, r.gate.ReleaseLevel()); err != nil {
+		return nil, errNotSupported.because("%v", err)
+	}
 	return group.RangesFrom(r.start, func(slot uint32) (group.Range, error) {
-		return retryUnavailable(ctx, func() (group.Range, error) { return r.shardAt(ctx, slot) })
+		return retryUnavailable(ctx, func() (group.Range, error) { return r.shardAt(ctx, slot, r.start) })
 	})
 }
 
-// shardAt returns a slot range together with the feed position at which a new consumer starts. The range begins
-// at the given slot and ends where that slot's shard ends.
-func (r *feedRequest) shardAt(ctx context.Context, slot uint32) (group.Range, error) {
-	page, err := r.fetch(ctx, &group.Range{Slots: key.Slots{From: slot, To: key.SlotCount}})
+// shardAt returns a slot range together with the feed position that corresponds to start. The range begins at the
+// given slot and ends where that slot's shard ends.
+func (r *feedRequest) shardAt(ctx context.Context, slot uint32, start group.Start) (group.Range, error) {
+	page, err := r.fetch(ctx, &group.Range{Slots: key.Slots{From: slot, To: key.SlotCount}}, start)
 	return group.Range{Slots: page.Slots, At: page.At}, err
 }
 
 // fetch reads one page of changes for the given slot range. If the range spans several shards, the page covers
-// only the slots in the first shard.
-func (r *feedRequest) fetch(ctx context.Context, at *group.Range) (changefeed.Changes, error) {
+// only the slots in the first shard. start is the meaning of the zero position.
+func (r *feedRequest) fetch(ctx context.Context, at *group.Range, start group.Start) (changefeed.Changes, error) {
 	size := min(max(r.limit, defaultChanges)*bytesPerChange, maxChangesBytes)
 	a, err := r.callLeader(ctx, at.Slots.From, &feedCall{Follow: &changefeed.Follow{
 		Table: r.id, Name: r.table, Slot: uint16(at.Slots.From), End: at.Slots.To, After: at.At, Place: at.Place,
 		Copy: at.Copying, From: at.From, Filter: r.filter.Encoded(), Departures: r.departures,
-		MaxBytes: size, PieceBytes: maxChangesBytes, Details: true, Oldest: r.start == group.StartOldest,
+		MaxBytes: size, PieceBytes: maxChangesBytes, Details: true,
+		Oldest: start == group.StartOldest, SinceMS: start.SinceMS(),
 	}})
 	a.Changes.Slots = key.Slots{From: at.Slots.From, To: min(at.Slots.To, a.Changes.Slots.To)}
 	if err == nil && !a.Changes.Slots.Valid() {
@@ -201,14 +206,14 @@ func (r *feedRequest) round(ctx context.Context) (failed error) {
 		// therefore only has to be asked if the cursor has a boundary that gossip lacks.
 		known := r.router.ShardAt(r.id, uint16(slot)).Slots
 		if slices.ContainsFunc(r.cursor.Ranges, func(o group.Range) bool { return slot < o.Slots.From && o.Slots.From < known.To }) {
-			return r.shardAt(ctx, slot)
+			return r.shardAt(ctx, slot, group.StartNow)
 		}
 		return group.Range{Slots: known}, nil
 	})
 	slices.SortStableFunc(reads, group.ByAge)
 	for _, at := range reads {
 		for at.Slots.Valid() && !r.full() {
-			page, err := r.fetch(ctx, &at)
+			page, err := r.fetch(ctx, &at, group.StartNow)
 			if isUnavailable(err) {
 				failed = err
 				break

@@ -48,6 +48,13 @@ func (r *feedRequest) claim(ctx context.Context) (fenced bool, _ error) {
 // position that the request specifies.
 func (r *feedRequest) placeGroup(ctx context.Context, do group.Action) error {
 	start, err := r.startOfFeed(ctx)
+	if err != nil && asFailure(err).Code == errChangesLost.Code {
+		q := group.Request{Do: do, Group: r.cursor.Group, Owner: r.params["owner"]}
+		listed, unlisted := r.coordinate(ctx, group.List, nil)
+		if unlisted != nil || q.AlreadyCreated(listed.Groups) {
+			return unlisted
+		}
+	}
 	if err == nil {
 		_, err = r.coordinate(ctx, do, start)
 	}

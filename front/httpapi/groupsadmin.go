@@ -53,7 +53,7 @@ func (r *feedRequest) putGroup(ctx context.Context) error {
 func (r *feedRequest) resetGroup(ctx context.Context) error {
 	r.start = group.Start(r.params["to"])
 	if r.start.Check() != nil {
-		return errInvalid.because("the parameter \"to\" must be now, oldest or copy")
+		return errInvalid.because("the parameter \"to\" must be now, oldest or copy, or a time in RFC 3339")
 	}
 	return r.noContent(r.placeGroup(ctx, group.Reset))
 }

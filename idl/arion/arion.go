@@ -14535,6 +14535,7 @@ func (p *WipeResponse) String() string {
 //   - Filter
 //   - Place
 //   - Departures
+//   - SinceMs
 type ChangesRequest struct {
 	Slot         int32  `thrift:"slot,1" db:"slot" json:"slot"`
 	History      int64  `thrift:"history,2" db:"history" json:"history"`
@@ -14550,6 +14551,7 @@ type ChangesRequest struct {
 	Filter       []byte `thrift:"filter,12" db:"filter" json:"filter,omitempty"`
 	Place        *int32 `thrift:"place,13" db:"place" json:"place,omitempty"`
 	Departures   *bool  `thrift:"departures,14" db:"departures" json:"departures,omitempty"`
+	SinceMs      *int64 `thrift:"since_ms,15" db:"since_ms" json:"since_ms,omitempty"`
 }
 
 func NewChangesRequest() *ChangesRequest {
@@ -14608,6 +14610,15 @@ func (p *ChangesRequest) GetDepartures() bool {
 	}
 	return *p.Departures
 }
+
+var ChangesRequest_SinceMs_DEFAULT int64
+
+func (p *ChangesRequest) GetSinceMs() int64 {
+	if !p.IsSetSinceMs() {
+		return ChangesRequest_SinceMs_DEFAULT
+	}
+	return *p.SinceMs
+}
 func (p *ChangesRequest) IsSetTransactions() bool {
 	return p.Transactions != nil
 }
@@ -14634,6 +14645,10 @@ func (p *ChangesRequest) IsSetPlace() bool {
 
 func (p *ChangesRequest) IsSetDepartures() bool {
 	return p.Departures != nil
+}
+
+func (p *ChangesRequest) IsSetSinceMs() bool {
+	return p.SinceMs != nil
 }
 
 func (p *ChangesRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -14790,6 +14805,16 @@ func (p *ChangesRequest) Read(ctx context.Context, iprot thrift.TProtocol) error
 					return err
 				}
 			}
+		case 15:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField15(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -14931,6 +14956,15 @@ func (p *ChangesRequest) ReadField14(ctx context.Context, iprot thrift.TProtocol
 	return nil
 }
 
+func (p *ChangesRequest) ReadField15(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 15: ", err)
+	} else {
+		p.SinceMs = &v
+	}
+	return nil
+}
+
 func (p *ChangesRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "changes_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -14976,6 +15010,9 @@ func (p *ChangesRequest) Write(ctx context.Context, oprot thrift.TProtocol) erro
 			return err
 		}
 		if err := p.writeField14(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField15(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -15179,6 +15216,21 @@ func (p *ChangesRequest) writeField14(ctx context.Context, oprot thrift.TProtoco
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 14:departures: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *ChangesRequest) writeField15(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetSinceMs() {
+		if err := oprot.WriteFieldBegin(ctx, "since_ms", thrift.I64, 15); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 15:since_ms: ", p), err)
+		}
+		if err := oprot.WriteI64(ctx, int64(*p.SinceMs)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.since_ms (15) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 15:since_ms: ", p), err)
 		}
 	}
 	return err

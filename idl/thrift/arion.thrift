@@ -537,6 +537,8 @@ struct changes_request {
   // The last change that the consumer has of the next version. If it is set, a page may end within a version.
   13: optional i32 place
   14: optional bool departures   // with a filter: also the puts by which a record stops passing it
+  // The position 0 and 0 asks for the one before the first change at or after this Unix time; from release level 15.
+  15: optional i64 since_ms
 }
 
 struct changes_response {

@@ -241,6 +241,7 @@ func (a *Applier) Apply(storage Storage, e command.Entry, index uint64, batch *e
 	}
 	if err == nil {
 		err = o.endChanges()
+		o.keepFeedSince(e.Kind, clockMS)
 	}
 	if invariant.On && err == nil {
 		err = o.checkCeiling(e.Kind)

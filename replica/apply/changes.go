@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 )
@@ -163,5 +164,8 @@ func (o *op) forget(body []byte) error {
 	}
 	o.batch.DeleteRange(ChangesRange(st.ChangesFrom, f.Version+1))
 	st.ChangesFrom, st.ChangesBytes = f.Version+1, st.ChangesBytes-min(f.Bytes, st.ChangesBytes)
+	if f.StampMS != 0 && o.has(release.FeedTimes) {
+		o.setFeedSince(f.StampMS)
+	}
 	return nil
 }

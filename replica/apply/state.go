@@ -42,7 +42,7 @@ type State struct {
 	SplitAttempt int32
 	// Base is added to the raft index of an entry to give its version: versions grow for
 	// ever, also where a group begins anew, with the index 1. It also grows when an entry takes
-	// more than one version, see nextVersion.
+	// more than one version, see nextVersion. A new table starts at firstBase.
 	Base uint64
 	// Cut is the version at which the shard was cut off another one, or formed anew.
 	Cut uint64
@@ -52,6 +52,8 @@ type State struct {
 	// ChangesFrom is the version from which on changes are kept for followers, 0 = none
 	// are; and ChangesBytes what they take.
 	ChangesFrom, ChangesBytes uint64
+	// FeedSince is written like Drops; see ChangesSinceMS.
+	FeedSince FeedSince
 	// DeletesFrom is the time since which tombstones are kept because the table is duplicated, and
 	// DuplicatedMS the time of the last sign of duplication. Both are in Unix milliseconds, and 0
 	// while no tombstones are kept.
@@ -127,6 +129,9 @@ func Load(r Reader, made key.Slots) (State, error) {
 	}
 	if err == nil {
 		st.KeysExpireMS, err = loadRow(r, keysExpireKey, decodeTime)
+	}
+	if err == nil {
+		st.FeedSince, err = loadRow(r, feedSinceKey, decodeFeedSince)
 	}
 	if err == nil {
 		st.IDs, err = loadRow(r, idMarksKey, decodeIDMarks)

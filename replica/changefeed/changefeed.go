@@ -48,6 +48,8 @@ type Follow struct {
 	End     uint32
 	// Oldest makes a zero After request the earliest retained position instead of the current one.
 	Oldest bool
+	// SinceMS, if not 0, makes a zero After request the position before the first change at or after that Unix time.
+	SinceMS uint64 `json:",omitempty"`
 	// Name, if not empty, is the expected table name. The request fails if the table has a different name.
 	Name string
 	// Filter is an optional encoded expr.Filter; see feed.Matching.
@@ -189,6 +191,9 @@ func (f *Follow) admit(g *gate.Gate) (*host.Replica, gate.Visible, error) {
 // is delayed for too long loses its position and must copy the whole table.
 func (f *Follow) readThrottled(r *host.Replica, shows filter, meter *quota.Meter, quotaWait time.Duration) (shard.Changes, error) {
 	switch {
+	case f.SinceMS != 0 && f.After == feed.Position{}:
+		at, err := r.PositionAt(f.SinceMS)
+		return shard.Changes{At: at}, err
 	case f.Oldest && f.After == feed.Position{}:
 		_, err := r.ChangesAfter(f.After, 0)
 		return shard.Changes{At: r.OldestPosition()}, err

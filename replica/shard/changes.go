@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
@@ -31,12 +32,13 @@ type kept struct {
 	bytes                    uint64
 	// storedFrom is from as the engine has it; see retractChanges. A compaction frees only the changes before it.
 	storedFrom uint64
+	sinceMS    uint64 // see apply.State.ChangesSinceMS
 }
 
 // publishChanges makes the feed's bounds in st visible to consumers. st must have been stored.
 func (m *machine) publishChanges(st apply.State) {
 	m.timers.Store(st.Timers)
-	now := kept{st.History, st.Base, st.Cut, st.ChangesFrom, st.ChangesBytes, st.ChangesFrom}
+	now := kept{st.History, st.Base, st.Cut, st.ChangesFrom, st.ChangesBytes, st.ChangesFrom, st.ChangesSinceMS()}
 	if old := m.kept.Load(); old == nil || *old != now {
 		m.kept.Store(&now)
 	}
@@ -47,7 +49,7 @@ func (m *machine) publishChanges(st apply.State) {
 func (m *machine) retractChanges(st apply.State) {
 	if old := m.kept.Load(); old != nil && old.from != 0 && old.from != st.ChangesFrom {
 		less := *old
-		less.from = st.ChangesFrom
+		less.from, less.sinceMS = st.ChangesFrom, st.ChangesSinceMS()
 		m.kept.Store(&less)
 	}
 }
@@ -323,6 +325,9 @@ func (p *Shard) ForgetChanges(age time.Duration, maxBytes uint64) {
 			return false
 		}
 		f.Version, f.Bytes = version, f.Bytes+uint64(len(batch))
+		if release.FeedTimes.In(p.entryLevel()) {
+			f.StampMS = feed.Stamp(batch)
+		}
 		early = feed.Stamp(batch) >= before
 		return true
 	})

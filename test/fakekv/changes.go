@@ -90,6 +90,8 @@ func (r *request) changes() frame.Message {
 	}
 	out := &arion.ChangesResponse{Err: errName(code.OK), History: int64(r.h.AppID), Version: s.version, UntilMs: s.nowMS, EndSlot: key.SlotCount}
 	switch {
+	case q.History == 0 && q.SinceMs != nil:
+		s.log.startAt(uint64(*q.SinceMs), out)
 	case q.History == 0 && q.GetOldest():
 		out.Version = s.log.forgotten
 	case q.History == 0:
@@ -101,6 +103,17 @@ func (r *request) changes() frame.Message {
 		r.readLog(q, out)
 	}
 	return matching(q, out)
+}
+
+// startAt moves the present position in out back to a time.
+func (l *changeLog) startAt(ms uint64, out *arion.ChangesResponse) {
+	first := slices.IndexFunc(l.calls, func(c *loggedCall) bool { return feed.Stamp(c.Bytes()) >= ms })
+	switch {
+	case first == 0 && l.forgotten > 0:
+		out.Err = errName(code.InvalidVersion)
+	case first >= 0:
+		out.Version = l.calls[first].version - 1
+	}
 }
 
 // matching applies the request's filter, if it has one.

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // consumeAll returns what a group is given within a few seconds, as kinds and hash keys.
@@ -42,6 +44,23 @@ func (x *crossing) plantGroup() func(fate) {
 			x.equal("the change is delivered", waits, slices.Contains(got, "put "+k))
 		}
 		waits = false
+	}
+}
+
+// plantFeedTime writes a record just after a time, from which a feed then starts.
+func (x *crossing) plantFeedTime() func(fate) {
+	x.sleep(time.Millisecond)
+	k, o := lowKeys("since", 1)[1], client.ConsumeOptions{Group: "since", Start: client.StartAt(time.Now())}
+	x.succeeds(x.from.records.table().Set(x.ctx, []byte(k), []byte(cellName(0)), nil))
+	return func(f fate) {
+		o.Group += "-again"
+		got, err := x.consumeAll(x.to.records, o)
+		if !release.FeedTimes.In(version.Level) {
+			x.equal("a start time is refused", true, errors.Is(err, client.ErrNotSupported))
+			return
+		}
+		x.equal("the changes since then are lost", f == left, errors.Is(err, client.ErrChangesLost))
+		x.equal("the change is delivered", f == kept, slices.Contains(got, "put "+k))
 	}
 }
 

@@ -75,6 +75,9 @@ var stateKinds = []stateKind{
 	// A position means nothing in another table's feed. In a swap, a group stays with its records.
 	{"consumer groups", []string{"GroupKey"}, (*crossing).plantGroup,
 		[]fate{kept, kept, left, left, left, left, kept, kept, kept, kept}},
+	// A restored table's feed lacks the changes before the restore, and says so.
+	{"feed times", []string{"feedSinceKey"}, (*crossing).plantFeedTime,
+		[]fate{kept, kept, left, left, kept, kept, kept, kept, kept, kept}},
 	{"timers", []string{"timerPrefix", "detailsKey"}, (*crossing).plantTimer,
 		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, kept, kept}},
 	{"key expiries", []string{"keysExpireKey"}, (*crossing).plantKeyExpiry,

@@ -7,9 +7,10 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 )
 
-// Start specifies where in the change feed a consumer starts.
+// Start specifies where in the change feed a consumer starts: at one of the constants, or at a time in RFC 3339.
 type Start string
 
 // The positions at which a consumer can start.
@@ -19,12 +20,41 @@ const (
 	StartWithCopy Start = "copy"
 )
 
-// Check returns an error that wraps kv.ErrInvalid unless s is one of the constants.
+// StartAt returns the position before the first change at or after t.
+func StartAt(t time.Time) Start { return Start(t.UTC().Format(time.RFC3339Nano)) }
+
+// SinceMS returns the time of s in Unix milliseconds, or 0 if s is not a time after 1970.
+func (s Start) SinceMS() uint64 {
+	t, err := time.Parse(time.RFC3339, string(s))
+	if err != nil {
+		return 0
+	}
+	return uint64(max(t.UnixMilli(), 0))
+}
+
+// ReleaseLevel implements version.Gated. A server of an earlier level would ignore a time, and start now.
+func (s Start) ReleaseLevel() int32 {
+	if s.SinceMS() == 0 {
+		return 0
+	}
+	return release.FeedTimes.Level()
+}
+
+// Check returns an error that wraps kv.ErrInvalid unless s is one of the constants or a time.
 func (s Start) Check() error {
-	if s != StartNow && s != StartOldest && s != StartWithCopy {
-		return fmt.Errorf("%w: the start must be %s, %s or %s, not %.40q", kv.ErrInvalid, StartNow, StartOldest, StartWithCopy, s)
+	if s != StartNow && s != StartOldest && s != StartWithCopy && s.SinceMS() == 0 {
+		return fmt.Errorf("%w: the start must be %s, %s or %s, or a time such as 2031-03-02T10:00:00Z, not %.40q",
+			kv.ErrInvalid, StartNow, StartOldest, StartWithCopy, s)
 	}
 	return nil
+}
+
+// AlreadyCreated reports whether q asks to create one of the given groups. Such a request needs no position, so it
+// must succeed even if the changes since its start time are no longer retained.
+func (q *Request) AlreadyCreated(groups []Status) bool {
+	return slices.ContainsFunc(groups, func(s Status) bool {
+		return s.Name == q.Group && (q.Do == Create || (q.Do == CreateOwned && s.Owner == q.Owner))
+	})
 }
 
 // ProbeTimeout is the timeout for fetching the shards' oldest positions for ListAll. An unresponsive shard
