@@ -381,7 +381,6 @@ func (s *Server) serveSocket(log *logrus.Entry) {
 func (s *Server) http(deps Deps) *obs.HTTP {
 	h := obs.NewHTTP(obs.HTTPOptions{
 		Registry: deps.Gatherer(), Ready: s.Ready, Version: version.Release, GitCommit: version.Commit(),
-		Strict: deps.Onebox.Open,
 	})
 	if deps.Console != nil {
 		h.RouteConsole(deps.Console)
