@@ -70,13 +70,23 @@ func TestAddressOfAReplicaNeedsNoListingOfNodes(t *testing.T) {
 	})
 }
 
+// The fake shard temp.1 lists only its leader, as it would while its other replicas lag.
+func TestAddingAnExistingReplicaFailsWhetherOrNotItHasCaughtUp(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("shard.list", twoShards)
+		refusal := &wire.ConfigurationBalancerResponse{Err: &base.ErrorCode{Errno: "ERR_INVALID_PARAMETERS"}}
+		capture(s, frame.RPCProposeBalancer, wire.NewConfigurationBalancerRequest, refusal)
+		require.Contains(t, s.ends(ExitFailed, "shard add temp.0 "+node2), "already has a replica of the shard\n")
+		require.Contains(t, s.ends(ExitFailed, "shard add temp.1 "+node2), "of the shard that has not caught up")
+	})
+}
+
 func TestProposalsThatCannotWorkAreNotSent(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		requests := s.proposals()
 		s.rejects(map[string]string{
 			"shard remove temp.1 " + node1:                "only working replica",
 			"shard remove temp.0 " + spareNode:            "has no replica",
-			"shard add temp.0 " + node1:                   "already",
 			"shard lead temp.0 " + node0:                  "already",
 			"shard lead temp.1 " + node0:                  "has no replica",
 			"shard lead temp.2 " + node0:                  "has no shard 2",

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -126,6 +127,18 @@ func placeOfPartition(ctx context.Context, a *admin.Admin, name string) (locatio
 	return location{admin.Placement{Partition: id, Table: t.Name, Leader: p.Leader, Followers: p.Followers}, fmt.Sprintf("partition %d.%d", id.Table, id.Index)}, err
 }
 
+// explainRefusal adds the reason why a replica cannot be added, for which the reply to a proposal has no field.
+func (l location) explainRefusal(err error, step admin.Step) error {
+	e, ok := errors.AsType[*admin.Error](err)
+	if ok && cli.Unexplained(e) && step.Kind == admin.StepAdd {
+		e.Hint = step.Node + " already has a replica of the shard"
+		if !l.has(step.Node) {
+			e.Hint += " that has not caught up, or the shard's replicas are being changed"
+		}
+	}
+	return err
+}
+
 const accepted = "the meta servers have accepted the change; shard list shows the progress"
 
 // proposeSteps plans and submits a change to a replica set, and does not wait for the change to complete. The
@@ -148,7 +161,7 @@ func proposeSteps(ctx context.Context, c *cli.Run, find func(context.Context, *a
 	}
 	return dryrun.Change(ctx, c, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.Propose(ctx, p.Partition, false, todo...); err != nil {
-			return err
+			return p.explainRefusal(err, todo[0])
 		}
 		return c.Done(cli.SummaryWith(c.Wording(accepted, "send balance proposal result: ERR_OK"), "steps", len(todo)))
 	})

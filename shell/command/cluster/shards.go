@@ -106,8 +106,13 @@ func changeShard(what string, change func(admin.Placement, string) ([]admin.Step
 	}
 }
 
+// addReplica leaves all checks to the meta servers, because a placement omits the replicas that have not caught up.
+func addReplica(p admin.Placement, node string) ([]admin.Step, error) {
+	return []admin.Step{{Kind: admin.StepAdd, Target: p.Leader, Node: node}}, nil
+}
+
 var (
 	runLead          = changeShard("move the leader of %s to ", admin.Placement.MoveLeader)
-	runAddReplica    = changeShard("add a replica of %s on ", admin.Placement.AddReplica)
+	runAddReplica    = changeShard("add a replica of %s on ", addReplica)
 	runRemoveReplica = changeShard("remove the replica of %s on ", admin.Placement.RemoveReplica)
 )
