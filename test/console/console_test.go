@@ -84,20 +84,13 @@ func serve(t *testing.T, o cluster.Options, authority string, options ...client.
 
 // stageOf is newStage for a cluster that may have an authority, whose file is given.
 func stageOf(t *testing.T, o cluster.Options, authority string, options ...client.Option) *stage {
-	path, err := exec.LookPath("chromium")
+	_, err := exec.LookPath("chromium")
 	axe, noAxe := os.ReadFile("../../.build/axe.min.js")
 	if err != nil || noAxe != nil {
 		t.Skip("needs Chromium and axe, which make test-console installs")
 	}
 	s := serve(t, o, authority, options...)
-	flags := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.Flag("ignore-certificate-errors", true))
-	flags = append(flags, chromedp.WSURLReadTimeout(patience)) // its first start on a busy machine is slow
-	allocated, endAll := chromedp.NewExecAllocator(context.Background(), flags...)
-	t.Cleanup(endAll)
-	browser, end := chromedp.NewContext(allocated)
-	t.Cleanup(end)
-	s.browser, s.axe = browser, string(axe)
-	require.NoError(t, chromedp.Do(browser), "the browser starts")
+	s.browser, s.axe = newWindow(t), string(axe)
 	s.do(s.watchScripts, s.watchAborts, chromedp.EmulateViewport(1400, 900))
 	return s
 }

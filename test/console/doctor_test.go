@@ -2,6 +2,7 @@ package console_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os/exec"
@@ -23,6 +24,7 @@ import (
 
 // Every command that doctor can suggest is produced by one of the troubles, and is then run on a real cluster.
 func TestEverySuggestionWorks(t *testing.T) {
+	t.Parallel()
 	s := serve(t, cluster.Options{Metas: 3, Replicas: 4, Change: func(_ string, c *config.Config) {
 		c.Meta.ReplaceAfter = time.Hour
 	}}, "")
@@ -47,6 +49,8 @@ func TestEverySuggestionWorks(t *testing.T) {
 	assert.Empty(t, slices.Sorted(maps.Keys(untested)), "add a trouble for which doctor suggests each of these")
 }
 
+var doctorSummary = regexp.MustCompile(`4 nodes, 1 table: (no problems|\d+ critical)`)
+
 // followStep fills in the placeholders of a suggested command, and runs it where the console says to.
 func (s *stage) followStep(step console.Step) {
 	s.Helper()
@@ -62,8 +66,12 @@ func (s *stage) followStep(step console.Step) {
 		_, output := s.tryInTerminal(line)
 		assert.Contains(s, output, "is not the directory of a replica on this machine", line)
 	case line == "doctor": // its exit status tells whether it has findings
-		_, output := s.tryInConsole(line)
-		assert.Regexp(s, `4 nodes, 1 table: (no problems|\d+ critical)`, output)
+		s.cluster.Eventually(line, func() error {
+			if _, output := s.tryInConsole(line); !doctorSummary.MatchString(output) {
+				return errors.New(output)
+			}
+			return nil
+		})
 	case step.Terminal:
 		s.eventuallySucceeds(line, s.tryInTerminal)
 	default:

@@ -1,7 +1,9 @@
 package console_test
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -83,13 +85,66 @@ func (s *stage) catalog() string {
 	return fmt.Sprint(&text, strings.Count(events, "@127.0.0.1"), " changes by users")
 }
 
+// settled fails while the catalog or the replicas are still changing on their own.
+func (s *stage) settled() error {
+	a := admin.New(s.client)
+	tables, tablesErr := a.ListTables(s.Context(), admin.StatusUnknown)
+	jobs, jobsErr := a.Jobs(s.Context())
+	repairs, repairsErr := a.Repairs(s.Context())
+	tables = slices.DeleteFunc(tables, func(t admin.Table) bool {
+		return t.Status == admin.StatusAvailable || t.Status == admin.StatusDropped
+	})
+	jobs = slices.DeleteFunc(jobs, func(j admin.Job) bool { return j.Kind != admin.JobSplit && j.Kind != admin.JobIndex })
+	if len(tables)+len(jobs)+len(repairs) > 0 {
+		return fmt.Errorf("in progress: %v %v %v", tables, jobs, repairs)
+	}
+	return errors.Join(tablesErr, jobsErr, repairsErr)
+}
+
+// refusedAlike requires that a command fails, and that its dry run has the same exit status. An election or a lagging
+// replica can give the two different states to judge, so only a lasting difference counts.
+func (s *stage) refusedAlike(line string, run func(string) (int, string)) {
+	s.Helper()
+	s.cluster.Eventually(line, func() error {
+		dryExit, dryOutput := run(line + " --dry-run")
+		exit, output := run(line)
+		require.NotZero(s, exit, "%s: %s", line, output)
+		if exit != dryExit {
+			return fmt.Errorf("exit status %d: %sbut in the dry run %d: %s", exit, output, dryExit, dryOutput)
+		}
+		return nil
+	})
+}
+
+// checkedDryRun waits until the servers accept the dry run of a command, and returns its output.
+func (s *stage) checkedDryRun(line string, run func(string) (int, string)) (output string) {
+	s.Helper()
+	s.cluster.Eventually(line, func() error {
+		var exit int
+		exit, output = run(line + " --dry-run")
+		if exit != 0 || strings.Contains(output, "whether the servers would accept it") {
+			return fmt.Errorf("the dry run prints %s", output)
+		}
+		return nil
+	})
+	return output
+}
+
 func TestDryRunsAgreeWithTheirCommands(t *testing.T) {
+	t.Parallel()
 	s := serve(t, cluster.Options{Metas: 3, Replicas: 4}, "")
 	c := s.cluster
 	spare, meta := c.Replicas()[3], c.MetaNames()[2]
 	s.terminal("node drain " + c.Addr(spare))
 	c.Stop(spare)
 	c.Stop(meta)
+	c.Eventually("only the spare node is dead", func() error {
+		servers, err := admin.New(s.client).Servers(t.Context())
+		if slices.ContainsFunc(servers, func(n admin.Server) bool { return n.Alive == (n.Addr == c.Addr(spare)) }) {
+			return fmt.Errorf("the nodes are %v", servers)
+		}
+		return err
+	})
 	names := strings.NewReplacer("NODE", c.Addr(c.Replicas()[0]), "OTHER", c.Addr(c.Replicas()[1]),
 		"SPARE", c.Addr(spare), "META", c.Addr(meta), "DIRECTORY", t.TempDir())
 	run := func(line string) (int, string) {
@@ -106,30 +161,21 @@ func TestDryRunsAgreeWithTheirCommands(t *testing.T) {
 	for _, pair := range refusedAndAccepted {
 		refused, accepted := names.Replace(pair[0]), names.Replace(pair[1])
 		tested[command.Name(strings.Fields(refused+" "+accepted))] = true
+		c.Eventually("the previous command has taken effect", s.settled)
 		if refused != "" {
-			dryExit, dryOutput := s.tryInTerminal(refused + " --dry-run")
-			exit, output := s.tryInTerminal(refused)
-			assert.NotZero(t, exit, "%s: %s", refused, output)
-			assert.Equal(t, exit, dryExit, "%s: %s%s", refused, dryOutput, output)
+			s.refusedAlike(refused, s.tryInTerminal)
 		}
 		if accepted == "" {
 			continue
 		}
 		before := s.catalog()
-		c.Eventually(accepted, func() error { // it may have to wait for the effect of an earlier command
-			exit, output := run(accepted + " --dry-run")
-			if exit != 0 || strings.Contains(output, "whether the servers would accept it") {
-				return fmt.Errorf("the dry run prints %s", output)
-			}
-			return nil
-		})
+		s.checkedDryRun(accepted, run)
 		assert.Equal(t, before, s.catalog(), "the dry run of %s has changed the cluster", accepted)
 		s.eventuallySucceeds(accepted, run)
 	}
 
 	s.terminal("create twice -p 2 -r 1 -e default_ttl=60")
-	exit, output := s.tryInTerminal("create twice -p 2 -r 1 -e default_ttl=60 --dry-run")
-	assert.Zero(t, exit, output)
+	output := s.checkedDryRun("create twice -p 2 -r 1 -e default_ttl=60", s.tryInTerminal)
 	assert.Contains(t, output, "unchanged")
 	assert.NotContains(t, output, "succeed")
 

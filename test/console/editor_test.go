@@ -88,15 +88,16 @@ func TestEditorKeepsAnUntouchedExpiry(t *testing.T) {
 		require.Equal(t, binsExpires, binsExpiry())
 	}
 
-	for text, seconds := range map[string]int{"600": 600, "1h": 3600} {
+	for text, ttl := range map[string]time.Duration{"600": 10 * time.Minute, "1h": time.Hour} {
 		s.edit("ada", "session")
 		evaluate[bool](s, `document.querySelector('`+ttlField+`').focus(), document.activeElement.select(), true`)
 		s.awaitPolls()
 		s.do(chromedp.SendKeys(ttlField, text))
+		began := time.Now()
 		s.press("Save")
 		s.confirm()
 		r := s.record("ada", "session")
-		require.InDelta(t, seconds, r.Expires.Sub(r.Written).Seconds(), 2)
+		require.WithinRange(t, r.Expires.Add(-ttl), began.Add(-2*time.Second), time.Now().Add(2*time.Second))
 		require.Equal(t, "new1", string(r.Value))
 	}
 }
@@ -242,7 +243,7 @@ func TestListShowsWhatWasAskedFor(t *testing.T) {
 	s.shows("100 records so far")
 
 	s.do(chromedp.SendKeys(`//label[starts-with(normalize-space(),"Where")]/input`, "((\r"))
-	s.until(`!!document.querySelector('.problem')`)
+	s.until(`!!document.querySelector('.problem:not(.notice)')`)
 	require.NotContains(t, s.text(), "k070")
 
 	s.open("data/users?hash_key_is=ada&hash_key_contains=bob")

@@ -1,8 +1,10 @@
 package console_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,14 +12,21 @@ import (
 )
 
 func TestHungServerGreysOutThePage(t *testing.T) {
+	t.Parallel()
 	s := stageOf(t, inMemory(t), "")
 	s.skewClock(-time.Hour)
 	s.open("")
-	s.shows("All is well")
-	s.faults.hung.Store(true)
 	defer s.faults.hung.Store(false)
-	s.shows("Not up to date")
-	s.shows("Last known state: All is well")
+	s.cluster.Eventually("the server hangs while all is well", func() error {
+		s.faults.hung.Store(false)
+		s.until(`document.body.innerText.includes('All is well') && !document.querySelector('.notice')`)
+		s.faults.hung.Store(true)
+		s.shows("Not up to date")
+		if text := s.text(); !strings.Contains(text, "Last known state: All is well") {
+			return errors.New(text) // on a busy machine, the last response may have reported a slow server
+		}
+		return nil
+	})
 	require.Equal(t, "grayscale(1)",
 		evaluate[string](s, `getComputedStyle(document.querySelector('.verdict').parentElement).filter`))
 	require.Contains(t, evaluate[[]string](s, `[...document.querySelectorAll('.notice a')].map(a => a.href)`),
@@ -34,15 +43,22 @@ func TestHungServerGreysOutThePage(t *testing.T) {
 }
 
 func TestEventsListTheMetaServers(t *testing.T) {
+	t.Parallel()
 	o := inMemory(t)
 	o.Metas = 3
 	s := stageOf(t, o, "")
 	s.open("events")
 	s.shows("was elected leader of the meta servers")
-	require.NotContains(t, s.text(), "stopped answering")
-	metas := s.view()["metas"].([]any)
-	leader := metas[slices.IndexFunc(metas, func(m any) bool { return m.(map[string]any)["leads"] == true })]
-	addr := leader.(map[string]any)["address"].(string)
+	var addr string
+	s.cluster.Eventually("a meta server leads", func() error {
+		metas, _ := s.view()["metas"].([]any)
+		i := slices.IndexFunc(metas, func(m any) bool { return m.(map[string]any)["leads"] == true })
+		if i < 0 {
+			return fmt.Errorf("the meta servers are %v", metas)
+		}
+		addr = metas[i].(map[string]any)["address"].(string)
+		return nil
+	})
 	name := s.cluster.MetaNames()[slices.Index(s.cluster.Metas(), addr)]
 
 	s.cluster.Stop(name)

@@ -86,8 +86,15 @@ func goProgram(samples []string) string {
 			` + blocks.String() + "}"
 }
 
-// runSamples runs code in a directory that has the file ca.crt, if the cluster has one, and returns the output.
+// runSamples is trySamples for code that must succeed.
 func (s *stage) runSamples(model, language string, samples []string) string {
+	out, err := s.trySamples(model, language, samples)
+	require.NoError(s, err, strings.Join(samples, "\n"))
+	return out
+}
+
+// trySamples runs code in a directory that has the file ca.crt, if the cluster has one, and returns the output.
+func (s *stage) trySamples(model, language string, samples []string) (string, error) {
 	dir := s.TempDir()
 	if s.certs != "" {
 		require.NoError(s, os.Symlink(filepath.Join(s.certs, cert.AuthorityFile), filepath.Join(dir, "ca.crt")))
@@ -124,8 +131,10 @@ func (s *stage) runSamples(model, language string, samples []string) string {
 		"ARION_USER=shop", "ARION_PASSWORD=secret", "ARION_SERVER_NAME=" + s.cluster.Replicas()[0],
 	})
 	out, err := cmd.Output()
-	require.NoError(s, err, "%s\n%s", &stderr, strings.Join(samples, "\n"))
-	return string(out)
+	if err != nil {
+		return "", fmt.Errorf("%w: %s", err, &stderr)
+	}
+	return string(out), nil
 }
 
 func (s *stage) checkRecordsSamples() {
@@ -201,15 +210,25 @@ func (s *stage) checkBinsSamples() {
 	for language, printing := range map[string]string{
 		"Go": `fmt.Printf("%x", record.Bins["blob"])`, "Python": `print(bins["blob"].hex())`,
 	} {
+		set := language
 		sample := func(call, name, rest string) string {
-			return s.sample("bins", language, fmt.Sprintf("%s([%q, %q].map(utf8), %s)", call, language, name, rest))
+			return s.sample("bins", language, fmt.Sprintf("%s([%q, %q].map(utf8), %s)", call, set, name, rest))
 		}
 		create := func(name string) string { return sample("put", name, fmt.Sprintf("null, utf8(%q), 3600", all)) }
-		out := s.runSamples("bins", language, []string{
-			create("created é"), create("int:7"), create("touched"), create("deleted"),
-			sample("put", "int:7", fmt.Sprintf("%s, utf8(%q), null", old, edited)),
-			sample("put", "touched", fmt.Sprintf("%s, utf8(%q), 0", old, all)),
-			sample("del", "deleted", old), sample("get", "created é", "") + "\n" + printing,
+		var out string
+		// Aerospike's clients time out after one second, which a busy machine can exceed.
+		cluster.Eventually(s, 5*patience, "the samples in "+language, func() (err error) {
+			set += "x" // an earlier attempt may have written some records
+			out, err = s.trySamples("bins", language, []string{
+				create("created é"), create("int:7"), create("touched"), create("deleted"),
+				sample("put", "int:7", fmt.Sprintf("%s, utf8(%q), null", old, edited)),
+				sample("put", "touched", fmt.Sprintf("%s, utf8(%q), 0", old, all)),
+				sample("del", "deleted", old), sample("get", "created é", "") + "\n" + printing,
+			})
+			if err != nil {
+				require.Regexp(s, `(?i)timed? ?out|failed to connect`, err.Error())
+			}
+			return err
 		})
 		require.Contains(s, out, hex.EncodeToString([]byte(sampleValue)), language)
 
@@ -219,7 +238,7 @@ func (s *stage) checkBinsSamples() {
 				Expires   any
 			}
 		}
-		require.NoError(s, json.Unmarshal([]byte(s.asRoot("bins scan "+language+" --table bins")), &stored))
+		require.NoError(s, json.Unmarshal([]byte(s.asRoot("bins scan "+set+" --table bins")), &stored))
 		want := map[string]string{`"created é"`: all, "7": edited, `"touched"`: all}
 		require.Len(s, stored.Rows, len(want), language)
 		for _, r := range stored.Rows {
@@ -270,6 +289,7 @@ func TestCodeSamplesRun(t *testing.T) {
 		s.changeAccess(acl.Change{Do: acl.DoGrant, User: "shop", Role: "writer", Tables: "*"},
 			acl.Change{Do: acl.DoAddToken, User: "shop", Hash: secrets.HashToken(sampleToken)})
 		s.setPassword("shop", "secret")
+		s.awaitAccess()
 		s.checkSamples()
 	})
 }

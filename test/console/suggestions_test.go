@@ -90,6 +90,7 @@ func (s *stage) awaitNoFinding(code string) {
 }
 
 func TestReplaceALostDiskAsSuggested(t *testing.T) {
+	t.Parallel()
 	o := oneMeta
 	o.Change = func(_ string, c *config.Config) { c.Meta.ReplaceAfter = time.Hour }
 	s := stageOf(t, o, "")
@@ -116,6 +117,7 @@ func TestReplaceALostDiskAsSuggested(t *testing.T) {
 }
 
 func TestSuggestionsResolveTheirFindings(t *testing.T) {
+	t.Parallel()
 	s := stageOf(t, inMemory(t), "")
 	node := s.cluster.Addr(s.cluster.Replicas()[0])
 	for _, c := range []struct{ cause, suggestion, name, code string }{

@@ -2,10 +2,14 @@ package console_test
 
 import (
 	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -70,6 +74,39 @@ func (s *stage) addUser(name, role, tables string) {
 	s.Helper()
 	s.changeAccess(acl.Change{Do: acl.DoGrant, User: name, Role: role, Tables: tables})
 	s.setPassword(name, "secret")
+	s.awaitAccess()
+}
+
+// awaitAccess waits until every replica server has received the changes of access so far. Servers receive the rules as
+// a whole, so it adds a token and waits until they all accept it.
+func (s *stage) awaitAccess() {
+	s.Helper()
+	user := "probe-" + rand.Text()
+	token := secrets.TokenPrefix + user
+	s.changeAccess(acl.Change{Do: acl.DoGrant, User: user, Role: "viewer", Tables: "*"},
+		acl.Change{Do: acl.DoAddToken, User: user, Hash: secrets.HashToken(token)})
+	authority, err := os.ReadFile(filepath.Join(s.certs, cert.AuthorityFile))
+	require.NoError(s, err)
+	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: x509.NewCertPool()}}
+	defer transport.CloseIdleConnections()
+	require.True(s, transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(authority))
+	for _, name := range s.cluster.Replicas() {
+		request, err := http.NewRequestWithContext(s.Context(), http.MethodGet,
+			"https://"+s.cluster.Addr(name)+"/metrics", nil)
+		require.NoError(s, err)
+		request.Header.Set("Authorization", secrets.Bearer(token))
+		s.cluster.Eventually(name+" has the rules", func() error {
+			response, err := transport.RoundTrip(request)
+			if err != nil {
+				return err
+			}
+			defer response.Body.Close()
+			if response.StatusCode != http.StatusOK {
+				return errors.New(response.Status)
+			}
+			return nil
+		})
+	}
 }
 
 func (s *stage) logIn(user string) {
@@ -93,9 +130,14 @@ func (s *stage) awaitLoginForm() {
 // untilReloaded is like until, but tolerates that the document is reloaded meanwhile.
 func (s *stage) untilReloaded(expression string) {
 	s.Helper()
+	aborts := s.aborts.Load()
 	cluster.Eventually(s, patience, expression, func() error {
 		ctx, cancel := context.WithTimeout(s.browser, 5*time.Second) // a poll of the discarded document never ends
 		defer cancel()
+		if now := s.aborts.Load(); now != aborts { // see open
+			aborts = now
+			_, _ = chromedp.Run(ctx, chromedp.Evaluate[bool]("location.reload(), true")) // fails if it is already loading
+		}
 		return chromedp.Do(ctx, chromedp.Poll[chromedp.Void](`!document.body.hidden && `+expression,
 			chromedp.WithPollingInterval(50*time.Millisecond), chromedp.WithPollingTimeout(time.Second)))
 	})
@@ -232,6 +274,7 @@ func TestEachUserIsOfferedWhatWorks(t *testing.T) {
 	s := securedStage(t)
 	s.table("shop")
 	s.table("payroll")
+	s.open("")
 	for _, u := range []struct {
 		role, tables    string
 		pages           string
@@ -249,23 +292,22 @@ func TestEachUserIsOfferedWhatWorks(t *testing.T) {
 		},
 	} {
 		s.addUser(u.role, u.role, u.tables)
-		s.open("")
 		s.logIn(u.role)
-		require.Equal(t, u.pages,
-			evaluate[string](s, `[...document.querySelectorAll('nav a')].map(a => a.firstChild.textContent).join(' ')`))
+		// Each check waits, because a response that comes late lacks the rights and leaves a notice on the page.
+		s.until(fmt.Sprintf(`[...document.querySelectorAll('nav a')].map(a => a.firstChild.textContent).join(' ') === %q`,
+			u.pages))
 		offered := evaluate[[]string](s, `[...document.querySelectorAll('nav a')].map(a => a.hash.slice(2))`)
 		for _, page := range append(offered, "create", "table/shop") {
 			s.open(page)
-			s.until(`document.querySelector('h1') && !document.body.innerText.includes('Loading …')`)
-			require.Empty(t, evaluate[[]string](s, `[...document.querySelectorAll('.problem')].map(e => e.innerText)`),
-				"%s on %s", u.role, page)
+			s.until(`document.querySelector('h1') && !document.body.innerText.includes('Loading …') &&
+				!document.querySelector('.problem')`)
 		}
 		s.shows("default_ttl")
 		for _, text := range u.offered {
 			s.shows(text)
 		}
 		for _, text := range u.absent {
-			require.NotContains(t, s.text(), text, u.role)
+			s.until(fmt.Sprintf("!document.body.innerText.includes(%q)", text))
 		}
 		s.accessible()
 		s.keep(u.role)
@@ -280,6 +322,7 @@ func TestLoginWithAnOIDCToken(t *testing.T) {
 	provider := oidctest.Start(t)
 	s.changeAccess(acl.Change{Do: acl.DoProvider, OIDC: provider.Provider},
 		acl.Change{Do: acl.DoGrant, User: "group:dev", Role: "reader", Tables: "users"})
+	s.awaitAccess()
 	s.open("data/users")
 	s.press("Use a token")
 	s.replace(`input[name=token]`, provider.Token(map[string]any{"aud": "another"})+"\r")
