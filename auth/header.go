@@ -13,7 +13,7 @@ import (
 )
 
 // Authorize authenticates a caller by an Authorization header: Bearer with a token, or Basic with a
-// name and password. Every failure is ErrUnproven.
+// name and password. Every failure is ErrUnproven or ErrProviderDown.
 //
 // HTTP and gRPC clients send the header with each request, so successes are cached per header and
 // client address. The cache holds a keyed hash of the header, never the secret itself.

@@ -1,12 +1,18 @@
 package auth
 
 import (
+	"errors"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/secrets"
 )
+
+// ErrProviderDown means that a token could not be checked, because this server has not yet obtained the keys of the
+// OIDC provider. The login can be retried.
+var ErrProviderDown = errors.New("the server cannot fetch the keys of the OIDC provider; try again")
 
 // Identity is what a valid token of the provider says.
 type Identity struct {
@@ -22,6 +28,9 @@ func (g *Guard) external(p acl.Provider, token string, from net.Addr) (*Caller, 
 		return nil, secrets.ErrUnproven
 	}
 	id, err := g.Verify(p, token)
+	if errors.Is(err, ErrProviderDown) && strings.Count(token, ".") == 2 { // no key can make other text a valid JWT
+		return nil, ErrProviderDown
+	}
 	if err != nil || !acl.ValidExternal(acl.ExternalUser+id.User) {
 		return nil, secrets.ErrUnproven
 	}

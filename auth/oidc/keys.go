@@ -16,7 +16,13 @@ const maxKeysBytes = 1 << 20
 // lastKeys caches the key set that a provider served most recently. Each discovery creates a new verifier
 // that has no keys yet. The keys often come from a different server than the discovery document, so fetching
 // them can fail even when discovery succeeds.
-type lastKeys struct{ document atomic.Pointer[[]byte] }
+type lastKeys struct {
+	document atomic.Pointer[[]byte]
+	failed   atomic.Bool // a fetch has failed while there was no document
+}
+
+// unavailable reports whether every attempt to fetch the key set has failed.
+func (k *lastKeys) unavailable() bool { return k.failed.Load() && k.document.Load() == nil }
 
 // client returns an HTTP client that fetches the key set through next, and falls back to the cached key set
 // if that fails.
@@ -33,6 +39,7 @@ func (t keysTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if document, err := fetchKeys(r.Context(), t.next, r.URL.String()); err == nil {
 		t.last.document.Store(&document)
 	} else if t.last.document.Load() == nil {
+		t.last.failed.Store(true)
 		return nil, err
 	}
 	return &http.Response{

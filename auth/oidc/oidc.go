@@ -41,13 +41,17 @@ type Verifier struct {
 	next     time.Time // of the next one
 }
 
-// Verify checks signature, issuer, audience and times of a token. It may wait for the provider.
+// Verify checks signature, issuer, audience and times of a token. It may wait for the provider, and fails with
+// auth.ErrProviderDown if it has never obtained the provider's keys.
 func (v *Verifier) Verify(p acl.Provider, token string) (auth.Identity, error) {
 	tokens, err := v.discover(p)
 	if err != nil {
-		return auth.Identity{}, fmt.Errorf("query the OIDC provider %s: %w", p.Issuer, err)
+		return auth.Identity{}, fmt.Errorf("query the OIDC provider %s: %w: %w", p.Issuer, err, auth.ErrProviderDown)
 	}
 	verified, err := tokens.Verify(context.Background(), token) // the client bounds the wait
+	if err != nil && v.lacksKeys() {
+		return auth.Identity{}, fmt.Errorf("%w: %w", err, auth.ErrProviderDown)
+	}
 	if err != nil {
 		return auth.Identity{}, err
 	}
@@ -66,6 +70,13 @@ func (v *Verifier) Verify(p acl.Provider, token string) (auth.Identity, error) {
 		return auth.Identity{}, fmt.Errorf("the OIDC provider has not verified the email address %q", user)
 	}
 	return auth.Identity{User: user, Groups: names(claimAt(claims, p.GroupsClaim)), Expiry: verified.Expiry}, nil
+}
+
+// lacksKeys reports a failure to fetch the keys, whose error the library does not wrap.
+func (v *Verifier) lacksKeys() bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.keys.unavailable()
 }
 
 // logoutEvent marks a token by which the provider announces that a user has logged out. Such a token has the same

@@ -59,7 +59,11 @@ func (s *service) identify(ctx context.Context) (context.Context, error) {
 	}
 	if header := metadata.ValueFromIncomingContext(ctx, "authorization"); guard.On() && len(header) > 0 {
 		var err error
-		if who, err = guard.Authorize(header[0], c.RemoteAddr()); err != nil {
+		who, err = guard.Authorize(header[0], c.RemoteAddr())
+		if errors.Is(err, auth.ErrProviderDown) {
+			return ctx, failure(codes.Unavailable, unavailable, err.Error(), nil)
+		}
+		if err != nil {
 			guard.Audit(c.who, auth.Event{Remote: c.peer, Call: "login", Err: err})
 			return ctx, status.Error(codes.Unauthenticated, err.Error())
 		}

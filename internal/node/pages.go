@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"strings"
 
@@ -40,6 +41,9 @@ func (n *Node) guarded(pages http.Handler) http.Handler {
 		}
 		who, err := n.caller(r)
 		status := http.StatusUnauthorized
+		if errors.Is(err, auth.ErrProviderDown) {
+			status = http.StatusServiceUnavailable
+		}
 		if err == nil {
 			err, status = n.Guard.May(who, want, ""), http.StatusForbidden
 		}

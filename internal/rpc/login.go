@@ -36,6 +36,10 @@ func login(r *Request) {
 		if cert.Encrypted(c.nc) { // what was sent in clear is known to others
 			who, err = guard.Authorize(q.Authorization, c.nc.RemoteAddr())
 		}
+		if errors.Is(err, auth.ErrProviderDown) {
+			r.Fail(code.Busy)
+			return
+		}
 		if err != nil {
 			guard.Audit(c.who, auth.Event{Remote: c.remote, Call: "login", Err: err})
 			r.Fail(code.Unauthenticated)

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"errors"
 	"net"
 
 	"github.com/arionkv/arion/auth"
@@ -19,6 +20,9 @@ func (g *Gateway) LogIn(conn net.Conn, proof string) (*auth.Caller, error) {
 		return nil, Forbidden.Because("passwords and tokens are accepted only over TLS")
 	}
 	who, err := guard.Authorize(proof, conn.RemoteAddr())
+	if errors.Is(err, auth.ErrProviderDown) {
+		return nil, Unavailable.Because("%v", err)
+	}
 	if err != nil {
 		guard.Audit(guard.Connected(conn), auth.Event{Remote: conn.RemoteAddr().String(), Call: "login", Err: err})
 		return nil, Unauthenticated.Because("wrong user, password or token")
