@@ -29,7 +29,7 @@ func (d *doctor) certs() {
 			kind = codeCertificateExpired
 			severity, what = Critical, "its certificate has expired"
 		}
-		next := "arion cert node NAME; copy the directory over the old one"
+		next := "arion cert node NAME HOST...; copy the directory over the old one"
 		if issuerEndsBy(s, "", end) {
 			next = replaceAuthority
 		}
@@ -51,8 +51,8 @@ func (d *doctor) uncertified() {
 		d.find(codeNodeWithoutCertificate, Warning, "machine "+machine,
 			"its replica server is refused, because it does not present a server certificate",
 			"it has tried to report to the meta servers in the last minute",
-			"create a certificate with arion cert node NAME; on that machine, point tls.certs to it, set tls.mode to a "+
-				"value other than accept, and restart the server")
+			"create a certificate with arion cert node NAME HOST...; on that machine, point tls.certs to it, "+
+				"set tls.mode to a value other than accept, and restart the server")
 	}
 }
 

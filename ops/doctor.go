@@ -187,7 +187,7 @@ func (d *doctor) metas() {
 			"the meta servers have lost their quorum: administrative commands fail, and dead nodes are not replaced",
 			alive+". The shards were not checked: each keeps serving as long as a majority of its replicas is running",
 			"start "+some(dead)+" with their most recent directories; do not restart replica servers in the meantime; if "+
-				"the directories are permanently lost: arion meta recover")
+				"the directories are permanently lost: arion meta recover --config FILE")
 		return
 	case all == 2 && len(dead) == 0:
 		d.find(codeTwoMetas, Warning, "cluster",
@@ -444,7 +444,7 @@ func (d *doctor) logSyncs() {
 		if slow.Count >= fewSlow && 100*slow.Count > slow.Of {
 			d.find(codeDiskSyncSlow, Warning, subject, "its disk syncs are slow, which delays every write",
 				fmt.Sprintf("syncs during the check: %s", slow),
-				"check the disk; arion bench --sync-dir DIRECTORY")
+				"check the disk; arion bench --sync-dir DIRECTORY --table TABLE --workload get --duration 1s")
 		}
 	}
 	if len(silent) > 0 {
@@ -602,8 +602,8 @@ func (d *doctor) shards() {
 			if len(d.now.Nodes) < 3 {
 				evidence += "; three replicas need three nodes, so add nodes first"
 			}
-			if d.now.deadNodes() > 0 && len(d.now.Nodes)-d.now.deadNodes() < 3 {
-				next = "once three nodes are alive: " + next
+			if len(d.now.Nodes)-d.now.deadNodes() < 3 {
+				next = "once three nodes are alive, run " + next
 			}
 			d.find(codeTooFewReplicas, Note, subject, "it would not survive the loss of a node", evidence, next)
 		}

@@ -83,6 +83,10 @@ func TestAdviceOfTheDoctorRuns(t *testing.T) {
 		findings := ops.Findings(now, now)
 		require.Len(t, findings, 10)
 		for _, f := range findings {
+			if f.Code == "too-few-replicas" { // the command cannot work on one node, so it is not offered as a step
+				assert.Equal(t, "once three nodes are alive, run table replicas temp 3", f.Next)
+				continue
+			}
 			for line := range strings.SplitSeq(f.Next, "; ") {
 				assert.NotEqual(t, ExitUsage, s.run(line), "%s\n%s", line, &s.errs)
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -16,6 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/console"
 	"github.com/arionkv/arion/ops"
@@ -57,11 +59,17 @@ func (s *stage) followStep(step console.Step) {
 	dir := s.TempDir()
 	line := strings.NewReplacer(
 		"DIRECTORY", dir, "DIR", dir, "FILE", filepath.Join(dir, "file.jsonl"), "TABLE", "temp",
-		"ADDR", s.cluster.Metas()[2],
+		"ADDR", s.cluster.Metas()[2], "NAME", "n1", "HOST...", "127.0.0.1",
 	).Replace(step.Text)
 	switch {
+	case strings.HasPrefix(line, "arion meta "):
+		s.checkRescue(line, dir)
 	case strings.HasPrefix(line, "arion "):
-		s.checkUsage(line)
+		require.NoError(s, cert.Init(filepath.Join(dir, "certs")))
+		authority, err := cert.OpenAuthority(filepath.Join(dir, "certs"))
+		require.NoError(s, err)
+		require.NoError(s, authority.Issue(dir, cert.Request{Name: "n1", Node: true, End: time.Now().AddDate(0, 0, 1)}))
+		s.eventuallySucceeds(line, func(line string) (int, string) { return s.tryProgram(line, dir) })
 	case strings.Contains(line, ops.UseCopyCommand): // test/sim follows it in a cluster with real damage
 		_, output := s.tryInTerminal(line)
 		assert.Contains(s, output, "is not the directory of a replica on this machine", line)
@@ -79,13 +87,20 @@ func (s *stage) followStep(step console.Step) {
 	}
 }
 
-// checkUsage is for a command that works on a server's own machine. The program must know its name and its flags.
-func (s *stage) checkUsage(line string) {
-	words := strings.Fields(line)
-	output, err := exec.CommandContext(s.Context(), cluster.Binary(s), append(words[1:], "--help")...).CombinedOutput()
-	assert.NoError(s, err, "%s: %s", line, output)
-	name, _, _ := strings.Cut(strings.Join(words[:3], " "), " --")
-	assert.Contains(s, string(output), name, line)
+// checkRescue requires that a command for lost meta servers gets as far as reading its settings. In test/chaos,
+// TestMetasRecovered and TestMetasRebuilt run these commands on clusters that have lost their meta servers.
+func (s *stage) checkRescue(line, dir string) {
+	_, output := s.tryProgram(line, dir)
+	assert.Contains(s, output, filepath.Join(dir, "file.jsonl"), line)
+	assert.Contains(s, output, "no such file", line)
+}
+
+// tryProgram runs a line that starts with the program's name in a directory.
+func (s *stage) tryProgram(line, dir string) (exit int, output string) {
+	cmd := exec.CommandContext(s.Context(), cluster.Binary(s), strings.Fields(line)[1:]...)
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "ARION_META="+s.cluster.MetaList())
+	out, err := cmd.CombinedOutput()
+	return cmd.ProcessState.ExitCode(), fmt.Sprintln(string(out), err)
 }
 
 // tryInConsole runs a line as the Shell page does, and confirms its plan.
