@@ -3,7 +3,7 @@
 const browserGlobals = [
   'AbortSignal', 'BroadcastChannel', 'FormData', 'TextDecoder', 'TextEncoder', 'URL', 'URLSearchParams',
   'addEventListener', 'clearTimeout', 'document', 'fetch', 'history', 'location', 'performance',
-  'removeEventListener', 'setTimeout',
+  'removeEventListener', 'setTimeout', 'window',
 ];
 
 const rules = [

@@ -5,20 +5,25 @@
 const tabs = new BroadcastChannel('login');
 let login = null; // the id of the login whose data the document has received
 
-// startAgain reloads the document without the fragment of its address, which may contain keys or a command.
-function startAgain() {
-  login = null;
+// startAgain erases the document's addresses, which may contain keys or a command, and reloads the document. A script
+// can delete entries of the tab's history only by going back and adding a new entry.
+async function startAgain() {
+  if (document.body.hidden) return;
   document.body.hidden = true;
+  addEventListener('hashchange', event => event.stopImmediatePropagation(), {capture: true});
+  const first = window.navigation?.entries().find(entry => entry.sameDocument);
+  if (first) await Promise.allSettled([window.navigation.traverseTo(first.key).finished]);
   history.replaceState(null, '', location.pathname);
+  history.pushState(null, '', location.pathname);
   location.reload();
 }
 
-// A script cannot delete the entries of the tab's history. Each entry therefore records its login, and is erased when
-// the Back button reaches it after that login has ended.
+// startAgain cannot reach the entries of earlier documents, or any entries in a browser without the Navigation API.
+// Each entry therefore records its login, and is erased when the Back button reaches it after that login has ended.
 function claimEntry() {
   const owner = history.state?.login;
   if (owner && owner !== login) startAgain();
-  else if (!owner) history.replaceState({login}, '');
+  else if (!owner && !document.body.hidden) history.replaceState({login}, '');
 }
 
 // noteLogin records that the document has received the data of a login.

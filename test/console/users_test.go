@@ -85,28 +85,29 @@ func (s *stage) awaitAccess() {
 	token := secrets.TokenPrefix + user
 	s.changeAccess(acl.Change{Do: acl.DoGrant, User: user, Role: "viewer", Tables: "*"},
 		acl.Change{Do: acl.DoAddToken, User: user, Hash: secrets.HashToken(token)})
-	authority, err := os.ReadFile(filepath.Join(s.certs, cert.AuthorityFile))
-	require.NoError(s, err)
-	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: x509.NewCertPool()}}
-	defer transport.CloseIdleConnections()
-	require.True(s, transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(authority))
 	for _, name := range s.cluster.Replicas() {
-		request, err := http.NewRequestWithContext(s.Context(), http.MethodGet,
-			"https://"+s.cluster.Addr(name)+"/metrics", nil)
-		require.NoError(s, err)
-		request.Header.Set("Authorization", secrets.Bearer(token))
 		s.cluster.Eventually(name+" has the rules", func() error {
-			response, err := transport.RoundTrip(request)
-			if err != nil {
-				return err
-			}
-			defer response.Body.Close()
-			if response.StatusCode != http.StatusOK {
-				return errors.New(response.Status)
+			if status := s.statusOf(name, "/metrics", token); status != http.StatusOK {
+				return errors.New(http.StatusText(status))
 			}
 			return nil
 		})
 	}
+}
+
+// statusOf requests a path from a server with a token, and returns the status of the response.
+func (s *stage) statusOf(server, path, token string) int {
+	authority, err := os.ReadFile(filepath.Join(s.certs, cert.AuthorityFile))
+	require.NoError(s, err)
+	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: x509.NewCertPool()}, DisableKeepAlives: true}
+	require.True(s, transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(authority))
+	request, err := http.NewRequestWithContext(s.Context(), http.MethodGet, "https://"+s.cluster.Addr(server)+path, nil)
+	require.NoError(s, err)
+	request.Header.Set("Authorization", secrets.Bearer(token))
+	response, err := transport.RoundTrip(request)
+	require.NoError(s, err)
+	defer response.Body.Close()
+	return response.StatusCode
 }
 
 func (s *stage) logIn(user string) {
@@ -183,8 +184,10 @@ func TestBackShowsNoAddressOfAnEndedLogin(t *testing.T) {
 	require.NoError(t, s.client.Table("payroll").Set(t.Context(), []byte("ceo"), []byte("salary"), []byte("a million")))
 	s.addUser("ada", "admin", "*")
 	s.addUser("bob", "viewer", "*")
-	s.open("")
+	s.open("shell/get ceo salary")
 	s.logIn("ada")
+	s.open("table/payroll") // a second document
+	s.shows("default_ttl")
 	visit := func(address, text string) {
 		evaluate[string](s, fmt.Sprintf("location.hash = %q", address))
 		s.shows(text)
@@ -196,9 +199,14 @@ func TestBackShowsNoAddressOfAnEndedLogin(t *testing.T) {
 	visit("#/tables", "all 3")
 
 	s.logOut()
-	s.back(`!location.hash && document.querySelector('input[name=user]')`)
+	hashes := func() []string {
+		return evaluate[[]string](s, `navigation.entries().map(e => e.sameDocument ? new URL(e.url).hash : 'earlier')`)
+	}
+	require.Equal(t, []string{"earlier", "", ""}, hashes())
 	s.logIn("bob")
-	s.back(`!location.hash && document.body.innerText.includes('Log out')`)
+	evaluate[bool](s, "setTimeout(() => history.go(-2)), true")
+	s.untilReloaded(`navigation.entries().length === 2 && document.body.innerText.includes('Log out')`)
+	require.Equal(t, []string{"", ""}, hashes())
 }
 
 // back goes to the previous entry of the tab's history, and waits until a condition holds there.
