@@ -15,7 +15,10 @@ var stopChromium = func() {}
 // chromium starts the one browser that all tests share, because a start takes seconds.
 var chromium = sync.OnceValues(func() (context.Context, error) {
 	flags := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath("chromium"), chromedp.NoSandbox,
-		chromedp.Flag("ignore-certificate-errors", true), chromedp.WSURLReadTimeout(patience))
+		chromedp.Flag("ignore-certificate-errors", true), chromedp.WSURLReadTimeout(patience),
+		// An emulated GPU and the browser's own controls would take almost half of the tests' processor time.
+		chromedp.DisableGPU, chromedp.Flag("disable-features", "Translate,InitialWebUI,WebUIReloadButton,"+
+			"WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,SpareRendererForSitePerProcess"))
 	allocated, release := chromedp.NewExecAllocator(context.Background(), flags...)
 	browser, stop := chromedp.NewContext(allocated)
 	stopChromium = func() {
