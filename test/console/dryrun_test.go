@@ -3,6 +3,7 @@ package console_test
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/console"
 	"github.com/arionkv/arion/shell/cli"
@@ -42,6 +44,9 @@ var refusedAndAccepted = [][2]string{
 	{"index create orders by_a b", "index create orders by_a a"},
 	{"index drop orders by_b", "index drop orders by_a"},
 	{"group create g --table missing", "group create g --table orders"},
+	{"group create .g --table orders", ""},
+	{"group create g --owner ada --table orders", ""},
+	{"group create g --table people", ""}, // its change feed is off
 	{"group owner h --none --table orders", "group owner g --none --table orders"},
 	{"group reset h --to copy --table orders", "group reset g --to copy --table orders"},
 	{"group delete h --table orders", "group delete g --table orders"},
@@ -189,6 +194,51 @@ func TestDryRunsAgreeWithTheirCommands(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestDryRunsOfGroupsFollowTheUsersRights(t *testing.T) {
+	s := secure(t, serve)
+	s.tableWith("shop", admin.CreateOptions{Envs: map[string]string{"changes.keep": "600"}})
+	s.addUser("ada", "reader", "shop")
+	s.addUser("bob", "owner", "shop")
+	as := func(user string) func(string) (int, string) {
+		return func(line string) (int, string) {
+			return s.tryAs(command.Proof{Cert: filepath.Join(s.certs, cert.AuthorityFile), User: user, Password: "secret"},
+				line+" --table shop")
+		}
+	}
+	for _, c := range []struct{ user, refused, accepted string }{
+		{"bob", "group delete shared", "group create shared"},
+		{"ada", "group create own --owner bob", "group create own"},
+		{"ada", "group reset shared --to now", "group reset own --to now"},
+		{"ada", "group owner own --none", "group create shared"},
+		{"bob", "group create own --owner bob", "group owner shared bob"},
+		{"ada", "group create shared", "group create own --owner ada"},
+		{"ada", "group delete shared", "group delete own"},
+	} {
+		s.refusedAlike(c.refused, as(c.user))
+		s.checkedDryRun(c.accepted, as(c.user))
+		s.eventuallySucceeds(c.accepted, as(c.user))
+	}
+}
+
+func TestPreviewOfADrainPredictsThatItSticks(t *testing.T) {
+	s := serve(t, oneMeta, "")
+	nodes := s.cluster.Replicas()
+	first, second := "node drain "+s.cluster.Addr(nodes[0]), "node drain "+s.cluster.Addr(nodes[1])
+	s.terminal("table create pairs -r 2 -p 4 --shards 2")
+	require.NotContains(t, s.checkedDryRun(first, s.tryInTerminal), "stuck")
+	s.terminal(first + " --wait")
+	require.Contains(t, s.checkedDryRun(second, s.tryInTerminal),
+		`the drain will be stuck, because table "pairs" has 2 replicas, and the cluster would have 1 active node`)
+	require.NotContains(t, s.checkedDryRun(second+" --leaders", s.tryInTerminal), "stuck")
+	s.terminal(second)
+	s.cluster.Eventually("the drain is stuck", func() error {
+		if _, output := s.tryInTerminal("node drain_status"); !strings.Contains(output, "is stuck") {
+			return errors.New(output)
+		}
+		return nil
+	})
 }
 
 // eventuallySucceeds repeats a command, which may have to wait for an election or for an earlier command.

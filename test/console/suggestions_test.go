@@ -24,9 +24,15 @@ import (
 // tryInTerminal runs a line as arion shell --yes does, up to the first command that fails.
 func (s *stage) tryInTerminal(line string) (exit int, output string) {
 	s.Helper()
+	return s.tryAs(command.Proof{}, line)
+}
+
+// tryAs is tryInTerminal with a login.
+func (s *stage) tryAs(proof command.Proof, line string) (exit int, output string) {
+	s.Helper()
 	var out strings.Builder
 	session := &command.Session{
-		Metas: s.cluster.Metas(), Timeout: patience, Yes: true,
+		Metas: s.cluster.Metas(), Timeout: patience, Yes: true, Proof: proof,
 		Printer: &render.Printer{Out: &out, Err: &out, Format: render.Table},
 	}
 	defer session.Close()

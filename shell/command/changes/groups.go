@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/feed/group"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
@@ -115,16 +116,19 @@ func createGroup(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	plan := cli.Plan{Act: "create the consumer group " + cli.Quoted(c.Text(0)) + ", unless it exists",
-		Unchecked: "whether the table's shards would accept it"}
-	return carryOut(ctx, c, plan, func(ctx context.Context, t *client.Table) error {
+	plan := cli.Plan{Act: "create the consumer group " + cli.Quoted(c.Text(0)) + ", unless it exists"}
+	q := group.Request{Do: group.Create, Group: c.Text(0), Owner: c.FlagText("owner")}
+	if c.Flags.Changed("owner") {
+		q.Do = group.CreateOwned
+	}
+	return carryOut(ctx, c, plan, q, func(ctx context.Context, t *client.Table) error {
 		groups, _ := t.Groups(ctx) // only needed for the note; CreateGroup reports any error
 		if slices.ContainsFunc(groups, func(g client.GroupStatus) bool { return g.Name == c.Text(0) }) {
 			c.Note("the group " + cli.Quoted(c.Text(0)) +
 				" already exists and keeps its position; use group reset to change the position")
 		}
-		if c.Flags.Changed("owner") {
-			return t.CreateGroupFor(ctx, c.Text(0), c.FlagText("owner"), start)
+		if q.Do == group.CreateOwned {
+			return t.CreateGroupFor(ctx, c.Text(0), q.Owner, start)
 		}
 		return t.CreateGroup(ctx, c.Text(0), start)
 	})
@@ -136,7 +140,8 @@ func setGroupOwner(ctx context.Context, c *cli.Run) error {
 		return cli.Usagef("specify either a user or --none")
 	}
 	plan := cli.Plan{Act: "set the owner of the consumer group " + cli.Quoted(name) + " to " + cmp.Or(owner, "nobody")}
-	return changeGroup(ctx, c, plan, func(ctx context.Context, t *client.Table) error {
+	q := group.Request{Do: group.SetOwner, Group: name, Owner: owner}
+	return changeGroup(ctx, c, plan, q, func(ctx context.Context, t *client.Table) error {
 		return t.SetGroupOwner(ctx, name, owner)
 	})
 }
@@ -152,53 +157,62 @@ func resetGroup(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	act := fmt.Sprintf("reset the consumer group %s to %s", cli.Quoted(c.Text(0)), start)
-	return discardPosition(ctx, c, act,
+	return discardPosition(ctx, c, act, group.Reset,
 		func(ctx context.Context, t *client.Table) error { return t.ResetGroup(ctx, c.Text(0), start) })
 }
 
 func deleteGroup(ctx context.Context, c *cli.Run) error {
 	act := "delete the consumer group " + cli.Quoted(c.Text(0))
-	return discardPosition(ctx, c, act,
+	return discardPosition(ctx, c, act, group.Delete,
 		func(ctx context.Context, t *client.Table) error { return t.DeleteGroup(ctx, c.Text(0)) })
 }
 
 // discardPosition runs a command that discards a consumer group's position in the feed, and therefore needs
 // confirmation.
-func discardPosition(ctx context.Context, c *cli.Run, act string, do func(context.Context, *client.Table) error) error {
-	return changeGroup(ctx, c, cli.Plan{Act: act, Object: c.Text(0), Lost: true}, do)
+func discardPosition(ctx context.Context, c *cli.Run, act string, action group.Action, do tableCall) error {
+	plan := cli.Plan{Act: act, Object: c.Text(0), Lost: true}
+	return changeGroup(ctx, c, plan, group.Request{Do: action, Group: c.Text(0)}, do)
 }
 
 // changeGroup runs a command on a consumer group that must exist.
-func changeGroup(ctx context.Context, c *cli.Run, plan cli.Plan, do func(context.Context, *client.Table) error) error {
+func changeGroup(ctx context.Context, c *cli.Run, plan cli.Plan, q group.Request, do tableCall) error {
 	groups, err := groupsOf(ctx, c)
 	switch i := slices.IndexFunc(groups, func(g client.GroupStatus) bool { return g.Name == c.Text(0) }); {
-	case err != nil: // the command itself will report the error
-		plan.Unchecked = "whether the group exists"
+	case err != nil: // carryOut will report the error
 	case i < 0:
 		return noGroup(c)
 	default:
 		plan.Radius = fmt.Sprintf("%s, %.0f s behind", plural.Count(len(groups[i].Workers), "worker"), groups[i].Lag.Seconds())
 	}
-	return carryOut(ctx, c, plan, do)
+	return carryOut(ctx, c, plan, q, do)
 }
 
-func carryOut(ctx context.Context, c *cli.Run, plan cli.Plan, do func(context.Context, *client.Table) error) error {
-	if c.Previews() { // the shards have no dry run, but a listing shows whether the table exists
-		if _, err := groupsOf(ctx, c); errors.Is(err, client.ErrTableNotFound) {
-			return err
+type tableCall = func(context.Context, *client.Table) error
+
+// carryOut previews or runs a command, whose function do sends the request q.
+func carryOut(ctx context.Context, c *cli.Run, plan cli.Plan, q group.Request, do tableCall) error {
+	if c.Previews() {
+		check := func(ctx context.Context, t *client.Table) error { return rehearse(ctx, c, t, q, &plan) }
+		if err := c.OnTable(ctx, check); err != nil {
+			return groupFailure(c, err)
 		}
 	}
 	if proceed, err := c.Proceed(plan); !proceed {
 		return err
 	}
-	switch err := c.OnTable(ctx, do); {
+	if err := c.OnTable(ctx, do); err != nil {
+		return groupFailure(c, err)
+	}
+	return c.Ok()
+}
+
+func groupFailure(c *cli.Run, err error) error {
+	switch {
 	case errors.Is(err, client.ErrGroupNotFound):
 		return noGroup(c)
 	case errors.Is(err, client.ErrDisabled):
 		return &cli.Refusal{Code: "DISABLED", Exit: cli.ExitRefused, What: err.Error(),
 			Try: "run envs get to see what is disabled; envs set changes.keep 86400 enables the change feed"}
-	case err != nil:
-		return err
 	}
-	return c.Ok()
+	return err
 }

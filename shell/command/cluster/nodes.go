@@ -191,6 +191,9 @@ func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, then d
 			p.Object = c.Text(0)
 		}
 		p.Radius, err = holdingsOf(ctx, a, node.Name)
+		if c.Verb == "node drain" && !c.FlagOn("leaders") {
+			p.Notes = drainObstacles(ctx, a, node.Name)
+		}
 		return p, err
 	}
 	return dryrun.ChangeFor(ctx, c, cli.JobWait, look, then)
@@ -216,6 +219,25 @@ func holdingsOf(ctx context.Context, a *admin.Admin, name string) (string, error
 		}
 	}
 	return "", nil
+}
+
+// drainObstacles returns a note if too few other nodes are in service to take all replicas of the named node.
+func drainObstacles(ctx context.Context, a *admin.Admin, name string) []string {
+	servers, _ := a.Servers(ctx) // the drain is possible without the note
+	if !slices.ContainsFunc(servers, func(s admin.Server) bool { return s.Addr == name && s.Replicas > 0 }) {
+		return nil
+	}
+	others := slices.DeleteFunc(servers, func(s admin.Server) bool {
+		return s.Addr == name || !s.Alive || s.State != "active"
+	})
+	tables, _ := a.ListTables(ctx, admin.StatusAvailable)
+	i := slices.IndexFunc(tables, func(t admin.Table) bool { return t.Replicas > len(others) })
+	if i < 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("the drain will be stuck, because table %s has %s, and the cluster would have %s. "+
+		"Add a node, or lower the count with table replicas. Before a restart, --leaders is enough",
+		cli.Quoted(tables[i].Name), plural.Count(tables[i].Replicas, "replica"), plural.Count(len(others), "active node"))}
 }
 
 // runDrain takes a node out of service. The node stays out of service, even after the shell exits, until someone
