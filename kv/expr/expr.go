@@ -45,6 +45,8 @@ const (
 // Row is the record against which an expression is evaluated.
 type Row struct {
 	HashKey, SortKey, Value []byte
+	// Expire is the record's expiry in seconds since key.EpochUnix, after deferred rules. 0 means never.
+	Expire uint32
 	// Absent is true if the record does not exist. Every path, including the keys, is then missing.
 	Absent bool
 }

@@ -29,7 +29,15 @@ type candidate struct {
 	ofHashKey bool
 	// displaced is the candidate that originally ranked first, if a probe chose this candidate instead.
 	displaced *candidate
+
+	// The following fields concern time bounds; see timebounds.go.
+	forms        expr.TimeForms // see Plan.Forms
+	formsPending bool           // the shard does not know its forms yet
+	byTime       bool           // see Plan.ordersByTime
 }
+
+// givesOrder reports whether the candidate returns records in the query's order, or usually needs to sort only a few.
+func (c *candidate) givesOrder() bool { return !c.has(needsSort) || c.byTime }
 
 func (c *candidate) id() uint64 {
 	if c == nil || c.index == nil {
@@ -64,7 +72,7 @@ func compareRanks(a, b *candidate) int {
 	return cmp.Or(
 		len(b.Equal)-len(a.Equal),
 		trueFirst(a.Used > 0, b.Used > 0),
-		trueFirst(!a.has(needsSort), !b.has(needsSort)),
+		trueFirst(a.givesOrder(), b.givesOrder()),
 		trueFirst(a.Ranged, b.Ranged),
 		b.Used-a.Used,
 	)
@@ -88,7 +96,7 @@ func (p *Plan) choose(declared []setting.Index, shard Shard) *candidate {
 	for i := range declared {
 		x := &declared[i]
 		if x.Name == p.Index {
-			return p.indexCandidate(x)
+			return p.indexCandidate(x, shard)
 		}
 		if p.Index != "" || p.Settled && x.ID() != p.Chosen {
 			continue
@@ -96,7 +104,7 @@ func (p *Plan) choose(declared []setting.Index, shard Shard) *candidate {
 		if x.ID() == p.OlderThan {
 			break
 		}
-		c := p.indexCandidate(x)
+		c := p.indexCandidate(x, shard)
 		switch {
 		case !p.covers(x) || !p.fits(c):
 		case p.Settled:
@@ -162,7 +170,7 @@ func (p *Plan) withStoredKeys(ranked []*candidate) []*candidate {
 		return slices.Insert(ranked, 0, stored)
 	}
 	stored.flags = needsSort
-	i := slices.IndexFunc(ranked, func(c *candidate) bool { return c.ofHashKey && !c.has(needsSort) })
+	i := slices.IndexFunc(ranked, func(c *candidate) bool { return c.ofHashKey && c.givesOrder() })
 	if i < 0 {
 		return slices.Insert(ranked, 0, stored)
 	}
@@ -178,9 +186,11 @@ func (p *Plan) onlyHashKey() []byte {
 	return nil
 }
 
-func (p *Plan) indexCandidate(x *setting.Index) *candidate {
+// indexCandidate describes the use of an index. shard may be nil if the candidate will not be read.
+func (p *Plan) indexCandidate(x *setting.Index, shard Shard) *candidate {
 	hashKey := p.onlyHashKey()
-	c := &candidate{index: x, Narrowing: p.Where.Narrow(x.Fields.Paths, hashKey)}
+	c := &candidate{index: x, Narrowing: p.Where.Narrow(x.Fields.Paths, hashKey), forms: expr.AnyTimeForms}
+	p.narrowToSeconds(c, shard)
 	switch {
 	case hashKey == nil:
 	case len(c.Equal) == x.Fields.Paths.Len() && len(c.Spans)*len(hashKey) <= maxNarrowingBytes:
@@ -196,6 +206,9 @@ func (p *Plan) indexCandidate(x *setting.Index) *candidate {
 	}
 	paths := c.paths()
 	c.ordering = p.order.within(paths, c.Equal)
+	if c.has(needsSort) && p.ordersByTime(c) {
+		c.byTime, c.skip = true, len(c.Equal)
+	}
 	if c.Used == 0 && p.Index == "" && !slices.Contains(alwaysPresent, paths[0]) {
 		c.flags |= lacksMissing
 	}

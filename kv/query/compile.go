@@ -28,6 +28,8 @@ type Options struct {
 	// Positions is the range of stored keys that remains to be read. It is for a NoIndex read that resumes from
 	// a cursor in a different format.
 	Positions expr.Span
+
+	asText bool // compare timestamps as text, whatever the cluster's level; see reading.go
 }
 
 // New validates a query and returns a Run for it. It does not retain any memory of q. Any error is a Refusal.
@@ -37,6 +39,8 @@ func New(t Table, q Query) (*Run, error) { return NewWith(t, q, Options{}) }
 func NewWith(t Table, q Query, o Options) (*Run, error) {
 	o.MaxBytes = max(cmp.Or(o.MaxBytes, maxPageBytes), 1)
 	r := &Run{table: t, options: o, limit: q.Limit, timeout: q.Patience, turn: kv.TurnFirst}
+	r.firsts, r.hasCursor = q.FirstPerHashKey, q.Cursor != ""
+	r.options.NoIndex = o.NoIndex || r.firsts
 	if q.Cursor != "" || o.Positions.From != nil || o.Positions.To != nil {
 		r.turn = kv.TurnResumed
 	}
@@ -57,6 +61,8 @@ func check(q *Query, o *Options) error {
 	case o.Parts < 0 || o.Parts > key.SlotCount || o.Part < 0 || o.Part >= max(o.Parts, 1):
 		return fmt.Errorf("there is no part %d of %d; parts are numbered from 0, and there can be at most %d", o.Part,
 			o.Parts, key.SlotCount)
+	case q.FirstPerHashKey && (q.Index != "" || len(q.OrderBy)+len(q.GroupBy)+len(q.Aggregates) > 0):
+		return errors.New("the first record of each hash key cannot be combined with an index, an order or aggregates")
 	case o.NoIndex && q.Index != "":
 		return errors.New("a listing cannot use an index")
 	}
@@ -82,6 +88,9 @@ func (r *Run) compile(q *Query) (err error) {
 		if where, err = expr.ParseFilter(q.Where, q.Args...); err != nil {
 			return err
 		}
+	}
+	if o.asText {
+		where = where.AsText()
 	}
 	if s.Where, err = o.withKeyTests(where); err != nil {
 		return err
@@ -112,6 +121,7 @@ func (r *Run) compileResult(q *Query) (err error) {
 		if len(hashKeys) == 1 {
 			s.HashKey = hashKeys[0]
 		}
+		r.orderBy, r.reverse = slices.Clone(q.OrderBy), q.Reverse
 		r.order, err = parseOrder(q.OrderBy, s)
 	}
 	return err
@@ -167,6 +177,10 @@ func (r *Run) checkLevel() error {
 	if r.request.Mode == kv.SelectStale && !release.ClockBackEntries.In(r.description.Level) {
 		return refuse(ErrNeedsUpgrade, "counting stale index entries needs release level %d: upgrade all servers",
 			release.ClockBackEntries.Level())
+	}
+	if needed := r.neededLevel(); needed > max(r.description.Level, release.Minimum) {
+		return refuse(ErrNeedsUpgrade, "this query needs release level %d, but the cluster is at level %d: "+
+			"upgrade all servers, then run cluster finalize", needed, r.description.Level)
 	}
 	return nil
 }

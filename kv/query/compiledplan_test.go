@@ -95,7 +95,7 @@ func answerOfScan(t *testing.T, p *Plan, rows []kv.Row) map[string]string {
 		take = p.Reducer.Add
 	}
 	for i := range rows {
-		if p.Passes(rows[i].Key, rows[i].Value) {
+		if p.Passes(rows[i].Key, rows[i].Value, 0) {
 			take(rows[i].Key, &rows[i].Record)
 		}
 	}
@@ -133,7 +133,7 @@ func BenchmarkEvaluate(b *testing.B) {
 				p := planOfScan(b, scan.query, way == "compiled")
 				for left := b.N; left > 0; left -= len(rows) {
 					for i := range min(left, len(rows)) {
-						if row := &rows[i]; p.Passes(row.Key, row.Value) && p.Reducer != nil {
+						if row := &rows[i]; p.Passes(row.Key, row.Value, 0) && p.Reducer != nil {
 							p.Reducer.Add(row.Key, &row.Record)
 						}
 					}

@@ -82,6 +82,9 @@ func (r *Run) identify(where *expr.Filter) []byte {
 	if r.options.Parts > 1 {
 		selection = fmt.Appendf(selection, "part %d/%d", r.options.Part, r.options.Parts)
 	}
+	if r.firsts {
+		selection = append(selection, byte(kv.SelectFirsts))
+	}
 	return append(selection, r.order.encode()...)
 }
 
@@ -95,6 +98,8 @@ func (r *Run) cursor(ctx context.Context, paused bool) string {
 		t.Index, t.Bound = 0, boundOf(r.order.ranks, q.Reverse)
 	case r.ordering.has(needsSort):
 		t.Index, t.Bound = sortedIndex, boundOf(r.order.ranks, q.Reverse)
+	case r.last != nil && r.firsts:
+		t.Bound = boundOf(AfterHashKey(r.last, q.Reverse), q.Reverse)
 	case r.last != nil:
 		t.Bound = boundOf(startingAfter(r.last, q.Reverse), q.Reverse)
 	}
@@ -148,7 +153,11 @@ func (r *Run) encodeProgress(paused bool) (progress []byte) {
 
 // resume applies the parts of a cursor that can be decoded without any information about the table.
 func (r *Run) resume(text string) (err error) {
-	if r.token, err = DecodeToken(text, r.selection); err != nil {
+	r.token, err = DecodeToken(text, r.selection)
+	if err != nil && r.readAsText() {
+		r.token, err = DecodeToken(text, r.selection)
+	}
+	if err != nil {
 		r.token, err = decodeLevel9Cursor(text, r.selection)
 	}
 	if err != nil {

@@ -37,6 +37,8 @@ func (r *Run) describeOrder() string {
 	switch {
 	case r.fold != nil:
 		return "the shards aggregate their records, and the groups are sorted at the end"
+	case r.ordering.has(resumesSort):
+		return "from the index, sorted within each second, if all its times are in UTC; otherwise every match is sorted"
 	case r.ordering.has(needsSort):
 		return "the shards read every match, and keep the top records"
 	case r.ordering.has(lacksMissing):
@@ -92,7 +94,7 @@ func (c *candidate) describe() string {
 func (p *Plan) advice(declared []setting.Index) string {
 	for i := range declared {
 		x := &declared[i]
-		c := p.indexCandidate(x)
+		c := p.indexCandidate(x, nil)
 		first := c.paths()[0]
 		switch {
 		case p.fits(c) && !p.covers(x):

@@ -58,7 +58,7 @@ func (r *Run) firstToAsk(unasked []*shardStream) *shardStream {
 
 // mayScanInOrder reports whether the query may end up as a scan that must read its shards in order.
 func (r *Run) mayScanInOrder() bool {
-	return !r.byIndex() && r.request.MayScan && r.request.Mode == kv.SelectRecords && r.order == nil
+	return !r.byIndex() && r.request.MayScan && r.listsRecords() && r.order == nil
 }
 
 // fetch requests the next page of several streams concurrently. The due argument is the stream whose next record
@@ -147,7 +147,7 @@ func (r *Run) requestsFor(streams []*shardStream, due *shardStream) []kv.Select 
 				q.MaxRows = s.shareOf(r.wanted, share)
 			}
 			q.MaxBytes = max(int(share*float64(r.options.MaxBytes)), 1)
-			q.Strict = s != due && q.Mode == kv.SelectRecords
+			q.Strict = s != due && r.listsRecords()
 		}
 		if q.MaxRows > math.MaxInt32/2 {
 			q.MaxRows = 0
@@ -239,6 +239,7 @@ func (r *Run) take(s *shardStream, a *Answer) error {
 		s.rows = a.Rows
 		return nil
 	}
+	r.sortsAll = r.sortsAll || !decodeOrdering(a.Ordering).has(resumesSort)
 	for i := range a.Rows {
 		if r.fold == nil {
 			r.top.add(a.Rows[i])

@@ -248,7 +248,7 @@ func (g *grouping) Add(stored []byte, r *kv.Record) {
 	if g.ignoresKeys {
 		g.document.Reset(expr.Row{Value: r.Value})
 	} else {
-		g.document.Reset(rowOf(stored, r.Value))
+		g.document.Reset(rowOf(stored, r.Value, r.Expire))
 	}
 	switch {
 	case g.spread >= 0:

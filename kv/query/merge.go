@@ -56,7 +56,7 @@ func (r *Run) Count(ctx context.Context) (int64, error) {
 	if r.order != nil && r.turn == kv.TurnResumed {
 		return 0, refuse(ErrInvalid, "a count cannot resume from the cursor of a query with an order")
 	}
-	r.order = nil
+	r.order, r.orderBy = nil, nil
 	if err := r.start(ctx, kv.SelectCount); err != nil {
 		return 0, err
 	}

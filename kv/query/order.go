@@ -48,7 +48,8 @@ func cutDirection(term string) (subject string, descending bool) {
 }
 
 // parseOrder parses the terms of Query.OrderBy, and sets s.Reverse to the direction of the resulting order.
-// It omits paths that the request restricts to a single value. It returns nil if no order needs to be sent.
+// It omits paths that the request restricts to a single value, and sorts a path with a time bound by its time. It
+// returns nil if no order needs to be sent.
 func parseOrder(terms []string, s *kv.Select) (*order, error) {
 	if len(terms) > MaxOrderPaths {
 		return nil, fmt.Errorf("an order can have at most %d paths", MaxOrderPaths)
@@ -71,7 +72,11 @@ func parseOrder(terms []string, s *kv.Select) (*order, error) {
 		case descending != firstDescends:
 			o.opposed |= 1 << len(texts)
 		}
-		texts = append(texts, path.Strings()...)
+		text := path.Strings()[0]
+		if s.Where.BoundsTime(path, 0) {
+			text = timeOf(text)
+		}
+		texts = append(texts, text)
 	}
 	s.Reverse = s.Reverse != firstDescends
 	if texts == nil || texts[0] == sortKeyPath && len(s.HashKey) > 0 && s.Index == "" {
@@ -164,6 +169,9 @@ const (
 	// fixedPositions means that no write can move a record within the index while the record still matches the
 	// filter.
 	fixedPositions
+	// resumesSort means that the shard sorts only the seconds that it needs, or expects to do so once it has checked its
+	// index. Many passes of the sort then cost about as much as one.
+	resumesSort
 )
 
 func (o ordering) has(flag uint8) bool { return o.flags&flag != 0 }

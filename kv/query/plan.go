@@ -29,6 +29,8 @@ type Shard interface {
 	// Probe counts the entries of an index within spans, and stops counting at most. ID 0 means the stored
 	// keys.
 	Probe(id uint64, spans []expr.Span, most int) int
+	// TimeForms returns the forms of the strings in an index, or expr.AnyTimeForms if they are not known.
+	TimeForms(id uint64) expr.TimeForms
 }
 
 // A Stream is a part of a shard's read that produces records in the query's order. The shard merges all streams
@@ -63,9 +65,11 @@ type Plan struct {
 	Streams []Stream
 	// Backward is true if the iteration runs in reverse.
 	Backward bool
-	// Decided is true if the filter need not be evaluated: every entry in the streams for which Concerns is
-	// true belongs to a different record, and that record matches.
+	// Decided is true if the filter need not be evaluated: every entry in the streams for which Concerns and
+	// Admits are true belongs to a different record, and that record matches.
 	Decided bool
+	// Forms lists the forms that the index may contain for the streams to cover all matches.
+	Forms expr.TimeForms
 	// Reducer is nil if the page returns plain records.
 	Reducer Reducer
 
@@ -76,6 +80,7 @@ type Plan struct {
 	ordering ordering
 	fold     *fold
 	allSpans []expr.Span // ascending, and not narrowed by Positions
+	times    *expr.KeyTest
 	scratch  []byte
 	compiled *expr.CompiledFilter // nil unless Compile was called
 
@@ -90,6 +95,7 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 		Select:   q,
 		Answer:   kv.Selected{Shard: slots, Extended: q.Extended()},
 		Backward: q.Reverse,
+		Forms:    expr.AnyTimeForms,
 		slots:    key.Slots{From: q.Slots.From, To: min(q.Slots.To, slots.To)},
 		hashKeys: hashKeysOf(q),
 		sortKeys: kv.SortKeys(expr.Span(q.SortKeys).And(q.Where.SortKeys())),
@@ -149,6 +155,10 @@ func (p *Plan) adopt(c *candidate, declared []setting.Index) {
 	if c.index != nil {
 		p.Used = c.index.Fields
 		p.Answer.Index, p.Answer.IndexID = c.index.Name, c.id()
+		p.Forms, p.times = c.forms, c.Times
+	}
+	if c.inTimeOrder() || (c.byTime && c.formsPending) {
+		c.flags |= resumesSort
 	}
 	if p.NoValues && c.fixesPositions() { // only a Change uses this flag
 		c.flags |= fixedPositions
@@ -166,8 +176,10 @@ func (p *Plan) adopt(c *candidate, declared []setting.Index) {
 		p.allSpans = p.storedSpans()
 	case p.fold != nil:
 		p.Reducer = newGrouping(p.fold)
+	case c.inTimeOrder():
+		p.Reducer, p.allSpans = newTopReducer(p, true), c.spansOfRanks(p.order.ranks)
 	case c.has(needsSort):
-		p.Reducer = newTopReducer(p)
+		p.Reducer = newTopReducer(p, false)
 	}
 	p.Decided = p.ByIndex() && p.Where.DecidedBy(p.Used.Paths, &c.Narrowing)
 	p.findStreams(p.allSpans)
@@ -274,20 +286,20 @@ func (p *Plan) ConcernsAll() bool {
 }
 
 // Passes reports whether a record matches the filter.
-func (p *Plan) Passes(stored, value []byte) bool {
+func (p *Plan) Passes(stored, value []byte, expire uint32) bool {
 	if p.compiled == nil {
-		return p.Where == nil || p.Where.Match(rowOf(stored, value))
+		return p.Where == nil || p.Where.Match(rowOf(stored, value, expire))
 	}
 	row := expr.Row{Value: value}
 	if p.compiled.NeedsKeys() {
-		row = rowOf(stored, value)
+		row = rowOf(stored, value, expire)
 	}
 	return p.compiled.Match(&row)
 }
 
-func rowOf(stored, value []byte) expr.Row {
+func rowOf(stored, value []byte, expire uint32) expr.Row {
 	_, hashKey, sortKey, _ := key.DecodeStored(stored) // already validated by Concerns
-	return expr.Row{HashKey: hashKey, SortKey: sortKey, Value: value}
+	return expr.Row{HashKey: hashKey, SortKey: sortKey, Value: value, Expire: expire}
 }
 
 // FoundAt reports whether a record that was found at the given index position should be returned. A record can

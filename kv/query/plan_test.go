@@ -19,6 +19,8 @@ func (emptyShard) Ready(uint64) bool { return true }
 
 func (emptyShard) Probe(uint64, []expr.Span, int) int { return 0 }
 
+func (emptyShard) TimeForms(uint64) expr.TimeForms { return expr.AnyTimeForms }
+
 // longestList returns the texts "0", "1" and so on, as many as a filter can have.
 func longestList() (values []string) {
 	for i := range expr.MaxValues {

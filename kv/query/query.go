@@ -30,6 +30,9 @@ type Query struct {
 	// particular order.
 	Scan    bool
 	Reverse bool
+	// FirstPerHashKey returns only the first matching record of each hash key, or the last with Reverse. The
+	// query skips the other records without reading them, and uses no index. It needs release level 15.
+	FirstPerHashKey bool
 	// Fields lists the paths to return, as a JSON document, instead of the whole value. NoValue returns only
 	// the keys.
 	Fields  []string

@@ -122,6 +122,9 @@ type Run struct {
 	request    kv.Select
 	hashSlots  []uint16 // slots of the hash keys that the query is restricted to, if any
 	order      *order
+	orderBy    []string // the terms from which order was parsed, if any
+	reverse    bool     // Query.Reverse, before the order's direction is applied
+	firsts     bool     // see Query.FirstPerHashKey
 	fold       *fold
 	aggregates int // how many of the fold's aggregates are returned
 	groupOrder []groupTerm
@@ -131,6 +134,7 @@ type Run struct {
 	// The position at which the query resumes; see cursor.go.
 	description Description
 	selection   []byte
+	hasCursor   bool
 	token       Token
 	progress    []shardStream
 	last        []byte // position of the last merged record
@@ -156,6 +160,7 @@ type Run struct {
 	streams  []*shardStream
 	ahead    readAhead
 	top      topList
+	sortsAll bool // some shard reads all its matches for every pass of a sort
 	grouping *grouping
 	count    int64
 	built    uint32             // number of slots for which the index is built
@@ -175,13 +180,14 @@ func (r *Run) start(ctx context.Context, mode kv.SelectMode) error {
 		}
 		q.Fold, r.wanted = r.fold.encode(), math.MaxInt
 	}
-	err := r.describe(ctx)
-	if r.table.Refresh != nil && (errors.Is(err, ErrTableChanged) || errors.Is(err, ErrNeedsUpgrade)) {
-		r.table.Refresh(ctx)
-		err = r.describe(ctx)
+	if r.firsts && mode != kv.SelectPlan {
+		q.Mode, q.NoValues = kv.SelectFirsts, q.NoValues || mode == kv.SelectCount
 	}
-	if err != nil {
+	if err := r.describeAfresh(ctx); err != nil {
 		return err
+	}
+	if r.startsAsText() {
+		r.readAsText()
 	}
 	if err := r.resumeProgress(ctx); err != nil {
 		return err
@@ -193,6 +199,16 @@ func (r *Run) start(ctx context.Context, mode kv.SelectMode) error {
 	q.HideParameters()
 	r.restart()
 	return r.open(ctx)
+}
+
+// describeAfresh is like describe, but refreshes the description before it rejects the query.
+func (r *Run) describeAfresh(ctx context.Context) error {
+	err := r.describe(ctx)
+	if r.table.Refresh != nil && (errors.Is(err, ErrTableChanged) || errors.Is(err, ErrNeedsUpgrade)) {
+		r.table.Refresh(ctx)
+		err = r.describe(ctx)
+	}
+	return err
 }
 
 // describe fetches the table's number and the cluster's release level, and validates the query against them.
@@ -208,6 +224,11 @@ func (r *Run) describe(ctx context.Context) (err error) {
 // byIndex reports whether the query is known to use an index, so that positions are index positions.
 func (r *Run) byIndex() bool {
 	return (r.request.Index != "" || r.request.Chosen != 0) && r.request.Mode != kv.SelectMissing
+}
+
+// listsRecords reports whether the shards are asked for records.
+func (r *Run) listsRecords() bool {
+	return r.request.Mode == kv.SelectRecords || r.request.Mode == kv.SelectFirsts
 }
 
 // reduces reports whether the shards are known to return partial aggregates or top-N lists (see Reducer), rather

@@ -40,6 +40,7 @@ func (s *shardStream) width() (slots uint32) {
 // restart discards all replies from the shards, and recreates the streams.
 func (r *Run) restart() {
 	r.streams, r.count = nil, 0
+	r.sortsAll = false
 	r.planned, r.ordering = false, ordering{}
 	if r.order != nil {
 		if r.order.mustSort {

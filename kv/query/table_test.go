@@ -25,7 +25,7 @@ import (
 // table answers queries with the servers' own loop. The parts of a split shard share its engine.
 type table struct {
 	query.Table
-	t           *testing.T
+	t           testing.TB
 	description query.Description
 	options     query.Options
 	engines     []engine.Engine
@@ -41,7 +41,7 @@ type table struct {
 }
 
 // newTable returns an empty table. An index is given by its paths with spaces between them, which are also its name.
-func newTable(t *testing.T, shards int, indexes ...string) *table {
+func newTable(t testing.TB, shards int, indexes ...string) *table {
 	tb := &table{t: t, description: query.Description{Number: 0x1234_5678_9abc, Level: release.Latest}}
 	tb.Table = query.Table{Name: "tickets", Ask: tb.ask, Describe: func(context.Context) (query.Description, error) {
 		return tb.description, nil

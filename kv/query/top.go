@@ -6,6 +6,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
@@ -72,17 +73,26 @@ type topReducer struct {
 	list     topList
 	document expr.Document
 	rank     []byte
+
+	// bySecond is true if the records arrive in the order of their seconds. The reducer is then exhausted as soon as a
+	// second ends with enough rows in the list.
+	bySecond, exhausted bool
+	added               int
+	second              []byte // of the last row added
 }
 
-func newTopReducer(p *Plan) *topReducer {
+func newTopReducer(p *Plan, bySecond bool) *topReducer {
 	list := topList{maxRows: p.order.keep, maxBytes: math.MaxInt, reverse: p.Reverse, ranks: p.order.ranks}
-	return &topReducer{plan: p, list: list}
+	return &topReducer{plan: p, list: list, bySecond: bySecond}
 }
 
 func (t *topReducer) Add(stored []byte, r *kv.Record) {
-	t.document.Reset(rowOf(stored, r.Value))
+	t.document.Reset(rowOf(stored, r.Value, r.Expire))
 	t.rank = t.plan.order.rank(t.rank, stored, &t.document)
-	if t.list.ranks.Has(t.rank) {
+	if t.bySecond && t.added >= t.list.maxRows && !bytes.Equal(expr.SecondOf(t.rank), t.second) {
+		t.exhausted = true
+	} else if t.list.ranks.Has(t.rank) {
+		t.added, t.second = t.added+1, append(t.second[:0], expr.SecondOf(t.rank)...)
 		row := kv.Row{Key: t.rank, Record: *r}
 		row.Value = t.plan.Shown(r.Value)
 		t.list.add(row)
@@ -90,7 +100,7 @@ func (t *topReducer) Add(stored []byte, r *kv.Record) {
 }
 
 func (t *topReducer) Full() bool {
-	return t.list.bytes >= min(cmp.Or(t.plan.MaxBytes, reducedPageBytes), reducedPageBytes)
+	return t.exhausted || t.list.bytes >= min(cmp.Or(t.plan.MaxBytes, reducedPageBytes), reducedPageBytes)
 }
 
 func (t *topReducer) Rows(emit func(key []byte, r *kv.Record)) error {
@@ -123,10 +133,14 @@ func (r *Run) sorted(ctx context.Context, visit func(Record) bool) (more bool, e
 // deliverSorted calls visit for the records of the top list, once all shards have contributed to it.
 func (r *Run) deliverSorted(visit func(Record) bool) (more bool, _ error) {
 	r.top.trim()
-	if r.top.dropped && r.limit == 0 && r.order.paths != nil {
+	if r.top.dropped && r.limit == 0 && r.order.paths != nil && r.sortsAll {
+		remedy := "create an index"
+		if first := r.order.paths.Strings()[0]; strings.HasPrefix(first, "time(") {
+			remedy += " on " + first + " and use that in the filter"
+		}
 		return false, refuse(ErrTooLarge,
-			"no index provides this order, and the result exceeds %d records or %d bytes: set a limit, or create an index",
-			MaxSorted, r.top.maxBytes)
+			"no index provides this order, and the result exceeds %d records or %d bytes: set a limit, or %s",
+			MaxSorted, r.top.maxBytes, remedy)
 	}
 	for i := range r.top.rows {
 		row := &r.top.rows[i]

@@ -49,6 +49,7 @@ func (p *Pass) read() {
 		v.Engine = p.disk.Source(eng.Engine, p.Repeatable)
 		p.get(v)
 	} else {
+		v.TimeForms = eng
 		p.runQuery(v, eng.Engine)
 	}
 }

@@ -26,7 +26,7 @@ type readSummary struct {
 
 // rankedModes maps the select modes that read records for a user to their names in the query statistics.
 var rankedModes = map[kv.SelectMode]string{
-	kv.SelectRecords: "query", kv.SelectCount: "count", kv.SelectFold: "aggregate",
+	kv.SelectRecords: "query", kv.SelectCount: "count", kv.SelectFold: "aggregate", kv.SelectFirsts: "query",
 }
 
 // rankedAs returns the ops.QueryKind.Request under which a select appears in the query statistics, or "" if

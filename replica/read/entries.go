@@ -226,7 +226,7 @@ func (w *walk) lookUp(ahead []candidate) error {
 
 // likelyNeeded estimates how many more records the page will examine, capped at what fits in one batch.
 func (w *walk) likelyNeeded() int {
-	n := max(within(w.want.MaxRows, w.taken, pageRows), (w.examined-w.taken)/2)
+	n := max(w.stillWanted(), (w.examined-w.taken)/2)
 	_, size := w.batchSize()
 	work := w.work()
 	if work.Lookups == 0 { // the size of the records is not known yet

@@ -58,7 +58,7 @@ func (w *walk) Consume(stored, row []byte) bool {
 	if w.keeps == nil || w.keeps(stored) {
 		value := row[record.HeaderLen:]
 		w.home.work.Filtered += w.passes * len(value)
-		if w.matches == nil || w.matches(stored, value) {
+		if w.matches == nil || w.matches(stored, value, record.ExpireOf(row)) {
 			w.examineInPlace(stored, row, matched)
 			return true
 		}

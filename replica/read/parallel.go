@@ -80,7 +80,7 @@ func (m *matching) match(share []candidate) {
 		status, err := decodeLive(c.stored, c.row, c.shard.now, &rec)
 		switch {
 		case err != nil: // the walk will report the error
-		case status == kv.OK && m.plan.matches(c.stored, rec.Value):
+		case status == kv.OK && m.plan.matches(c.stored, rec.Value, rec.Expire):
 			c.state = matched
 		default:
 			c.state = rejected

@@ -15,7 +15,7 @@ func TestPanicOfAParallelFilterReachesItsWalk(t *testing.T) {
 	w := new(walk)
 	w.source, w.passes = &w.single, 1
 	w.single.scratch = new(scratch)
-	w.matches = func(_, _ []byte) bool { panic("bug") }
+	w.matches = func(_, _ []byte, _ uint32) bool { panic("bug") }
 	stored := key.AppendStored(nil, []byte("h"), nil)
 	row := record.Append(nil, record.Header{}, bytes.Repeat([]byte("v"), shareBytes))
 	for range 16 {

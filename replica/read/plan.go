@@ -13,7 +13,7 @@ type plan struct {
 	shows func(stored []byte, r *kv.Record) bool // see View
 	// The matches function must have no side effects, because it may run ahead of the loop and on several
 	// goroutines.
-	matches func(stored, value []byte) bool
+	matches func(stored, value []byte, expire uint32) bool
 	// accepts may modify the record to produce the value that is returned.
 	accepts func(c *candidate, r *kv.Record) (bool, error)
 	// passes is the number of times that the tests and the reducer scan each value.
@@ -31,6 +31,8 @@ type plan struct {
 	rising bool
 	// reducer, if set, receives the records instead of the reply.
 	reducer reducer
+	// expected, if not 0, is the number of records after which the reducer will probably be full.
+	expected int
 
 	limits
 }

@@ -69,6 +69,8 @@ type View struct {
 	// Indexes are those of the shard, and Declared those that a table of model records is to have.
 	Indexes  *kv.Indexes
 	Declared []setting.Index
+	// TimeForms, if set, must belong to the same engine as Engine, which must not be a snapshot.
+	TimeForms TimeForms
 	// Recent, if set, tells for how long transactions and all writes have left a slot alone.
 	Recent interface {
 		Quiet(slot uint16) (ofTransactions, ofWrites time.Duration)

@@ -1,6 +1,7 @@
 package read
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 
@@ -68,6 +69,8 @@ type selection struct {
 
 	probeErr error
 	entry    []byte
+	seen     []seenForms // of the home shard's indexes
+	accepted []byte      // the stored key of the last record that a kv.SelectFirsts has accepted
 }
 
 // prepare builds the walk's plan. It leaves the walk's source nil if there is nothing to read.
@@ -89,6 +92,10 @@ func (s *selection) prepare() error {
 			p.Answer.Obstacle = kv.IndexNotReady
 			return err
 		}
+	}
+	if s.formsChanged() {
+		s.view.TimeForms = nil
+		return s.prepare()
 	}
 	if s.request.Mode == kv.SelectPlan {
 		return nil
@@ -197,6 +204,7 @@ func (s *selection) planPage() {
 	switch {
 	case s.query.Reducer != nil: // the reducer has its own limits
 		w.reducer, w.want = s.query.Reducer, kv.Want{As: q.As}
+		w.expected = s.query.Expected()
 	case q.Mode == kv.SelectCount, q.Mode == kv.SelectStale:
 		w.want = kv.Want{HashKey: q.HashKey, MaxRows: q.MaxRows}
 	default:
@@ -226,6 +234,9 @@ func (s *selection) planRecords() error {
 	o.Cached, o.Direct = !verifies(s.request), !verifies(s.request)
 	if o.Counts && len(q.SortKeys.From)+len(q.SortKeys.To)+query.SizeOfSpan(q.Positions) == 0 {
 		w.maxCost = countWork
+	}
+	if q.Mode == kv.SelectFirsts {
+		return s.planFirsts(o, spans)
 	}
 	w.walkRecords(o, kv.Span{}, spans)
 	if len(spans) > 1 {
@@ -286,8 +297,12 @@ func (s *selection) openNeighbour(slots key.Slots) (*shard, key.Slots, error) {
 	}
 	other := &shard{reader: reader, now: v.moment(), slots: key.Slots{From: slots.From, To: min(slots.To, v.Slots.To)}}
 	s.walk.shards = append(s.walk.shards, other)
+	seen := seenForms{forms: expr.AnyTimeForms}
+	if s.query.Forms != expr.AnyTimeForms {
+		seen = v.seeForms(s.query.Used.ID())
+	}
 	ready, err := s.openIndex(other, &v)
-	if !ready || v.Watch.stale() {
+	if !ready || v.Watch.stale() || seen.forms&^s.query.Forms != 0 || seen.changed() {
 		return nil, key.Slots{}, err
 	}
 	return other, v.Slots, nil
@@ -304,10 +319,10 @@ func (s *selection) stateOfEntries(of *shard) candidateState {
 }
 
 // wantsEntry returns false for an index entry that the caller is not allowed to see. If the entry's record key
-// is outside the query, the entry is marked as rejected instead of being dropped, so that it still counts as
-// examined.
+// or time is outside the query, the entry is marked as rejected instead of being dropped, so that it still
+// counts as examined.
 func (s *selection) wantsEntry(c *candidate) bool {
-	if !s.query.Concerns(c.stored) {
+	if !s.query.Concerns(c.stored) || !s.query.Admits(c.position) {
 		c.state = rejected
 	}
 	return !s.walk.conceals || !s.walk.hides(c)
@@ -350,7 +365,12 @@ func (s *selection) lacksEntry(c *candidate, value []byte) (bool, error) {
 // is a reducer.
 func (s *selection) finish() {
 	answer, w := &s.query.Answer, s.walk
-	if w.nextIsHidden {
+	switch {
+	case s.query.Exhausted():
+		w.next, w.stop = nil, kv.StopAtEnd
+	case s.accepted != nil && bytes.Equal(w.next, above(s.accepted)): // the page has ended before a hidden record
+		w.next = query.AfterHashKey(s.accepted, false).From
+	case w.nextIsHidden:
 		answer.Obstacle, w.next = kv.TooMuchHidden, nil
 	}
 	answer.Count, answer.Examined = w.taken, w.examined-w.hidden

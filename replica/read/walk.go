@@ -227,19 +227,25 @@ func (w *walk) examine(c *candidate) error {
 }
 
 func (w *walk) test(c *candidate, rec *kv.Record) (bool, error) {
-	if w.keeps != nil && !w.keeps(c.stored) || w.shows != nil && !w.shows(c.stored, rec) {
+	if !w.passesFilters(c, rec) {
 		return false, nil
-	}
-	if c.state != matched {
-		c.shard.work.Filtered += w.passes * len(rec.Value)
-		if w.matches != nil && !w.matches(c.stored, rec.Value) {
-			return false, nil
-		}
 	}
 	if w.accepts == nil {
 		return true, nil
 	}
 	return w.accepts(c, rec)
+}
+
+// passesFilters runs the tests of the plan, except for accepts.
+func (w *walk) passesFilters(c *candidate, rec *kv.Record) bool {
+	if (w.keeps != nil && !w.keeps(c.stored)) || (w.shows != nil && !w.shows(c.stored, rec)) {
+		return false
+	}
+	if c.state == matched {
+		return true
+	}
+	c.shard.work.Filtered += w.passes * len(rec.Value)
+	return w.matches == nil || w.matches(c.stored, rec.Value, rec.Expire)
 }
 
 // take adds the record at hand to the page, or ends the page if the record does not fit.
@@ -285,7 +291,7 @@ func (w *walk) batchSize() (rows, size int) {
 	if w.full() && !w.conceals && w.continues != bySlot {
 		return 1, pageBytes
 	}
-	rows = within(w.want.MaxRows, w.taken, pageRows)
+	rows = w.stillWanted()
 	if w.filters() && w.source == &w.single {
 		rows = max(rows, filteredRows)
 	}
@@ -297,6 +303,14 @@ func (w *walk) batchSize() (rows, size int) {
 	size = within(w.maxCost/(w.passes+1), 0, size)
 	size = within(w.maxRead, 0, size)
 	return min(max(rows, 0)+1, pageRows), max(size, pageSlack)
+}
+
+// stillWanted estimates how many more records the page will take, capped at one batch.
+func (w *walk) stillWanted() int {
+	if w.expected > 0 { // beyond the expected number, the batches double
+		return min(max(w.expected-w.taken, w.taken-w.expected+1), pageRows)
+	}
+	return within(w.want.MaxRows, w.taken, pageRows)
 }
 
 // within returns what is left of limit after used, capped at most. A limit of 0 or less means none.

@@ -45,7 +45,7 @@ func (v View) onSnapshot(direct bool, read func(View) error) error {
 		return err
 	}
 	v.Engine = &frozen{Snapshot: snapshot, of: v.Engine}
-	v.Watch = DropsWatch{}
+	v.Watch, v.TimeForms = DropsWatch{}, nil
 	return read(v)
 }
 

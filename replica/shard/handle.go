@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/deferred"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/timeforms"
 )
 
 // ErrClosed answers Acquire on a replica that is closed or not open yet.
@@ -29,6 +30,9 @@ type Handle struct {
 	// view is the Engine of a live replica. stored reads below it, for apply, which knows the rules itself.
 	view   *deferred.View
 	stored *Handle
+
+	timeForms timeforms.Tracker
+	retired   atomic.Bool // it is no longer live
 
 	refs atomic.Int64 // one for being live, one per Acquire; 0 is final
 	// idle is closed when refs reaches zero.
@@ -138,6 +142,7 @@ func (s *engines) close() {
 // retire closes an engine that is no longer live, in the background, once its users have released
 // it or their time is up.
 func (s *engines) retire(h *Handle) {
+	h.retired.Store(true)
 	h.Release() // that of being live
 	s.wg.Go(func() {
 		s.waitIdle(h)

@@ -1,0 +1,71 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/arionkv/arion/kv/expr"
+)
+
+// This file plans a read of an index on a plain path that the filter compares with timestamps. See
+// docs/design/0092-times.md.
+
+func timeOf(path string) string { return "time(" + path + ")" }
+
+// narrowToSeconds replaces the wide spans of a candidate if the shard's index allows it. The rest of the candidate
+// stays as it is, because all shards and pages must agree on the order.
+func (p *Plan) narrowToSeconds(c *candidate, shard Shard) {
+	if c.Times == nil || shard == nil {
+		return
+	}
+	forms := shard.TimeForms(c.id())
+	c.formsPending = forms == expr.AnyTimeForms
+	if c.formsPending {
+		return
+	}
+	narrow := p.Where.NarrowWith(c.index.Fields.Paths, p.onlyHashKey(), forms)
+	same := func(a, b expr.Span) bool { return a.Within(b) && b.Within(a) }
+	if narrow.Used == c.Used && slices.Equal(narrow.Equal, c.Equal) && !slices.EqualFunc(narrow.Spans, c.Spans, same) {
+		c.Spans, c.Times = narrow.Spans, narrow.Times
+		c.forms = forms
+	}
+}
+
+// ordersByTime reports whether the order begins with the time of the candidate's ranged path, and every matching record
+// is bounded in that path. If the path is clean, the index then has the records in the order of their seconds.
+func (p *Plan) ordersByTime(c *candidate) bool {
+	ranged := c.Used - 1
+	return c.Times != nil && p.order.paths != nil && len(c.Equal) == ranged &&
+		p.order.paths.Strings()[0] == timeOf(c.paths()[ranged]) && p.Where.BoundsTime(c.index.Fields.Paths, ranged)
+}
+
+// inTimeOrder reports whether a shard reads the candidate's records in the order of their seconds.
+func (c *candidate) inTimeOrder() bool { return c.byTime && c.Times.InTimeOrder() }
+
+// spansOfRanks restricts the spans of a candidate that is inTimeOrder to the seconds of a range of ranks.
+func (c *candidate) spansOfRanks(ranks expr.Span) (spans []expr.Span) {
+	seconds := c.Times.Seconds(ranks)
+	for _, s := range c.Spans {
+		s = s.And(prefixSpan(s.From[:expr.KeyLen(s.From, len(c.Equal))], seconds))
+		if !s.Empty() {
+			spans = append(spans, s)
+		}
+	}
+	return spans
+}
+
+// Admits reports whether the index entry at a position can belong to a matching record.
+func (p *Plan) Admits(position []byte) bool { return p.times.Admits(position) }
+
+// Expected returns the number of records after which the Reducer is probably Exhausted, or 0 if it needs all records.
+func (p *Plan) Expected() int {
+	if t, ok := p.Reducer.(*topReducer); ok && t.bySecond {
+		return t.list.maxRows + 1
+	}
+	return 0
+}
+
+// Exhausted reports whether the Reducer needs none of the remaining records.
+func (p *Plan) Exhausted() bool {
+	t, ok := p.Reducer.(*topReducer)
+	return ok && t.exhausted
+}
