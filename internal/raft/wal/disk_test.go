@@ -68,7 +68,17 @@ func (d *hookedDisk) ReplaceFile(name string, content []byte) error {
 	return d.SyncDir()
 }
 
-func (f hookedFile) Sync() error          { return f.d.do("sync", f.file.Sync) }
+// Sync abandons the changed sectors if it fails, as Linux does.
+func (f hookedFile) Sync() error {
+	err := f.d.do("sync", f.file.Sync)
+	if err != nil {
+		f.d.mu.Lock()
+		defer f.d.mu.Unlock()
+		clear(f.file.(*memFile).dirty)
+	}
+	return err
+}
+
 func (f hookedFile) Size() (int64, error) { return hooked(f.d, "size", f.file.Size) }
 
 func (f hookedFile) Reserve(size int64) error {

@@ -15,6 +15,7 @@
 // segment.go   one file
 // replica.go   what is known of a replica, and where its entries are
 // writer.go    append, group commit, change of segment
+// rewrite.go   repeats a write or sync that failed for lack of space
 // keeper.go    makes segments ahead and frees old ones; who may do what
 // spare.go     new files and used ones
 // mover.go     empties old segments

@@ -146,6 +146,7 @@ func (s *Store) tidy() error { return errors.Join(s.free(), s.release(), s.prepa
 func (s *Store) free() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.awaitThawAndRelock()
 	s.stats.live.Store(uint64(s.liveLocked()))
 	dead := func(g *segment) bool { return g != s.cur && g.live == 0 && g.refs == 0 }
 	if !slices.ContainsFunc(s.segs, dead) {
@@ -189,8 +190,12 @@ func (s *Store) release() error {
 		return nil
 	}
 	s.mu.Lock()
-	list := s.listLocked()
+	s.awaitThawAndRelock()
+	list, failure := s.listLocked(), s.err
 	s.mu.Unlock()
+	if failure != nil {
+		return failure // the current segment may lack its checkpoint
+	}
 	if err := s.writeManifest(list); err != nil {
 		return err
 	}
@@ -214,8 +219,9 @@ func (s *Store) release() error {
 // fails, it may list the segment nevertheless, so makeNext leaves the file to release.
 func (s *Store) prepare() error {
 	s.mu.Lock()
+	s.awaitThawAndRelock()
 	want, half := s.want, s.leftLocked() < s.cur.room()/2
-	if want == 0 && (s.next != nil || !half) {
+	if s.err != nil || (want == 0 && (s.next != nil || !half)) {
 		s.mu.Unlock()
 		return nil
 	}

@@ -183,9 +183,11 @@ func (s *Store) create() error {
 	}
 	g.base = s.end
 	s.cur, s.segs = g, []*segment{g}
-	if err := s.checkpointLocked(); err != nil {
+	s.checkpointLocked()
+	if err := s.writeOut(g, s.buf, s.written, true); err != nil {
 		return err
 	}
+	s.markBufferSyncedLocked()
 	return s.writeManifest(s.listLocked())
 }
 
@@ -243,8 +245,12 @@ func parseName(n string) (seq uint64, ok bool) {
 
 // cleanEnd zeroes the valid records that follow a torn one; otherwise a later recovery could take
 // them for the continuation of new records. It then syncs the segment, because after a crash of the
-// process the replayed records may be in the page cache only.
+// process the replayed records may be in the page cache only. If a failed sync ended that process,
+// a sync alone would skip them, so they are written again first.
 func (s *Store) cleanEnd() error {
+	if _, err := s.cur.file.WriteAt(s.unsynced, s.cur.offset(s.end)-int64(len(s.unsynced))); err != nil {
+		return err
+	}
 	if s.torn > s.end {
 		if err := fill(s.cur.file, s.cur.offset(s.end), s.cur.offset(s.torn)); err != nil {
 			return err
@@ -445,11 +451,13 @@ func nextRecord(data []byte, seq uint64, off int, base uint64) int {
 // s.torn is set to the end of any such later records, for cleanEnd to erase.
 func (s *Store) scan(g *segment, data []byte) error {
 	pos, off := g.base, headerLen
+	durableEnd := g.base
 	for g.end == 0 || pos < g.end {
-		n, _, err := parseRecord(data[off:], g.seq, pos)
+		n, synced, err := parseRecord(data[off:], g.seq, pos)
 		if err != nil {
 			break
 		}
+		durableEnd = min(max(durableEnd, synced), pos)
 		if err := s.apply(data[off:off+n], g, off); err != nil {
 			return s.damage(segmentName(g.seq), int64(off), "%v", err)
 		}
@@ -463,6 +471,7 @@ func (s *Store) scan(g *segment, data []byte) error {
 		}
 		return nil
 	}
+	s.unsynced = slices.Clone(data[g.offset(durableEnd):off])
 	for at := nextRecord(data, g.seq, off, g.base); at >= 0; {
 		n, synced, _ := parseRecord(data[at:], g.seq, g.base+uint64(at-headerLen))
 		if synced > pos {

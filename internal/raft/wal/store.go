@@ -39,7 +39,7 @@ type Options struct {
 //
 // The state in memory changes before its record is written, so a concurrent reader may see an
 // update whose save has not returned yet. The first failed write or sync of a record fails all
-// later saves. A disk that has no room for the next segment is no failure: saves wait for space.
+// later saves. A lack of space or quota is no failure: saves wait for space.
 type Store struct {
 	o      Options
 	disk   disk
@@ -59,6 +59,9 @@ type Store struct {
 	end, written uint64
 	synced       atomic.Uint64 // changed under mu; Durable reads it without
 	flushing     bool
+	syncing      bool   // a sync of cur is in progress
+	frozen       bool   // a change of segment is waiting for space; see writeBufferAndRelock
+	unsynced     []byte // a copy of the records before written that may not be durable; owned by the flusher
 	torn         uint64 // behind what a crash left there, at open
 	outdated     bool   // the manifest had an older format, at open
 	// dirty lists the replicas whose commit or compacted index has changed in memory only. Their

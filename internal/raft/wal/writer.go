@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/arionkv/arion/internal/headroom"
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
@@ -72,7 +73,7 @@ func (s *Store) reserveAndRelock(n int) error {
 // wait, with s.mu held, whenever no next segment is ready. It switches even to a segment that is
 // too small for this record, so that other writers can use it while a larger one is made.
 func (s *Store) roomAndRelock(n int, wait func() error) error {
-	for s.err == nil {
+	for s.awaitThawAndRelock(); s.err == nil; s.awaitThawAndRelock() {
 		need := int64(n) + s.dirtyBytes() + s.truncationBytes()
 		if s.leftLocked() >= need {
 			return nil
@@ -84,7 +85,7 @@ func (s *Store) roomAndRelock(n int, wait func() error) error {
 			}
 			continue
 		}
-		if s.flushing {
+		if s.flushing || s.syncing {
 			s.cond.Wait()
 			continue
 		}
@@ -189,7 +190,7 @@ func (s *Store) entriesLocked(r *replica, entries []proto.Entry, kind uint16) er
 // callers writes and syncs for all of them.
 func (s *Store) syncAndRelock(pos uint64) error {
 	for s.err == nil && s.synced.Load() < pos {
-		if s.flushing {
+		if s.flushing || s.syncing {
 			s.cond.Wait()
 			continue
 		}
@@ -200,23 +201,36 @@ func (s *Store) syncAndRelock(pos uint64) error {
 
 // Sync makes durable what has been written, while others go on writing. After an
 // error the store has failed.
+//
+// Syncs never overlap. Linux reports a failure to only one of them, and the other would appear to succeed.
 func (s *Store) Sync() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.err != nil || s.synced.Load() >= s.written {
+	needed := s.written
+	for s.err == nil && s.syncing && s.synced.Load() < needed {
+		s.cond.Wait()
+	}
+	if s.err != nil || s.synced.Load() >= needed {
 		return s.err
 	}
 	seg, end := s.cur, s.written
-	seg.refs++
+	s.syncing = true
 	s.mu.Unlock()
 	err := s.syncFile(seg)
 	s.mu.Lock()
-	seg.refs--
+	if headroom.Exhausted(err) {
+		for s.flushing {
+			s.cond.Wait()
+		}
+		end = s.written
+		err = s.rewriteAndRelock(err, nil)
+	}
+	s.syncing = false
+	s.cond.Broadcast()
 	if err != nil {
 		return s.fail(err)
 	}
-	s.synced.Store(max(s.synced.Load(), end)) // a change of segment may have been faster
-	s.cond.Broadcast()
+	s.synced.Store(end)
 	return nil
 }
 
@@ -253,13 +267,20 @@ func (s *Store) writeAndRelock(pos uint64) error {
 func (s *Store) flushAndRelock(sync bool) {
 	buf, seg, at, end := s.buf, s.cur, s.written, s.end
 	s.buf, s.idle = s.idle[:0], nil
-	s.flushing = true
+	s.flushing, s.syncing = true, s.syncing || sync
 	s.meanWrite += (len(buf) - s.meanWrite) / 8
 	s.bursts = s.bursts || len(buf) > maxIdleBuffer
 	s.mu.Unlock()
+	s.trimUnsynced(at)
 	err := s.writeOut(seg, buf, at, sync)
+	if headroom.Exhausted(err) {
+		err = s.rewrite(err, seg, buf, at, sync)
+	}
+	if err == nil && !sync {
+		s.unsynced = append(s.unsynced, buf...)
+	}
 	s.mu.Lock()
-	s.flushing = false
+	s.flushing, s.syncing = false, s.syncing && !sync
 	if cap(buf) <= maxBusyBuffer {
 		s.idle = buf[:0]
 	}
@@ -302,16 +323,15 @@ func (s *Store) syncFile(seg *segment) error {
 // alone. Recovery relies on this order. It means that only the last segment can have a torn tail,
 // and that an unreadable checkpoint followed by valid records is corruption.
 func (s *Store) switchLocked() error {
-	if err := s.writeOut(s.cur, s.buf, s.written, true); err != nil {
+	if err := s.writeBufferAndRelock(); err != nil {
 		return err
 	}
-	s.buf, s.written = s.buf[:0], s.end
-	s.synced.Store(s.end)
 	s.cur.end = s.end
 	s.cur, s.next = s.next, nil
 	s.cur.base = s.end
 	s.segs = append(s.segs, s.cur)
-	if err := s.checkpointLocked(); err != nil {
+	s.checkpointLocked()
+	if err := s.writeBufferAndRelock(); err != nil {
 		return err
 	}
 	s.kick()
@@ -319,10 +339,30 @@ func (s *Store) switchLocked() error {
 	return nil
 }
 
-// checkpointLocked writes and syncs the first record of a segment. It repeats everything about
+// writeBufferAndRelock writes and syncs s.buf during a change of segment. It releases the mutex only to wait for
+// space. The log is frozen meanwhile: nothing is appended, and the keeper leaves the segments alone.
+func (s *Store) writeBufferAndRelock() error {
+	err := s.writeOut(s.cur, s.buf, s.written, true)
+	if headroom.Exhausted(err) {
+		s.frozen, s.syncing = true, true
+		err = s.rewriteAndRelock(err, s.buf)
+		s.frozen, s.syncing = false, false
+	}
+	if err == nil {
+		s.markBufferSyncedLocked()
+	}
+	return err
+}
+
+func (s *Store) markBufferSyncedLocked() {
+	s.buf, s.written = s.buf[:0], s.end
+	s.synced.Store(s.end)
+}
+
+// checkpointLocked encodes the first record of a segment. It repeats everything about
 // every replica except the entries, so an older segment is needed only for those. s.buf must be
 // empty.
-func (s *Store) checkpointLocked() error {
+func (s *Store) checkpointLocked() {
 	s.beginLocked()
 	off := len(s.buf)
 	s.buf = beginItem(s.buf, itemCheckpoint, 0, 0, 0, 0, uint32(len(s.replicas)))
@@ -331,12 +371,6 @@ func (s *Store) checkpointLocked() error {
 		s.metaLocked(r)
 	}
 	s.finishLocked()
-	if err := s.writeOut(s.cur, s.buf, s.written, true); err != nil {
-		return err
-	}
-	s.buf, s.written = s.buf[:0], s.end
-	s.synced.Store(s.end)
-	return nil
 }
 
 // metaLocked appends one replica's part of a checkpoint. The itemRange must come first, since
@@ -362,9 +396,7 @@ func (s *Store) checkpointBound() int64 {
 	return int64(n)
 }
 
-// fail puts the store into a permanent error state and wakes all waiters. A failed sync cannot be
-// retried, because a later success would not prove that the data reached the disk. s.mu must be
-// held.
+// fail puts the store into a permanent error state and wakes all waiters. s.mu must be held.
 func (s *Store) fail(err error) error {
 	if s.err == nil {
 		s.err = fmt.Errorf(

@@ -108,7 +108,7 @@ func TestCheckpointStaysWithinItsBound(t *testing.T) {
 		require.NoError(t, s.SaveBootstrapInfo(1, 2, proto.Bootstrap{Members: members}))
 		save(t, s, proto.Update{ShardID: 1, ReplicaID: 2, Snapshot: proto.Snapshot{Index: 5, Term: 1, Members: proto.Members{Voting: members}}})
 		before := s.end
-		require.NoError(t, s.checkpointLocked())
+		s.checkpointLocked()
 		require.LessOrEqual(t, int64(s.end-before), s.checkpointBound())
 	}
 }
