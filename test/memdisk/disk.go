@@ -29,6 +29,7 @@ type Disk struct {
 	failure  error
 	watch    func(path string, failure error)
 	delay    func(path string)
+	inject   Injector
 }
 
 // New returns an empty disk that is to be mounted at dir. The seed decides what power failures lose.
@@ -150,14 +151,23 @@ func (d *Disk) look(op, path string, f func() error) error {
 
 // change runs an operation that changes or syncs something, unless the disk has failed.
 func (d *Disk) change(op, path string, f func() error) error {
+	return d.changeOr(op, path, f, func() {})
+}
+
+// changeOr is like change, but runs partial instead of f if an injected fault strikes the operation.
+func (d *Disk) changeOr(op, path string, f func() error, partial func()) error {
 	d.mu.Lock()
 	watch, failure := d.watch, d.failure
+	inject := d.inject
 	if d.survivor != nil {
-		watch = nil
+		watch, inject = nil, nil
 	}
 	d.mu.Unlock()
 	if watch != nil {
 		watch(path, failure)
+	}
+	if inject != nil && failure == nil {
+		failure = d.strike(inject(op, path), partial)
 	}
 	return d.look(op, path, func() error {
 		if failure != nil && d.survivor == nil {

@@ -90,7 +90,7 @@ func (f *file) WriteAt(b []byte, at int64) (int, error) { return f.write(b, &at)
 func (f *file) Write(b []byte) (int, error)             { return f.write(b, &f.offset) }
 
 func (f *file) write(b []byte, at *int64) (n int, err error) {
-	err = f.disk.change("write", f.path, f.ifOpen(func() error {
+	write := f.ifOpen(func() error {
 		if f.flag&os.O_APPEND != 0 {
 			*at = f.node.size
 		}
@@ -101,7 +101,11 @@ func (f *file) write(b []byte, at *int64) (n int, err error) {
 		n = len(b)
 		*at += int64(n)
 		return nil
-	}))
+	})
+	err = f.disk.changeOr("write", f.path, write, func() {
+		b = b[:len(b)/2]
+		_ = write() // the injected error is returned in any case
+	})
 	return n, err
 }
 
@@ -156,14 +160,14 @@ func (f *file) Seek(offset int64, whence int) (int64, error) {
 
 func (f *file) Sync() error {
 	f.disk.awaitSync(f.path)
-	return f.disk.change("sync", f.path, f.ifOpen(func() error {
+	return f.disk.changeOr("sync", f.path, f.ifOpen(func() error {
 		if f.node.mode.IsDir() {
 			f.tree.syncNames(f.node)
 		} else {
 			f.node.syncContent()
 		}
 		return nil
-	}))
+	}), f.node.abandonContent)
 }
 
 func (f *file) Stat() (found fs.FileInfo, err error) {

@@ -31,6 +31,7 @@ type inode struct {
 	size, durableSize int64
 	pages             map[int64]page
 	durablePages      map[int64]page // only those that have changed since the last sync
+	abandoned         map[int64]page // the durable content of pages that a failed sync has left unwritten
 }
 
 func newInode(mode fs.FileMode) *inode {
@@ -39,6 +40,7 @@ func newInode(mode fs.FileMode) *inode {
 		n.names, n.durableNames = map[string]*inode{}, map[string]*inode{}
 	} else {
 		n.pages, n.durablePages = map[int64]page{}, map[int64]page{}
+		n.abandoned = map[int64]page{}
 	}
 	return n
 }
@@ -47,6 +49,10 @@ func newInode(mode fs.FileMode) *inode {
 func footprint(size int64) int64 { return max(1, (size+pageSize-1)/pageSize) * pageSize }
 
 func (n *inode) setPage(i int64, p page) {
+	if durable, found := n.abandoned[i]; found {
+		n.durablePages[i] = durable
+		delete(n.abandoned, i)
+	}
 	if _, changed := n.durablePages[i]; !changed && p != n.pages[i] {
 		n.durablePages[i] = n.pages[i]
 	}
@@ -108,8 +114,17 @@ func (n *inode) syncContent() {
 	clear(n.durablePages)
 }
 
+// abandonContent does what Linux does when a sync fails. The changed pages can still be read, but no later sync
+// makes them durable unless they are written again.
+func (n *inode) abandonContent() {
+	maps.Copy(n.abandoned, n.durablePages)
+	clear(n.durablePages)
+}
+
 // loseContent undoes the changes since the last sync, except those for which keep returns true.
 func (n *inode) loseContent(keep func() bool) {
+	maps.Copy(n.pages, n.abandoned)
+	clear(n.abandoned)
 	for _, i := range slices.Sorted(maps.Keys(n.durablePages)) {
 		var mixed [pageSize]byte
 		for at := 0; at < pageSize; at += sectorSize {
@@ -240,6 +255,7 @@ func (copies inodeCopies) of(n *inode) *inode {
 	c := new(*n)
 	copies[n] = c
 	c.pages, c.durablePages = maps.Clone(n.pages), maps.Clone(n.durablePages)
+	c.abandoned = maps.Clone(n.abandoned)
 	c.names, c.durableNames = maps.Clone(n.names), maps.Clone(n.durableNames)
 	for _, names := range []map[string]*inode{c.names, c.durableNames} {
 		for name, child := range names {
