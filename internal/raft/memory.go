@@ -7,12 +7,14 @@ import (
 	"io/fs"
 	"path/filepath"
 	"sync"
-	"syscall"
+	"time"
 
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/headroom"
 	"github.com/arionkv/arion/internal/raft/proto"
 	"github.com/arionkv/arion/internal/raft/snapfile"
+	"github.com/arionkv/arion/internal/wait"
 )
 
 // maxMemoryBytes limits the size of a received snapshot. It is about a thousand times the largest catalog in
@@ -34,9 +36,10 @@ type memoryMachine struct {
 	id      proto.ID
 	files   deployment
 	syncLog func()
+	stop    <-chan struct{}
 
 	// fileMu is held while files are written, renamed or removed. It must be acquired before mu.
-	fileMu sync.Mutex
+	fileMu wait.Mutex
 	saved  uint64 // log index of the state file
 
 	mu      sync.Mutex
@@ -80,7 +83,7 @@ func (m *memoryMachine) restore(path string) error {
 	return nil
 }
 
-func (m *memoryMachine) Open(<-chan struct{}) {}
+func (m *memoryMachine) Open(stop <-chan struct{}) { m.stop = stop }
 
 func (m *memoryMachine) Applied() uint64 {
 	m.mu.Lock()
@@ -116,7 +119,7 @@ func (m *memoryMachine) Sync() error {
 	index, data := m.capture()
 	m.syncLog()
 	err := durable.ReplaceFile(m.statePath(), snapfile.EncodeState(index, data))
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if headroom.Exhausted(err) {
 		return fmt.Errorf("%w: %w", errTryLater, err) // the log still has all entries since the previous state file
 	}
 	if err == nil {
@@ -170,14 +173,29 @@ func (m *memoryMachine) Install(index uint64) error {
 	if err := m.restore(staged); err != nil {
 		return err
 	}
-	if err := fsys.Rename(staged, m.statePath()); err != nil {
+	if err := m.withSpace(func() error { return fsys.Rename(staged, m.statePath()) }); err != nil {
 		return err
 	}
-	if err := durable.SyncDir(filepath.Dir(staged)); err != nil {
+	if err := m.withSpace(func() error { return durable.SyncDir(filepath.Dir(staged)) }); err != nil {
 		return err
 	}
 	m.saved = index
 	return nil
+}
+
+// withSpace repeats change until the disk has space for it, or the replica stops.
+func (m *memoryMachine) withSpace(change func() error) error {
+	for {
+		err := change()
+		if !headroom.Exhausted(err) {
+			return err
+		}
+		select {
+		case <-m.stop:
+			return err
+		case <-time.After(time.Second):
+		}
+	}
 }
 
 func (m *memoryMachine) Discard() {
