@@ -57,6 +57,8 @@ type Options struct {
 	Log io.Writer
 	// RealFiles keeps the directories of a World's servers in the real file system.
 	RealFiles bool
+	// Stopped leaves the first start of each server to Restart.
+	Stopped bool
 }
 
 // Cluster is a set of servers.
@@ -100,8 +102,10 @@ func start(t testing.TB, o Options, w *World) *Cluster {
 		c.configure(name)
 	}
 	t.Cleanup(c.stopAll)
-	c.startAll()
-	c.WaitReady()
+	if !o.Stopped {
+		c.startAll()
+		c.WaitReady()
+	}
 	return c
 }
 

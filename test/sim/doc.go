@@ -17,4 +17,6 @@
 //
 // twins.go and the table of crossings (crossings_test.go) run without faults, in a lab (lab.go). All runs
 // shrink the limits from which a hash counts as large (scale.go).
+//
+// filefaults_test.go fails each file operation of a fixed workload once. The flag -sim.file-faults=. runs all cases.
 package sim

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"syscall"
 
 	"github.com/google/btree"
 
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/headroom"
 	"github.com/arionkv/arion/replica/engine"
 )
 
@@ -42,8 +42,13 @@ func (e *Engine) save(dir string, view *btree.BTreeG[item]) error {
 	if err == nil {
 		err = syncPath(dir)
 	}
-	if errors.Is(err, syscall.ENOSPC) {
-		return fmt.Errorf("save: %w: %w", engine.ErrNoSpace, err)
+	return markNoSpace(err)
+}
+
+// markNoSpace adds engine.ErrNoSpace to the error of a full disk or an exceeded quota.
+func markNoSpace(err error) error {
+	if headroom.Exhausted(err) {
+		return fmt.Errorf("%w: %w", engine.ErrNoSpace, err)
 	}
 	return err
 }

@@ -35,7 +35,7 @@ func (w *tableWriter) Finish() error {
 	if w.all.Len() == 0 {
 		return errors.New("a table cannot be empty")
 	}
-	return writeFile(w.path, w.all.Repr())
+	return markNoSpace(writeFile(w.path, w.all.Repr()))
 }
 
 func (*tableWriter) Close() {}

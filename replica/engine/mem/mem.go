@@ -156,7 +156,7 @@ func (e *Engine) Checkpoint(dir string) error {
 		return err
 	}
 	if err := fsys.Mkdir(dir, 0o755); err != nil {
-		return fmt.Errorf("checkpoint: %w", err)
+		return fmt.Errorf("checkpoint: %w", markNoSpace(err))
 	}
 	return e.saveView(dir)
 }
