@@ -34,7 +34,7 @@ function Feed({table, cluster}) {
       <${Grid} caption="Changes" fixed live search="name" empty="Waiting for the next change." rows=${feed.rows} columns=${[
         {name: 'written', label: 'Time', width: '7rem', show: r => clock(r.written)}, {name: 'change', label: 'Change', width: '7rem'},
         {name: 'name', label: 'Key', wide: true, show: r => html`<code>${r.name}</code>`}, {name: 'value', label: 'Value', wide: true, show: r => html`<code>${r.value}</code>`},
-        {name: 'version', label: 'Version', width: '8rem', number: true}]} />`}`;
+        {name: 'version', label: 'Version', width: '11rem', number: true}]} />`}`;
 }
 
 // advance adds what has happened since. A page that cannot keep up goes on from now, rather than fall behind.
