@@ -85,6 +85,9 @@ func (s *session) login(user string, f aerospike.Fields) aerospike.Admin {
 	case guard.Name(who) == acl.Anonymous: // else the certificate has said it
 		err = secrets.ErrUnproven
 	}
+	if errors.Is(err, auth.ErrProviderDown) {
+		return aerospike.Admin{Result: aerospike.Timeout}
+	}
 	if err != nil {
 		guard.Audit(s.who, auth.Event{Remote: s.remote, Call: "login", Err: err})
 		return aerospike.Admin{Result: aerospike.InvalidCredential}

@@ -152,8 +152,12 @@ func (s *session) login(user, secret string) (failure string) {
 	if user == defaultUser || user == "" {
 		who, err = s.guard.Authorize(secrets.Bearer(secret), s.nc.RemoteAddr())
 	}
-	if err != nil {
+	providerDown := errors.Is(err, auth.ErrProviderDown)
+	if err != nil { // a password may look like a token
 		who, err = s.guard.Authorize(secrets.Basic(user, secret), s.nc.RemoteAddr())
+	}
+	if err != nil && providerDown {
+		return "ERR " + auth.ErrProviderDown.Error()
 	}
 	if err != nil {
 		s.guard.Audit(s.who, auth.Event{Remote: s.peer, Call: "login", Err: err})
