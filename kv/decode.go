@@ -49,7 +49,9 @@ var ErrMalformed = errors.New("malformed write")
 // far as has says so, except for the operations. It may also announce IfVersion, a u64 after the filter.
 // Kind 20 is an operate with MaxRecord, a u32, in front of its mode. In the keep of an add and the show
 // of a condition, the bit of value 2 stands for Decimal. Kinds 13 and 14 are a txn and an edit that are Lazy.
-// In the keep of an add, 4 stands for KeepPermanent, and in the kind of a mutation, 0x80 for KeepExpiry.
+// In the keep of an add, 4 stands for KeepPermanent. In the kind of a mutation, 0x80 stands for KeepExpiry and 0x40 for
+// Permanent. A patch with KeepExpiry has an expire u32 before its update.
+// Kind 22 is a Batch, and kind 23 an edit that is Whole. Kind 24 is followed by a complete operate, which is Durable.
 //
 //	┌────────┬────────────────┬──────────────┬──────────┬────────────┬─────────────┬──────────────┐
 //	│ 9 wipe │ first slot u32 │ end slot u32 │ what u8  │ before u64 │ name, block │ spare, block │
@@ -86,6 +88,7 @@ type Decoder struct {
 	wipe    Wipe
 	txnStep TxnStep
 	edit    Edit
+	batch   Batch
 	keyStep *KeyStep
 
 	duplicate Duplicate
@@ -107,9 +110,11 @@ func (d *Decoder) Decode(b []byte) (Write, error) {
 		return &d.add, nil
 	case KindTxn, KindLazyTxn:
 		return &d.txn, nil
-	case KindEdit, KindLazyEdit:
+	case KindBatch:
+		return &d.batch, nil
+	case KindEdit, KindLazyEdit, KindWholeEdit:
 		return &d.edit, nil
-	case KindOperate, KindLargeOperate:
+	case KindOperate, KindLargeOperate, KindDurable:
 		return &d.operate, nil
 	case KindUpdate:
 		return &d.update, nil
@@ -162,11 +167,17 @@ func (d *Decoder) read(b []byte, keep bool) (kind Kind, err error) {
 	case KindTxn, KindLazyTxn:
 		valid = d.readTxn(&f, keep)
 		d.txn.Lazy = kind == KindLazyTxn
-	case KindEdit, KindLazyEdit:
-		d.edit = Edit{MaxValue: f.u32(), HashKey: f.block(), Ops: f.Rest(), Lazy: kind == KindLazyEdit}
+	case KindBatch:
+		valid = d.readBatch(&f)
+	case KindEdit, KindLazyEdit, KindWholeEdit:
+		d.edit = Edit{MaxValue: f.u32(), HashKey: f.block(), Ops: f.Rest(), Lazy: kind != KindEdit}
+		d.edit.Whole = kind == KindWholeEdit
 		valid = d.edit.Valid()
 	case KindOperate, KindLargeOperate:
 		d.operate, valid = f.operateOf(kind)
+	case KindDurable:
+		d.operate, valid = f.operateOf(Kind(f.Byte()))
+		d.operate.Durable = true
 	case KindUpdate:
 		valid = d.readUpdate(&f, keep)
 	case KindDrop:

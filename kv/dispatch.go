@@ -8,6 +8,7 @@ type Handler interface {
 	Add(*Add) error
 	Mutate(*Mutate) error
 	Txn(*Txn) error
+	Batch(*Batch) error
 	Edit(*Edit) error
 	KeyStep(*KeyStep) error
 	Wipe(*Wipe) error

@@ -5,6 +5,7 @@ import (
 
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // Edit is a write that runs operations on the records of one hash key, treating them as a string or as a set
@@ -22,6 +23,17 @@ type Edit struct {
 	MaxValue uint32
 	// Lazy allows the operations to delete or expire an object of any size; see UseLazy.
 	Lazy bool
+	// Whole makes the Edit change nothing if an operation fails with object.TooMuch. The status is then Invalid. Any
+	// other failure of an operation undoes nothing. Whole implies Lazy.
+	Whole bool
+}
+
+// ReleaseLevel implements version.Gated.
+func (e *Edit) ReleaseLevel() int32 {
+	if e.Whole {
+		return release.WholeEdits.Level()
+	}
+	return 0
 }
 
 // LimitValues sets MaxValue. The limit must be part of the log entry, because the code that applies log entries
@@ -39,7 +51,11 @@ func (e *Edit) Size() int { return 1 + 4 + blockLen + len(e.HashKey) + len(e.Ops
 
 // AppendTo implements Write.
 func (e *Edit) AppendTo(dst []byte) []byte {
-	dst = binary.BigEndian.AppendUint32(append(dst, kindOf(e.Lazy, KindEdit, KindLazyEdit)), e.MaxValue)
+	kind := kindOf(e.Lazy, KindEdit, KindLazyEdit)
+	if e.Whole {
+		kind = byte(KindWholeEdit)
+	}
+	dst = binary.BigEndian.AppendUint32(append(dst, kind), e.MaxValue)
 	return append(appendBlock(dst, e.HashKey), e.Ops...)
 }
 

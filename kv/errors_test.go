@@ -20,5 +20,5 @@ func TestClassLooksThroughWrapping(t *testing.T) {
 // Numbers come from other servers and from damaged logs, and are put into error messages.
 func TestEveryNumberHasAName(t *testing.T) {
 	require.Equal(t, "ok late status(10) status(255)", fmt.Sprint(OK, Late, Late+1, Status(255)))
-	require.Equal(t, "put txn step unknown unknown", fmt.Sprint(KindPut, KindTxnStep, Kind(0), KindPatch+1))
+	require.Equal(t, "put txn step unknown unknown", fmt.Sprint(KindPut, KindTxnStep, Kind(0), KindDurable+1))
 }

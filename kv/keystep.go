@@ -270,8 +270,11 @@ func (f *fields) keyStepInto(s *KeyStep) (valid bool) {
 
 // AnyHashKey reports whether f returns true for any hash key that w depends on. w must be a write to a table
 // that uses the records model. AnyHashKey returns false for writes that select records by a rule, for writes
-// from another cluster, and for steps that roll a transaction forward or back.
+// from another cluster, and for steps that roll a transaction forward or back. A Batch depends only on its first key.
 func AnyHashKey(w Write, f func(hashKey []byte) bool) bool {
+	if b, ok := w.(*Batch); ok {
+		return f(placeOfKey(b.Keys[0]).HashKey)
+	}
 	s, ok := w.(*KeyStep)
 	if !ok {
 		place := w.Place()

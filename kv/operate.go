@@ -6,6 +6,7 @@ import (
 
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // Operate carries out the operations of one request on a record of a table of model
@@ -43,6 +44,17 @@ type Operate struct {
 	Job *JobStep
 	// MaxRecord, unless 0, replaces bins.MaxBytes. The gate sets it; see LimitRecords.
 	MaxRecord uint32
+	// Durable keeps the record's generation if the write removes the record. It is invalid in a TxnStep, whose
+	// deletes are always durable.
+	Durable bool
+}
+
+// ReleaseLevel implements version.Gated.
+func (o *Operate) ReleaseLevel() int32 {
+	if o.Durable {
+		return release.DurableDeletes.Level()
+	}
+	return 0
 }
 
 // Mode is a set of flags with the preconditions and side effects of an Operate. The numbers are on
@@ -176,6 +188,9 @@ func (o *Operate) fields() (has byte) {
 // Size implements Write.
 func (o *Operate) Size() int {
 	n := 4 + len(o.Key) + len(o.Ops)
+	if o.Durable {
+		n++
+	}
 	if o.MaxRecord != 0 {
 		n += 4
 	}
@@ -209,6 +224,9 @@ func (o *Operate) AppendTo(dst []byte) []byte {
 	has, mode := o.fields(), o.Mode
 	if o.Level2 {
 		mode |= isLevel2
+	}
+	if o.Durable {
+		dst = append(dst, byte(KindDurable))
 	}
 	dst = append(o.appendKind(dst), byte(mode), has, byte(len(o.Key)))
 	dst = append(dst, o.Key...)

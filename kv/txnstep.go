@@ -74,7 +74,7 @@ func (s *TxnStep) Valid() bool {
 	case s.Do < TxnWrite || s.Do > TxnClose || len(s.Key) != txnKeyLen:
 		return false
 	case s.Do.Writes():
-		return s.Write.Valid() && string(s.Write.Key) == string(s.Key)
+		return s.Write.Valid() && !s.Write.Durable && string(s.Write.Key) == string(s.Key)
 	}
 	return len(s.Digests)%DigestLen == 0
 }

@@ -57,9 +57,21 @@ const (
 	KindLazyTxn  Kind = 13
 	KindLazyEdit Kind = 14
 	KindKeyStep  Kind = 15 // of tables of model records
+	KindBatch    Kind = 22 // of tables of model records
+	// KindWholeEdit is an Edit that is Whole.
+	KindWholeEdit Kind = 23
+	// KindDurable precedes an Operate that is Durable.
+	KindDurable Kind = 24
 )
 
-var kindNames = [...]string{"unknown", "put", "remove", "add", "mutate", "txn", KindRemoveRange: "remove range", KindGet: "get", KindUpdate: "update", KindWipe: "wipe", KindExpire: "expire", KindDuplicate: "duplicate", KindEdit: "edit", KindOperate: "operate", KindDrop: "drop", KindIndex: "index", KindTxnStep: "txn step", KindLargeOperate: "large operate", KindLazyTxn: "lazy txn", KindLazyEdit: "lazy edit", KindKeyStep: "key step", KindPatch: "patch"}
+var kindNames = [...]string{
+	"unknown", "put", "remove", "add", "mutate", "txn", KindRemoveRange: "remove range", KindGet: "get",
+	KindUpdate: "update", KindWipe: "wipe", KindExpire: "expire", KindDuplicate: "duplicate", KindEdit: "edit",
+	KindOperate: "operate", KindDrop: "drop", KindIndex: "index", KindTxnStep: "txn step",
+	KindLargeOperate: "large operate", KindLazyTxn: "lazy txn", KindLazyEdit: "lazy edit",
+	KindKeyStep: "key step", KindPatch: "patch", KindBatch: "batch", KindWholeEdit: "whole edit",
+	KindDurable: "durable",
+}
 
 func (k Kind) String() string {
 	if int(k) < len(kindNames) && kindNames[k] != "" {

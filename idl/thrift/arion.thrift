@@ -485,7 +485,7 @@ struct txn_response {
   3: bool held                   // the conditions did
   4: list<versioned_record> got
   5: optional i32 fault          // why a branch with an update has failed, see kv.ExplainFault
-  6: optional binary results     // for a kv.Batch, one byte for each key that was processed
+  6: optional binary results     // of a kv.Batch; see docs/formats/raft.md
 }
 
 // RPC_ARION_TRANSACT: a transaction across hash keys, see kv.Transaction. Any replica server

@@ -32,7 +32,7 @@ const (
 // records. Only such writes are postponed for maxMade.
 func amplifies(w kv.Write) bool {
 	switch w := w.(type) {
-	case *kv.Operate, *kv.TxnStep, *kv.KeyStep, *kv.Txn, *kv.Edit:
+	case *kv.Operate, *kv.TxnStep, *kv.KeyStep, *kv.Txn, *kv.Batch, *kv.Edit:
 		return true
 	case *kv.Mutate:
 		return w.If.Show

@@ -46,7 +46,11 @@ func extremeRecords(t *testing.T, name, hashKey, value string, records, indexes 
 	all, index := removeRange("", ""), arrayIndexes(t, indexes+1)
 	puts := times(records, func(i int) kv.Mutation { return set(documentName(i), value, now+5) })
 	x := extreme{name: name, fill: append(slices.Clone(index[2:]), mutate(hashKey, puts...))}
+	keys := times(min(records, mb/len(hashKey), kv.MaxBatchRecords), stored)
 	x.commands = append(eachAlone(
+		batchOf("exists($value)", "", keys...), batchOf("exists($value)", "n = 1", keys...),
+		&kv.Edit{HashKey: []byte(hashKey), Ops: deleteOp, Whole: true},
+		&kv.Edit{HashKey: []byte(hashKey), Ops: expireOp, Whole: true},
 		&kv.Put{Key: stored(0)}, &kv.Remove{Key: stored(0)}, &kv.Add{Key: stored(0)}, mutate(hashKey, drop(documentName(0))),
 		&kv.Txn{HashKey: []byte(hashKey), Lazy: true, Then: []kv.Mutation{all}}, editOf(hashKey, deleteOp)[0], expire,
 		commitOf(partOf(hashKey, deleteOp))[0], wipeName(documentName(0)), emptyCopy(),

@@ -26,30 +26,45 @@ func (o *op) operateOnRecord(w *kv.Operate, out *kv.Outcome) error {
 		return err
 	}
 	rec, exists, err := o.lookup(w.Key)
+	var deleted uint16
+	if err == nil && !exists {
+		deleted, err = o.keptGeneration(w.Key)
+	}
 	if err != nil {
 		return err
 	}
-	after, err := o.evaluate(w, rec, exists, out)
+	after, err := o.evaluate(w, rec, exists, deleted, out)
 	switch {
 	case err != nil:
 		return err
 	case after.Keep:
 	case after.Remove:
+		if w.Durable && exists {
+			generation, err := o.generationOfDelete(w.Key, &rec)
+			if err != nil {
+				return err
+			}
+			o.keepGeneration(w.Key, generation)
+		}
 		o.changeCounted(&change{key: w.Key, removes: true, before: rec.value, read: true}, &rec, exists)
 	default:
 		value, header := o.run.keep(after.Row.AppendTo), o.header(after.Expire)
 		o.changeCounted(&change{key: w.Key, value: value, header: header, before: rec.value, read: true}, &rec, exists)
+		if deleted != 0 {
+			return o.forgetGeneration(w.Key)
+		}
 	}
 	return nil
 }
 
-// evaluate answers w and returns what it makes of a record. It stores nothing.
-func (o *op) evaluate(w *kv.Operate, rec found, exists bool, out *kv.Outcome) (row.After, error) {
+// evaluate answers w and returns what it makes of a record. It stores nothing. deleted is as in row.Now.
+func (o *op) evaluate(w *kv.Operate, rec found, exists bool, deleted uint16, out *kv.Outcome) (row.After, error) {
 	var before *kv.Record
 	if exists {
 		before = &kv.Record{Value: rec.value, Expire: rec.Expire, Version: rec.Index, WriteTimeMS: rec.WriteTimeMS}
 	}
 	now := row.Now{MS: o.stampMS, Sec: o.nowSec, DefaultTTL: o.defaultTTL, Drops: o.state.Drops, Level: o.level}
+	now.Deleted = deleted
 	if o.has(release.MeteredPatterns) {
 		o.binsWork = bins.Meter{}
 		now.Meter = &o.binsWork

@@ -25,6 +25,7 @@ const maxCostlyKeys = 32
 func (o *op) stageAll(w kv.Write, parts []kv.Part, maxValue, maxResults uint32) ([]eval.Evaluated, kv.Verdict, error) {
 	s := &o.stage
 	s.step = eval.Step{Shard: s, Moment: o.moment(), Rules: eval.RulesOf(w, o.level), MaxValue: int(maxValue), MaxResults: int(maxResults)}
+	s.step.Decoded = o.evaluator.Decoded
 	s.hashStore = o.open(nil, 0)
 	done, v, err := s.step.Run(parts)
 	o.made += s.step.Work

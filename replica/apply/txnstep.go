@@ -59,6 +59,8 @@ type lockCount struct {
 	of key.Slots // for which n holds; others after a start or a split
 	// n may be too high, which only costs lookups, but must never be too low.
 	n int
+	// generations is set if the shard may have a generationRow. It saves creations a lookup in the same way.
+	generations bool
 }
 
 // heldLock is a stored lock. Its row is valid until the next lookup.
@@ -73,6 +75,9 @@ func (o *op) lock(stored []byte) (*heldLock, error) {
 	if slots := o.state.Slots; o.locks.of != slots {
 		o.locks = lockCount{of: slots}
 		if err := o.eachLock(func([]byte, *heldLock) { o.locks.n++ }); err != nil {
+			return nil, err
+		}
+		if err := o.findGenerations(); err != nil {
 			return nil, err
 		}
 	}
@@ -178,7 +183,14 @@ func (o *op) lockAndWrite(s *kv.TxnStep, out *kv.Outcome) error {
 // writeProvisional evaluates the step's write against rec and stores the result in the lock row,
 // where an empty Row stands for a delete. A write that leaves the record as it is stores nothing.
 func (o *op) writeProvisional(s *kv.TxnStep, deadline uint32, rec found, exists bool, out *kv.Outcome) (stored bool, _ error) {
-	after, err := o.evaluate(&s.Write, rec, exists, out)
+	var deleted uint16
+	if !exists {
+		var err error
+		if deleted, err = o.generationUnderLock(s.Key); err != nil {
+			return false, err
+		}
+	}
+	after, err := o.evaluate(&s.Write, rec, exists, deleted, out)
 	if err != nil || after.Keep {
 		return false, err
 	}
@@ -205,8 +217,16 @@ func (o *op) roll(s *kv.TxnStep, l *heldLock) error {
 	}
 	o.mark(s, feed.Txn{ID: l.ID, Step: feed.RolledForward, Deadline: l.Deadline})
 	if l.Live(o.nowSec) {
-		return o.changeUnread(&change{key: s.Key, value: bytes.Clone(l.Row), header: o.header(l.Expire)})
+		if err := o.changeUnread(&change{key: s.Key, value: bytes.Clone(l.Row), header: o.header(l.Expire)}); err != nil {
+			return err
+		}
+		return o.forgetGeneration(s.Key)
 	}
+	generation, err := o.pendingGeneration(s.Key)
+	if err != nil {
+		return err
+	}
+	o.keepGeneration(s.Key, generation)
 	if err := o.changeUnread(&change{key: s.Key, removes: true}); err != nil {
 		return err
 	}

@@ -112,6 +112,9 @@ func (h handler) Edit(w *kv.Edit) error {
 	s.lazy = w.Lazy
 	h.judgedMS = h.stampMS
 	env := h.moment().Env(w.HashKey, int(w.MaxValue), eval.RulesOf(w, h.level))
+	if w.Whole {
+		return h.wholeEdit(s, w.Ops, env)
+	}
 	if fits, err := s.editFits(w.Ops, env); !fits {
 		h.refuseForEntries()
 		return err

@@ -78,8 +78,23 @@ func (p *Pass) unfit() error {
 		return kv.ErrNoSpace
 	case p.write.Place().Scope == kv.ByRule && p.replica.HoldsChild():
 		return errSplitting
+	case p.overrunsLimit():
+		return errLimitedBatch
 	}
 	return nil
+}
+
+var errLimitedBatch = fmt.Errorf(
+	"%w: a throttle or a quota limits these writes; send one for each record instead of a batch", kv.ErrTooLarge)
+
+// overrunsLimit reports whether the write is a batch to which a limit on the rate applies. One batch could use up
+// minutes of a low limit, and block all other writers meanwhile. A retry is admitted, because it may have been applied.
+func (p *Pass) overrunsLimit() bool {
+	if _, ok := p.write.(*kv.Batch); !ok || p.ID.Retry {
+		return false
+	}
+	t, none := &p.table.Settings.Throttling, setting.Throttle{}
+	return t.Write != none || t.WriteBytes != none || p.gate.meter(&p.Request) != nil
 }
 
 // denied reports whether the table's denial of reads or writes applies to the request.

@@ -145,7 +145,8 @@ func (p *Pass) chargeOutcome(out *kv.Outcome, now time.Time) {
 		p.meter.Answered(bytes, now)
 		p.gate.reading.note(p.write)
 	}
-	if out.Surplus > 0 && p.Stage != Free && (p.table.Settings.ChargeWork || kv.HasPatch(p.write)) {
+	_, batched := p.write.(*kv.Batch) // only its updates have a surplus
+	if out.Surplus > 0 && p.Stage != Free && (p.table.Settings.ChargeWork || batched || kv.HasPatch(p.write)) {
 		p.held.AddBytes(out.Surplus)
 		p.meter.Answered(out.Surplus, now)
 	}

@@ -41,6 +41,9 @@ func (p *Pass) effectOf(w kv.Write) effect {
 	if s, ok := w.(*kv.KeyStep); ok {
 		return effectOfStep(s)
 	}
+	if b, ok := w.(*kv.Batch); ok {
+		return effect{writes: len(b.Keys), changes: true}
+	}
 	if p.needs()&acl.Read == 0 { // the response reveals no stored data
 		return plainWrite
 	}

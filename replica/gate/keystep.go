@@ -50,8 +50,11 @@ func (p *Pass) chargeParts(s *kv.KeyStep) error {
 }
 
 // requests returns the number of requests to charge for the decoded operation. This is 1, except that a
-// transaction step normally counts as one request per part.
+// transaction step normally counts as one request per part, and a batch as one per key.
 func (o *operands) requests() int {
+	if b, ok := o.write.(*kv.Batch); ok {
+		return max(len(b.Keys), 1)
+	}
 	if s, ok := o.write.(*kv.KeyStep); ok && !s.Do.Ends() {
 		return max(len(s.Parts), 1)
 	}

@@ -60,6 +60,8 @@ func (f fence) admitsWrite(w kv.Write) bool {
 			}
 		}
 		return true
+	case *kv.Batch:
+		return !slices.ContainsFunc(w.Keys, func(stored []byte) bool { return !f.hasKey(stored) })
 	case nil:
 		return false
 	default:

@@ -65,6 +65,9 @@ var stateKinds = []stateKind{
 		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, left, kept}},
 	{"indexes on elements", nil, (*crossing).plantElements,
 		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, left, kept}},
+	// Archives and duplications carry only the delete.
+	{"kept generations", []string{"generationRow"}, (*crossing).plantGenerations,
+		[]fate{kept, kept, kept, left, left, left, kept, kept, kept, kept}},
 	{"load times", []string{"loadsKey"}, (*crossing).plantLoad,
 		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, kept, kept}},
 	// Like a tombstone, it has no effect in a restored table, which no duplication has written to.

@@ -90,6 +90,9 @@ func (r *Row) AppendTo(dst []byte) []byte {
 	return append(append(dst, r.UserKey...), r.Bins...)
 }
 
+// NextGeneration returns the generation after the record's next write or durable delete.
+func (r *Row) NextGeneration() uint16 { return next(r.Generation) }
+
 // next returns the following generation. It skips 0, which stands for a record that does not exist.
 func next(generation uint16) uint16 {
 	if generation++; generation == 0 {

@@ -1,6 +1,7 @@
 package row
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -26,6 +27,8 @@ type Now struct {
 	Drops      *kv.Drops
 	Meter      *bins.Meter // a new one for each write, or nil
 	Level      int32       // the release level of the log entry
+	// Deleted is the generation that a durable delete has left, or 0. It is only set if there is no record.
+	Deleted uint16
 }
 
 // After is the record after a write. It is to be stored unless Keep says that nothing
@@ -108,7 +111,8 @@ func (w *writing) write(now Now) (After, kv.Operated) {
 	case len(left) == 0:
 		return After{Remove: true}, kv.Operated{Results: results}
 	}
-	after := After{Row: Row{Generation: next(w.old.Generation), Set: w.Set, UserKey: w.old.UserKey, Bins: left}}
+	generation := next(cmp.Or(w.old.Generation, now.Deleted))
+	after := After{Row: Row{Generation: generation, Set: w.Set, UserKey: w.old.UserKey, Bins: left}}
 	after.Expire, after.Row.ExtraSecond = w.expiry(now)
 	if w.DropUserKey {
 		after.Row.UserKey = nil
@@ -138,13 +142,29 @@ func (w *writing) check(now Now) uint8 {
 	case !w.exists:
 		return bins.OK
 	}
-	return w.old.suits(w.Set, w.UserKey, func() bool {
-		if len(w.Filter) == 0 {
-			return true
-		}
-		f, code := bins.NewFilterIn(w.Filter, w.env(now))
-		return code == bins.OK && f.Match(w.old.Bins, w.env(now))
+	decided := true
+	code := w.old.suits(w.Set, w.UserKey, func() (match bool) {
+		match, decided = w.filter(now)
+		return match
 	})
+	if !decided && release.UndecidedFilters.In(now.Level) {
+		return bins.Parameter
+	}
+	return code
+}
+
+// filter evaluates the request's filter. A filter is not decided if it does not compile or exceeds its limit on work.
+// A result that is merely unknown, as for a missing bin, is a decided mismatch.
+func (w *writing) filter(now Now) (match, decided bool) {
+	if len(w.Filter) == 0 {
+		return true, true
+	}
+	f, code := bins.NewFilterIn(w.Filter, w.env(now))
+	if code != bins.OK {
+		return false, false
+	}
+	match, err := f.Decide(w.old.Bins, w.env(now))
+	return match, err == nil
 }
 
 // env returns the metadata that expressions see, which is that from before the write. A new record
