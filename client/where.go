@@ -7,9 +7,14 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client/internal/timeouts"
+	"github.com/arionkv/arion/client/internal/wire"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/kv/release"
 )
@@ -18,7 +23,7 @@ import (
 type BulkOptions struct {
 	// DryRun only counts the matching records, without changing them. Progress is not called in a dry run.
 	DryRun bool
-	// Progress, if not nil, is called with the running totals after every few hundred records. It may block to
+	// Progress, if not nil, is called with the running totals after at most 1,000 records. It may block to
 	// limit the rate. If it returns an error, the run stops and returns that error unchanged. The one exception
 	// is a retryable error when a second run would make further changes: it is wrapped so that IsRetryable is
 	// false.
@@ -95,7 +100,9 @@ func failingBulk(err error) bulkCall {
 
 func (t *Table) changeWhere(spec *opSpec, q Query, u *Update, o BulkOptions) bulkCall {
 	w := &guardedWriter{t: t.forQuery(&q), spec: spec}
-	change := &query.Change{DryRun: o.DryRun, Write: w.write, Batch: o.Batch, Checkpoint: o.Checkpoint}
+	change := &query.Change{
+		DryRun: o.DryRun, Write: w.write, WriteBatch: w.writeBatch, Batch: o.Batch, Checkpoint: o.Checkpoint,
+	}
 	q, err := ownedQuery(q)
 	if err == nil && u != nil {
 		change.Update, err = u.onlyActions()
@@ -178,26 +185,61 @@ func (w *guardedWriter) read(ctx context.Context, s *kv.Select) (query.Answer, e
 }
 
 func (w *guardedWriter) write(ctx context.Context, txn *kv.Txn) (query.Outcome, error) {
-	ctx, cancel := context.WithTimeout(ctx, max(bulkTimeout, w.t.c.cfg.timeouts.Write))
+	held, err := sendBulk(ctx, w.t, func(ctx context.Context) (bool, error) { return w.try(ctx, txn) })
+	switch {
+	case err != nil:
+		return outcomeAfter(err), err
+	case held:
+		return query.Changed, nil
+	}
+	return query.Skipped, nil
+}
+
+func (w *guardedWriter) writeBatch(ctx context.Context, batch *kv.Batch) ([]query.Result, query.Outcome, error) {
+	request := &arion.TxnRequest{Txn: batch.AppendTo(make([]byte, 0, batch.Size()))}
+	slot, _ := batch.Place().Slot()
+	results, err := sendBulk(ctx, w.t, func(ctx context.Context) ([]query.Result, error) {
+		return prepare(w.t, w.spec, key.HashIn(slot), frame.RPCArionTxn, request, decodeBatch).wait(ctx)
+	})
+	if err != nil {
+		return nil, outcomeAfter(err), err
+	}
+	return results, query.Changed, nil
+}
+
+func decodeBatch(c *pendingCall, body []byte) ([]query.Result, error) {
+	resp := arion.NewTxnResponse()
+	err := wire.Decode(body, resp)
+	if err := c.check(resp.Status, err); err != nil {
+		return nil, err
+	}
+	c.unchanged = !slices.Contains(resp.Results, byte(kv.BatchChanged))
+	return query.ResultsOf(resp.Results, func(f object.Fault) error { return c.faulted(f) }), nil
+}
+
+// sendBulk makes one write of a bulk change, and repeats it while the client is overloaded.
+func sendBulk[T any](ctx context.Context, t *Table, send func(context.Context) (T, error)) (T, error) {
+	ctx, cancel := context.WithTimeout(ctx, max(bulkTimeout, t.c.cfg.timeouts.Write))
 	defer cancel()
 	backoff := retry.Conflicts()
-	held, err := w.try(ctx, txn)
+	result, err := send(ctx)
 	// the run's own writes may have reached the client's limit on calls
 	for errors.Is(err, ErrOverloaded) && backoff.Wait(ctx) {
-		held, err = w.try(ctx, txn)
+		result, err = send(ctx)
 	}
+	return result, err
+}
+
+// outcomeAfter classifies the error of a write.
+func outcomeAfter(err error) query.Outcome {
 	switch {
-	case err == nil && held:
-		return query.Changed, nil
-	case err == nil:
-		return query.Skipped, nil
 	case IsUnknownOutcome(err):
-		return query.Unknown, err
+		return query.Unknown
 	case errors.Is(err, ErrInvalidArgument), errors.Is(err, ErrTooLarge), errors.Is(err, ErrDenied),
 		errors.Is(err, ErrConflict):
-		return query.Rejected, err
+		return query.Rejected
 	}
-	return query.Failed, err
+	return query.Failed
 }
 
 func (w *guardedWriter) try(ctx context.Context, txn *kv.Txn) (held bool, _ error) {

@@ -24,7 +24,8 @@ type nativeRequest struct {
 	front *Front
 	pass  gate.Pass
 	kv.Decoder
-	wipe kv.Wipe
+	wipe    kv.Wipe
+	batched bool // the write is a kv.Batch
 
 	selection *kv.Select
 	malformed error // why there is no selection
@@ -32,7 +33,7 @@ type nativeRequest struct {
 
 // End implements gate.Caller.
 func (c *nativeRequest) End() {
-	c.Request = nil
+	c.Request, c.batched = nil, false
 	c.selection, c.malformed = nil, nil
 	c.front.calls.Put(c)
 }
@@ -41,7 +42,7 @@ func (c *nativeRequest) End() {
 func (c *nativeRequest) Peer() string { return c.Remote }
 
 // Write implements gate.Caller. The client supplies an encoded kv.Write, so its kind must be
-// checked: a transaction call may carry nothing but a Txn.
+// checked: a transaction call may carry nothing but a Txn or a Batch.
 func (c *nativeRequest) Write() (kv.Write, error) {
 	if c.Name == frame.RPCArionWipe {
 		return c.readWipe()
@@ -54,6 +55,10 @@ func (c *nativeRequest) Write() (kv.Write, error) {
 	if txn, ok := w.(*kv.Txn); ok && err == nil {
 		kv.UseOwnRules(txn)
 		return txn, nil
+	}
+	if batch, ok := w.(*kv.Batch); ok {
+		c.batched = true
+		return batch, nil
 	}
 	//nolint:errorlint // an error has one class
 	return nil, fmt.Errorf("%w: the request is not a valid txn: %v", kv.ErrInvalid, err)
@@ -96,7 +101,9 @@ func (c *nativeRequest) Written(out kv.Outcome) {
 	if out.Status != kv.OK && out.Status != kv.Unmet {
 		resp.Status = kvcode.StatusOf(out.Status)
 	}
-	if fault := out.TxnFault(); fault != object.None {
+	if c.batched {
+		resp.Results = out.Results
+	} else if fault := out.TxnFault(); fault != object.None {
 		resp.Fault = new(int32(fault))
 	}
 	for i := range out.Got {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/gateway"
@@ -69,6 +70,9 @@ func (r *request) changeWhere(ctx context.Context, s *selection, update *expr.Up
 	r.fingerprint = r.fingerprintOf(identifying, nil)
 	s.MaxBytes = gateway.MaxPageBytes
 	change := query.Change{Update: update, DryRun: dryRun, Write: r.writeMatch, Timeout: changeTime, Options: s.Options}
+	if r.key == "" { // an idempotency key needs a stored outcome for each record
+		change.WriteBatch = r.writeMatches
+	}
 	return r.onOneTable(ctx, func(t *route.Description) error {
 		tally, err := change.Run(ctx, r.shared().NewShardReader(t, &s.Selection).QueryTable(), s.Query)
 		if errors.Is(err, context.DeadlineExceeded) {
@@ -111,6 +115,19 @@ func (r *request) writeMatch(ctx context.Context, txn *kv.Txn) (query.Outcome, e
 		return query.Skipped, nil
 	}
 	return query.Rejected, failureOfUpdate(c.Outcome.TxnFault())
+}
+
+// writeMatches is like writeMatch for a batch.
+func (r *request) writeMatches(ctx context.Context, batch *kv.Batch) ([]query.Result, query.Outcome, error) {
+	c := route.Call{Op: load.Txn, Stage: gate.Resumed, Write: batch}
+	if err := r.call(ctx, &c); err != nil {
+		if errors.Is(c.Err, kv.ErrInvalid) { // the leader may not have heard of the release level yet
+			return nil, query.Rejected, err
+		}
+		return nil, outcomeAfter(err), err
+	}
+	explain := func(f object.Fault) error { return failureOfUpdate(f) }
+	return query.ResultsOf(c.Outcome.Results, explain), query.Changed, nil
 }
 
 func outcomeAfter(err error) query.Outcome {

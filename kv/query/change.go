@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -17,7 +16,7 @@ import (
 )
 
 const (
-	// changeBatch is the number of records that are processed between progress reports.
+	// changeBatch is the number of separate writes between progress reports.
 	changeBatch = 256
 	// firstStep is the number of records after which a run with a Timeout first checks the elapsed time.
 	firstStep = 16
@@ -28,7 +27,7 @@ const (
 	writeGrace = 2 * time.Second
 )
 
-// Change deletes or updates the records that match a query. Each record is written separately, with the
+// Change deletes or updates the records that match a query. Each record is changed separately, with the
 // query's filter as the condition, so a record that no longer matches by the time of its write is left
 // unchanged.
 //
@@ -44,6 +43,9 @@ type Change struct {
 	// Write applies the write for one record to the table that was read, at most once. It is called
 	// concurrently.
 	Write func(context.Context, *kv.Txn) (Outcome, error)
+	// WriteBatch, if not nil, is like Write for a kv.Batch; see changebatch.go. It returns the results for the keys
+	// that were processed, or else an error and the outcome for the whole batch.
+	WriteBatch func(context.Context, *kv.Batch) ([]Result, Outcome, error)
 	// Progress, if not nil, is called with the totals after each batch. If it returns an error, the run stops.
 	Progress func(Tally) error
 	// Batch, if positive, reduces the number of records per batch.
@@ -96,6 +98,8 @@ type changeRun struct {
 	filter *expr.Filter
 	began  time.Time
 	tally  Tally
+
+	unbatched bool // the run has begun to write each record separately
 }
 
 // Run applies the change to the records that match q, up to q.Limit of them. The tally is valid even if an
@@ -159,7 +163,7 @@ func (r *changeRun) byPages(ctx context.Context, cursor string, needsSweep bool)
 			return r.byKeys(ctx, cursor)
 		}
 		r.tally.Index = cmp.Or(run.Index, r.tally.Index)
-		err = r.change(ctx, keys, func(last []byte) string {
+		err = r.change(ctx, run, keys, func(last []byte) string {
 			return run.cursorAt(boundOf(startingAfter(last, r.query.Reverse), r.query.Reverse))
 		})
 		if err != nil || r.left() == 0 {
@@ -213,20 +217,30 @@ func (r *changeRun) step(full int) int {
 	return min(full, firstStep+int(r.tally.Matched))
 }
 
-// change writes the given records in batches. cursorAfter must return the cursor that resumes an update
-// after a stored key.
-func (r *changeRun) change(ctx context.Context, keys []Key, cursorAfter func(last []byte) string) error {
+// batchSize returns the number of records between two progress reports.
+func (r *changeRun) batchSize(run *Run) int {
 	size := changeBatch
-	if r.Batch > 0 {
-		size = min(size, r.Batch)
+	if r.batches(run) {
+		size = defaultPage
 	}
-	for batch := range slices.Chunk(keys, size) {
+	if r.Batch > 0 {
+		return min(size, r.Batch)
+	}
+	return size
+}
+
+// change writes the given records, which run has found, in batches. cursorAfter must return the cursor that resumes
+// an update after a stored key.
+func (r *changeRun) change(ctx context.Context, run *Run, keys []Key, cursorAfter func(last []byte) string) error {
+	for len(keys) > 0 {
+		batch := keys[:min(len(keys), r.batchSize(run))]
+		keys = keys[len(batch):]
 		before := r.tally
-		err := r.tally.WriteEach(ctx, batch, r.write)
+		inOrder, err := r.writeAll(ctx, run, batch)
 		tried := batch[:r.tally.Matched-before.Matched]
 		switch {
 		case r.Checkpoint == nil || r.Update == nil || r.query.Limit > 0 || len(tried) == 0:
-		case err != nil && (r.tally.Unknown > 0 || r.tally.Failed > before.Failed):
+		case err != nil && (!inOrder || r.tally.Unknown > 0 || r.tally.Failed > before.Failed):
 			r.Checkpoint("")
 		default:
 			last := tried[len(tried)-1]
@@ -240,6 +254,20 @@ func (r *changeRun) change(ctx context.Context, keys []Key, cursorAfter func(las
 		}
 	}
 	return nil
+}
+
+// writeAll writes the records, and counts the outcomes. After an error, inOrder reports whether the records that were
+// counted are the first ones.
+func (r *changeRun) writeAll(ctx context.Context, run *Run, keys []Key) (inOrder bool, err error) {
+	left := keys
+	if r.batches(run) {
+		left, err = r.writeBatches(ctx, keys)
+	}
+	if err == nil && len(left) > 0 {
+		r.unbatched = true
+		err = r.tally.WriteEach(ctx, left, r.write)
+	}
+	return len(left) == len(keys), err
 }
 
 func (r *changeRun) write(ctx context.Context, k Key) (Outcome, error) {
@@ -307,6 +335,12 @@ func (w *writeQueue) take(ctx context.Context) (k Key, ok bool) {
 	w.err = cmp.Or(w.err, ctx.Err())
 	k, w.keys = w.keys[0], w.keys[1:]
 	return k, w.err == nil
+}
+
+func (w *writeQueue) stopped() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.err != nil
 }
 
 func (w *writeQueue) record(k Key, outcome Outcome, err error) {

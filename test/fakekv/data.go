@@ -65,7 +65,7 @@ var dataCalls = map[string]func(*request) frame.Message{
 	frame.RPCArionChanges:            (*request).changes,
 	frame.RPCArionSelect:             (*request).selectPage,
 	frame.RPCArionConsumers:          (*request).consumers,
-	frame.RPCArionTxn:                (*request).txn,
+	frame.RPCArionTxn:                (*request).txnOrBatch,
 	frame.RPCArionTransact:           (*request).transact,
 	frame.RPCArionOutcome:            (*request).outcome,
 }

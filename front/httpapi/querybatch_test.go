@@ -1,0 +1,41 @@
+package httpapi
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/kv/release"
+	"github.com/arionkv/arion/replica/host"
+)
+
+func TestChangesByFilterAreBatched(t *testing.T) {
+	const records = 100
+	former := version.Level
+	t.Cleanup(func() { version.Level = former })
+	version.Level = release.BatchedChanges.Level()
+	s := numbered(t, records, "")
+	entries := func() (n uint64) {
+		s.Host.Each(func(_, _ int32, r *host.Replica) { n += r.AppliedIndex() })
+		return n
+	}
+	const raise = `{"where": "n >= 0", "set": "n += 1000"}`
+	all := tallyJSON{Matched: records, Changed: records, Index: "by_n"}
+	before := entries()
+	require.Equal(t, all, decoded[tallyJSON](t, s.ok("POST query/update", raise)))
+	require.Less(t, entries()-before, uint64(records/3))
+
+	for range 2 {
+		require.Equal(t, all, decoded[tallyJSON](t, s.ok("POST query/update", raise, idempotencyHeader, "k")))
+	}
+	require.Contains(t, s.ok("GET records/h5/s", "").body, `"n":2005`)
+
+	a := s.do("POST query/update", `{"where": "n = 2000", "set": "text += 1"}`)
+	require.Equal(t, http.StatusMultiStatus, a.status)
+	require.Contains(t, decoded[tallyJSON](t, a).Error, `"h0"`)
+
+	s.Set("replica.write_throttling", "100000*reject*0")
+	require.Equal(t, all, decoded[tallyJSON](t, s.ok("POST query/delete", `{"where": "n >= 0"}`)))
+}

@@ -1,0 +1,132 @@
+package query
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/arionkv/arion/internal/panics"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/kv/release"
+)
+
+// From release.BatchedChanges on, a Change sends the keys of a shard in groups, each as one kv.Batch. A server
+// rejects a whole batch if the table is throttled, or if the user may not change one of its records, for example.
+// The run then continues with one write for each record, which finds out exactly which records are affected.
+
+// These constants limit one kv.Batch, so that applying it takes a few milliseconds.
+const (
+	groupKeys     = 256
+	groupKeyBytes = 64 << 10
+)
+
+// Result is the result of writing one record of a kv.Batch.
+type Result struct {
+	Outcome Outcome
+	Err     error
+}
+
+// ResultsOf decodes the kv.Outcome.Results of a kv.Batch. explain returns the error for a rejected record.
+func ResultsOf(encoded []byte, explain func(object.Fault) error) []Result {
+	results := make([]Result, len(encoded))
+	for i, b := range encoded {
+		switch result := kv.BatchResult(b); result {
+		case kv.BatchChanged:
+			results[i].Outcome = Changed
+		case kv.BatchSkipped:
+			results[i].Outcome = Skipped
+		default:
+			results[i] = Result{Rejected, explain(result.Fault())}
+		}
+	}
+	return results
+}
+
+// batches reports whether the records that run has found are written in batches.
+func (r *changeRun) batches(run *Run) bool {
+	return r.WriteBatch != nil && !r.unbatched && release.BatchedChanges.In(run.description.Level)
+}
+
+// writeBatches writes the records in batches, and counts the outcomes. It returns the keys of the batches that were
+// rejected, in their original order. Once it has started, only a failed write stops it, so that an interrupted update
+// can resume after the last of the keys.
+func (r *changeRun) writeBatches(ctx context.Context, keys []Key) (rejected []Key, _ error) {
+	if err := ctx.Err(); err != nil {
+		return keys, err
+	}
+	writing, cancel := withGrace(ctx)
+	defer cancel()
+	stored := make([][]byte, len(keys))
+	for i, k := range keys {
+		stored[i] = key.AppendStored(nil, k.HashKey, k.SortKey)
+	}
+	groups := groupByShard(r.table.Layout, slices.SortedFunc(slices.Values(stored), bytes.Compare))
+	w := &writeQueue{tally: &r.tally}
+	var taken atomic.Int64
+	var workers panics.WaitGroup
+	for range min(len(groups), maxWrites) {
+		workers.Go(func() {
+			for i := taken.Add(1) - 1; i < int64(len(groups)); i = taken.Add(1) - 1 {
+				groups[i] = r.writeGroup(writing, groups[i], w)
+			}
+		})
+	}
+	workers.Wait()
+	left := slices.Concat(groups...)
+	for i, k := range keys {
+		if _, found := slices.BinarySearchFunc(left, stored[i], bytes.Compare); found {
+			rejected = append(rejected, k)
+		}
+	}
+	return rejected, w.err
+}
+
+// groupByShard divides sorted stored keys into the groups for one kv.Batch each. A group is cut at a repeated key too,
+// which a page can contain if a writer has moved the record within an index.
+func groupByShard(layout *Layout, keys [][]byte) (groups [][][]byte) {
+	for _, shard := range layout.cut([]key.Slots{key.AllSlots}) {
+		for len(keys) > 0 && shard.Owns(keys[0]) {
+			n, size := 1, len(keys[0])
+			for n < min(len(keys), groupKeys) && shard.Owns(keys[n]) && !bytes.Equal(keys[n-1], keys[n]) {
+				size += len(keys[n])
+				if size > groupKeyBytes {
+					break
+				}
+				n++
+			}
+			groups = append(groups, keys[:n])
+			keys = keys[n:]
+		}
+	}
+	return groups
+}
+
+// writeGroup sends batches until a shard has processed each of the stored keys, a batch is rejected, or the run has
+// stopped. It returns the keys that it has not counted.
+func (r *changeRun) writeGroup(ctx context.Context, keys [][]byte, w *writeQueue) (left [][]byte) {
+	for len(keys) > 0 && !w.stopped() {
+		batch := &kv.Batch{Filter: r.filter.Encoded(), Keys: keys}
+		if r.Update != nil {
+			batch.Update = r.Update.Encoded()
+		}
+		results, outcome, err := r.WriteBatch(ctx, batch)
+		if err == nil && (len(results) == 0 || len(results) > len(keys)) {
+			outcome, err = Unknown, fmt.Errorf("%w: %d results for %d keys", kv.ErrWire, len(results), len(keys))
+		}
+		switch {
+		case err != nil && outcome == Rejected:
+			return keys
+		case err != nil:
+			results = slices.Repeat([]Result{{outcome, err}}, len(keys))
+		}
+		for i, k := range decodeKeys(keys[:len(results)]) {
+			w.record(k, results[i].Outcome, results[i].Err)
+		}
+		keys = keys[len(results):]
+	}
+	return keys
+}
