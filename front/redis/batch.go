@@ -71,6 +71,7 @@ type unit struct {
 	started bool  // already started by startEarly
 	joins   bool  // more writes of the same kind may be merged into this unit
 	large   bool  // see findLarge
+	whole   bool  // see kv.Edit.Whole
 	table   int32 // ID of the table that served the call; 0 after a transaction
 	results object.Results
 	err     string // the error reply, if there are no results
@@ -274,6 +275,7 @@ func (b *batch) newUnit(key []byte, q *request) *unit {
 	u.call.Op, u.call.Needs, u.started, u.large = q.op, 0, false, false
 	u.call.Stage, u.call.MaxAge, u.limit = q.stage, q.maxAge, nil
 	u.table, u.maxRecords = 0, 0
+	u.whole = false
 	b.units = append(b.units, u)
 	if b.byKey != nil {
 		b.byKey[string(key)] = u
@@ -376,7 +378,7 @@ func (b *batch) prepare(u *unit) *route.Call {
 	b.s.address(c)
 	c.Done, c.Afford = b.onDone, b.onAfford
 	if c.Op.Write() {
-		u.edit = kv.Edit{HashKey: u.key, Ops: u.ops}
+		u.edit = kv.Edit{HashKey: u.key, Ops: u.ops, Whole: u.whole}
 		c.Write, c.Query = &u.edit, nil
 	} else {
 		u.inspect = kv.Inspect{Ops: u.ops, Want: kv.Want{HashKey: u.key}}
@@ -393,6 +395,9 @@ func (b *batch) conclude(u *unit) {
 	case c.Err != nil && c.Op.Write() && errors.Is(c.Err, kv.ErrTooLarge):
 		// Retry as a transaction, to which the table's request size limit does not apply. A single-key write is
 		// then allowed to be as large as a multi-key one.
+		b.transactAlone(u)
+	case c.Err == nil && c.Status == kv.Invalid && u.whole:
+		// A transaction may still succeed, because it is charged less for the expiry of a medium-sized hash.
 		b.transactAlone(u)
 	case c.Err != nil || c.Status != kv.OK:
 		u.err, u.unknown = b.s.callError(c), errors.Is(kv.Class(c.Err), kv.ErrTimeout)

@@ -2,11 +2,13 @@ package redis
 
 import (
 	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // A kv.Edit that reaches object.MaxWork keeps the changes of its earlier operations, whereas a transaction changes
 // nothing. An Edit is still preferable if its work is known to fit, because a transaction rewrites up to 16 times as
-// many fields for an EXPIRE.
+// many fields for an EXPIRE. From release.WholeEdits on, an Edit can be whole, and the estimates of this file and of
+// view.fitsEdit are not used.
 
 const (
 	// workUnit is the least work, in bytes, that maxRecords counts as one record.
@@ -31,14 +33,21 @@ func maxRecords(key []byte, code object.Code, args int) int {
 	return head + 1 + args*(len(key)+recordCost)/workUnit
 }
 
-// needsTransaction reports whether a kv.Edit could apply the unit in part. The Boolean argument is true if the first
-// operation is a guard, which changes nothing.
+// hasWholeEdits reports whether the cluster supports kv.Edit.Whole.
+func (s *session) hasWholeEdits() bool { return release.WholeEdits.In(s.front.o.Gate.ReleaseLevel()) }
+
+// needsTransaction reports whether a kv.Edit could apply the unit in part. It prevents that by setting unit.whole if
+// it can. The Boolean argument is true if the first operation is a guard, which changes nothing.
 func (b *batch) needsTransaction(u *unit, guarded bool) bool {
 	traits, _ := object.Check(u.ops)
 	if guarded {
 		traits.Ops--
 	}
 	if !traits.Writes || traits.Ops <= 1 {
+		return false
+	}
+	if b.s.hasWholeEdits() {
+		u.whole = true
 		return false
 	}
 	t, err := b.s.selectedTable()

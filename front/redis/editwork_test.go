@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -31,7 +32,7 @@ func (s *server) runsAsEdit(commands string) bool {
 }
 
 func TestOnlyWorkThatFitsRunsAsAnEdit(t *testing.T) {
-	t.Parallel()
+	useLevel(t, release.WholeEdits.Level()-1)
 	s := start(t, gatetest.Options{})
 	const counting = "HINCRBY h f 1, EXPIRE h 60"
 	longKey := strings.Repeat("k", 60_000)
@@ -54,7 +55,7 @@ func TestOnlyWorkThatFitsRunsAsAnEdit(t *testing.T) {
 }
 
 func TestTheLargestEditIsAppliedWhole(t *testing.T) {
-	t.Parallel()
+	useLevel(t, release.WholeEdits.Level()-1)
 	const appends, largest = 28, 1 << 20
 	s := start(t, gatetest.Options{})
 	require.True(t, s.runsAsEdit(strings.Repeat("APPEND s x,", appends-1)+"APPEND s x"))

@@ -306,8 +306,8 @@ func (s *session) purposeOfRead() purpose {
 	return unconditional
 }
 
-// runOnOneKey runs a batch that has at most one unit. A single command that exceeds the transaction limits falls back
-// to a kv.Edit, which has higher limits.
+// runOnOneKey runs a batch that has at most one unit. If a transaction exceeds its limits, the batch falls back to a
+// kv.Edit, which has higher limits, unless the Edit could be applied in part.
 func (b *batch) runOnOneKey(guarded bool) error {
 	if len(b.units) == 0 {
 		return nil

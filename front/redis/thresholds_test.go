@@ -107,11 +107,16 @@ func TestTransactionsAroundEachThresholdAreThoseOfRedis(t *testing.T) {
 	tier.Deep(t)
 	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
+	compareShapes(t, shapes())
+}
+
+// compareShapes sends a generated transaction of each shape to Redis and to Arion.
+func compareShapes(t *testing.T, all []shape) {
 	socket, version := startRedis(t)
 	s := start(t, gatetest.Options{Shards: 2})
 	g := &generator{Rand: seed.Rand(t), version: version}
 	state := [][]string{{"HGETALL", "h"}, {"TTL", "h"}, {"GET", "s"}, {"TTL", "s"}, {"GET", "k0"}}
-	for _, shape := range shapes() {
+	for _, shape := range all {
 		redis, arion := dial(t, "unix", socket), s.dial()
 		redis.pipeline(shape.setUp()...)
 		arion.pipeline(shape.setUp()...)

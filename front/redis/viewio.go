@@ -58,13 +58,15 @@ func errorReply(err error) string {
 func (s *session) callKey(op load.Op, stage gate.Stage, key, ops []byte) (object.Results, error) {
 	c := &route.Call{Op: op, Stage: stage, Afford: s.batch.onAfford}
 	if op.Write() {
-		c.Write, c.Riders = &kv.Edit{HashKey: key, Ops: ops}, s.riders
+		c.Write, c.Riders = &kv.Edit{HashKey: key, Ops: ops, Whole: s.hasWholeEdits()}, s.riders
 	} else {
 		c.Query = &kv.Inspect{Ops: ops, Want: kv.Want{HashKey: key}}
 	}
 	switch err := s.do(c); {
 	case errors.Is(err, kv.ErrIDTaken):
 		return nil, errWithdrawn
+	case err == nil && c.Status == kv.Invalid && op.Write():
+		return nil, errTooMuch
 	case err != nil || c.Status != kv.OK:
 		return nil, replyTo(c.Err, s.callError(c))
 	}
@@ -220,6 +222,7 @@ type planViews func(locked bool) (views, error)
 // errConflict.
 func (s *session) commit(plan planViews) error {
 	vs, err := plan(false)
+	mayEdit := len(vs) == 1 && (s.hasWholeEdits() || vs[0].fitsEdit())
 	switch {
 	case err != nil:
 		return err
@@ -229,13 +232,13 @@ func (s *session) commit(plan planViews) error {
 		return committed(s.transact(&kv.Transaction{Parts: vs.parts()}))
 	case vs.opBytes() == 0: // nothing to validate: a single view is a consistent snapshot of its key
 		return nil
-	case vs[0].large || !vs[0].fitsEdit():
-		if err := committed(s.transact(&kv.Transaction{Parts: vs.parts()})); !isLimit(err) || !vs[0].fitsEdit() {
+	case vs[0].large || !mayEdit:
+		if err := committed(s.transact(&kv.Transaction{Parts: vs.parts()})); !isLimit(err) || !mayEdit {
 			return err
 		}
 	}
 	_, err = s.callKey(load.Txn, gate.Fresh, vs[0].key, vs[0].commitOps())
-	if errors.Is(err, replyError(errLargeRequest)) { // as in batch.conclude
+	if errors.Is(err, replyError(errLargeRequest)) || errors.Is(err, errTooMuch) { // as in batch.conclude
 		return committed(s.transact(&kv.Transaction{Parts: vs.parts()}))
 	}
 	return err
