@@ -63,7 +63,7 @@ func newJob(worker *session, m *aerospike.Message) *job {
 	// Clients send their whole write policy, but a job ignores most of it: its writes return nothing, check no
 	// generation, and never create a record. The delete flag is kept so that meantForAll can refuse the request.
 	j.request.Info1 = 0
-	j.request.Info2 = aerospike.Info2Write | m.Info2&aerospike.Info2Delete
+	j.request.Info2 = aerospike.Info2Write | m.Info2&(aerospike.Info2Delete|aerospike.Info2DurableDelete)
 	j.request.Info3 = aerospike.Info3UpdateOnly
 	if m.Fields.Get(aerospike.FieldModule) != nil {
 		j.kind = "background-udf"

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -82,7 +83,7 @@ func TestScanFailsIfAnOperationExceedsTheLimitOnWork(t *testing.T) {
 }
 
 func TestWritesAndJobsSkipARecordWithUndecidedFilter(t *testing.T) {
-	t.Parallel()
+	useLevel(t, release.UndecidedFilters.Level()-1)
 	s, c := withLargeRecord(t)
 	s.register()
 	c.expect(row.FilteredOut, add("s", 1, 10).matching(costly))

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
@@ -384,7 +385,7 @@ func (q *query) maxRows() int {
 // wants tests the set and the filter. It advances q.last even for rejected records, so that a
 // page without matches still makes progress. It leaves q.row and q.results for AppendRecord, which
 // must be called before the next record is examined. An undecodable record fails the query, and so does an
-// undecided filter or operation, except in a job.
+// undecided filter or operation, except in a job, whose write decides what happens to the record.
 func (q *query) wants(stored []byte, rec *kv.Record) bool {
 	if q.code != aerospike.OK {
 		return false
@@ -408,6 +409,9 @@ func (q *query) wants(stored []byte, rec *kv.Record) bool {
 	undecided := errors.Is(err, row.ErrUndecided) || errors.Is(err, row.ErrOpUndecided)
 	if undecided && !q.session.ofJob {
 		q.code = q.session.fail(q.session.front.undecided(q.namespace, q.row.Set, stored[key.SlotLen:], err))
+	}
+	if undecided && q.session.ofJob && q.session.front.has(release.UndecidedFilters) {
+		return true // the job's write evaluates the filter again, and counts as failed
 	}
 	if err == nil && out.Code == bins.OK && (len(q.ops) == 0 || len(out.Results) > 0) {
 		return true

@@ -52,6 +52,7 @@ const (
 	Info2Delete            = 0x02
 	Info2GenerationEqual   = 0x04
 	Info2GenerationGreater = 0x08
+	Info2DurableDelete     = 0x10
 	Info2CreateOnly        = 0x20
 	Info2RespondAllOps     = 0x80
 )
