@@ -9,7 +9,7 @@ import (
 // cluster that accepts a duplication can store it. It does not validate the value.
 func ReleaseLevel(name, value string) (level int32) {
 	v, _ := Parse(map[string]string{name: value})
-	for _, x := range v.Indexes {
+	for _, x := range slices.Concat(v.Indexes, v.RecordIndexes) {
 		level = max(level, x.ReleaseLevel(), x.Fields.ReleaseLevel())
 	}
 	return level
