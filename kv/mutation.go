@@ -15,8 +15,11 @@ type Mutation struct {
 	// Delta is the amount that a KindAdd adds to a decimal value. KindAdd is only valid in a Txn or a
 	// Transaction. A missing or empty record counts as 0. The record keeps its expiry unless Expire is set.
 	Delta int64
-	// KeepExpiry makes a put in a Txn or a Transaction preserve the expiry of an existing record.
+	// KeepExpiry makes a put, an add or a patch in a Txn or a Transaction preserve the expiry of an existing record,
+	// so that Expire and Permanent apply only on creation. An add and a patch need one of those two with it.
 	KeepExpiry bool
+	// Permanent, in a Txn or a Transaction, means no expiry instead of the default TTL. Expire must be 0.
+	Permanent bool
 	// MaxValue is the maximum size of the value that a KindPatch in a Txn may produce; see Txn.LimitValues. In
 	// a KeyStep, KeyStep.MaxValue applies instead.
 	MaxValue uint32
@@ -30,13 +33,16 @@ const (
 	KindGet         Kind = 7
 	// KindExpire changes a record's expiry and keeps its value. A missing record is not an error.
 	KindExpire Kind = 10
-	// KindPatch applies Value, an encoded expr.Update, to a record and keeps the record's expiry. A missing
-	// record is created.
+	// KindPatch applies Value, an encoded expr.Update, to a record. It keeps the record's expiry unless the update
+	// changes $expires. A missing record is created.
 	KindPatch Kind = 21
 )
 
-// keepExpiryFlag is the bit of the encoded kind that represents Mutation.KeepExpiry.
-const keepExpiryFlag = 0x80
+// The bits of the encoded kind that represent Mutation.KeepExpiry and Mutation.Permanent.
+const (
+	keepExpiryFlag = 0x80
+	permanentFlag  = 0x40
+)
 
 // mutationKind describes the encoding and the properties of one kind of mutation. Its semantics are
 // implemented in package replica/eval.
@@ -59,10 +65,25 @@ var mutationKinds = [256]mutationKind{
 
 func (m *Mutation) kind() *mutationKind { return &mutationKinds[m.Kind] }
 
-func (m *Mutation) valid() bool { return (m.Kind == KindPut || m.Kind == KindRemove) && !m.KeepExpiry }
+// hasExpire reports whether the encoding has the field Expire.
+func (m *Mutation) hasExpire() bool { return m.kind().expire || m.KeepExpiry }
+
+func (m *Mutation) valid() bool {
+	return (m.Kind == KindPut || m.Kind == KindRemove) && !m.KeepExpiry && !m.Permanent
+}
 
 func (m *Mutation) validInTxn() bool {
-	return *m.kind() != mutationKind{} && (!m.KeepExpiry || m.Kind == KindPut) && (m.Kind != KindPatch || validPatch(m.Value))
+	return *m.kind() != mutationKind{} && m.validFlags() && (m.Kind != KindPatch || validPatch(m.Value))
+}
+
+func (m *Mutation) validFlags() bool {
+	switch {
+	case m.Permanent && (m.Expire != 0 || !m.hasExpire()):
+		return false
+	case !m.KeepExpiry || m.Kind == KindPut:
+		return true
+	}
+	return (m.Kind == KindAdd || m.Kind == KindPatch) && (m.Permanent || m.Expire != 0)
 }
 
 // Reads reports whether the mutation depends on the existing record.
@@ -103,7 +124,7 @@ func spaceOf(mutations []Mutation) Space {
 
 func (m *Mutation) size() int {
 	n, k := 1+blockLen+len(m.SortKey), m.kind()
-	if k.expire {
+	if m.hasExpire() {
 		n += 4
 	}
 	if k.value {
@@ -123,8 +144,11 @@ func (m *Mutation) appendTo(dst []byte) []byte {
 	if m.KeepExpiry {
 		first |= keepExpiryFlag
 	}
+	if m.Permanent {
+		first |= permanentFlag
+	}
 	dst = appendBlock(append(dst, first), m.SortKey)
-	if k.expire {
+	if m.hasExpire() {
 		dst = binary.BigEndian.AppendUint32(dst, m.Expire)
 	}
 	if k.value {
@@ -141,9 +165,12 @@ func (m *Mutation) appendTo(dst []byte) []byte {
 
 func (f *fields) mutation() Mutation {
 	first := f.Byte()
-	m := Mutation{Kind: Kind(first &^ keepExpiryFlag), KeepExpiry: first&keepExpiryFlag != 0, SortKey: f.block()}
+	m := Mutation{
+		Kind:       Kind(first &^ (keepExpiryFlag | permanentFlag)),
+		KeepExpiry: first&keepExpiryFlag != 0, Permanent: first&permanentFlag != 0, SortKey: f.block(),
+	}
 	k := m.kind()
-	if k.expire {
+	if m.hasExpire() {
 		m.Expire = f.u32()
 	}
 	if k.value {

@@ -52,7 +52,15 @@ func (t *Txn) LimitValues(maxBytes int) {
 const patchFaults object.Fault = 64
 
 // PatchFault returns the Verdict.Fault for a patch that could not be applied.
-func PatchFault(f expr.Fault) object.Fault { return patchFaults + object.Fault(f) }
+func PatchFault(f expr.Fault) object.Fault {
+	switch f {
+	case expr.TooLarge:
+		return object.TooLarge
+	case expr.TooMuch:
+		return object.TooMuch
+	}
+	return patchFaults + object.Fault(f)
+}
 
 // FaultResults encodes f as the Outcome.Results of a Txn whose selected branch of mutations has failed. It
 // returns nil unless the branch contains a KindPatch mutation, because replaying log entries from older releases

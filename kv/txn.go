@@ -14,7 +14,7 @@ import (
 // A Txn is a single write to one shard. It is unrelated to TxnStep and KeyStep, which implement
 // transactions across shards.
 type Txn struct {
-	// HashKey may be empty only if Then updates or deletes one record, and the Txn concerns no other.
+	// HashKey may be empty only if Then changes one record, and the Txn concerns no other.
 	HashKey []byte
 	// If is evaluated in order, up to the first condition that does not hold. Condition.Show is
 	// ignored; use a KindGet instead.
@@ -58,7 +58,7 @@ func (t *Txn) changesOneRecord() bool {
 	}
 	m := &t.Then[0]
 	testsOthers := slices.ContainsFunc(t.If, func(c Condition) bool { return !bytes.Equal(c.SortKey, m.SortKey) })
-	return !testsOthers && (m.Kind == KindPatch || m.Kind == KindRemove)
+	return !testsOthers && m.kind().changes && m.Kind != KindRemoveRange
 }
 
 // Hash returns the hash by which t is routed. A record with an empty hash key is placed by its sort key.

@@ -15,7 +15,7 @@ type compiledList struct {
 
 // CompilePaths prepares d to read the given lists of paths faster, starting with the next call to d.Reset. Like
 // CompileFilter, it does not change any result, and must not be used to evaluate writes. It reports whether any
-// of the paths refers to the hash key or the sort key.
+// of the paths refers to anything but the value.
 func CompilePaths(d *Document, lists ...*Paths) (needsKeys bool) {
 	c := &compiledPaths{locator: locator{tree: newFieldTree()}}
 	for _, p := range lists {

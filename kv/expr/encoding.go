@@ -68,6 +68,13 @@ func firstByteOfPaths(list []path) byte {
 	return firstByte(formPaths, extendedPaths(list))
 }
 
+func firstByteOfUpdate(actions []action) byte {
+	if slices.ContainsFunc(actions, func(a action) bool { return a.verb == verbCompute || a.path.isExpiry() }) {
+		return formUpdate15
+	}
+	return firstByte(formUpdate, extendedActions(actions))
+}
+
 func begin(first byte) []byte { return append(make([]byte, 0, 64), first) }
 
 func encodeFilter(top *node) []byte { return top.appendTo(begin(top.firstByte())) }
@@ -81,7 +88,7 @@ func encodePaths(list []path) []byte {
 }
 
 func encodeUpdate(actions []action) []byte {
-	dst := appendCount(begin(firstByte(formUpdate, extendedActions(actions))), len(actions))
+	dst := appendCount(begin(firstByteOfUpdate(actions)), len(actions))
 	for _, a := range actions {
 		dst = appendBlock(a.path.appendTo(append(dst, byte(a.verb))), a.operand)
 	}
@@ -164,9 +171,12 @@ func DecodeUpdate(encoded []byte) (*Update, error) {
 	actions := make([]action, d.count(1, MaxTerms))
 	for i := range actions {
 		actions[i] = action{verb: verb(d.count(int(verbSet), int(endOfVerbs-1))), path: d.path(), operand: d.Field()}
+		if actions[i].verb == verbCompute {
+			actions[i].term = d.termOf(actions[i].operand)
+		}
 		d.fail(actions[i].check())
 	}
-	if err := d.finish(firstByte(formUpdate, extendedActions(actions))); err != nil {
+	if err := d.finish(firstByteOfUpdate(actions)); err != nil {
 		return nil, err
 	}
 	return &Update{actions: actions, encoded: d.all}, nil
@@ -180,6 +190,7 @@ type decoder struct {
 	all   []byte
 	form  byte
 	tally tally
+	nodes int // of the terms of an update
 }
 
 func newDecoder(encoded []byte, limit int) (d decoder) {
@@ -225,7 +236,6 @@ func (d *decoder) count(least, most int) int {
 func (d *decoder) path() path {
 	first := d.count(0, int(endOfFunctions)<<functionShift-1)
 	p := path{root: root(first % (1 << functionShift)), function: function(first >> functionShift)}
-	d.require(p.root <= rootSortKey)
 	p.steps = make([]step, d.count(0, MaxSteps))
 	for i := range p.steps {
 		s := &p.steps[i]

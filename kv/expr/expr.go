@@ -5,8 +5,8 @@
 //	set status = "paid", payments += 1      an Update
 //	customer.city                           one of Paths
 //
-// A path selects a part of a JSON value, or is $hash_key, $sort_key or $value. docs/reference/expressions.md
-// describes the language, and docs/formats/expressions.md describes the encodings.
+// A path selects a part of a JSON value, or is $hash_key, $sort_key, $value or $expires.
+// docs/reference/expressions.md describes the language, and docs/formats/expressions.md describes the encodings.
 //
 // Encoded expressions are stored in raft logs, and their results are stored as index keys. Every result and
 // limit in this package is therefore part of a storage format and must not change, which is why the package
@@ -25,6 +25,8 @@ const (
 	MaxTerms = 64
 	// MaxValues is the maximum number of constants in a filter, including those in lists.
 	MaxValues = 256
+	// MaxNodes is the maximum number of operands and operators in the terms of an update.
+	MaxNodes = 256
 	// MaxSteps is the maximum number of member names and array indexes in one path.
 	MaxSteps = 32
 	// MaxBytes is the maximum size of an encoded filter or list of paths.

@@ -83,7 +83,10 @@ func (t *tally) admit(n *node) error {
 	if n.other != nil && n.path.wildcards()+n.other.wildcards() > 0 {
 		return errors.New("a path with [*] can be compared with values, but not with another path")
 	}
-	if n.path.function.isTime() {
+	if n.other != nil && n.readsExpiry() && !n.path.function.isTime() {
+		return errors.New("$expires can only be compared with a time")
+	}
+	if n.path.isTime() {
 		if err := n.checkTimeFunction(); err != nil {
 			return err
 		}
@@ -95,7 +98,7 @@ func (t *tally) admit(n *node) error {
 			return errors.New("arrays and objects cannot be compared; test their elements or members")
 		case c.kind != kindNumber && sized:
 			return errors.New("a size can only be compared with a number")
-		case c.kind != kindText && n.path.root != rootValue && !sized && !n.path.function.isTime():
+		case c.kind != kindText && n.path.root != rootValue && !sized && !n.path.isTime():
 			return errors.New("a key can only be compared with a string")
 		case c.kind != kindText && (n.op == opBeginsWith || n.op == opEndsWith || n.op == opContains && n.path.whole()):
 			return fmt.Errorf("%s needs a string here", opNames[n.op])

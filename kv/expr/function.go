@@ -106,7 +106,7 @@ func (p *path) operand(c constant) constant {
 	if p.function == functionNoCase && c.kind == kindText {
 		return textConstant(appendFolded(nil, c.data))
 	}
-	if p.function.isTime() && c.kind == kindText {
+	if p.isTime() && c.kind == kindText {
 		if t, ok := parseTime(c.data); ok {
 			return textConstant(t.appendText(nil))
 		}

@@ -37,6 +37,9 @@ func exerciseFilter(t *testing.T, f *Filter, doc []byte) {
 }
 
 func exerciseUpdate(t *testing.T, u *Update, doc []byte) {
+	if u.computes() { // see FuzzComputedUpdate
+		return
+	}
 	out, fault := updateOf(t, u.String()).Apply(Row{Value: doc})
 	require.Equal(t, fault == NoFault, isJSON(out, MaxNesting))
 }

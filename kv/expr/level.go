@@ -50,7 +50,7 @@ func (n *node) needsLevel15() bool {
 	return n.timed() || n.path.needsLevel15() || (n.other != nil && n.other.needsLevel15())
 }
 
-func (p *path) needsLevel15() bool { return p.function.isTime() }
+func (p *path) needsLevel15() bool { return p.isTime() }
 
 // Former returns the filter as an earlier release parsed it, so that the cursors of that release are still recognised.
 // Up to 1.3.0, "a != null" was "not a = null". On a path with [*], 0.12.0 parsed "is null" as "= null", and "is not

@@ -25,7 +25,7 @@ func (f *Filter) MayMatch(hashKey, sortKey []byte) bool {
 	var m matcher
 	r := Row{HashKey: hashKey, SortKey: sortKey}
 	return f == nil || f.top.mayBe(true, func(test *node, result bool) bool {
-		return test.passes() > 0 || m.test(test, &r, nil) == result
+		return test.passes() > 0 || test.readsExpiry() || m.test(test, &r, nil) == result
 	})
 }
 

@@ -129,7 +129,7 @@ func (p *parser) comparison(left path) node {
 		n = p.test(start, opIn, left, p.list()...)
 	case p.keyword("like"):
 		n = p.like(left)
-	case left.function != functionSize && !left.function.isTime() && p.keyword("ilike"):
+	case left.function != functionSize && !left.isTime() && p.keyword("ilike"):
 		left.function = functionNoCase
 		n = p.like(left)
 	default:
@@ -177,6 +177,9 @@ func (p *parser) against(n node) node {
 	switch word := p.word(); {
 	case p.peek() == '$':
 		n.other = new(p.path())
+		if n.readsExpiry() && n.path.function == noFunction { // compare instants, whatever the other side's zone
+			n.path.function = functionTime
+		}
 	case p.called() != "":
 		p.failAt(start, "a function is only allowed on the left side of a comparison; nocase(a) = b ignores case on both sides")
 	case word != "" && !isReserved(word):

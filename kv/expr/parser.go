@@ -20,6 +20,7 @@ type parser struct {
 	// field is the path of the field that the next value is used with, if any; see FieldParameter.
 	field []step
 	tally tally
+	nodes int // of the terms of an update
 	err   error
 
 	negated        bool // inside an odd number of "not"
@@ -135,12 +136,14 @@ func (p *parser) subject() path {
 		p.failAt(p.pos, "unknown function; %s", adviceOnFunction(name))
 		return path{}
 	}
+	start := p.pos
 	p.enterCall()
 	out := p.path()
 	out.function = function(i)
 	if out.function == functionTime && p.symbol(",") {
 		out.function = p.timeUnit()
 	}
+	p.checkAt(start, out.check())
 	p.need(")")
 	return out
 }
@@ -194,7 +197,7 @@ func (p *parser) path() (out path) {
 func (p *parser) root() root {
 	i := slices.Index(rootNames, "$"+leadingName(p.text[p.pos+1:]))
 	if i < 0 {
-		p.expected("$hash_key, $sort_key or $value")
+		p.expected("$hash_key, $sort_key, $value or $expires")
 		return rootValue
 	}
 	p.advance(len(rootNames[i]))

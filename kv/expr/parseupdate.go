@@ -13,11 +13,11 @@ import (
 //	clause = "set" change { "," change }
 //	       | "remove" [ value "from" ] path { "," [ value "from" ] path }
 //	       | ( "append" | "add" ) value "to" path { "," value "to" path }
-//	change = path ( "=" | "+=" | "-=" ) value
-//	       | path "=" path ( "+" | "-" ) value
-//	       | path "=" "if_not_exists" "(" path "," value ")"
+//	       | "rename" path "to" path { "," path "to" path }
+//	change = path ( "=" | "+=" | "-=" | "*=" | "/=" ) sum
 //
-// A leading "set" may be omitted. The distinct positions of one "remove" refer to the array before that clause.
+// See termParser for sums. A leading "set" may be omitted. The distinct positions of one "remove" refer to the
+// array before that clause.
 func ParseUpdate(text string, args ...any) (*Update, error) {
 	p := newParser(text, args)
 	return p.update()
@@ -34,21 +34,23 @@ func (p *parser) update() (*Update, error) {
 			break
 		}
 		start := p.pos
-		if len(actions) == MaxTerms {
+		added := p.actions(clause)
+		if len(actions)+len(added) > MaxTerms {
 			p.failAt(start, "an update can have at most %d actions", MaxTerms)
 		}
-		a := p.action(clause)
-		p.checkAt(start, a.check())
-		if a.verb == verbRemove {
+		if added[0].verb == verbRemove {
 			removals++
 		} else {
 			orderRemovals(actions[len(actions)-removals:])
 			removals = 0
 		}
-		actions = append(actions, a)
+		for _, a := range added {
+			p.checkAt(start, cmp.Or(a.check(), a.checkReads(actions), p.countNodes(a.term)))
+			actions = append(actions, a)
+		}
 	}
 	orderRemovals(actions[len(actions)-removals:])
-	if err := p.finish(`a comma, "set", "remove", "append", "add" or the end`); err != nil {
+	if err := p.finish(`a comma, "set", "remove", "rename", "append", "add" or the end`); err != nil {
 		return nil, err
 	}
 	encoded := encodeNormalised(actions)
@@ -56,6 +58,31 @@ func (p *parser) update() (*Update, error) {
 		return nil, err
 	}
 	return &Update{actions: actions, encoded: slices.Clip(encoded)}, nil
+}
+
+func (p *parser) countNodes(t *term) error {
+	for range t.nodes() {
+		p.nodes++
+	}
+	if p.nodes > MaxNodes {
+		return errTooManyNodes
+	}
+	return nil
+}
+
+// encodeNormalised encodes a list of validated actions, after normalising the amount of each increment (for
+// example, 19.90 becomes 19.9). An increment of a missing field stores the amount verbatim, so the amount must
+// have the same format as a computed sum.
+func encodeNormalised(actions []action) []byte {
+	for i, a := range actions {
+		switch a.verb {
+		case verbAdd:
+			actions[i].operand = numberOf(a.operand).appendDecimal(nil)
+		case verbCompute:
+			actions[i].operand = a.term.appendTo(nil)
+		}
+	}
+	return encodeUpdate(actions)
 }
 
 // orderRemovals puts higher array positions first if one removal would shift the position of another. It leaves a
@@ -87,6 +114,8 @@ func (p *parser) clause(v *verb) bool {
 		*v = verbAppend
 	case p.addClause():
 		*v = verbInclude
+	case p.renameClause():
+		*v = verbCompute
 	default:
 		return false
 	}
@@ -104,6 +133,20 @@ func (p *parser) addClause() bool {
 	return false
 }
 
+// renameClause is like addClause, for the word "rename".
+func (p *parser) renameClause() bool {
+	start := p.pos
+	if p.keyword("rename") {
+		next := *p
+		atName := p.word() != "" && !isReserved(p.word()) && !next.addClause()
+		if atName || p.peek() == '$' || p.atQuotedName() {
+			return true
+		}
+	}
+	p.pos = start
+	return false
+}
+
 // atValue reports whether the next token starts a value. An array does not count, because it cannot be
 // distinguished from a path subscript.
 func (p *parser) atValue() bool {
@@ -113,6 +156,21 @@ func (p *parser) atValue() bool {
 	}
 	word := strings.ToLower(p.word())
 	return isDigit(c) || strings.IndexByte(`"'?{`, c) >= 0 || slices.Contains(words[kindNull:kindTrue+1], word)
+}
+
+// actions parses one item of a clause. A rename consists of two actions.
+func (p *parser) actions(clause verb) []action {
+	if clause != verbCompute {
+		return []action{p.action(clause)}
+	}
+	start := p.pos
+	from := p.path()
+	if !p.keyword("to") {
+		p.expected(`"to"`)
+	}
+	to := p.path()
+	p.checkAt(start, checkRename(&from, &to))
+	return []action{{verb: verbCompute, path: to, term: new(pathTerm(from))}, {verb: verbRemove, path: from}}
 }
 
 func (p *parser) action(clause verb) action {
@@ -147,36 +205,8 @@ func (p *parser) elementAction(v verb, preposition string) action {
 
 // change parses one action of a "set" clause.
 func (p *parser) change() action {
-	a := action{verb: verbAdd, path: p.path()}
-	switch {
-	case p.symbol("+="):
-		a.operand = p.amount(1)
-	case p.symbol("-="):
-		a.operand = p.amount(-1)
-	case !p.symbol("="):
-		p.expected("=, += or -=")
-	case p.called() == "if_not_exists":
-		a.verb, a.operand = verbDefault, p.defaultOf(&a.path)
-	case p.peek() == '$' || p.word() != "" && !isReserved(p.word()):
-		a.operand = p.selfIncrement(&a.path)
-	default:
-		a.verb, a.operand = verbSet, p.document()
-	}
-	return a
-}
-
-// defaultOf parses a call to if_not_exists, and returns the default value.
-func (p *parser) defaultOf(target *path) []byte {
-	p.enterCall()
-	start := p.pos
-	tested := p.path()
-	if !tested.equal(target) {
-		p.failAt(start, "if_not_exists must name the field that is set")
-	}
-	p.need(",")
-	operand := p.document()
-	p.need(")")
-	return operand
+	t := termParser{parser: p, target: new(p.path())}
+	return t.action(t.assignment())
 }
 
 // document parses a value, and returns it as JSON.

@@ -15,9 +15,10 @@ const (
 	rootValue root = iota
 	rootHashKey
 	rootSortKey
+	rootExpires
 )
 
-var rootNames = []string{"$value", "$hash_key", "$sort_key"}
+var rootNames = []string{"$value", "$hash_key", "$sort_key", ExpiresPath}
 
 type path struct {
 	root     root
@@ -82,6 +83,8 @@ func (p *path) read(r *Row, doc, buf []byte) value {
 		return p.function.apply(textOf(r.HashKey), buf)
 	case p.root == rootSortKey:
 		return p.function.apply(textOf(r.SortKey), buf)
+	case p.isExpiry():
+		return p.function.readExpiry(r, buf)
 	case len(p.steps) == 0:
 		return p.function.apply(value{kind: kindWhole, data: r.Value}, buf)
 	case len(doc) == 0:
@@ -167,7 +170,9 @@ func (p *path) check() error {
 	case len(p.steps) > MaxSteps:
 		return fmt.Errorf("a path can have at most %d steps", MaxSteps)
 	case p.root != rootValue && len(p.steps) > 0:
-		return errors.New("$hash_key and $sort_key cannot be followed by a member name or an index")
+		return fmt.Errorf("%s cannot be followed by a member name or an index", rootNames[p.root])
+	case p.isExpiry() && p.function != noFunction && !p.function.isTime():
+		return errors.New("the only function of $expires is time")
 	case slices.ContainsFunc(p.steps, func(s step) bool { return !utf8.ValidString(s.name) }):
 		return errors.New("a member name must be valid UTF-8")
 	}

@@ -124,19 +124,3 @@ func (p *parser) like(left path) node {
 	}
 	return p.test(start, o, left, textConstant(text))
 }
-
-// selfIncrement parses the right-hand side of "n = n + 1", and returns the amount to add.
-func (p *parser) selfIncrement(target *path) []byte {
-	start := p.pos
-	source := p.path()
-	own := source.equal(target)
-	switch {
-	case own && p.symbol("+"):
-		return p.amount(1)
-	case own && p.symbol("-"):
-		return p.amount(-1)
-	}
-	p.failAt(start,
-		"expected a value, such as a quoted string; the only arithmetic allowed is of the form n += 1 or n -= 1")
-	return nil
-}

@@ -62,7 +62,7 @@ func (n *node) comparisons() (all []Comparison) {
 		case opBetween:
 			o = [...]op{opGreaterOrEqual, opLessOrEqual}[i]
 		}
-		if c.kind == kindText && n.path.function == noFunction && (o == opEqual || o.orders()) {
+		if c.kind == kindText && n.path.function == noFunction && !n.path.isExpiry() && (o == opEqual || o.orders()) {
 			all = append(all, Comparison{opNames[o], string(c.data)})
 		}
 	}
@@ -76,7 +76,7 @@ func (n *node) suitableText() string {
 	switch {
 	case n.other != nil:
 		return fmt.Sprintf("(%s >= %s or %[1]s < %[2]s)", subject, n.other.appendWithRoot(nil))
-	case n.path.function.isTime():
+	case n.path.isTime():
 		return fmt.Sprintf("exists(%s)", subject)
 	case len(n.constants) > 0 && n.constants[0].kind == kindText:
 		return fmt.Sprintf(`%s >= ""`, subject)
@@ -192,10 +192,12 @@ func (n *node) suits(v value, operands []constant) bool {
 	})
 }
 
-// Targets returns the canonical text of each path that the update changes.
+// Targets returns the canonical text of each field that the update changes.
 func (u *Update) Targets() (paths []string) {
 	for i := range u.actions {
-		paths = append(paths, string(u.actions[i].path.appendPlace(nil)))
+		if target := &u.actions[i].path; !target.isExpiry() {
+			paths = append(paths, string(target.appendPlace(nil)))
+		}
 	}
 	return paths
 }

@@ -25,6 +25,7 @@ const (
 	verbInclude // appends an element unless the array already contains it
 	verbExclude // removes all elements equal to a value
 	verbDefault // sets a field only if it is missing
+	verbCompute // sets a field to the result of a term
 	endOfVerbs
 )
 
@@ -37,6 +38,7 @@ var verbFormats = [endOfVerbs]string{
 	verbInclude: "add %[2]s to %[1]s",
 	verbExclude: "remove %[2]s from %[1]s",
 	verbDefault: "set %[1]s = if_not_exists(%[1]s, %[2]s)",
+	verbCompute: "set %s = %s",
 }
 
 // searches reports whether the verb compares its operand with the elements of an array.
@@ -45,7 +47,8 @@ func (v verb) searches() bool { return v == verbInclude || v == verbExclude }
 type action struct {
 	verb    verb
 	path    path
-	operand []byte // JSON; empty for verbRemove
+	operand []byte // JSON; empty for verbRemove, and the encoded term for verbCompute
+	term    *term  // only for verbCompute
 }
 
 // Fault is the reason why an update cannot be applied to a value. The numbers are stored on disk and must not
@@ -62,17 +65,35 @@ const (
 	OutOfRange
 	Ambiguous
 	NoElements
+	ZeroDivisor
+	NotTime
+	NotComparable
+	TooDeep
+	NotText
+)
+
+// The faults for the limits of an Env. They are not stored; see kv.PatchFault.
+const (
+	TooLarge Fault = 254 + iota
+	TooMuch
 )
 
 var faultTexts = [...]string{
-	NoFault:    "no fault",
-	NotJSON:    "the value is not JSON",
-	NoParent:   "a parent field in a path is not the object or array that the path requires",
-	NotNumber:  "a field to increment is not a number",
-	NotArray:   "a field to append to is not an array",
-	OutOfRange: "an increment is out of range: " + errNumberRange.Error(),
+	NoFault:   "no fault",
+	NotJSON:   "the value is not JSON",
+	NoParent:  "a parent field in a path is not the object or array that the path requires",
+	NotNumber: "a field to increment or compute with is not a number",
+	NotArray:  "a field to append to is not an array",
+	OutOfRange: "a value is out of range: " + errNumberRange.Error() + "; a time must be before the year 10000, " +
+		"and an expiry before February 2152",
 	Ambiguous:  "a member in a path occurs twice in its object",
 	NoElements: "the target field of \"add\" or \"remove\" is not an array",
+
+	ZeroDivisor:   "division by zero",
+	NotTime:       "a field that is used as a time is neither a timestamp nor a date",
+	NotComparable: "min and max need two numbers or two strings",
+	TooDeep:       fmt.Sprintf("the result would be nested more than %d deep", MaxNesting),
+	NotText:       "a key or value to copy is not valid UTF-8",
 }
 
 func (f Fault) String() string {
@@ -90,7 +111,9 @@ func (a *action) check() error {
 		levels--
 	}
 	switch {
-	case len(a.path.steps) == 0:
+	case a.path.isExpiry() && a.verb != verbCompute && a.verb != verbRemove:
+		return errors.New("$expires can only be set or removed")
+	case len(a.path.steps) == 0 && !a.path.isExpiry():
 		return errors.New("an update can only change members and elements, not keys or the whole value")
 	case !a.path.plain():
 		return errors.New(`an update cannot use [*]; specify an index, or write remove "text" from tags`)
@@ -102,13 +125,10 @@ func (a *action) check() error {
 		if len(a.operand) > 0 {
 			return errMalformed
 		}
+	case a.verb == verbCompute: // see term.check
 	case a.verb == verbAdd:
-		n := numberOf(a.operand)
-		if n.kind != kindNumber {
-			return errors.New("+= and -= need a number")
-		}
-		if !n.inRange() {
-			return errNumberRange
+		if n := numberOf(a.operand); n.kind != kindNumber || !n.inRange() {
+			return errMalformed
 		}
 	case checkValue(a.operand, 0, levels) != len(a.operand) || !utf8.Valid(a.operand):
 		return fmt.Errorf("the result must be JSON that is nested at most %d deep", MaxNesting)
@@ -119,36 +139,42 @@ func (a *action) check() error {
 // Encoded returns the encoding that DecodeUpdate accepts. The caller must not modify it.
 func (u *Update) Encoded() []byte { return u.encoded }
 
-// Cost returns the maximum number of passes that Apply makes over a value.
+// Cost returns the maximum number of passes that Run makes over a value, apart from those that it reports to Env.Spend.
 func (u *Update) Cost() int {
 	passes := 1
-	for i := range u.actions {
-		passes += len(u.actions[i].path.steps)
-		if u.actions[i].verb.searches() {
-			passes += decodingPasses
-		}
+	for i := 0; i < len(u.actions) && !u.computes(); i++ {
+		passes += u.actions[i].passes()
 	}
 	return passes
+}
+
+func (a *action) passes() int {
+	if a.verb.searches() {
+		return len(a.path.steps) + decodingPasses
+	}
+	return len(a.path.steps)
 }
 
 // Idempotent reports whether applying the update twice is guaranteed to have the same effect as applying it
 // once.
 func (u *Update) Idempotent() bool {
-	return !slices.ContainsFunc(u.actions, func(a action) bool {
-		byIndex := slices.ContainsFunc(a.path.steps, func(s step) bool { return s.index != byName })
-		return byIndex || a.verb == verbAdd || a.verb == verbAppend
-	})
+	for i, a := range u.actions {
+		if a.path.hasIndex() || a.verb == verbAdd || a.verb == verbAppend || !u.settles(i) {
+			return false
+		}
+	}
+	return true
 }
 
 // ShiftedRemoval reports whether an action uses an array index that an earlier removal has shifted, like the
 // second action of "remove l[1], l[2]".
 func (u *Update) ShiftedRemoval() bool {
 	for i, earlier := range u.actions {
-		last := len(earlier.path.steps) - 1
-		array, removed := earlier.path.steps[:last], earlier.path.steps[last].index
-		if earlier.verb != verbRemove || removed == byName {
+		if !earlier.removesElement() {
 			continue
 		}
+		last := len(earlier.path.steps) - 1
+		array, removed := earlier.path.steps[:last], earlier.path.steps[last].index
 		for _, later := range u.actions[i+1:] {
 			steps := later.path.steps
 			if len(steps) > last && slices.Equal(steps[:last], array) && steps[last].index >= removed {
@@ -163,29 +189,12 @@ func (u *Update) ShiftedRemoval() bool {
 func (u *Update) String() string {
 	texts := make([][]byte, len(u.actions))
 	for i, a := range u.actions {
+		if a.term != nil {
+			a.operand = a.term.appendText(nil, 0)
+		}
 		texts[i] = fmt.Appendf(nil, verbFormats[a.verb], a.path.appendText(nil), a.operand)
 	}
 	return string(bytes.Join(texts, []byte(", ")))
-}
-
-// Apply applies the actions in order to a copy of the row's value, and returns the copy. Each action sees the
-// result of the previous ones. Bytes that no action touches are preserved exactly. An absent row is treated
-// as {}.
-func (u *Update) Apply(r Row) ([]byte, Fault) {
-	if r.Absent {
-		r.Value = []byte("{}")
-	}
-	if !isJSON(r.Value, MaxNesting) {
-		return nil, NotJSON
-	}
-	doc := append(make([]byte, 0, len(r.Value)+len(u.encoded)), r.Value...)
-	for i := range u.actions {
-		var fault Fault
-		if doc, fault = u.actions[i].apply(doc); fault != NoFault {
-			return nil, fault
-		}
-	}
-	return doc, NoFault
 }
 
 // apply applies the action to doc in place. It treats null as a missing field, because programs often encode

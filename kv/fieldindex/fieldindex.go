@@ -47,6 +47,8 @@ func New(paths *expr.Paths, prefix []byte) (*Index, error) {
 		return nil, fmt.Errorf("an index must have 1 to %d paths, not %d", MaxPaths, paths.Len())
 	case expr.Multivalued(paths) > 1:
 		return nil, errors.New("only one path of an index can have [*]")
+	case expr.ReadsExpiry(paths): // deferred rules change expiries without rewriting the records
+		return nil, errors.New("an index cannot use $expires; store the time in a field, and index that")
 	case len(prefix) > MaxPrefix:
 		return nil, fmt.Errorf("the sort key prefix is %d bytes long; the limit is %d", len(prefix), MaxPrefix)
 	}

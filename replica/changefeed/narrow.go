@@ -33,7 +33,7 @@ func (f *Follow) narrow(out *Changes, meter *quota.Meter) error {
 }
 
 func (f *Follow) match(out *Changes) error {
-	where, err := expr.DecodeFilter(f.Filter)
+	where, err := expr.DecodeFeedFilter(f.Filter)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w: %w", kv.ErrInvalid, err)

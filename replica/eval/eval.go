@@ -58,7 +58,7 @@ func (e *Evaluator) Test(conditions []kv.Condition) (kv.Verdict, error) {
 			return tooMuch, err
 		}
 		if c.Test == kv.IfMatch {
-			switch status, err := e.match(&c, rec.Value, exists); status {
+			switch status, err := e.match(&c, &rec, exists); status {
 			case kv.Invalid:
 				return tooMuch, err
 			case kv.Unmet:
@@ -147,7 +147,7 @@ func (e *Evaluator) Add(sortKey []byte, w *kv.Add, out *kv.Outcome) error {
 		out.Status = kv.Invalid
 		return nil
 	}
-	_, err = e.put(sortKey, e.text(out.Sum), w.Expire, exists && w.KeepExpire, rec.Expiry)
+	_, err = e.put(sortKey, e.text(out.Sum), lifetime{expire: w.Expire}, exists && w.KeepExpire, rec.Expiry)
 	return err
 }
 
@@ -163,12 +163,12 @@ func (e *Evaluator) mutate(m *kv.Mutation, got *[]kv.Got) (fault object.Fault, e
 	}
 	switch m.Kind {
 	case kv.KindPut:
-		_, err = e.put(m.SortKey, m.Value, m.Expire, exists, rec.Expiry)
+		_, err = e.put(m.SortKey, m.Value, lifetimeOf(m), exists, rec.Expiry)
 	case kv.KindRemove, kv.KindRemoveRange:
 		err = e.Store.Change(txn.Effect{Kind: m.Kind, SortKey: m.SortKey, Value: m.Value})
 	case kv.KindExpire:
 		if exists {
-			_, err = e.put(m.SortKey, bytes.Clone(rec.Value), m.Expire, false, rec.Expiry)
+			_, err = e.put(m.SortKey, bytes.Clone(rec.Value), lifetimeOf(m), false, rec.Expiry)
 		}
 	case kv.KindPatch:
 		return e.patch(m, &rec, exists)
@@ -180,7 +180,8 @@ func (e *Evaluator) mutate(m *kv.Mutation, got *[]kv.Got) (fault object.Fault, e
 		if fault != object.None {
 			return fault, nil
 		}
-		effect, err := e.put(m.SortKey, e.text(sum), m.Expire, exists && m.Expire == 0, rec.Expiry)
+		keeps := m.KeepExpiry || lifetimeOf(m) == lifetime{}
+		effect, err := e.put(m.SortKey, e.text(sum), lifetimeOf(m), exists && keeps, rec.Expiry)
 		*got = append(*got, gotOf(recordOf(&effect, e.Store.Moment().NowMS), true))
 		return fault, err
 	}

@@ -58,15 +58,26 @@ func (m Moment) OrDefault(expire uint32) uint32 {
 
 // Put stores a record with the semantics of kv.Put.
 func (e *Evaluator) Put(sortKey, value []byte, expire uint32) error {
-	_, err := e.put(sortKey, value, expire, false, object.Expiry{})
+	_, err := e.put(sortKey, value, lifetime{expire: expire}, false, object.Expiry{})
 	return err
 }
 
+// A lifetime is the expiry that a write asks for. The zero value stands for the default TTL.
+type lifetime struct {
+	expire    uint32
+	permanent bool
+}
+
+func lifetimeOf(m *kv.Mutation) lifetime { return lifetime{m.Expire, m.Permanent} }
+
 // put stores a record. If the keeps flag is set, the record retains its previous expiry, which the caller passes
-// as the last argument. Otherwise the record gets the expiry time in the expire parameter. In addition, a field
-// inherits its hash key's expiry, and a record that has no expiry at all gets the default TTL.
-func (e *Evaluator) put(sortKey, value []byte, expire uint32, keeps bool, former object.Expiry) (txn.Effect, error) {
+// as the last argument. Otherwise the record gets the given lifetime, and a field also inherits its hash key's expiry.
+func (e *Evaluator) put(sortKey, value []byte, life lifetime, keeps bool, former object.Expiry) (txn.Effect, error) {
 	now, effect := e.Store.Moment(), txn.Effect{Kind: kv.KindPut, SortKey: sortKey, Value: value}
+	expire := life.expire
+	if life.permanent {
+		now.DefaultTTL = 0
+	}
 	kept := headerWith(former)
 	if keeps {
 		expire = kept.Expire

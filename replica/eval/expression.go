@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/object"
 )
@@ -13,31 +14,42 @@ import (
 
 // match evaluates a kv.IfMatch condition. It returns Invalid if the evaluation would exceed the Meter's
 // limit.
-func (e *Evaluator) match(c *kv.Condition, value []byte, exists bool) (kv.Status, error) {
-	f, err := expr.DecodeFilter(c.Operand)
+func (e *Evaluator) match(c *kv.Condition, rec *object.Record, exists bool) (kv.Status, error) {
+	f, err := e.Decoded.Filter(c.Operand)
 	if err != nil {
 		return kv.Invalid, err
 	}
 	keys := len(e.hashKey) + len(c.SortKey) // each term of the filter may search the keys
-	if !e.Meter.spend(len(c.Operand) + f.Cost()*(itemCost+len(value)) + expr.MaxTerms*keys) {
+	if !e.Meter.spend(len(c.Operand) + f.Cost()*(itemCost+len(rec.Value)) + expr.MaxTerms*keys) {
 		return kv.Invalid, nil
 	}
-	return met(f.Match(expr.Row{HashKey: e.hashKey, SortKey: c.SortKey, Value: value, Absent: !exists})), nil
+	return met(f.Match(e.rowOf(c.SortKey, rec, exists))), nil
+}
+
+func (e *Evaluator) rowOf(sortKey []byte, rec *object.Record, exists bool) expr.Row {
+	expire := headerWith(rec.Expiry).Expire
+	return expr.Row{HashKey: e.hashKey, SortKey: sortKey, Value: rec.Value, Expire: expire, Absent: !exists}
 }
 
 // patch applies a mutation of kind kv.KindPatch.
 func (e *Evaluator) patch(m *kv.Mutation, rec *object.Record, exists bool) (object.Fault, error) {
-	u, err := expr.DecodeUpdate(m.Value)
+	u, err := e.Decoded.Update(m.Value)
 	if err != nil || !e.Meter.spend(u.Cost()*(itemCost+len(rec.Value)+len(m.Value))) {
 		return object.TooMuch, err
 	}
-	value, fault := u.Apply(expr.Row{Value: rec.Value, Absent: !exists})
+	result, fault := u.Run(e.rowOf(m.SortKey, rec, exists), expr.Env{
+		NowMS: e.Store.Moment().NowMS, MaxValue: cmp.Or(e.maxValue, int(m.MaxValue)), Spend: e.Meter.spend,
+	})
 	switch {
 	case fault != expr.NoFault:
 		return kv.PatchFault(fault), nil
-	case len(value) > cmp.Or(e.maxValue, int(m.MaxValue)):
-		return object.TooLarge, nil
+	case result.Absent && exists:
+		err = e.Store.Change(txn.Effect{Kind: kv.KindRemove, SortKey: m.SortKey})
+	case result.Absent:
+	case result.SetsExpiry:
+		_, err = e.put(m.SortKey, result.Value, lifetime{result.Expire, result.Expire == 0}, false, rec.Expiry)
+	default:
+		_, err = e.put(m.SortKey, result.Value, lifetimeOf(m), exists, rec.Expiry)
 	}
-	_, err = e.put(m.SortKey, value, 0, exists, rec.Expiry)
 	return object.None, err
 }

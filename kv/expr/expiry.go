@@ -1,0 +1,74 @@
+package expr
+
+import (
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/kv/key"
+)
+
+// ExpiresPath is the path of a record's expiry. Its value is the first second in which the record is gone, as the
+// canonical text of a time. It is missing for a permanent record.
+const ExpiresPath = "$expires"
+
+// expiryEpoch is the instant of the Row.Expire 0.
+const expiryEpoch = unixEpoch + key.EpochUnix
+
+// ExpireOf converts an expiry time that a server has reported to a Row.Expire. The zero time means never.
+func ExpireOf(expires time.Time) uint32 {
+	if expires.IsZero() {
+		return 0
+	}
+	return clampedExpire(expires.Unix() - key.EpochUnix)
+}
+
+func clampedExpire(seconds int64) uint32 { return uint32(min(max(seconds, 1), math.MaxUint32)) }
+
+// readExpiry returns the value of $expires, with a time function applied if there is one.
+func (f function) readExpiry(r *Row, buf []byte) value {
+	if r.Expire == 0 {
+		return value{}
+	}
+	t := instant{seconds: expiryEpoch + int64(r.Expire)}
+	return textOf(t.roundedDown(max(f, functionTime)).appendText(buf))
+}
+
+// setExpiry applies "set $expires" with a result that is neither missing nor null.
+func (r *Result) setExpiry(json []byte, now instant) Fault {
+	t, ok := timeOfJSON(json)
+	seconds := t.seconds - expiryEpoch + int64(min(t.nanos, 1))
+	switch {
+	case !ok:
+		return NotTime
+	case seconds > math.MaxUint32:
+		return OutOfRange
+	}
+	r.SetsExpiry, r.Expire, r.Absent = true, clampedExpire(seconds), t.compare(now) <= 0
+	return NoFault
+}
+
+func (p *path) isExpiry() bool { return p.root == rootExpires }
+
+// isTime reports whether all values of the path are canonical times.
+func (p *path) isTime() bool { return p.function.isTime() || p.isExpiry() }
+
+func (n *node) readsExpiry() bool { return n.path.isExpiry() || (n.other != nil && n.other.isExpiry()) }
+
+// ReadsExpiry reports whether the filter uses $expires, and so needs Row.Expire.
+func (f *Filter) ReadsExpiry() bool { return f != nil && f.top.hasTest((*node).readsExpiry) }
+
+// DecodeFeedFilter is like DecodeFilter, for a filter on changes.
+func DecodeFeedFilter(encoded []byte) (*Filter, error) {
+	f, err := DecodeFilter(encoded)
+	if f.ReadsExpiry() {
+		return nil, errors.New("a filter on changes cannot use $expires, because the feed lacks a record's former expiry")
+	}
+	return f, err
+}
+
+// ReadsExpiry reports whether one of the paths uses $expires, and so needs Row.Expire.
+func ReadsExpiry(p *Paths) bool {
+	return p != nil && slices.ContainsFunc(p.list, func(one path) bool { return one.isExpiry() })
+}
