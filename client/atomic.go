@@ -79,7 +79,7 @@ type Mutation struct {
 	expires time.Time // if set, in place of put.TTL
 	delta   int64     // of an increment
 	keeps   bool      // the expiry; see ReplaceMutation
-	err     error     // of the text of an update
+	err     error     // in the arguments, such as the text of an update
 }
 
 // PutMutation writes a record; ttl 0 is the table's default TTL, or else none.
@@ -113,6 +113,9 @@ func (t *Table) checkAndSet(spec *opSpec, hashKey []byte, c Check, p Put) prepar
 
 // checkAndSetAt takes checked arguments, and the protocol's moment of expiry in place of p.TTL.
 func (t *Table) checkAndSetAt(spec *opSpec, hashKey []byte, c Check, p Put, e expiry) prepared[CheckResult] {
+	if e.permanent {
+		return t.checkInTxn(spec, hashKey, c, PutMutation(p.SortKey, p.Value, Permanent))
+	}
 	req := &rrdb.CheckAndSetRequest{
 		HashKey: base.BlobOf(hashKey), CheckSortKey: base.BlobOf(c.SortKey),
 		CheckType: rrdb.CasCheckType(c.Type), CheckOperand: base.BlobOf(c.Operand),
@@ -180,17 +183,18 @@ func (t *Table) checkAndMutate(hashKey []byte, c Check, mutations []Mutation) pr
 		CheckType: rrdb.CasCheckType(c.Type), CheckOperand: base.BlobOf(c.Operand), ReturnCheckValue: c.ReturnValue,
 	}
 	var ttls kv.TTLs
+	permanent := false
 	for _, m := range mutations {
 		e, err := m.expiry(spec.name, t.name)
 		if err != nil {
 			return prepared[CheckResult]{err: err}
 		}
 		step := &rrdb.Mutate{SortKey: base.BlobOf(m.put.SortKey), Value: base.BlobOf(m.put.Value), SetExpireTsSeconds: e.at}
-		ttls = e.addTo(ttls)
+		ttls, permanent = e.addTo(ttls), permanent || e.permanent
 		switch {
 		case m.keeps:
 			return prepared[CheckResult]{err: invalid(spec.name, t.name,
-				"ReplaceMutation can only be used in a Txn or a Transaction")}
+				"ReplaceMutation and WithCreateTTL can only be used in a Txn or a Transaction")}
 		case m.kind == kv.KindPut:
 		case m.kind == kv.KindRemove:
 			step.Operation = rrdb.MutateOperation_MO_DELETE
@@ -199,6 +203,9 @@ func (t *Table) checkAndMutate(hashKey []byte, c Check, mutations []Mutation) pr
 				"a %v mutation can only be used in a Txn or a Transaction", m.kind)}
 		}
 		req.MutateList = append(req.MutateList, step)
+	}
+	if permanent {
+		return t.checkInTxn(spec, hashKey, c, mutations...)
 	}
 	return prepare(t, spec, key.Hash(hashKey, nil), frame.RPCCheckAndMutate, req, decodeCheck).living(ttls)
 }

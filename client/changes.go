@@ -342,7 +342,7 @@ func feedFilter(text string, args []any, departures bool) (*expr.Filter, error) 
 	if departures && len(encoded) == 0 {
 		return nil, errors.New("the Departures option requires a filter")
 	}
-	return expr.DecodeFilter(encoded)
+	return expr.DecodeFeedFilter(encoded)
 }
 
 // run starts the followers; see follower.resumed.

@@ -273,7 +273,8 @@ func TestExpiry(t *testing.T) {
 		want int64
 		ok   bool
 	}{
-		{0, 0, true}, {NoTTL, 0, true}, {-2, 0, false}, {time.Second, now + 1, true}, {time.Millisecond, now + 1, true},
+		{0, 0, true}, {NoTTL, 0, true}, {Permanent, 0, true}, {-3, 0, false},
+		{time.Second, now + 1, true}, {time.Millisecond, now + 1, true},
 		{100 * 365 * 24 * time.Hour, now + 100*365*24*3600, true},
 		{200 * 365 * 24 * time.Hour, 0, false},
 	} {

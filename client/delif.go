@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/kv"
@@ -102,10 +104,24 @@ func passesAll(conditions []kv.Condition, row expr.Row) bool {
 	return true
 }
 
+func readsExpiry(c kv.Condition) bool {
+	if c.Test != kv.IfMatch {
+		return false
+	}
+	filter, _ := expr.DecodeFilter(c.Operand) // cannot fail: the client has encoded it
+	return filter.ReadsExpiry()
+}
+
 // deleteByValue is the fallback for servers that reject the conditions or the empty hash key of txn. It reads
 // the current value, evaluates the conditions locally, and deletes the record only if it still has that
 // value.
 func (w *guardedWriter) deleteByValue(ctx context.Context, txn *kv.Txn) (deleted bool, err error) {
+	if slices.ContainsFunc(txn.If, readsExpiry) { // an equal value does not imply an equal expiry
+		return false, &Error{
+			Op: w.spec.name, Table: w.t.name, Partition: -1, Class: code.ClassPermanent, Kind: ErrNotSupported,
+			Cause: errors.New("the servers cannot test $expires: upgrade them all, then run cluster finalize"),
+		}
+	}
 	row := expr.Row{HashKey: txn.HashKey, SortKey: txn.Then[0].SortKey}
 	for {
 		row.Value, err = w.t.Get(WithMaxAge(ctx, 0), row.HashKey, row.SortKey)

@@ -7,7 +7,7 @@ import (
 )
 
 // Expire gives a record another TTL and leaves its value as it is, whoever writes at
-// the same time; 0 and NoTTL give the table's default TTL, or else none. A record that
+// the same time; 0 and NoTTL give the table's default TTL, or else none; see Permanent. A record that
 // does not exist is ErrNotFound. The hash key
 // must not be empty.
 //
@@ -17,7 +17,7 @@ func (t *Table) Expire(ctx context.Context, hashKey, sortKey []byte, ttl time.Du
 	defer t.c.work.begin().end()
 	r, err := t.Txn(hashKey).If(Check{SortKey: sortKey, Type: ValueExist}).Then(ExpireMutation(sortKey, ttl)).Commit(ctx)
 	switch {
-	case errors.Is(err, ErrNotSupported):
+	case errors.Is(err, ErrNotSupported) && ttl != Permanent:
 		return t.Pinned().exchangeTTL(ctx, hashKey, sortKey, ttl)
 	case err == nil && !r.Held:
 		return &Error{Op: "expire", Table: t.name, Partition: -1, Kind: ErrNotFound}

@@ -258,7 +258,7 @@ func (s *pegasusSource) openRequest() *rrdb.GetScannerRequest {
 		SortKeyFilterType: rrdb.FilterType(s.o.SortKeys.Type), SortKeyFilterPattern: base.BlobOf(s.o.SortKeys.Pattern),
 		ValidatePartitionHash: &full, FullScan: &full,
 	}
-	if s.o.Expiry {
+	if s.asked().Expiry {
 		req.ReturnExpireTs = new(true)
 	}
 	if s.ordered {

@@ -232,6 +232,9 @@ func (t *Table) multiSetAt(hashKey []byte, records []Record, e expiry) prepared[
 	if len(records) == 0 {
 		return prepared[nothing]{err: invalid(opMultiSet.name, t.name, "no records were given")}
 	}
+	if e.permanent {
+		return t.setPermanent(&opMultiSet, hashKey, records...)
+	}
 	req := &rrdb.MultiPutRequest{HashKey: base.BlobOf(hashKey), Kvs: make([]*rrdb.KeyValue, len(records)), ExpireTsSeconds: e.at}
 	for i, r := range records {
 		req.Kvs[i] = &rrdb.KeyValue{Key: base.BlobOf(r.SortKey), Value: base.BlobOf(r.Value)}

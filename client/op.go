@@ -57,6 +57,9 @@ func (o *op[T]) finish(body []byte, failed *Error) {
 	} else {
 		v, err = o.decode(&o.c, body)
 	}
+	if err != nil {
+		o.c.blameLevel(err)
+	}
 	if (err != nil && !IsUnknownOutcome(err)) || (o.c.unchanged && !o.c.maybe) {
 		o.countWrite(-1)
 	}
@@ -227,6 +230,11 @@ func decodeNumber(c *pendingCall, body []byte) (int64, error) {
 // NoTTL is what TTL returns for a record that never expires. In a write it means that the record has no TTL of its own,
 // so the table's default_ttl applies if there is one.
 const NoTTL = time.Duration(-1)
+
+// Permanent is the TTL of a write whose record never expires, even in a table with a default_ttl. Such a write is sent
+// as a Txn, and so also needs the right to read. It fails with ErrNotSupported on Apache Pegasus and on clusters below
+// release level 15.
+const Permanent = time.Duration(-2)
 
 // wholeSeconds rounds a positive duration up, without overflow.
 func wholeSeconds(d time.Duration) int64 { return int64((d-1)/time.Second) + 1 }

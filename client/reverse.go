@@ -21,7 +21,7 @@ import (
 func (f Filter) isRange() bool { return f.Type == MatchPrefix || f.matcher().Trivial() }
 
 func (s *Scanner) fitsMultiGet() bool {
-	return !s.o.Expiry && s.o.SortKeys.isRange() && s.bounds.Filter.isRange()
+	return !s.asked().Expiry && s.o.SortKeys.isRange() && s.bounds.Filter.isRange()
 }
 
 // fetchReverse fetches the next page of a reverse scan. It runs on its own goroutine, and has exclusive access

@@ -3,6 +3,7 @@ package client
 import (
 	"bytes"
 	"slices"
+	"time"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
@@ -93,11 +94,12 @@ func (s *Scanner) expression() *expr.Filter {
 // which come from Pegasus.
 func (f Filter) matcher() kv.Filter { return kv.Filter{Match: kv.Match(f.Type), Pattern: f.Pattern} }
 
-// asked returns the options to send in Pegasus scan requests. It requests values despite NoValue if the
-// client needs them to evaluate a filter.
+// asked returns the options to send in Pegasus scan requests. It also requests the values and expiries that the
+// client needs to evaluate a filter.
 func (s *Scanner) asked() ScanOptions {
 	o := s.o
 	o.NoValue = o.NoValue && s.where == nil
+	o.Expiry = o.Expiry || s.where.ReadsExpiry()
 	return o
 }
 
@@ -115,10 +117,16 @@ func (s *Scanner) passing(rows []Row) []Row {
 		return rows
 	}
 	rows = slices.DeleteFunc(rows, func(r Row) bool {
-		return !s.where.Match(expr.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value})
+		row := expr.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expire: expr.ExpireOf(r.Expires)}
+		return !s.where.Match(row)
 	})
-	for i := 0; i < len(rows) && s.o.NoValue; i++ {
-		rows[i].Value = nil
+	for i := range rows {
+		if s.o.NoValue {
+			rows[i].Value = nil
+		}
+		if !s.o.Expiry {
+			rows[i].Expires = time.Time{}
+		}
 	}
 	return rows
 }

@@ -206,7 +206,7 @@ func (t *Table) Set(ctx context.Context, hashKey, sortKey, value []byte) error {
 }
 
 // SetTTL writes a value that lives for at least ttl by the cluster's clock. The ttl and its end are rounded up to whole
-// seconds. With a ttl of 0 or NoTTL it is the same as Set, so the table's default TTL applies.
+// seconds. With a ttl of 0 or NoTTL it is the same as Set, so the table's default TTL applies; see Permanent.
 func (t *Table) SetTTL(ctx context.Context, hashKey, sortKey, value []byte, ttl time.Duration) error {
 	_, err := t.set(hashKey, sortKey, value, ttl).wait(ctx)
 	return err
@@ -234,6 +234,9 @@ func (t *Table) set(hashKey, sortKey, value []byte, ttl time.Duration) prepared[
 func (t *Table) setAt(hashKey, sortKey, value []byte, e expiry) prepared[nothing] {
 	if err := checkKey(opSet.name, t.name, hashKey, false); err != nil {
 		return prepared[nothing]{err: err}
+	}
+	if e.permanent {
+		return t.setPermanent(&opSet, hashKey, Record{sortKey, value})
 	}
 	o := newOp(t, &opSet, key.Hash(hashKey, sortKey), decodeNothing)
 	o.c.frame = wire.AppendPut(o.into(), hashKey, sortKey, value, e.at)
@@ -265,7 +268,8 @@ func (t *Table) Incr(ctx context.Context, hashKey, sortKey []byte, by int64) (in
 }
 
 // IncrTTL is Incr that also sets the time to live: 0 keeps what the record has,
-// NoTTL replaces it by the table's default TTL, or else clears it.
+// NoTTL replaces it by the table's default TTL, or else clears it. Use Permanent for a sequence counter. To give a TTL
+// only to a new counter, see Mutation.WithCreateTTL.
 func (t *Table) IncrTTL(ctx context.Context, hashKey, sortKey []byte, by int64, ttl time.Duration) (int64, error) {
 	return t.incr(hashKey, sortKey, by, ttl).wait(ctx)
 }
@@ -287,6 +291,9 @@ func (t *Table) incr(hashKey, sortKey []byte, by int64, ttl time.Duration) prepa
 	e, err := checkTTL(opIncr.name, t.name, ttl)
 	if err != nil {
 		return prepared[int64]{err: err}
+	}
+	if e.permanent {
+		return t.incrPermanent(hashKey, sortKey, by)
 	}
 	at := e.at
 	if at < 0 { // servers would take the TTL away

@@ -165,7 +165,9 @@ func (x *Transaction) prepare() prepared[TransactionResult] {
 	}
 	sent := kv.Transaction{ID: x.builder.ID, Parts: x.builder.Parts}
 	request := &arion.TransactRequest{Table: x.t.name, Transaction: sent.AppendTo(nil)}
-	p := prepare(x.t, spec, key.HashIn(slot), frame.RPCArionTransact, request, x.decode).living(kv.TTLsOf(&kv.KeyStep{Parts: x.builder.Parts}))
+	whole := &kv.KeyStep{Parts: x.builder.Parts}
+	p := prepare(x.t, spec, key.HashIn(slot), frame.RPCArionTransact, request, x.decode).living(kv.TTLsOf(whole))
+	p.op.c.level = whole.ReleaseLevel()
 	p.op.c.transactionID, p.op.c.maybe = id, x.inDoubt.Load()
 	p.op.then = func(r TransactionResult, err error) {
 		x.inDoubt.Store(IsUnknownOutcome(err))

@@ -19,20 +19,22 @@ type expiry struct {
 	// ttl, if not 0, is the TTL in seconds from which at was computed. Arion servers use it to recompute the
 	// expiry time from the cluster's clock.
 	ttl uint32
+	// permanent bypasses the table's default TTL. Pegasus's requests cannot express it.
+	permanent bool
 }
 
 // checkTTL validates a TTL and converts it to an expiry. The result also contains an absolute time, for servers
 // that do not support relative TTLs. That time is computed from the local clock, rounded down to a whole second.
 func checkTTL(op, table string, ttl time.Duration) (expiry, error) {
-	if ttl == 0 || ttl == NoTTL {
-		return expiry{}, nil
+	if ttl == 0 || ttl == NoTTL || ttl == Permanent {
+		return expiry{permanent: ttl == Permanent}, nil
 	}
 	seconds := wholeSeconds(ttl)
 	at := max(time.Now().Unix()-key.EpochUnix, 0) + seconds
 	if ttl < 0 || at > math.MaxUint32 {
 		return expiry{}, invalid(op, table, "invalid time to live %v", ttl)
 	}
-	return expiry{int32(uint32(at)), uint32(seconds)}, nil
+	return expiry{at: int32(uint32(at)), ttl: uint32(seconds)}, nil
 }
 
 // addTo appends the expiry's TTL to the TTLs of a write, unless the record never expires.

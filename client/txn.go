@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"slices"
 	"time"
 
@@ -65,6 +66,20 @@ func ReplaceMutation(sortKey, value []byte) Mutation {
 	return Mutation{put: Put{SortKey: sortKey, Value: value}, kind: kv.KindPut, keeps: true}
 }
 
+// WithCreateTTL returns a put, an increment or an update that gives its record a TTL only if it creates the record. An
+// existing record keeps its expiry. The ttl may be Permanent, and 0 is the table's default TTL. The result is for a Txn
+// or a Transaction. For an increment, an update or Permanent, it needs release level 15.
+func (m Mutation) WithCreateTTL(ttl time.Duration) Mutation {
+	switch {
+	case m.kind != kv.KindPut && m.kind != kv.KindAdd && m.kind != kv.KindPatch:
+		m.err = errors.New("WithCreateTTL is only valid for a put, an increment or an update")
+	case m.put.TTL != 0 || !m.expires.IsZero():
+		m.err = errors.New("WithCreateTTL cannot be combined with another TTL")
+	}
+	m.put.TTL, m.keeps = ttl, m.kind == kv.KindPut || (ttl != 0 && ttl != NoTTL)
+	return m
+}
+
 // expiry returns the protocol's moment of expiry.
 func (m *Mutation) expiry(op, table string) (expiry, error) {
 	if !m.expires.IsZero() {
@@ -76,10 +91,13 @@ func (m *Mutation) expiry(op, table string) (expiry, error) {
 // mutation returns m as a Txn or a Transaction has it, and aliases it.
 func (m *Mutation) mutation(op, table string) (kv.Mutation, error) {
 	if m.err != nil {
-		return kv.Mutation{}, invalid(op, table, "update: %w", m.err)
+		return kv.Mutation{}, invalid(op, table, "%w", m.err)
 	}
 	e, err := m.expiry(op, table)
-	return kv.Mutation{Kind: m.kind, SortKey: m.put.SortKey, Value: m.put.Value, Expire: uint32(e.at), TTL: e.ttl, Delta: m.delta, KeepExpiry: m.keeps}, err
+	return kv.Mutation{
+		Kind: m.kind, SortKey: m.put.SortKey, Value: m.put.Value, Delta: m.delta,
+		Expire: uint32(e.at), TTL: e.ttl, KeepExpiry: m.keeps, Permanent: e.permanent,
+	}, err
 }
 
 // ExpireMutation gives a record another TTL and leaves its value. 0 is the table's default TTL, or else none.
@@ -159,6 +177,7 @@ func (x *Txn) prepare() prepared[TxnResult] {
 func prepareTxn[T any](t *Table, spec *opSpec, txn *kv.Txn, decode func(*pendingCall, []byte) (T, error)) prepared[T] {
 	request := &arion.TxnRequest{Txn: txn.AppendTo(make([]byte, 0, txn.Size()))}
 	p := prepare(t, spec, txn.Hash(), frame.RPCArionTxn, request, decode).living(kv.TTLsOf(txn))
+	p.op.c.level = txn.ReleaseLevel()
 	p.op.c.writesElse = slices.ContainsFunc(txn.Else, func(m kv.Mutation) bool { return m.Kind != kv.KindGet })
 	return p
 }

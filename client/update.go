@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
+	"time"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/kv"
@@ -23,14 +25,17 @@ type Update struct {
 	IfArgs []any
 	// Create treats a missing record as the empty object {} instead of failing.
 	Create bool
-	// Return requests the updated record. Without it, the result contains only the Version.
+	// CreateTTL is the TTL of the record if the update creates it; see Mutation.WithCreateTTL. It requires Create.
+	CreateTTL time.Duration
+	// Return requests the updated record. Without it, the result contains only the Version. The result is the zero
+	// Versioned if no record is left, because the update has set $expires to a past time.
 	Return bool
 }
 
 var opUpdateFields = opSpec{name: "update", class: classWrite, write: true, once: true}
 
 // Update atomically changes fields of a record on the server. The rest of the value is preserved byte for
-// byte, and so is the record's expiry time. The hash key must not be empty.
+// byte, and so is the record's expiry time, unless the update changes $expires. The hash key must not be empty.
 //
 // Update fails with ErrNotFound if the record does not exist, with ErrConditionFailed if the record does not
 // match u.If, and with ErrInvalidArgument if the actions cannot be applied to the value. It fails with
@@ -56,8 +61,16 @@ func (t *Table) update(hashKey, sortKey []byte, u *Update) prepared[Versioned] {
 	if err != nil {
 		return prepared[Versioned]{err: invalid(opUpdateFields.name, t.name, "condition: %w", err)}
 	}
+	if u.CreateTTL != 0 && !u.Create {
+		return prepared[Versioned]{err: invalid(opUpdateFields.name, t.name, "CreateTTL requires Create")}
+	}
+	change := patchOf(sortKey, actions).WithCreateTTL(u.CreateTTL)
+	patch, err := change.mutation(opUpdateFields.name, t.name)
+	if err != nil {
+		return prepared[Versioned]{err: err}
+	}
 	get := kv.Mutation{Kind: kv.KindGet, SortKey: sortKey}
-	txn := kv.Txn{HashKey: hashKey, Then: []kv.Mutation{{Kind: kv.KindPatch, SortKey: sortKey, Value: actions.Encoded()}}}
+	txn := kv.Txn{HashKey: hashKey, Then: []kv.Mutation{patch}}
 	if u.Return {
 		txn.Then = append(txn.Then, get)
 	}
@@ -103,8 +116,12 @@ func decodeUpdated(c *pendingCall, body []byte, unmet *ConditionError) (Versione
 func UpdateMutation(sortKey []byte, actions string, args ...any) Mutation {
 	u, err := expr.ParseUpdate(actions, args...)
 	if err != nil {
-		return Mutation{kind: kv.KindPatch, err: err}
+		return Mutation{kind: kv.KindPatch, err: fmt.Errorf("update: %w", err)}
 	}
+	return patchOf(sortKey, u)
+}
+
+func patchOf(sortKey []byte, u *expr.Update) Mutation {
 	return Mutation{put: Put{SortKey: sortKey, Value: u.Encoded()}, kind: kv.KindPatch}
 }
 

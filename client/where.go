@@ -155,7 +155,7 @@ func ownedQuery(q Query) (Query, error) {
 }
 
 func (u *Update) onlyActions() (*expr.Update, error) {
-	if u.If != "" || len(u.IfArgs) > 0 || u.Create || u.Return {
+	if u.If != "" || len(u.IfArgs) > 0 || u.Create || u.CreateTTL != 0 || u.Return {
 		return nil, errors.New("an update by filter accepts only Set and Args; put the condition in the query's filter")
 	}
 	return expr.ParseUpdate(u.Set, u.Args...)
@@ -249,7 +249,7 @@ func (w *guardedWriter) try(ctx context.Context, txn *kv.Txn) (held bool, _ erro
 	case !errors.Is(err, ErrNotSupported):
 	case deletes:
 		return w.deleteByValue(ctx, txn)
-	case len(txn.HashKey) == 0: // fail only this record; the others can still be updated
+	case len(txn.HashKey) == 0 && txn.ReleaseLevel() == 0: // fail only this record; the others can still be updated
 		err = invalid(w.spec.name, w.t.name, "updating a record with an empty hash key requires release level %d",
 			release.UnhashedUpdates.Level())
 	}

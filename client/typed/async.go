@@ -48,6 +48,13 @@ func (t *Table[V]) IncrAsync(ctx context.Context, hashKey, sortKey string, by in
 	return t.raw.IncrAsync(ctx, []byte(hashKey), []byte(sortKey), by)
 }
 
+// IncrTTLAsync is the asynchronous version of IncrTTL.
+func (t *Table[V]) IncrTTLAsync(
+	ctx context.Context, hashKey, sortKey string, by int64, ttl time.Duration,
+) *client.Deferred[int64] {
+	return t.raw.IncrTTLAsync(ctx, []byte(hashKey), []byte(sortKey), by, ttl)
+}
+
 // UpdateAsync is the asynchronous version of Update. The change callback runs on its own goroutine.
 func (t *Table[V]) UpdateAsync(
 	ctx context.Context, hashKey, sortKey string, change func(old V, found bool) (V, error),
@@ -62,7 +69,7 @@ func (t *Table[V]) UpdateFieldsAsync(
 	ctx context.Context, hashKey, sortKey string, u client.Update,
 ) *client.Deferred[V] {
 	update := t.raw.UpdateAsync(ctx, []byte(hashKey), []byte(sortKey), t.rawUpdate(u))
-	return client.Then(update, func(r client.Versioned) (V, error) { return t.decode(hashKey, sortKey, r.Value) })
+	return client.Then(update, func(r client.Versioned) (V, error) { return t.decodeUpdated(hashKey, sortKey, r) })
 }
 
 // TransactAsync is the asynchronous version of Transact. f runs on its own goroutine.

@@ -18,7 +18,9 @@ import (
 )
 
 func TestEveryCallHasAnAsynchronousForm(t *testing.T) {
-	loops := []string{"Scan", "All", "ParallelScan", "ParallelScanPrefix", "FindAll", "QueryAll", "Changes", "Consume"}
+	loops := []string{
+		"Scan", "All", "ParallelScan", "ParallelScanPrefix", "FindAll", "QueryAll", "Changes", "Consume", "ConsumeBatches",
+	}
 	table := reflect.TypeFor[*typed.Table[float64]]()
 	for m := range table.Methods() {
 		isCall := m.Type.NumIn() > 1 && m.Type.In(1) == reflect.TypeFor[context.Context]()

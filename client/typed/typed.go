@@ -56,7 +56,7 @@ func (t *Table[V]) Set(ctx context.Context, hashKey, sortKey string, value V) er
 	return t.SetTTL(ctx, hashKey, sortKey, value, 0)
 }
 
-// SetTTL writes a value that expires after ttl, rounded up to whole seconds.
+// SetTTL writes a value that expires after ttl, rounded up to whole seconds. The ttl may be client.Permanent.
 func (t *Table[V]) SetTTL(ctx context.Context, hashKey, sortKey string, value V, ttl time.Duration) error {
 	data, err := t.encode(hashKey, sortKey, value)
 	if err != nil {
@@ -74,6 +74,12 @@ func (t *Table[V]) Del(ctx context.Context, hashKey, sortKey string) error {
 // decimal text, whatever the table's codec. To read it with Get, use a Table with the codec JSON[int64].
 func (t *Table[V]) Incr(ctx context.Context, hashKey, sortKey string, by int64) (int64, error) {
 	return t.raw.Incr(ctx, []byte(hashKey), []byte(sortKey), by)
+}
+
+// IncrTTL is like Incr, but also sets the counter's TTL; see client.Table.IncrTTL. With client.Permanent, a sequence
+// counter outlives the table's default TTL.
+func (t *Table[V]) IncrTTL(ctx context.Context, hashKey, sortKey string, by int64, ttl time.Duration) (int64, error) {
+	return t.raw.IncrTTL(ctx, []byte(hashKey), []byte(sortKey), by, ttl)
 }
 
 // Record is a decoded record, as returned by Scan, All and ParallelScan.

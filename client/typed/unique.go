@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/arionkv/arion/client"
 )
@@ -16,18 +17,25 @@ var ErrTaken = errors.New("already taken")
 // stores it, and release it in the transaction that changes or deletes it.
 //
 // A claim is stored as a record with the hash key prefix + value, the sort key "owner", and the owner as its
-// value. The table's default TTL applies to it, if there is one. Uniqueness is not enforced between two
-// clusters that duplicate to each other: both can grant the same value.
+// value. The table's default TTL applies to it, unless the handle is Permanent. Uniqueness is not enforced between
+// two clusters that duplicate to each other: both can grant the same value.
 type Unique struct {
 	owners *Table[string]
 	prefix string
+	ttl    time.Duration
 }
 
 const ownerKey = "owner"
 
 // NewUnique returns a handle on the claims that are stored under prefix. No other hash keys in t may start
 // with that prefix. It does no I/O.
-func NewUnique(t *client.Table, prefix string) *Unique { return &Unique{New(t, String()), prefix} }
+func NewUnique(t *client.Table, prefix string) *Unique {
+	return &Unique{owners: New(t, String()), prefix: prefix}
+}
+
+// Permanent returns a handle on the same claims whose Claim ignores the table's default TTL; see client.Permanent. If
+// the owner already has a claim that expires, Claim makes it permanent.
+func (u *Unique) Permanent() *Unique { return &Unique{u.owners, u.prefix, client.Permanent} }
 
 // Owner returns the owner of a value, or client.ErrNotFound if the value is unclaimed.
 func (u *Unique) Owner(ctx context.Context, value string) (string, error) {
@@ -39,8 +47,8 @@ func (u *Unique) Owner(ctx context.Context, value string) (string, error) {
 func (u *Unique) Claim(ctx context.Context, tx *client.Tx, value, owner string) error {
 	owners := u.owners.In(tx)
 	switch present, err := owners.Get(ctx, u.prefix+value, ownerKey); {
-	case errors.Is(err, client.ErrNotFound):
-		owners.Set(u.prefix+value, ownerKey, owner)
+	case errors.Is(err, client.ErrNotFound), err == nil && present == owner && u.ttl == client.Permanent:
+		owners.SetTTL(u.prefix+value, ownerKey, owner, u.ttl)
 	case err != nil:
 		return err
 	case present != owner:

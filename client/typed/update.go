@@ -58,11 +58,19 @@ func (t *Table[V]) tryUpdate(ctx context.Context, hashKey, sortKey string, chang
 }
 
 // UpdateFields is like client.Table.Update for a JSON value, and always returns the new value. Unlike Update,
-// it needs only one round trip, and never conflicts. If it fails with ErrCodec, the update has still been applied.
+// it needs only one round trip, and never conflicts. If it fails with ErrCodec, the update has still been applied. It
+// returns the zero value if no record is left, because the update has set $expires to a past time.
 func (t *Table[V]) UpdateFields(ctx context.Context, hashKey, sortKey string, u client.Update) (zero V, _ error) {
 	r, err := t.raw.Update(ctx, []byte(hashKey), []byte(sortKey), t.rawUpdate(u))
 	if err != nil {
 		return zero, err
+	}
+	return t.decodeUpdated(hashKey, sortKey, r)
+}
+
+func (t *Table[V]) decodeUpdated(hashKey, sortKey string, r client.Versioned) (zero V, _ error) {
+	if r.Value == nil {
+		return zero, nil
 	}
 	return t.decode(hashKey, sortKey, r.Value)
 }

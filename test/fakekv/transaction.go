@@ -8,6 +8,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -34,7 +35,11 @@ func (r *request) transact() frame.Message {
 	if slices.ContainsFunc(t.Parts, func(p kv.Part) bool { return r.tooLarge(putBytes(p.Do)) }) {
 		return rejection(fmt.Errorf("%w: the values for one hash key exceed the table's %s", kv.ErrTooLarge, setting.MaxValueSize))
 	}
-	r.beginTTLs(&kv.KeyStep{Parts: t.Parts})
+	whole := &kv.KeyStep{Parts: t.Parts}
+	if err := version.Check(whole, version.Level); err != nil {
+		return rejection(err)
+	}
+	r.beginTTLs(whole)
 	if t.ID == "" || !t.Writes() {
 		return answer(r.runAll(t.Parts))
 	}

@@ -4,7 +4,9 @@ import (
 	"cmp"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 )
 
@@ -32,6 +34,10 @@ func (r *request) txn() frame.Message {
 	write, err := new(kv.Decoder).Decode(q.Txn)
 	txn, ok := write.(*kv.Txn)
 	if err != nil || !ok || r.tooLarge(max(putBytes(txn.Then), putBytes(txn.Else))) {
+		return nil
+	}
+	if version.Check(txn, version.Level) != nil {
+		r.refusal = code.InvalidParameters
 		return nil
 	}
 	e := r.evaluator(txn.HashKey, txn)

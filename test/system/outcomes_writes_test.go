@@ -31,7 +31,7 @@ const notInterrupted = `Aggregate All BatchGet Bins Changes Count Dial Drain Exi
 	// These store nothing without a commit.
 	`BinTxn.Operate BinTxn.Abort typed.Tx.Update typed.Unique.Claim typed.Unique.Release ` +
 	// This runs a handler until it is ended.
-	`Consume`
+	`Consume ConsumeBatches`
 
 // harmlessToRepeat may be retryable half-way: their results name what is done, and doing it again changes nothing.
 var harmlessToRepeat = []string{
@@ -97,6 +97,7 @@ func clientWrites() (all []clientWrite) {
 	add("typed.Table.SetTTL", "h", "doc1", tallied{7}, time.Hour)
 	add("typed.Table.Del", "h", "doc1")
 	add("typed.Table.Incr", "h", "count", int64(1))
+	add("typed.Table.IncrTTL", "h", "count", int64(1), time.Hour)
 	add("typed.Table.Update", "h", "doc1", func(old tallied, _ bool) (tallied, error) { return tallied{old.N + 1}, nil })
 	add("typed.Table.UpdateFields", "h", "doc1", raise)
 	add("typed.Table.DeleteWhere", typed.Query{HashKey: new("h"), Where: "n >= 0"}, oneByOne)
