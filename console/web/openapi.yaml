@@ -44,8 +44,9 @@ components:
     reverse: &reverse {name: reverse, in: query, schema: {type: boolean}, description: Highest sort key first. Needs a hash key.}
     keysOnly: &keysOnly {name: keys_only, in: query, schema: {type: boolean}, description: Leave out the values.}
     base64: &base64 {name: base64, in: query, schema: {type: boolean}, description: Use the members ending in _base64 for text too.}
-    ttl: &ttl {name: ttl, in: query, schema: {type: integer, minimum: 1, maximum: 1576800000}, description: Seconds until the record expires.}
-    newTTL: &newTTL {name: ttl, in: query, required: true, schema: {type: string, pattern: "^([1-9][0-9]*|none)$"}, description: "Seconds until the record expires. With none it gets the table's default, which is usually no TTL."}
+    ttl: &ttl {name: ttl, in: query, schema: {$ref: "#/components/schemas/TTL"}, description: Seconds until the record expires.}
+    createTTL: &createTTL {name: create_ttl, in: query, schema: {$ref: "#/components/schemas/TTL"}, description: "Like ttl, but an existing record keeps its expiry."}
+    newTTL: &newTTL {name: ttl, in: query, required: true, schema: {type: string, pattern: "^([1-9][0-9]*|none|never)$"}, description: "Seconds until the record expires. With none it gets the table's default, which is usually no TTL. With never it does not expire."}
     by: &by {name: by, in: query, schema: {type: integer, format: int64, default: 1}}
     ifMatch: &ifMatch {name: If-Match, in: header, schema: {type: string}, description: "The ETag that the record must have, or * if it must exist."}
     ifNoneMatch: &ifNoneMatch {name: If-None-Match, in: header, schema: {type: string}, description: "For a write, * if the record must not exist. For a get, the ETags that the client has."}
@@ -92,6 +93,9 @@ components:
   schemas:
     Base64: {type: string, contentEncoding: base64}
     Version: {type: string, description: A decimal number of 64 bits.}
+    TTL:
+      description: Seconds until a record expires, or never, which also overrides the table's default TTL.
+      oneOf: [{type: integer, minimum: 1, maximum: 1576800000}, {type: string, enum: [never]}]
     SecondsLeft: {type: integer, description: "Whole seconds until the record expires; absent if it does not."}
     Document: {description: A value as JSON.}
     ErrorCode:
@@ -163,7 +167,8 @@ components:
         sort_key_base64: {$ref: "#/components/schemas/Base64"}
         value: {type: string, description: Of a put.}
         value_base64: {$ref: "#/components/schemas/Base64"}
-        ttl: {type: integer, minimum: 1, maximum: 1576800000, description: "Seconds, for a put or an increment."}
+        ttl: {$ref: "#/components/schemas/TTL", description: For a put or an increment.}
+        create_ttl: {$ref: "#/components/schemas/TTL", description: "For a put, an increment or an update that creates the record."}
         document: {$ref: "#/components/schemas/Document"}
         by: {type: integer, format: int64, description: What an increment adds; 1 if it is left out.}
         decimal: {type: boolean, description: Counters are always decimal. Only true is accepted.}
@@ -505,6 +510,7 @@ components:
         if: {type: string, description: A filter that the record must pass.}
         if_args: {type: array, items: {}, description: The parameters of if.}
         create: {type: boolean, description: A missing record starts as an empty object.}
+        create_ttl: {$ref: "#/components/schemas/TTL", description: For a record that the update creates.}
         return: {type: boolean, description: Answer with the updated value.}
     Selection:
       type: object
@@ -748,7 +754,7 @@ paths:
     put:
       operationId: putRecordByPath
       summary: Write a record.
-      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyInPath, *ttl, *ifMatch, *ifNoneMatch, *keyCheck]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyInPath, *ttl, *createTTL, *ifMatch, *ifNoneMatch, *keyCheck]
       requestBody: *newValue
       responses: &ofWrite {"204": *written, default: *error}
     patch:
@@ -765,7 +771,7 @@ paths:
     post:
       operationId: incrementByPath
       summary: Add to a number, which starts at 0. Without ttl the record keeps its own.
-      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyInPath, *by, *decimal, *ttl, *keyCheck]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyInPath, *by, *decimal, *ttl, *createTTL, *keyCheck]
       responses: &ofIncrement {"200": *sum, default: *error}
   /tables/{table}/record:
     get:
@@ -776,7 +782,7 @@ paths:
     put:
       operationId: putRecord
       summary: Write a record with any keys.
-      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKey, *ttl, *ifMatch, *ifNoneMatch, *keyCheck]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKey, *ttl, *createTTL, *ifMatch, *ifNoneMatch, *keyCheck]
       requestBody: *newValue
       responses: *ofWrite
     patch:
@@ -793,7 +799,7 @@ paths:
     post:
       operationId: increment
       summary: Add to a number with any keys.
-      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKey, *by, *decimal, *ttl, *keyCheck]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKey, *by, *decimal, *ttl, *createTTL, *keyCheck]
       responses: *ofIncrement
   /tables/{table}/records/{hash_key}:
     get:
@@ -907,6 +913,7 @@ paths:
         &if {name: if, in: query, schema: {type: string}, description: A filter that the record must pass.},
         &ifArgs {name: if_args, in: query, schema: {type: string}, description: A JSON array with the parameters of if.},
         &create {name: create, in: query, schema: {type: boolean}, description: A missing record starts as an empty object.},
+        *createTTL,
         &return {name: return, in: query, schema: {type: boolean}, description: Answer with the updated value.},
         *ifMatch, *ifNoneMatch, *keyCheck]
       requestBody: &update {content: {application/json: {schema: {$ref: "#/components/schemas/Update"}}}}
@@ -918,7 +925,7 @@ paths:
     post:
       operationId: updateRecord
       summary: Change fields of a record whose keys are given in the query or in the body.
-      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *args, *set, *if, *ifArgs, *create, *return,
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *args, *set, *if, *ifArgs, *create, *createTTL, *return,
         {name: hash_key, in: query, schema: {type: string}}, {name: sort_key, in: query, allowEmptyValue: true, schema: {type: string}},
         *ifMatch, *ifNoneMatch, *keyCheck]
       requestBody: *update

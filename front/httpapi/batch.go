@@ -134,6 +134,10 @@ func guard(txn *kv.Txn, c kv.Condition) error {
 		if err != nil {
 			return err
 		}
+		if filter.ReadsExpiry() && !row.Absent {
+			return errInvalid.because(
+				"an atomic batch cannot test $expires of a record that it has written; use POST transaction")
+		}
 		holds = filter.Match(row)
 	}
 	if !holds {
@@ -150,7 +154,7 @@ func resultOf(o *operation, out *outcome, err error, f form) resultJSON {
 	}
 	result := resultJSON{Status: http.StatusOK, valueJSON: valueJSON{Version: out.Version}}
 	switch {
-	case o.kind == kv.KindGet || o.returns:
+	case o.kind == kv.KindGet || (o.returns && !out.gone):
 		result.setValue(out.Value, f)
 		result.TTL = gateway.SecondsLeft(&out.Record, out.now)
 	case o.kind == kv.KindAdd:

@@ -9,7 +9,6 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/replica/gateway"
 )
 
 // maxOperations is the maximum number of operations in a batch.
@@ -30,9 +29,11 @@ type operationJSON struct {
 	SortKeyBase64 *[]byte `json:"sort_key_base64"`
 	Value         *string `json:"value"`
 	ValueBase64   *[]byte `json:"value_base64"`
-	TTL           *int64  `json:"ttl"`
 	By            *int64  `json:"by"`
 	IfVersion     *string `json:"if_version"`
+
+	TTL       *jsontext.Value `json:"ttl"`
+	CreateTTL *jsontext.Value `json:"create_ttl"`
 
 	Set    *string         `json:"set"`
 	Args   *jsontext.Value `json:"args"`
@@ -173,15 +174,17 @@ func (r *request) operationOf(j *operationJSON) (*operation, error) {
 		return nil, errInvalid.because(`"create" and "return" are only valid for an update`)
 	case j.TTL != nil && o.kind != kv.KindPut && o.kind != kv.KindAdd:
 		return nil, errInvalid.because("ttl is only valid for a put or an increment")
-	case j.TTL != nil && (*j.TTL < 1 || *j.TTL > gateway.MaxTTL):
-		return nil, errInvalid.because("ttl must be from 1 to %d seconds", gateway.MaxTTL)
+	case j.CreateTTL != nil && (o.kind == kv.KindGet || o.kind == kv.KindRemove):
+		return nil, errInvalid.because("create_ttl is only valid for a put, an increment or an update")
 	}
 	if j.By != nil {
 		o.by = *j.By
 	}
-	if j.TTL != nil {
-		o.expire, o.ttl = r.expireAfter(*j.TTL), uint32(*j.TTL)
+	life, err := r.lifetimeOfMembers(j)
+	if err != nil {
+		return nil, err
 	}
+	o.life = life
 	if j.IfVersion != nil {
 		version, err := strconv.ParseUint(*j.IfVersion, 10, 64)
 		if err != nil {
@@ -189,7 +192,7 @@ func (r *request) operationOf(j *operationJSON) (*operation, error) {
 		}
 		o.requireVersion(version)
 	}
-	if err := o.takeExpressions(expression{"set", j.Set, j.Args}, expression{"if", j.If, j.IfArgs}); err != nil {
+	if err := r.takeExpressions(o, expression{"set", j.Set, j.Args}, expression{"if", j.If, j.IfArgs}); err != nil {
 		return nil, err
 	}
 	return o, o.check()

@@ -120,8 +120,8 @@ func (r *feedRequest) parseFilter() error {
 	if err != nil {
 		return err
 	}
-	if r.filter, err = expr.DecodeFilter(encoded); err != nil {
-		return err
+	if r.filter, err = expr.DecodeFeedFilter(encoded); err != nil {
+		return errInvalid.because("where: %v", err)
 	}
 	r.departures, err = r.params.flag("departures")
 	if r.departures && r.filter == nil {

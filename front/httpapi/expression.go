@@ -65,13 +65,15 @@ func encode[T interface{ Encoded() []byte }](e expression, parse func(string, ..
 }
 
 // takeExpressions parses an update expression (set) and a condition, and stores them in the operation.
-func (o *operation) takeExpressions(set, condition expression) error {
+func (r *request) takeExpressions(o *operation, set, condition expression) error {
 	update, err := encode(set, expr.ParseUpdate)
 	switch {
 	case err != nil:
 		return err
 	case (update != nil) != (o.kind == kv.KindPatch):
 		return errInvalid.because(`an update requires "set", and other operations do not accept it`)
+	case update != nil && o.life.onCreation && !o.creates:
+		return errInvalid.because("create_ttl requires create")
 	case update != nil:
 		o.value = update
 		if !o.creates {
@@ -81,6 +83,7 @@ func (o *operation) takeExpressions(set, condition expression) error {
 	filter, err := encode(condition, expr.ParseFilter)
 	if filter != nil {
 		o.conditions = append(o.conditions, kv.Condition{Test: kv.IfMatch, SortKey: o.sortKey, Operand: filter})
+		o.conditions = kv.ConditionsAt(o.conditions, r.gate.ReleaseLevel())
 	}
 	return err
 }
@@ -97,7 +100,7 @@ func (r *request) update(ctx context.Context) error {
 	if o.returns, err = r.params.flag("return"); err != nil {
 		return err
 	}
-	if err := o.takeExpressions(r.params.expression("set", "args"), r.params.expression("if", "if_args")); err != nil {
+	if err := r.takeExpressions(o, r.params.expression("set", "args"), r.params.expression("if", "if_args")); err != nil {
 		return err
 	}
 	updated, err := r.run(ctx, o)
@@ -105,7 +108,7 @@ func (r *request) update(ctx context.Context) error {
 		return err
 	}
 	r.describe(&updated)
-	if o.returns {
+	if o.returns && !updated.gone {
 		writeBody(r.w, http.StatusOK, "application/json", updated.Value)
 	} else {
 		r.w.WriteHeader(http.StatusNoContent)

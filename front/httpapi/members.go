@@ -83,6 +83,8 @@ func parameterOf(member string, value jsontext.Value) (string, error) {
 	case "args", "if_args", "set_args", "limit", "part", "parts", "max_bytes",
 		"scan", "reverse", "keys_only", "create", "return", "dry_run":
 		return string(value), nil // the parameter's parser rejects values of the wrong type
+	case "create_ttl":
+		return ttlParameter(value), nil
 	case "fields", "order_by", "group_by", "aggregates":
 		list, err := memberAs[boundedList[string]](member, value, "an array of strings")
 		return strings.Join(list, ","), err

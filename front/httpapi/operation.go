@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"strconv"
 	"sync"
 
 	"github.com/arionkv/arion/auth/acl"
@@ -19,7 +20,7 @@ type operation struct {
 	kind             kv.Kind // KindGet, KindPut, KindRemove, KindExpire, KindAdd or KindPatch
 	hashKey, sortKey []byte
 	value            []byte
-	expire, ttl      uint32 // see kv.Put
+	life             lifetime
 	by               int64
 	conditions       []kv.Condition // all conditions refer to this record
 	id               kv.WriteID
@@ -31,15 +32,7 @@ type outcome struct {
 	kv.Record        // after a write, Version is set only if it is safe to use in a condition
 	now       uint32 // time of the read, in seconds
 	sum       int64
-}
-
-// expireAfter returns the expiry time for a TTL; 0 stays 0. It rounds up, so that a record never
-// expires early.
-func (r *request) expireAfter(ttl int64) uint32 {
-	if ttl == 0 {
-		return 0
-	}
-	return kv.ExpireAfter(uint64(r.now().UnixMilli()), uint64(ttl))
+	gone      bool // an update has left no record to return
 }
 
 // require adds a condition that the record exists, or that it does not.
@@ -55,7 +48,10 @@ func (o *operation) requireVersion(version uint64) {
 
 // mutations converts the operation to the mutations of a transaction.
 func (o *operation) mutations() []kv.Mutation {
-	m := kv.Mutation{Kind: o.kind, SortKey: o.sortKey, Value: o.value, Expire: o.expire, TTL: o.ttl}
+	m := kv.Mutation{
+		Kind: o.kind, SortKey: o.sortKey, Value: o.value,
+		Expire: o.life.expire, TTL: o.life.ttl, Permanent: o.life.permanent, KeepExpiry: o.life.onCreation,
+	}
 	if o.kind == kv.KindAdd {
 		m.Delta = o.by
 	}
@@ -114,17 +110,27 @@ func (r *request) outcomeOf(o *operation, c *route.Call) (outcome, error) {
 		return outcome{}, errInvalid.because("the table does not accept this operation")
 	}
 	out := outcome{Record: c.Record, now: c.NowSec, sum: c.Outcome.Sum}
-	if o.returns {
+	_, inTxn := c.Write.(*kv.Txn)
+	if o.returns || (inTxn && o.kind == kv.KindAdd) {
 		if len(c.Outcome.Got) != 1 {
 			return outcome{}, errIDReused
 		}
-		out.Record, out.now = c.Outcome.Got[0].Record, r.nowSec()
+		out.now = r.nowSec()
+		o.take(&c.Outcome.Got[0], &out)
 	}
-	if _, ok := c.Write.(*kv.Txn); ok && o.kind != kv.KindRemove {
+	if inTxn && o.kind != kv.KindRemove && o.kind != kv.KindAdd && len(o.hashKey) > 0 {
 		out.Version = c.Outcome.Version
 	}
 	out.Value = bytes.Clone(out.Value)
 	return out, nil
+}
+
+// take stores the record that the operation has returned in out.
+func (o *operation) take(got *kv.Got, out *outcome) {
+	out.Record, out.gone = got.Record, !got.Exists
+	if o.kind == kv.KindAdd {
+		out.sum, _ = strconv.ParseInt(string(got.Value), 10, 64) // cannot fail: the increment wrote this value
+	}
 }
 
 // nowSec returns the cluster's time in seconds since key.EpochUnix.
@@ -150,13 +156,16 @@ func (o *operation) prepare(c *route.Call) {
 	switch {
 	case o.kind == kv.KindGet:
 		c.Op, c.Key = load.Get, o.storedKey()
+	case o.kind == kv.KindAdd && o.life.permanent:
+		c.Op, c.Write = load.Incr, o.txn()
 	case o.kind == kv.KindAdd:
+		keeps := o.life.expire == 0 || o.life.onCreation
 		c.Op = load.Incr
-		c.Write = &kv.Add{Key: o.storedKey(), Delta: o.by, Expire: o.expire, TTL: o.ttl, KeepExpire: o.expire == 0}
+		c.Write = &kv.Add{Key: o.storedKey(), Delta: o.by, Expire: o.life.expire, TTL: o.life.ttl, KeepExpire: keeps}
 	case o.kind == kv.KindRemove && len(o.conditions) == 0:
 		c.Op, c.Write = load.Remove, &kv.Remove{Key: o.storedKey()}
-	case len(o.hashKey) == 0:
-		c.Op, c.Write = load.Put, &kv.Put{Key: o.storedKey(), Value: o.value, Expire: o.expire, TTL: o.ttl}
+	case len(o.hashKey) == 0 && !o.life.permanent && !o.life.onCreation:
+		c.Op, c.Write = load.Put, &kv.Put{Key: o.storedKey(), Value: o.value, Expire: o.life.expire, TTL: o.life.ttl}
 	case o.kind == kv.KindPut && len(o.conditions) == 0:
 		c.Op, c.Write = load.Put, o.txn()
 		c.Needs = acl.Write

@@ -22,11 +22,11 @@ func (r *request) operation(kind kv.Kind) (*operation, error) {
 			return nil, errInvalid.because("%s is missing; for an empty key, use %[1]s=", name)
 		}
 	}
-	ttl, err := r.params.integer("ttl", 0, 1, gateway.MaxTTL)
+	life, err := r.lifetimeOf(r.params)
 	if err != nil {
 		return nil, err
 	}
-	o := &operation{kind: kind, hashKey: []byte(r.params["hash_key"]), sortKey: []byte(r.params["sort_key"])}
+	o := &operation{kind: kind, hashKey: []byte(r.params["hash_key"]), sortKey: []byte(r.params["sort_key"]), life: life}
 	if kind == kv.KindPut {
 		o.value, err = r.body()
 	} else if kind != kv.KindPatch { // an update's body was already parsed into parameters
@@ -38,7 +38,6 @@ func (r *request) operation(kind kv.Kind) (*operation, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.expire, o.ttl = r.expireAfter(ttl), uint32(ttl)
 	return o, o.check()
 }
 
@@ -79,7 +78,8 @@ func (r *request) delete(ctx context.Context) error { return r.write(ctx, kv.Kin
 // patch changes the TTL of a record without changing its value.
 func (r *request) patch(ctx context.Context) error {
 	if !r.params.has("ttl") {
-		return errInvalid.because("PATCH changes the TTL: specify ttl=SECONDS, or ttl=none to remove it")
+		return errInvalid.because(
+			"PATCH changes the TTL: specify ttl=SECONDS, ttl=never, or ttl=none for the table's default")
 	}
 	if r.params["ttl"] == "none" {
 		delete(r.params, "ttl")

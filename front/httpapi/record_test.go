@@ -159,7 +159,9 @@ func TestExpiryIsNeverEarly(t *testing.T) {
 	for _, fraction := range []time.Duration{0, time.Millisecond, 999 * time.Millisecond} {
 		now := time.Unix(key.EpochUnix+1000, 0).Add(fraction)
 		r := request{Handler: &Handler{now: func() time.Time { return now }}}
-		require.EqualValues(t, 1061, r.expireAfter(60))
+		life, err := r.lifetimeOf(params{"ttl": "60"})
+		require.NoError(t, err)
+		require.EqualValues(t, 1061, life.expire)
 	}
 }
 

@@ -41,10 +41,11 @@ var (
 	tableParams = []string{"table_id"}
 	readParams  = []string{"table_id", "max_age_ms"}
 	writeParams = []string{"table_id", "write_id", "retry"}
+	ttlParams   = []string{"ttl", "create_ttl"}
 	formParams  = []string{"base64", "documents"}
 	pageParams  = []string{"limit", "max_bytes", "cursor", "reverse", "keys_only"}
 
-	updateParams = []string{"hash_key", "sort_key", "set", "args", "if", "if_args", "create", "return"}
+	updateParams = []string{"hash_key", "sort_key", "set", "args", "if", "if_args", "create", "create_ttl", "return"}
 	filterParams = []string{
 		"hash_key", "hash_key_prefix", "hash_key_suffix", "hash_key_contains",
 		"sort_key_from", "sort_key_below", "sort_key_prefix", "sort_key_suffix", "sort_key_contains",
@@ -60,12 +61,14 @@ var (
 var (
 	oneRecord = resource{
 		"GET":    takes((*request).get, keyParams, readParams),
-		"PUT":    takes((*request).put, keyParams, []string{"ttl"}, writeParams),
+		"PUT":    takes((*request).put, keyParams, ttlParams, writeParams),
 		"PATCH":  takes((*request).patch, keyParams, []string{"ttl"}, writeParams),
 		"DELETE": takes((*request).delete, keyParams, writeParams),
 	}
-	oneUpdate   = resource{"POST": takes((*request).update, updateParams, writeParams).withBody(updateParams)}
-	oneCounter  = resource{"POST": takes((*request).increment, keyParams, []string{"by", "ttl", "decimal"}, writeParams)}
+	oneUpdate  = resource{"POST": takes((*request).update, updateParams, writeParams).withBody(updateParams)}
+	oneCounter = resource{
+		"POST": takes((*request).increment, keyParams, []string{"by", "decimal"}, ttlParams, writeParams),
+	}
 	manyRecords = resource{
 		"GET":    selects((*request).list, listingParams, pageParams, formParams, readParams),
 		"DELETE": takes((*request).deleteRange, []string{"hash_key", "all"}, rangeParams, writeParams),

@@ -55,6 +55,9 @@ func (r *request) transaction(ctx context.Context) error {
 	if r.key != "" && errors.Is(err, kv.ErrIDReused) {
 		return errKeyReused
 	}
+	if errors.Is(err, kv.ErrInvalid) { // the cluster's release level may be too low
+		return r.failureOf(&route.Call{Write: &kv.KeyStep{Parts: t.Parts}, Result: route.Result{Err: err}})
+	}
 	if err != nil {
 		return fromCoordinator(err, &t.Transaction)
 	}
@@ -88,13 +91,11 @@ func (t *transaction) results(records []kv.Got, now uint32, f form) (results []r
 		out := outcome{now: now}
 		var err error
 		if o.kind == kv.KindGet || o.kind == kv.KindAdd || o.returns {
-			if !records[0].Exists {
-				err = errNoRecord
-			}
-			out.Record, records = records[0].Record, records[1:]
+			o.take(&records[0], &out)
+			records = records[1:]
 		}
-		if o.kind == kv.KindAdd {
-			out.sum, _ = strconv.ParseInt(string(out.Value), 10, 64) // cannot fail: the increment wrote this value
+		if o.kind == kv.KindGet && out.gone {
+			err = errNoRecord
 		}
 		results = append(results, resultOf(o, &out, err, f))
 	}

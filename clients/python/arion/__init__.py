@@ -9,7 +9,7 @@ from ._blocking import Batch, Client, Query, Table, Transaction, connect
 from ._feed import Change, ChangePage
 from ._models import model_codec
 from ._query import Group, Page, Tally
-from ._values import ALL_DECIMAL_JSON, BYTES, DECIMAL_JSON, JSON, TEXT, Codec, Duration, Key, Record
+from ._values import ALL_DECIMAL_JSON, BYTES, DECIMAL_JSON, JSON, TEXT, TTL, Codec, Duration, Key, Record
 from .errors import (
     AlreadyExists,
     ArionError,
@@ -70,6 +70,7 @@ __all__ = [
     "Record",
     "RecordNotFound",
     "TEXT",
+    "TTL",
     "Table",
     "TableNotFound",
     "TableReplaced",

@@ -12,7 +12,7 @@ from ._later_writes import current_writer
 from ._records import Handle, OnTable, update_members
 from ._transport import Steps
 from ._typed_reads import public_values
-from ._values import Duration, Key, Object, V, key_text, put_member, ttl_seconds, with_keys
+from ._values import TTL, Key, Object, V, key_text, put_member, ttl_members, with_keys
 from .errors import Conflict, InvalidArgument
 
 
@@ -23,34 +23,40 @@ class Operations(OnTable, Generic[V]):
         super().__init__(table)
         self._operations: list[Object] = []
 
-    def _add(
-        self, operation: Object, hash_key: Key, sort_key: Key, ttl: Duration | None = None, version: int | None = None
-    ) -> Self:
+    def _add(self, operation: Object, hash_key: Key, sort_key: Key, version: int | None = None) -> Self:
         if not self._operations:
             # Create the writer now, so that a task wrapping `execute` (as in wait_for) inherits it.
             current_writer()
-        if ttl is not None:
-            operation["ttl"] = ttl_seconds(ttl)
         if version is not None:
             operation["if_version"] = f"{version:d}"
         self._operations.append(with_keys(operation, hash_key, sort_key))
         return self
 
     def set(
-        self, hash_key: Key, sort_key: Key, value: V, *, ttl: Duration | None = None, if_version: int | None = None
+        self,
+        hash_key: Key,
+        sort_key: Key,
+        value: V,
+        *,
+        ttl: TTL | None = None,
+        create_ttl: TTL | None = None,
+        if_version: int | None = None,
     ) -> Self:
         """Store a value. With `if_version=0` the record must not exist."""
-        operation = {"op": "put"}
+        operation = {"op": "put"} | ttl_members(ttl, create_ttl)
         put_member(operation, "value", self._table.codec.encode(value))
-        return self._add(operation, hash_key, sort_key, ttl, if_version)
+        return self._add(operation, hash_key, sort_key, if_version)
 
     def delete(self, hash_key: Key, sort_key: Key, *, if_version: int | None = None) -> Self:
         """Delete a record if it exists."""
         return self._add({"op": "delete"}, hash_key, sort_key, version=if_version)
 
-    def incr(self, hash_key: Key, sort_key: Key, by: int = 1, *, ttl: Duration | None = None) -> Self:
+    def incr(
+        self, hash_key: Key, sort_key: Key, by: int = 1, *, ttl: TTL | None = None, create_ttl: TTL | None = None
+    ) -> Self:
         """Increment an integer value. A missing record counts as 0."""
-        return self._add({"op": "increment", "by": operator.index(by), "decimal": True}, hash_key, sort_key, ttl)
+        operation = {"op": "increment", "by": operator.index(by), "decimal": True}
+        return self._add(operation | ttl_members(ttl, create_ttl), hash_key, sort_key)
 
     def update(
         self,
@@ -61,9 +67,10 @@ class Operations(OnTable, Generic[V]):
         where: str | None = None,
         where_args: Sequence[Any] = (),
         create: bool = False,
+        create_ttl: TTL | None = None,
     ) -> Self:
         """Update fields of a document. The document must exist unless `create` is set."""
-        members = deepcopy(update_members(actions, args, where, where_args))
+        members = deepcopy(update_members(actions, args, where, where_args)) | ttl_members(None, create_ttl)
         return self._add({"op": "update", "create": create} | members, hash_key, sort_key)
 
 

@@ -43,7 +43,7 @@ def _would_spoil(unfinished: Object, later: Object) -> bool:
             return False
         case "put", "put":
             values = bytes_member(unfinished, "value"), bytes_member(later, "value")
-            return values[0] != values[1] or unfinished.get("ttl") != later.get("ttl")
+            return values[0] != values[1] or any(unfinished.get(ttl) != later.get(ttl) for ttl in ("ttl", "create_ttl"))
         case "increment", "increment":
             return bool(unfinished["by"] == later["by"])
     return True

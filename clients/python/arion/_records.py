@@ -13,8 +13,8 @@ from ._later_writes import noting
 from ._transport import Response, Steps, T
 from ._typed_reads import public_value
 from ._values import (
+    TTL,
     Codec,
-    Duration,
     Key,
     Object,
     Record,
@@ -24,7 +24,7 @@ from ._values import (
     key_text,
     put_member,
     to_json,
-    ttl_seconds,
+    ttl_members,
     with_keys,
 )
 from .errors import DecodeError, RecordNotFound
@@ -112,21 +112,21 @@ def _precondition(version: int | None) -> str:
     return "If-None-Match: *\r\n" if version == 0 else f'If-Match: "{version:d}"\r\n'
 
 
-def _document_of(response: Response) -> bytes:
+def _document_of(response: Response) -> bytes | None:
     """Return the document from an update's response. The check keeps a proxy's own page from counting as
     success.
     """
     if not response.body.startswith(b"{") and not version_of(response):
         raise ValueError("the response contains neither a document nor a version")
-    return response.body
+    return None if response.status == 204 else response.body
 
 
-def _ttl_param(ttl: Duration | None) -> str:
-    return "" if ttl is None else f"&ttl={ttl_seconds(ttl)}"
+def _ttl_params(ttl: TTL | None, create_ttl: TTL | None = None) -> str:
+    return "".join(f"&{name}={value}" for name, value in ttl_members(ttl, create_ttl).items())
 
 
-def _as_put(hash_key: Key, sort_key: Key, value: bytes, ttl: Duration | None) -> Object:
-    put: Object = {"op": "put", "ttl": None if ttl is None else ttl_seconds(ttl)}
+def _as_put(hash_key: Key, sort_key: Key, value: bytes, ttls: Object) -> Object:
+    put: Object = {"op": "put"} | ttls
     put_member(put, "value", value)
     return with_keys(put, hash_key, sort_key)
 
@@ -175,13 +175,27 @@ class RecordSteps(OnTable, Generic[V]):
 
     @public
     def set(
-        self, hash_key: Key, sort_key: Key, value: V, *, ttl: Duration | None = None, if_version: int | None = None
+        self,
+        hash_key: Key,
+        sort_key: Key,
+        value: V,
+        *,
+        ttl: TTL | None = None,
+        create_ttl: TTL | None = None,
+        if_version: int | None = None,
     ) -> Steps[int]:
-        """Store a value, and return its version. With `if_version=0` the record must not exist."""
+        """Store a value, and return its version. With `if_version=0` the record must not exist.
+
+        `ttl="never"` overrides the table's default TTL. With `create_ttl`, an existing record keeps its expiry.
+        """
         table = self._table
         body, headers = table.codec.encode(value), _precondition(if_version)
-        request = table.request("PUT", "record", (hash_key, sort_key), _ttl_param(ttl), body, headers)
-        return (yield from table.write(request, version_of, lambda: [_as_put(hash_key, sort_key, body, ttl)]))
+        request = table.request("PUT", "record", (hash_key, sort_key), _ttl_params(ttl, create_ttl), body, headers)
+        return (
+            yield from table.write(
+                request, version_of, lambda: [_as_put(hash_key, sort_key, body, ttl_members(ttl, create_ttl))]
+            )
+        )
 
     @public
     def delete(self, hash_key: Key, sort_key: Key, *, if_version: int | None = None) -> Steps[None]:
@@ -190,19 +204,22 @@ class RecordSteps(OnTable, Generic[V]):
         yield from self._write(request, _body_of, hash_key, sort_key, op="delete")
 
     @public
-    def expire(self, hash_key: Key, sort_key: Key, ttl: Duration | None) -> Steps[None]:
-        """Change a record's TTL. None resets it to the table's default, which is usually no TTL."""
-        request = self._table.request("PATCH", "record", (hash_key, sort_key), _ttl_param(ttl) or "&ttl=none")
+    def expire(self, hash_key: Key, sort_key: Key, ttl: TTL | None) -> Steps[None]:
+        """Change a record's TTL. None resets it to the table's default, and "never" makes the record permanent."""
+        request = self._table.request("PATCH", "record", (hash_key, sort_key), _ttl_params(ttl) or "&ttl=none")
         yield from self._write(request, _body_of, hash_key, sort_key, op="expire")
 
     @public
-    def incr(self, hash_key: Key, sort_key: Key, by: int = 1, *, ttl: Duration | None = None) -> Steps[int]:
+    def incr(
+        self, hash_key: Key, sort_key: Key, by: int = 1, *, ttl: TTL | None = None, create_ttl: TTL | None = None
+    ) -> Steps[int]:
         """Increment an integer and return its new value.
 
-        A missing record counts as 0. Without `ttl`, the record keeps its current TTL.
+        A missing record counts as 0. Without `ttl`, the record keeps its current TTL, and a new one gets
+        `create_ttl`. Use "never" for a sequence counter.
         """
         by = operator.index(by)
-        params = f"&by={by:d}&decimal" + _ttl_param(ttl)
+        params = f"&by={by:d}&decimal" + _ttl_params(ttl, create_ttl)
         request = self._table.request("POST", "record/increment", (hash_key, sort_key), params)
         return (yield from self._write(request, _sum_of, hash_key, sort_key, op="increment", by=by))
 
@@ -216,14 +233,18 @@ class RecordSteps(OnTable, Generic[V]):
         where: str | None = None,
         where_args: Sequence[Any] = (),
         create: bool = False,
+        create_ttl: TTL | None = None,
     ) -> Steps[V]:
-        """Atomically update fields of a document if it matches the filter `where`, and return the new value."""
+        """Atomically update fields of a document if it matches the filter `where`, and return the new value.
+
+        The result is None if no record is left, because the update has set $expires to a past time.
+        """
         members = update_members(actions, args, where, where_args) | {"create": create, "return": True}
-        body = to_json(with_keys(members, hash_key, sort_key))
+        body = to_json(with_keys(members | ttl_members(None, create_ttl), hash_key, sort_key))
         request = Request("POST", self._table.path + "/record/update", body)
         raw = yield from self._write(request, _document_of, hash_key, sort_key, op="update")
         try:
-            return cast(V, decode(self._table.codec, raw))
+            return cast(V, None if raw is None else decode(self._table.codec, raw))
         except DecodeError as error:
             error.args, error.applied = (f"the update was applied, but {error}",), True
             raise

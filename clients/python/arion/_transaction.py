@@ -16,7 +16,7 @@ from ._later_writes import noting
 from ._records import Handle, OnTable, version_of
 from ._transport import Steps
 from ._typed_reads import public_value
-from ._values import Duration, Key, Object, V, bytes_member, decode, key_bytes, to_json, with_keys
+from ._values import Key, Object, V, bytes_member, decode, key_bytes, to_json, with_keys
 from .errors import AlreadyExists, ArionError, ConditionFailed, Conflict, InvalidArgument, TableReplaced, UnknownOutcome
 
 # A claim is stored as the owner's name under this sort key, the same format that Go's typed.Unique uses.
@@ -36,10 +36,8 @@ class TransactionSteps(Operations[V]):
         self._written: dict[tuple[bytes, bytes], Object] = {}  # the last operation on each record
         self._failed_read: ArionError | None = None
 
-    def _add(
-        self, operation: Object, hash_key: Key, sort_key: Key, ttl: Duration | None = None, version: int | None = None
-    ) -> Self:
-        super()._add(operation, hash_key, sort_key, ttl, version)
+    def _add(self, operation: Object, hash_key: Key, sort_key: Key, version: int | None = None) -> Self:
+        super()._add(operation, hash_key, sort_key, version)
         self._written[key_bytes(hash_key), key_bytes(sort_key)] = operation
         return self
 
@@ -77,16 +75,18 @@ class TransactionSteps(Operations[V]):
         return cast(V, default if raw is None else decode(self._table.codec, raw))
 
     @public
-    def claim(self, value: Key, owner: str) -> Steps[None]:
+    def claim(self, value: Key, owner: str, *, permanent: bool = False) -> Steps[None]:
         """Reserve a unique value, such as "email:" + address, for an owner.
 
-        Raise AlreadyExists if a different owner holds it.
+        Raise AlreadyExists if a different owner holds it. The table's default TTL applies unless `permanent` is set.
         """
         present = yield from self._read(value, OWNER_KEY)
-        if present is None:
-            self._add({"op": "put", "value": owner}, value, OWNER_KEY)
-        elif present != owner.encode():
+        if present not in (None, owner.encode()):
             raise AlreadyExists(f"{value!r} is already taken")
+        if permanent:
+            self._add({"op": "put", "value": owner, "ttl": "never"}, value, OWNER_KEY)
+        elif present is None:
+            self._add({"op": "put", "value": owner}, value, OWNER_KEY)
 
     @public
     def release(self, value: Key, owner: str) -> Steps[None]:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import InitVar, dataclass
 from datetime import timedelta
 from decimal import Decimal
-from typing import TYPE_CHECKING, Any, Generic, cast
+from typing import TYPE_CHECKING, Any, Generic, Literal, cast
 
 from ._json import Envelope
 from ._json import to_json as to_json  # Re-exported because stored pickles of codecs refer to it here.
@@ -29,6 +29,8 @@ else:
     V = TypeVar("V")
 
 Duration = timedelta | float
+# "never" also overrides the table's default TTL.
+TTL = Duration | Literal["never"]
 Object = dict[str, Any]
 
 
@@ -120,11 +122,20 @@ def seconds(duration: Duration) -> float:
     return duration.total_seconds() if isinstance(duration, timedelta) else duration
 
 
-def ttl_seconds(ttl: Duration) -> int:
-    """Convert a TTL to whole seconds, rounding up so that a record never expires early."""
+def ttl_seconds(ttl: TTL) -> int | str:
+    """Convert a TTL to whole seconds, rounding up so that a record never expires early. "never" is kept."""
+    if isinstance(ttl, str):
+        if ttl != "never":
+            raise InvalidArgument(f'a TTL must be seconds, a timedelta or "never", got {ttl!r}')
+        return ttl
     if seconds(ttl) <= 0:
         raise InvalidArgument(f"a TTL must be positive, got {ttl}")
     return math.ceil(seconds(ttl))
+
+
+def ttl_members(ttl: TTL | None, create_ttl: TTL | None = None) -> Object:
+    given = {"ttl": ttl, "create_ttl": create_ttl}
+    return {name: ttl_seconds(value) for name, value in given.items() if value is not None}
 
 
 @dataclass
