@@ -135,7 +135,8 @@ func (c *Run) CheckUpdate(ctx context.Context, t *client.Table, hashKey, sortKey
 	}
 	f := c.newFilterCheck(client.Query{HashKey: hashKey})
 	f.updated = update.Targets()
-	f.checkTargetsIn(ctx, expr.Row{HashKey: hashKey, SortKey: sortKey, Value: value}, f.updated)
+	record := expr.Row{HashKey: hashKey, SortKey: sortKey, Value: value}
+	f.checkTargetsIn(ctx, record, slices.Concat(f.updated, update.Sources()))
 	return cmp.Or(f.err, c.refuse(f.found...))
 }
 
@@ -153,7 +154,7 @@ func (f *filterCheck) records(ctx context.Context, q client.Query) iter.Seq[expr
 			var page client.QueryPage
 			page, f.err = t.Query(ctx, q)
 			for _, r := range page.Records {
-				if !yield(expr.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value}) {
+				if !yield(expr.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expire: expr.ExpireOf(r.Expires)}) {
 					return
 				}
 			}
@@ -210,7 +211,7 @@ func (f *filterCheck) checkNegations(ctx context.Context) {
 	var unsuitable []string
 	for i, term := range f.terms {
 		isKey := term.Path == "$hash_key" || term.Path == "$sort_key"
-		if !term.IfMissing || isKey {
+		if !term.IfMissing || isKey || (term.Presence && term.Path == expr.ExpiresPath) {
 			continue
 		}
 		// A test such as "is null" asks for the records that lack the field, unless all records do. That too is

@@ -100,9 +100,13 @@ func (f *filterCheck) selectsField(ctx context.Context, path string) bool {
 }
 
 // checkTargets looks for an update such as "set Total = 0" or "set orders.total = 0", which would add a field and leave
-// the field total unchanged.
+// the field total unchanged. It also checks the fields that the update reads.
 func (f *filterCheck) checkTargets(ctx context.Context) {
-	fresh := slices.DeleteFunc(slices.Clone(f.updated), func(path string) bool { return f.selectsField(ctx, path) })
+	if f.update == nil {
+		return
+	}
+	named := slices.Concat(f.updated, f.update.Sources())
+	fresh := slices.DeleteFunc(named, func(path string) bool { return f.selectsField(ctx, path) })
 	if len(fresh) == 0 {
 		return
 	}

@@ -7,11 +7,18 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/plural"
 )
 
-// TTL is like Seconds, but refuses a number that is probably the time of expiry. See CheckTTL.
+// Never is the TTL of a record that does not expire, even in a table with a default TTL.
+const Never = "never"
+
+// TTL is like Seconds, but accepts Never, and refuses a number that is probably the time of expiry. See CheckTTL.
 func TTL(name, text string) (time.Duration, error) {
+	if text == Never {
+		return client.Permanent, nil
+	}
 	ttl, err := Seconds(name, text)
 	return ttl, cmp.Or(err, CheckTTL(name, text))
 }

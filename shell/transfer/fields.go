@@ -161,7 +161,7 @@ func (w *FieldWriter) split(r Record) error {
 	w.cells[sortKeyPlace] = fieldCell{text: r.SortKey, set: true}
 	value := jsontext.Value(r.Value)
 	decodes := (w.all || len(w.paths) > fewFields) && value.Kind() == '{' && value.IsValid()
-	row := expr.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value}
+	row := expr.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expire: expr.ExpireOf(r.Expires)}
 	for i, path := range w.paths {
 		if !decodes || !path.isMember {
 			w.cells[firstFieldPlace+i] = cellOfJSON(expr.Extract(path.Paths, 0, row))

@@ -2,6 +2,7 @@ package records
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/expr"
@@ -46,6 +47,9 @@ func absentFrom(page *client.QueryPage, paths []string) []string {
 
 func warnOfAbsent(c *cli.Run, sources []string) {
 	for _, source := range sources {
+		if strings.Contains(source, expr.ExpiresPath) { // it cannot be misspelt
+			continue
+		}
 		c.PrintWarnings(warn.FieldWithoutValues.New("no row has a value for " + source +
 			`; check its spelling and case, and write a name with dots as $value["a.b"]`))
 	}

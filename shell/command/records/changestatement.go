@@ -48,7 +48,7 @@ func runChangeStatement(ctx context.Context, c *cli.Run, clauses *regexp.Regexp,
 	}
 	text, err := c.Statement()
 	err = cmp.Or(err, c.RefuseStrayWords(), c.RefuseFlags("cannot be combined with a statement; "+form,
-		"where", "set", "remove", "append", "add", "if", "create", "show"))
+		"where", "set", "remove", "rename", "append", "add", "if", "create", "create_ttl", "show"))
 	if err != nil {
 		return err
 	}

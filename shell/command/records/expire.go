@@ -2,7 +2,7 @@ package records
 
 import (
 	"context"
-	"time"
+	"errors"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/shell/cli"
@@ -20,7 +20,7 @@ func ExpiryVerbs() []cli.Verb {
 			Min:     3, Max: 3, Writes: true, Run: runExpire, Related: []string{"persist", "ttl"},
 		}, {
 			Use:     "persist <hash_key> <sort_key>",
-			Short:   "remove the TTL of a record; the table's default_ttl then applies, if it has one",
+			Short:   "remove the TTL of a record",
 			Example: "persist user1 token\npersist user1 token -o json",
 			Min:     2, Max: 2, Writes: true, Run: runPersist, Related: []string{"expire", "ttl"},
 		},
@@ -37,13 +37,23 @@ func runExpire(ctx context.Context, c *cli.Run) error {
 	if ttl == 0 {
 		return cli.Usagef("ttl_in_seconds is 0; use persist to remove a TTL, or del to delete the record")
 	}
-	return setExpiry(ctx, c, ttl)
+	return onRecord(ctx, c, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
+		return c.Acknowledge(t.Expire(ctx, hashKey, sortKey, ttl))
+	})
 }
 
-// runPersist removes a record's TTL. It warns if the record will still expire because the table has a default
-// TTL.
+// runPersist makes a record permanent. If the servers cannot bypass the table's default TTL, it removes the record's
+// own TTL, and warns if the record will still expire.
 func runPersist(ctx context.Context, c *cli.Run) error {
-	if err := setExpiry(ctx, c, 0); err != nil {
+	defaultApplies := false
+	err := onRecord(ctx, c, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
+		err := t.Expire(ctx, hashKey, sortKey, client.Permanent)
+		if errors.Is(err, client.ErrNotSupported) {
+			defaultApplies, err = true, t.Expire(ctx, hashKey, sortKey, client.NoTTL)
+		}
+		return c.Acknowledge(err)
+	})
+	if err != nil || !defaultApplies {
 		return err
 	}
 	if ttl := c.Session.DefaultTTLOf(ctx, c.Session.Table); ttl > 0 {
@@ -51,10 +61,4 @@ func runPersist(ctx context.Context, c *cli.Run) error {
 			"the record is not permanent: it expires in " + ttl.String() + ", which is the table's default_ttl"))
 	}
 	return nil
-}
-
-func setExpiry(ctx context.Context, c *cli.Run, ttl time.Duration) error {
-	return onRecord(ctx, c, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
-		return c.Acknowledge(t.Expire(ctx, hashKey, sortKey, ttl))
-	})
 }

@@ -45,20 +45,26 @@ func RecordVerbs() []cli.Verb {
 			Use:     "incr <hash_key> <sort_key> [increment]",
 			Short:   "increment a record that holds a decimal integer",
 			Example: "incr user1 visits\nincr user1 visits -5",
-			Min:     2, Max: 3, Flags: ttlFlag, Writes: true, Run: runIncr,
+			Min:     2, Max: 3, Flags: incrFlags, Writes: true, Run: runIncr,
 		},
 	}
+}
+
+func incrFlags(f *pflag.FlagSet) {
+	ttlFlag(f)
+	createTTLFlag(f)
 }
 
 func setFlags(f *pflag.FlagSet) {
 	versionFlag(f)
 	ttlFlag(f)
+	createTTLFlag(f)
 	f.Bool("keep_ttl", false, "keep the expiry of an existing record, even if it has none; requires --if_version")
 }
 
 func runSet(ctx context.Context, c *cli.Run) error {
 	var hashKey, sortKey, value []byte
-	ttl, err := ttlOf(c, 3)
+	ttl, createTTL, err := ttlsOf(c, 3)
 	if err := cmp.Or(c.DecodeArgs(&hashKey, &sortKey, &value), err); err != nil {
 		return err
 	}
@@ -66,13 +72,21 @@ func runSet(ctx context.Context, c *cli.Run) error {
 		return cli.Usagef("--keep_ttl requires --if_version, and cannot be combined with a TTL")
 	}
 	return c.OnTable(ctx, func(ctx context.Context, t *client.Table) error {
-		if c.FlagOn("keep_ttl") {
-			return writeIfVersion(ctx, c, t, hashKey, sortKey, client.ReplaceMutation(sortKey, value))
+		put := client.PutMutation(sortKey, value, ttl)
+		if c.FlagOn("keep_ttl") || createTTL != 0 {
+			put = put.WithCreateTTL(createTTL)
 		}
 		if c.Flags.Changed("if_version") {
-			return writeIfVersion(ctx, c, t, hashKey, sortKey, client.PutMutation(sortKey, value, ttl))
+			return writeIfVersion(ctx, c, t, hashKey, sortKey, put)
+		}
+		if createTTL != 0 {
+			_, err := t.Txn(hashKey).Then(put).Commit(ctx)
+			return c.Acknowledge(err)
 		}
 		err := t.SetTTL(ctx, hashKey, sortKey, value, ttl)
+		if err == nil && ttl == client.Permanent {
+			return c.Answered(render.Summary{Text: c.Wording("OK, never expires", "OK")})
+		}
 		// show the TTL, since an unquoted two-word value is easily misparsed as a value and a TTL
 		if err == nil && ttl > 0 {
 			return c.Answered(render.Summary{Text: c.Wording(fmt.Sprintf("OK, expires in %v", ttl), "OK")})
@@ -153,17 +167,30 @@ func runIncr(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return cli.Usagef(fmt.Sprintf("increment is %q, which is not a 64-bit integer", c.Text(2)))
 	}
-	ttl, err := ttlOf(c, len(c.Args))
+	ttl, createTTL, err := ttlsOf(c, len(c.Args))
 	if err != nil {
 		return err
 	}
 	return onRecord(ctx, c, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
-		sum, err := t.IncrTTL(ctx, hashKey, sortKey, by, ttl)
+		var sum int64
+		if createTTL == 0 {
+			sum, err = t.IncrTTL(ctx, hashKey, sortKey, by, ttl)
+		} else {
+			sum, err = commitIncr(ctx, t, hashKey, client.IncrMutation(sortKey, by).WithCreateTTL(createTTL))
+		}
 		if err != nil {
 			return err
 		}
 		return c.Answered(cli.SummaryWith(strconv.FormatInt(sum, 10), "value", sum))
 	})
+}
+
+func commitIncr(ctx context.Context, t *client.Table, hashKey []byte, incr client.Mutation) (sum int64, _ error) {
+	r, err := t.Txn(hashKey).Then(incr).Commit(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(string(r.Records[0].Value), 10, 64)
 }
 
 // onRecord is like cli.Run.OnTable, but also passes f the hash key and sort key from the first two arguments.

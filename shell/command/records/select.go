@@ -101,7 +101,7 @@ func (r *request) openRows(ctx context.Context, c *cli.Run) (func(client.Row) er
 	}
 	out := r.openColumns(c)
 	return func(row client.Row) error {
-		record := expr.Row{HashKey: row.HashKey, SortKey: row.SortKey, Value: row.Value}
+		record := expr.Row{HashKey: row.HashKey, SortKey: row.SortKey, Value: row.Value, Expire: expr.ExpireOf(row.Expires)}
 		whole := map[string]render.Bytes{"$hash_key": row.HashKey, "$sort_key": row.SortKey, "$value": row.Value}
 		cells := make([]any, len(r.columns))
 		for i, col := range r.columns {

@@ -41,6 +41,7 @@ func UpdateVerbs() []cli.Verb {
 func updateFlags(f *pflag.FlagSet) {
 	f.String("set", "", "fields to assign with =, or to increment or decrement with += and -=")
 	f.String("remove", "", "fields to remove")
+	f.String("rename", "", "fields to rename, each written as OLD to NEW")
 	f.String("append", "", "elements to append to arrays, each written as VALUE to PATH")
 	f.String("add", "", "like --append, but skips elements that the array already contains")
 	f.String("if", "", "update only if the record matches this filter")
@@ -50,6 +51,7 @@ func updateFlags(f *pflag.FlagSet) {
 	cli.DryRunFlag(f)
 	f.Bool("yes", false, "skip the confirmation, which is needed only for a statement without a where clause")
 	f.Bool("create", false, "if the record does not exist, create it, starting from {}")
+	createTTLFlag(f)
 	f.Bool("show", false, "show the new value")
 }
 
@@ -58,7 +60,7 @@ func updateFlags(f *pflag.FlagSet) {
 // flag name.
 func readUpdate(c *cli.Run) (actions *expr.Update, filters map[string]string, _ error) {
 	p, err := c.Parameters()
-	if err := cmp.Or(err, c.RefuseEmpty("remove", "append", "add")); err != nil {
+	if err := cmp.Or(err, c.RefuseEmpty("remove", "rename", "append", "add")); err != nil {
 		return nil, nil, err
 	}
 	var given, clauses []string
@@ -72,7 +74,7 @@ func readUpdate(c *cli.Run) (actions *expr.Update, filters map[string]string, _ 
 				return nil, nil, err
 			}
 			filters[name] = filter.String()
-		case "set", "remove", "append", "add":
+		case "set", "remove", "rename", "append", "add":
 			clause, err := p.Update("--"+name, strings.TrimPrefix(name+" ", "set ")+c.FlagText(name))
 			if err != nil {
 				return nil, nil, err
@@ -95,9 +97,12 @@ func runUpdate(ctx context.Context, c *cli.Run) error {
 		return runChangeStatement(ctx, c, updateClauses, updateForm)
 	}
 	actions, filters, err := readUpdate(c)
+	createTTL, ttlErr := createTTLOf(c)
 	switch {
-	case err != nil:
-		return err
+	case err != nil || ttlErr != nil:
+		return cmp.Or(err, ttlErr)
+	case createTTL != 0 && !c.FlagOn("create"):
+		return cli.Usagef("--create_ttl needs --create")
 	case c.Flags.Changed("where"):
 		return updateWhere(ctx, c, filters["where"], actions)
 	case len(c.Args) < 2:
@@ -107,7 +112,10 @@ func runUpdate(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	u := client.Update{Set: actions.String(), If: filters["if"], Create: c.FlagOn("create"), Return: c.FlagOn("show")}
+	u := client.Update{
+		Set: actions.String(), If: filters["if"],
+		Create: c.FlagOn("create"), CreateTTL: createTTL, Return: c.FlagOn("show"),
+	}
 	if u.Return { // validate first: a usage error must mean that nothing was sent
 		if err := c.Session.Printer.CheckView(render.Columns("hash_key", "sort_key", "value")); err != nil {
 			return err
@@ -121,7 +129,7 @@ func runUpdate(ctx context.Context, c *cli.Run) error {
 		if failed, ok := errors.AsType[*client.ConditionError](err); ok {
 			return c.Negative(cli.CodeNotMet, render.Summary{Text: fmt.Sprintf("The condition did not hold, so nothing was written: %v", failed)})
 		}
-		if err == nil && u.Return {
+		if err == nil && r.Value != nil {
 			err = openRecords(c, false)(client.Row{HashKey: hashKey, SortKey: sortKey, Value: r.Value})
 		}
 		if err != nil {
