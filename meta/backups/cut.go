@@ -114,8 +114,16 @@ func (c *cut) prepare(ctx context.Context, number int32, part *cutPart, before s
 
 // pin takes the checkpoints of all shards while all shard leaders pause transaction commits. Every leader is
 // asked to resume commits afterwards, even after an error.
+//
+// A shard serves one cut at a time. Two plans that begin together could make each other fail at every attempt, so
+// they take turns.
 func (c *cut) pin(ctx context.Context) error {
-	err := c.each(ctx, func(ctx context.Context, number int32, part *cutPart) error {
+	unlock, err := c.k.pauses.lockNames(ctx, []string{fmt.Sprint(c.t.ID)}, exclusive)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	err = c.each(ctx, func(ctx context.Context, number int32, part *cutPart) error {
 		return c.askLeader(ctx, number, backup.StepHold, &part.held)
 	})
 	if err == nil {

@@ -34,6 +34,10 @@ func (l *placeLocks) lock(ctx context.Context, at store.Store, mode lockMode) (u
 	if err != nil {
 		return nil, err
 	}
+	return l.lockNames(ctx, names, mode)
+}
+
+func (l *placeLocks) lockNames(ctx context.Context, names []string, mode lockMode) (unlock func(), err error) {
 	for !l.tryLock(names, mode) {
 		if !wait.Sleep(ctx, lockPoll) {
 			return nil, ctx.Err()

@@ -54,6 +54,8 @@ type Scheduler struct {
 	o Options
 
 	locks placeLocks
+	// pauses has the ids of the tables whose commits a backup is pausing.
+	pauses placeLocks
 
 	mu   sync.Mutex
 	runs map[string]*run // by plan
