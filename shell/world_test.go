@@ -60,6 +60,7 @@ func newWorld(cluster *fakekv.Cluster) *world {
 
 		"backup.plans": `[{"Name":"nightly","To":"s3://backups/arion","Every":86400,"Keep":7,"Next":1797562800,"Last":{"ID":"20261217-030000","UnixSec":1797476410,"Bytes":73400320,"Sent":1048576}},` +
 			`{"Name":"other","To":"file:x","Tables":["temp"],"Run":"20261217-040000","Last":{},"Now":{"Shards":4,"Finished":3,"Done":75,"Total":100,"Sent":5}}]`,
+		"backup.coverage": `{}`,
 		"backup.cancel":   `plan "nightly" is ended; what it made stays`,
 		"backup.list":     oneBackup,
 		"backup.place":    `{"Owner":{"Cluster":"arion"}}`,

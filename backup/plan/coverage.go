@@ -12,6 +12,7 @@ type Coverage struct {
 type Held struct {
 	TableID      int32
 	Plan, Backup string
+	To           string // the URL of the location
 	// Archived is set if the table archives its changes to this location, and no newer backup there contains it.
 	Archived bool `json:",omitempty"`
 }

@@ -23,16 +23,24 @@ func IgnoredEndpoint(text string) error {
 	return nil
 }
 
+// RefuseNew returns the error with which a new location at the given URL is refused, if IgnoredEndpoint has one.
+func RefuseNew(text string) error {
+	if ignored := IgnoredEndpoint(text); ignored != nil {
+		return fmt.Errorf("cannot use %s as a new location: %w", text, ignored)
+	}
+	return nil
+}
+
 // CheckEndpoint refuses to write to s, the store at the given URL, if IgnoredEndpoint makes it doubtful that Amazon is
 // meant. A location that already holds backups is accepted.
 func CheckEndpoint(ctx context.Context, s Store, text string) error {
-	ignored := IgnoredEndpoint(text)
-	if ignored == nil {
+	refusal := RefuseNew(text)
+	if refusal == nil {
 		return nil
 	}
 	claimed, err := s.Has(ctx, Mark)
 	if claimed || err != nil {
 		return err
 	}
-	return fmt.Errorf("cannot use %s as a new location: %w", text, ignored)
+	return refusal
 }

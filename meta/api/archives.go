@@ -64,5 +64,5 @@ func (s *Service) checkArchive(ctx context.Context, c catalog.Command, d catalog
 	if err != nil {
 		return fault.Wrap(fault.Invalid, err)
 	}
-	return storeError(store.CheckEndpoint(ctx, at, url))
+	return storeError(s.Backups.CheckEndpoint(ctx, at, url))
 }

@@ -103,7 +103,7 @@ func (k *Scheduler) Coverage(ctx context.Context) plan.Coverage {
 		// A location that no plan uses may have been deleted on purpose.
 		c.Incomplete = c.Incomplete || s == nil || (s.err != nil && len(plans) > 0)
 		if s != nil {
-			c.Tables = append(c.Tables, k.heldTables(state, locations[i], s)...)
+			c.Tables = append(c.Tables, k.heldTables(state, locations[i], plans, s)...)
 			c.Lost = append(c.Lost, s.lostOf(plans)...)
 		}
 	}
@@ -131,11 +131,14 @@ func (k *Scheduler) plansByLocation(state *catalog.State) map[string][]plan.Plan
 	return all
 }
 
-func (k *Scheduler) heldTables(state *catalog.State, location string, s *survey) (all []plan.Held) {
+func (k *Scheduler) heldTables(state *catalog.State, location string, plans []plan.Plan, s *survey) (all []plan.Held) {
+	if len(plans) > 0 {
+		location = plans[0].To // as the operator has written it
+	}
 	for _, t := range state.Tables() {
 		if b, ok := s.held[t.Number]; ok && t.Status == catalog.StatusAvailable {
 			archived := b.newest && k.o.Stores.Same(t.Envs[setting.ArchiveChanges], location)
-			all = append(all, plan.Held{TableID: t.ID, Plan: b.plan, Backup: b.id, Archived: archived})
+			all = append(all, plan.Held{TableID: t.ID, Plan: b.plan, Backup: b.id, To: location, Archived: archived})
 		}
 	}
 	return all

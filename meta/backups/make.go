@@ -372,7 +372,7 @@ func (k *Scheduler) Check(ctx context.Context, url string) (store.Store, error) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	if err := store.CheckEndpoint(ctx, at, url); err != nil {
+	if err := k.CheckEndpoint(ctx, at, url); err != nil {
 		return nil, err
 	}
 	if err := store.CheckKey(ctx, at, store.Mark); err != nil {

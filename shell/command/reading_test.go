@@ -5,7 +5,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -106,7 +105,8 @@ func TestDocumentsAreShownAsJSON(t *testing.T) {
 func TestTableShowHasAllOnOneScreen(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.says("shard.list", twoShards)
-		s.says("backup.plans", fmt.Sprintf(`[{"Name":"all","To":"file:b","Last":{"Whole":%d}},{"Name":"few","Tables":["other"],"Last":{"Error":"full"}}]`, time.Now().Unix()))
+		s.says("backup.plans", `[{"Name":"all","To":"file:b"},{"Name":"few","Tables":["other"],"Last":{"Error":"full"}}]`)
+		s.says("backup.coverage", `{"Tables":[{"TableID":1,"Plan":"all","Backup":"20261217-030000-all","To":"file:b"}]}`)
 		s.ok("envs set changes.keep 1h default_ttl 5")
 		s.ok(`envs set records.indexes '[{"name":"by_city","paths":["city","age"]}]'`)
 		s.ok("group create mailer")

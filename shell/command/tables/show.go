@@ -2,6 +2,7 @@ package tables
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +13,8 @@ import (
 	"github.com/arionkv/arion/internal/patience"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -135,8 +138,7 @@ func groupsOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table) an
 	return all.listing()
 }
 
-// lastBackupOf lists the last backup of each plan that covers t. A plan is included only if its last attempt
-// failed, or if it has completed a backup since t was created.
+// lastBackupOf lists the newest intact backup of t in each location, and the plans for t that are failing.
 func lastBackupOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table) any {
 	ctx, cancel := context.WithTimeout(ctx, patience.For(ctx, c.Session.Timeout, factTimeout))
 	defer cancel()
@@ -144,21 +146,26 @@ func lastBackupOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table
 	if err != nil {
 		return unknown(err)
 	}
+	coverage, err := admin.Call(ctx, a, metacmd.BackupCoverage)
+	if err != nil {
+		return unknown(err)
+	}
+	backups := ops.LastBackups(plans, coverage, t.ID, t.Name)
+	if len(backups) == 0 && coverage.Incomplete {
+		return unknown(errors.New("not all backup locations could be examined"))
+	}
 	var all items
-	for _, p := range plans {
-		if len(p.Tables) > 0 && !slices.Contains(p.Tables, t.Name) || slices.Contains(p.Last.Missing, t.Name) {
-			continue
-		}
-		object, when := map[string]any{"plan": p.Name, "to": p.To, "time": nil, "error": cli.OrNil(p.Last.Error)}, "none"
-		if p.Last.Whole > 0 && p.Last.Whole >= t.Created.Unix() {
-			when = time.Unix(p.Last.Whole, 0).UTC().Format(time.RFC3339)
+	for _, b := range backups {
+		object, when := map[string]any{"plan": b.Plan, "to": b.To, "time": nil, "error": cli.OrNil(b.Error)}, "none"
+		if !b.Began.IsZero() {
+			when = b.Began.Format(time.RFC3339)
 			object["time"] = when
 		}
-		if line := fmt.Sprintf("%s to %s, plan %s", when, p.To, p.Name); p.Failed() {
-			all.add(line+"; its last attempt failed: "+p.Last.Error, object)
-		} else if object["time"] != nil {
-			all.add(line, object)
+		line := fmt.Sprintf("%s to %s, plan %s", when, b.To, b.Plan)
+		if b.Error != "" {
+			line += "; its last attempt failed: " + b.Error
 		}
+		all.add(line, object)
 	}
 	return all.listing()
 }
