@@ -33,6 +33,28 @@ func (s *Service) SetDuplications(ctx context.Context, state *catalog.State, t *
 	return err
 }
 
+// keepRemovedFilters completes an update that removes a duplication's filter, or omits one that was removed earlier.
+// Without a record of that filter, the senders would send the unsent writes that it had excluded.
+func keepRemovedFilters(t *catalog.Table, c *catalog.UpdateEnvs, nowMS uint64) {
+	former, _ := Duplications(t) // a setting that fails to parse has no effect
+	for at, key := range c.Keys {
+		if c.Op != catalog.EnvSet || key != setting.DuplicateTo {
+			continue
+		}
+		all, _ := setting.ParseDuplications(c.Values[at]) // it is valid or empty
+		for _, old := range former {
+			i := slices.IndexFunc(all, func(d setting.Duplication) bool { return d.ID == old.ID })
+			old.SetFilter(nil, nowMS)
+			if i < 0 || len(old.RemovedFilter) == 0 || len(all[i].Filter) > 0 || len(all[i].RemovedFilter) > 0 {
+				continue
+			}
+			all[i].RemovedFilter, all[i].RemovedMS = old.RemovedFilter, old.RemovedMS
+			c.Values = slices.Clone(c.Values)
+			c.Values[at] = setting.DuplicationsText(all)
+		}
+	}
+}
+
 // AddDuplication starts duplicating t to a table in the cluster that has the given meta servers. It does not
 // contact those servers. If the destination is already configured, it is returned and added is false.
 func (s *Service) AddDuplication(ctx context.Context, state *catalog.State, t *catalog.Table, metas []string, table string) (d setting.Duplication, added bool, err error) {
