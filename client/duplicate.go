@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -30,6 +31,16 @@ func (t toolTable) Duplicate(
 	if changes != nil {
 		arg.Changes = changes.AppendTo(make([]byte, 0, changes.Size()))
 	}
+	return prepare(t.Table, &opDuplicate, key.HashIn(slot), frame.RPCArionDuplicate, arg, decodeDuplicated).wait(ctx)
+}
+
+func (t toolTable) DuplicateChecked(
+	ctx context.Context, changes *kv.Duplicate, check toolapi.Leftovers,
+) (toolapi.Duplicated, error) {
+	slot := uint16(changes.Slots.From)
+	arg := &arion.DuplicateRequest{Slot: int32(slot), Table: int64(changes.Table)}
+	arg.Changes = changes.AppendTo(make([]byte, 0, changes.Size()))
+	arg.Rules, _ = json.Marshal(check) // plain data always marshals
 	return prepare(t.Table, &opDuplicate, key.HashIn(slot), frame.RPCArionDuplicate, arg, decodeDuplicated).wait(ctx)
 }
 
@@ -64,7 +75,7 @@ func decodeDuplicated(c *pendingCall, body []byte) (toolapi.Duplicated, error) {
 			ReleaseLevel: *cmp.Or(resp.ReleaseLevel, new(int32)),
 			Table:        uint64(resp.Table), Slots: key.Slots{From: uint32(resp.FirstSlot), To: uint32(resp.EndSlot)},
 			History: uint64(resp.History), Known: uint64(resp.Known), Next: clone(resp.CopyNext), Restored: resp.Restored != nil && *resp.Restored,
-			Rules: clone(resp.Rules), Hidden: resp.Hidden != nil && *resp.Hidden,
+			Rules: clone(resp.Rules), Hidden: resp.Hidden != nil && *resp.Hidden, Unchecked: resp.Hidden == nil,
 		}, nil
 	case code.ChildRegistered:
 		return toolapi.Duplicated{}, toolapi.ErrShardSplit

@@ -51,12 +51,16 @@ func (h *handover) checkEarlierWipes(ctx context.Context) error {
 	if !ok {
 		return err
 	}
-	return checkWipesOf(ctx, there, here)
+	err = checkWipesOf(ctx, there, here)
+	if errors.Is(err, toolapi.ErrUnchecked) && !h.KeepLaterWrites {
+		return nil // the comparison will show that the other table has every local record
+	}
+	return err
 }
 
 // checkWipesOf fails if a wipe or truncation of the first table applies to a live record of the second.
 func checkWipesOf(ctx context.Context, wiped, kept linkedTable) error {
-	hidden, err := hidesRecords(ctx, wiped, kept)
+	hidden, err := toolapi.Hides(ctx, wiped.DuplicateRules, kept.DuplicateRules, key.AllSlots)
 	switch {
 	case errors.Is(err, client.ErrDenied):
 		return &Failure{Kind: client.ErrDenied, Cause: err,
@@ -66,6 +70,11 @@ func checkWipesOf(ctx context.Context, wiped, kept linkedTable) error {
 		return &Failure{Kind: client.ErrTimeout, Cause: err, Why: err.Error(),
 			What:   "the check for earlier wipes did not finish, and nothing was changed",
 			Advice: "the check may scan both tables; run the command again with a longer --timeout"}
+	case errors.Is(err, toolapi.ErrUnchecked):
+		return &Failure{Kind: ErrState, Cause: err,
+			What: fmt.Sprintf("%s was wiped or truncated earlier, and the servers of %s are too old to check whether "+
+				"that would delete its records", wiped.description, kept.description),
+			Advice: "upgrade those servers, or drop or rename the receiving table and run dup add"}
 	case hidden:
 		return &Failure{Kind: ErrState,
 			What: fmt.Sprintf("%s was wiped or truncated earlier, and duplication would apply that to older records of %s",
@@ -74,26 +83,4 @@ func checkWipesOf(ctx context.Context, wiped, kept linkedTable) error {
 				"need, and run dup add on the other one"}
 	}
 	return err
-}
-
-func hidesRecords(ctx context.Context, wiped, kept toolapi.Table) (bool, error) {
-	for slot := uint32(0); slot < key.SlotCount; {
-		source, err := wiped.DuplicateRules(ctx, uint16(slot), nil, nil)
-		if err != nil {
-			return false, err
-		}
-		end := max(source.Slots.To, slot+1)
-		for from := []byte(nil); len(source.Rules) > 0 && slot < end; {
-			checked, err := kept.DuplicateRules(ctx, uint16(slot), source.Rules, from)
-			if err != nil || checked.Hidden {
-				return checked.Hidden, err
-			}
-			from = checked.Next
-			if len(from) == 0 {
-				slot = max(checked.Slots.To, slot+1)
-			}
-		}
-		slot = end
-	}
-	return false, nil
 }

@@ -56,6 +56,10 @@ func (f *Front) duplicate(req *rpc.Request, arg *arion.DuplicateRequest) {
 		f.inbound.DuplicateRules(req.Who(), req.AppID, uint16(arg.Slot), rules, from, reply)
 		return
 	}
+	if w != nil && len(arg.Rules) > 0 {
+		f.inbound.DuplicateChecked(req.Who(), req.AppID, uint16(arg.Slot), w, arg.Rules, reply)
+		return
+	}
 	f.inbound.Duplicate(req.Who(), req.AppID, uint16(arg.Slot), uint64(arg.Table), w, reply)
 }
 

@@ -31,6 +31,8 @@ type Duplicated struct {
 	// Rules and Hidden are the results of DuplicateRules.
 	Rules  []byte
 	Hidden bool
+	// Unchecked says that the server is too old to list or check rules.
+	Unchecked bool
 }
 
 // ErrShardSplit means that the shard no longer stores all of a request's slots.

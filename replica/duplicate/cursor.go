@@ -58,6 +58,14 @@ type cursor struct {
 	Cluster int64 `json:",omitempty"`
 	// OwedMS, if not 0, is the time from which the destination may lack deletes until the current copy ends.
 	OwedMS uint64 `json:",omitempty"`
+	// First is set until the first copy into Table is complete.
+	First bool `json:",omitempty"`
+	// Had is the version up to which the destination had received all changes before the current copy.
+	Had uint64 `json:",omitempty"`
+	// Returns says that the destination table has been duplicated to this shard, and Relays that the shard has held
+	// records from a third table.
+	Returns bool `json:",omitempty"`
+	Relays  bool `json:",omitempty"`
 }
 
 // owedForever is the OwedMS of a destination that may lack deletes of any age.
@@ -68,7 +76,43 @@ func (c *cursor) anew() cursor {
 	return cursor{
 		Anew: true, At: c.At, Recovered: c.Recovered, RestampedMS: c.RestampedMS, Former: cmp.Or(c.Table, c.Former),
 		Metas: c.Metas, Given: c.Given, Cluster: c.Cluster, Filtered: c.Filtered, OwedMS: cmp.Or(c.OwedMS, c.UntilMS),
+		Places: c.Places, First: c.First, Had: c.delivered(), Returns: c.Returns, Relays: c.Relays,
 	}
+}
+
+// delivered returns the version up to which the destination has received all changes.
+func (c *cursor) delivered() uint64 {
+	if c.Table == 0 || c.Copying {
+		return c.Had
+	}
+	return c.At.Version
+}
+
+// distrust notes that the destination may have lost anything that it has received.
+func (c *cursor) distrust() { c.OwedMS, c.Had = owedForever, 0 }
+
+// meet adapts a cursor that has yet to begin to the destination's shards, as they are now.
+func (c *cursor) meet(places []toolapi.Duplicated) {
+	if table := places[0].Table; table != c.Former {
+		c.OwedMS, c.Had = 0, 0
+		if c.Former != 0 && places[0].Restored {
+			c.distrust()
+		}
+		c.Former, c.First = table, true
+		c.Places = nil
+	}
+	for _, d := range places {
+		if p := c.placeOf(d.Slots.From); p != nil && p.History != d.History {
+			c.distrust()
+		}
+	}
+}
+
+func remoteShards(places []toolapi.Duplicated) (all []remoteShard) {
+	for _, d := range places {
+		all = append(all, remoteShard{d.Slots, d.History, d.Known})
+	}
+	return all
 }
 
 // remoteShard describes a shard of the destination as it was when the duplication began. Its children

@@ -53,6 +53,8 @@ type Source interface {
 	SettledBefore(nowMS uint64) (uint64, error)
 	Receipts(from []byte, maxBytes int) (page, next []byte, err error)
 	CopyPart(from []byte, maxBytes int) (shard.Part, error)
+	CopiedRules() ([]byte, error)
+	HiddenBy(rules, from []byte) (hidden bool, next []byte, _ error)
 	Sent(duplication uint64) ([]byte, error)
 	NoteSent(duplication uint64, cursor []byte, done func(error))
 	Restamp(r command.Restamp, done func(error))
@@ -69,6 +71,8 @@ type remote interface {
 	// Otherwise it returns 0.
 	Successor(ctx context.Context, model setting.Model) (uint64, error)
 	Duplicate(ctx context.Context, slot uint16, sender uint64, changes *kv.Duplicate) (toolapi.Duplicated, error)
+	DuplicateChecked(ctx context.Context, changes *kv.Duplicate, check toolapi.Leftovers) (toolapi.Duplicated, error)
+	DuplicateRules(ctx context.Context, slot uint16, rules, from []byte) (toolapi.Duplicated, error)
 	DuplicateToPegasus(ctx context.Context, clusterID int8, changes []feed.Change) error
 	Partitions(ctx context.Context) (int, error)
 }
@@ -233,6 +237,8 @@ const (
 	sendTimeout  = 10 * time.Second
 	// pause follows an error.
 	pause = time.Second
+	// stoppedRest is the ratio of the further pause after a failed check, which may scan a shard, to its duration.
+	stoppedRest = 10
 	// noteEvery is how often a moving cursor is stored, which bounds what a new leader sends twice.
 	// idleNote is the interval while there are no changes.
 	noteEvery = 5 * time.Second
@@ -271,6 +277,7 @@ func (s *sending) run(ctx context.Context) {
 	log := s.runner.log.WithFields(logrus.Fields{"table": s.Table, "shard": s.Shard, "to": s.status.To})
 	failing := false
 	for ctx.Err() == nil {
+		began := time.Now()
 		err := s.step(ctx)
 		if errors.Is(err, client.ErrTableReplaced) {
 			err = s.adoptSuccessor(ctx)
@@ -288,12 +295,15 @@ func (s *sending) run(ctx context.Context) {
 			log.WithField("reason", anew.why).Info("restarting duplication with a full copy of the table")
 			s.cursor = s.cursor.anew()
 			if anew == errRecovered {
-				s.cursor.OwedMS = owedForever
+				s.cursor.distrust()
 			}
 			continue
 		case !failing:
 			log.WithError(err).Warn("cannot send changes to the destination cluster; retrying")
 			failing = true
+		}
+		if errors.Is(err, errEarlierWipe) || errors.Is(err, errLostEarlier) || errors.Is(err, errDeletesMissed) {
+			wait.Sleep(ctx, stoppedRest*time.Since(began))
 		}
 		wait.Sleep(ctx, pause)
 	}
@@ -356,6 +366,7 @@ func (s *sending) loadCursor(ctx context.Context) error {
 	s.cursor, s.loaded = decodeCursor(b), err == nil
 	if s.cursor.Table != 0 && !s.cursor.Slots.Holds(s.Source.Slots()) {
 		// A split that was tried again: meanwhile the parent has passed over the changes of this half.
+		s.cursor.Copying, s.cursor.Had = true, 0
 		return errAnew{"the shard inherited a cursor for a different slot range"}
 	}
 	return err

@@ -76,7 +76,7 @@ func inWorld(t *testing.T, to setting.Duplication, test func(*testing.T, *world)
 func (w *world) connectWith(connect func() (remote, error)) {
 	w.runner.connect = func(context.Context, *setting.Duplication, metaGroup) (remote, metaGroup, error) {
 		to, err := connect()
-		return to, metaGroup{}, err
+		return withoutLeftovers{to}, metaGroup{}, err
 	}
 }
 
@@ -150,6 +150,10 @@ func (w *world) CopyPart(from []byte, _ int) (shard.Part, error) {
 	w.copies++
 	return shard.Part{From: from, To: key.StoredEnd, Last: true}, nil
 }
+
+func (*world) CopiedRules() ([]byte, error) { return nil, nil }
+
+func (*world) HiddenBy(_, _ []byte) (bool, []byte, error) { return false, nil, nil }
 
 func (w *world) Sent(uint64) ([]byte, error) {
 	defer w.lock()()
@@ -236,6 +240,26 @@ func (w *world) Duplicate(_ context.Context, slot uint16, _ uint64, d *kv.Duplic
 		w.there[string(c.Key)] = string(c.Value)
 		return nil
 	})
+}
+
+func (*world) DuplicateChecked(context.Context, *kv.Duplicate, toolapi.Leftovers) (toolapi.Duplicated, error) {
+	panic("withoutLeftovers replaces this method")
+}
+
+// withoutLeftovers passes the parts of a first copy to the Duplicate method of a world or of its wrapper.
+type withoutLeftovers struct{ remote }
+
+func (r withoutLeftovers) DuplicateChecked(
+	ctx context.Context, d *kv.Duplicate, _ toolapi.Leftovers,
+) (toolapi.Duplicated, error) {
+	return r.Duplicate(ctx, uint16(d.Slots.From), d.Table, d)
+}
+
+// afterFirstCopy makes the next copy a later one, which implies deletes.
+func (w *world) afterFirstCopy() { w.cursor = (&cursor{Anew: true, Former: w.number}).encode() }
+
+func (*world) DuplicateRules(context.Context, uint16, []byte, []byte) (toolapi.Duplicated, error) {
+	return toolapi.Duplicated{Slots: key.AllSlots}, nil
 }
 
 func (w *world) DuplicateToPegasus(_ context.Context, _ int8, changes []feed.Change) error {

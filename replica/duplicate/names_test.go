@@ -94,7 +94,7 @@ func TestTheNextSenderKnowsReplacedMetaServers(t *testing.T) {
 		w.runner.connect = func(_ context.Context, _ *setting.Duplication, learnt metaGroup) (remote, metaGroup, error) {
 			defer w.lock()()
 			tried = learnt
-			return w, found, nil
+			return withoutLeftovers{w}, found, nil
 		}
 		require.Equal(t, "new:1", w.run(time.Second).Metas)
 

@@ -36,6 +36,7 @@ func TestEveryShardHearsOfReceiptsThroughoutACopy(t *testing.T) {
 			return slowReceiver{w, oldestReceiver}, nil
 		})
 		w.fill("v")
+		w.afterFirstCopy()
 		require.Empty(t, w.run(150*time.Second).Error)
 		heard := map[key.Slots]int{}
 		for _, d := range w.received {

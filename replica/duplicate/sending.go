@@ -2,6 +2,7 @@ package duplicate
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,6 +38,7 @@ type sending struct {
 	news     bool // something was sent since the cursor was written down
 	notedAt  time.Time
 	probedAt time.Time
+	doubts   bool                 // the destination has reported leftovers for the current part of a copy
 	places   []toolapi.Duplicated // shards that take over, in order; none = to be asked for
 
 	settledAt   time.Time // of the last report, see track.go
@@ -167,10 +169,10 @@ func (s *sending) tell(err error) {
 func (s *sending) known(table uint64) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.at.Table != table || s.at.Copying || s.at.Filtered {
+	if cmp.Or(s.at.Table, s.at.Former) != table || s.at.Filtered {
 		return 0
 	}
-	return s.at.At.Version
+	return s.at.delivered()
 }
 
 // oldestReceiver is the lowest release level of a destination. The previous release may still run at this level.
@@ -199,6 +201,7 @@ func (s *sending) ask(ctx context.Context) error {
 		if (s.into() != 0 && d.Table != s.into()) || (len(places) > 0 && d.Table != places[0].Table) {
 			return client.ErrTableReplaced
 		}
+		s.cursor.Returns = s.cursor.Returns || d.Known > 0
 		places = append(places, d)
 		slot = max(d.Slots.To, slot+1)
 	}
@@ -245,28 +248,26 @@ func (s *sending) begin(ctx context.Context) error {
 	next := cursor{Table: pegasusTable, At: now.At, BeganMS: now.UntilMS, UntilMS: now.UntilMS, Copying: !s.To.NoCopy || s.cursor.Anew}
 	next.Metas, next.Given, next.RestampedMS = s.cursor.Metas, s.cursor.Given, s.cursor.RestampedMS
 	next.Cluster = s.cursor.Cluster
-	next.Filtered, next.OwedMS = s.cursor.Filtered, s.cursor.OwedMS
 	earlier := s.cursor.At.History
-	next.Recovered = s.cursor.Recovered || earlier != 0 && earlier != now.At.History
+	next.Recovered = s.cursor.Recovered || (earlier != 0 && earlier != now.At.History)
 	if !s.To.ToPegasus() {
 		s.places = nil
 		if err := s.ask(ctx); err != nil {
 			return err
 		}
-		next.Table = s.places[0].Table
-		first := next.Table != s.cursor.Former
-		if first {
-			next.OwedMS = 0
-			if s.cursor.Former != 0 && s.places[0].Restored {
-				next.OwedMS = owedForever
+		s.cursor.meet(s.places)
+		if earlier == 0 && s.To.Into == 0 { // whoever sets Into has made this check
+			if err := s.checkEarlierWipes(ctx); err != nil {
+				return err
 			}
 		}
-		for _, d := range s.places {
-			if first { // the destination keeps its own records, even if this table has wiped its copies of them
-				d.Known = 0
-			}
-			next.Places = append(next.Places, remoteShard{d.Slots, d.History, d.Known})
-		}
+		next.Table, next.Places = s.places[0].Table, remoteShards(s.places)
+	}
+	next.Filtered, next.OwedMS = s.cursor.Filtered, s.cursor.OwedMS
+	next.First = s.cursor.First
+	next.Returns, next.Relays = s.cursor.Returns, s.cursor.Relays
+	if !next.Recovered {
+		next.Had = s.cursor.Had
 	}
 	before := s.cursor
 	s.cursor, s.announcedAt = next, time.Time{}
@@ -286,39 +287,28 @@ func (s *sending) copy(ctx context.Context) error {
 		return err
 	}
 	began := time.Now()
-	part, err := s.Source.CopyPart(s.cursor.From, pageBytes)
+	part, err := s.nextPart(ctx)
 	if err != nil {
 		return err
 	}
 	if err := jobs.Pace(ctx, len(part.Page), began); err != nil {
 		return err
 	}
-	if err := s.send(ctx, part.Page, &part, tracking{}); err != nil {
+	err = s.send(ctx, part.Page, &part, tracking{})
+	if errors.Is(err, errLeftovers) {
+		return s.doubt()
+	}
+	if err != nil {
 		return err
 	}
-	s.cursor.From = part.To
+	s.cursor.From, s.doubts = part.To, false
 	if part.Last {
 		s.cursor.Copying, s.cursor.Recovered, s.cursor.From = false, false, nil
-		s.cursor.OwedMS = 0
+		s.cursor.OwedMS, s.cursor.Had = 0, 0
+		s.cursor.First = false
 	}
 	if part.Last || s.runner.now().Sub(s.notedAt) > noteEvery {
 		return s.note(ctx)
-	}
-	return nil
-}
-
-// checkCopy returns an error if a full copy would miss deletes, or send records that a filter had excluded.
-//
-// A filtered copy, or one to Apache Pegasus, does not delete the records that it lacks. It carries deletes only as
-// tombstones, which expire.
-func (s *sending) checkCopy() error {
-	const remedy = "to copy the table afresh, run dup rm, drop or rename the destination table, and run dup add"
-	expired := s.cursor.OwedMS != 0 && s.runner.now().Sub(time.UnixMilli(int64(s.cursor.OwedMS))) > maxOwed
-	switch {
-	case s.cursor.Filtered && s.filter == nil:
-		return stopped("a full copy is needed, which would send the records that the removed filter had excluded; %s", remedy)
-	case expired && (s.cursor.Filtered || s.To.ToPegasus()):
-		return stopped("the destination may lack deletes that this table no longer remembers; %s", remedy)
 	}
 	return nil
 }
@@ -431,6 +421,7 @@ func (s *sending) watch(ctx context.Context) error {
 type request struct {
 	to toolapi.Duplicated
 	kv.Duplicate
+	check toolapi.Leftovers // To is empty if there is nothing to check
 }
 
 // send gives the changes of a page to the shards that take them over. part says that it is that of a
@@ -513,10 +504,7 @@ func (s *sending) requests(part *shard.Part) []request {
 			upper = part.To
 		}
 		if bytes.Compare(lower, upper) < 0 {
-			r.Copied = kv.Copied{From: lower, To: upper, BeganMS: s.cursor.BeganMS}
-			if p := s.cursor.placeOf(d.Slots.From); p != nil {
-				r.Copied.Known = p.Known
-			}
+			s.cover(r, lower, upper)
 		}
 	}
 	return all
@@ -527,7 +515,8 @@ func (s *sending) requests(part *shard.Part) []request {
 // two-way duplication does not loop. A copy includes them, since a record missing from it counts as
 // deleted.
 func (s *sending) route(ctx context.Context, requests []request, own key.Slots, version uint64, c *feed.Change, copied bool) error {
-	if c.Origin.Table == s.cursor.Table && !copied {
+	s.cursor.noteOrigin(c, s.Number)
+	if (c.Origin.Table == s.cursor.Table && !copied) || isPlaceholder(c) {
 		return nil
 	}
 	if s.Model == setting.ModelBins && c.Kind == feed.Put && len(c.Value) == 0 {
@@ -535,6 +524,9 @@ func (s *sending) route(ctx context.Context, requests []request, own key.Slots, 
 	}
 	if passes, err := s.passes(c); !passes {
 		return err
+	}
+	if copied && s.needsOnlyKey(version, c) {
+		*c = feed.Change{Kind: feed.Remove, Key: c.Key, TimeMS: placeholderMS}
 	}
 	full := false
 	for i := range requests {
@@ -582,7 +574,7 @@ func (s *sending) deliver(ctx context.Context, requests []request) error {
 	errs := make([]error, len(requests))
 	var all panics.WaitGroup
 	for i := range requests {
-		if r := &requests[i]; len(r.Page) > 0 || len(r.Copied.To) > 0 || r.Track.SettledMS > 0 {
+		if r := &requests[i]; len(r.Page) > 0 || len(r.Copied.To) > 0 || len(r.check.To) > 0 || r.Track.SettledMS > 0 {
 			all.Go(func() { errs[i] = s.request(ctx, r) })
 		}
 	}
@@ -600,20 +592,36 @@ func (s *sending) deliver(ctx context.Context, requests []request) error {
 //
 // Calls run concurrently, and only read the cursor.
 func (s *sending) request(ctx context.Context, r *request) error {
-	for {
-		d, err := s.to.Duplicate(ctx, uint16(r.Slots.From), s.Number, &r.Duplicate)
-		if err != nil {
+	if len(r.Copied.To) > 0 || len(r.check.To) == 0 {
+		err := s.repeat(&r.Copied.From, func() (toolapi.Duplicated, error) {
+			return s.to.Duplicate(ctx, uint16(r.Slots.From), s.Number, &r.Duplicate)
+		})
+		if err != nil || len(r.check.To) == 0 {
 			return err
 		}
-		if d.Table != s.cursor.Table {
+		r.Copied = kv.Copied{}
+	}
+	return s.repeat(&r.check.From, func() (toolapi.Duplicated, error) {
+		return s.to.DuplicateChecked(ctx, &r.Duplicate, r.check)
+	})
+}
+
+// repeat makes a call until the receiver has finished the range that begins at from.
+func (s *sending) repeat(from *[]byte, call func() (toolapi.Duplicated, error)) error {
+	for {
+		d, err := call()
+		switch {
+		case err != nil:
+			return err
+		case d.Table != s.cursor.Table:
 			return client.ErrTableReplaced
-		}
-		if !s.cursor.fits(&d) {
+		case !s.cursor.fits(&d):
 			return errRecovered
-		}
-		if len(d.Next) == 0 {
+		case d.Hidden:
+			return errLeftovers
+		case len(d.Next) == 0:
 			return nil
 		}
-		r.Copied.From = d.Next
+		*from = d.Next
 	}
 }

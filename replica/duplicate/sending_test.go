@@ -83,6 +83,7 @@ func TestPartsOfACopyCoverAllKeysOnce(t *testing.T) {
 	inWorld(t, toArion, func(t *testing.T, w *world) {
 		w.shards = 4
 		w.fill("value")
+		w.afterFirstCopy()
 		w.run(time.Second)
 		next := map[string][]byte{}
 		for _, d := range w.copiedParts() {
@@ -242,6 +243,7 @@ func TestPartIsRepeatedUntilTheReceiverIsThrough(t *testing.T) {
 		first, _ := key.AllSlots.Bounds()
 		next := map[string][]byte{string(first): []byte("aaaa"), "aaaa": []byte("bbbb")}
 		w.shards = 1
+		w.afterFirstCopy()
 		w.tap().answer = func(part *kv.Duplicate, d *toolapi.Duplicated) {
 			if part != nil {
 				d.Next = next[string(part.Copied.From)]
@@ -294,7 +296,7 @@ func TestCopyOfARecoveredShardImpliesNoDeletes(t *testing.T) {
 		}
 		w.fill("old")
 		w.run(0)
-		require.True(t, impliesDeletes(), "the first copy")
+		require.False(t, impliesDeletes(), "the first copy")
 
 		w.recovered++
 		w.fill("new")

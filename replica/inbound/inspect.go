@@ -1,9 +1,15 @@
 package inbound
 
 import (
+	"encoding/json"
+	"fmt"
+
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/internal/toolapi"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/record"
 )
 
 // DuplicateRules lists the wipes and truncations of the shard that owns slot. If it is given another table's rules, it
@@ -12,7 +18,7 @@ import (
 func (in *Receiver) DuplicateRules(
 	who *auth.Caller, table int32, slot uint16, rules, from []byte, done func(Duplicated, error),
 ) {
-	in.inspect(who, table, slot, done, func(r *host.Replica, out *Duplicated) (err error) {
+	in.inspect(who, acl.Read, table, slot, done, func(r *host.Replica, out *Duplicated) (err error) {
 		if len(rules) == 0 {
 			out.Rules, err = r.CopiedRules()
 		} else {
@@ -22,11 +28,41 @@ func (in *Receiver) DuplicateRules(
 	})
 }
 
+// DuplicateChecked applies a part of a full copy as Duplicate does, and then sets Hidden if the shard has one of the
+// toolapi.Leftovers that check encodes.
+func (in *Receiver) DuplicateChecked(
+	who *auth.Caller, table int32, slot uint16, w *kv.Duplicate, check []byte, done func(Duplicated, error),
+) {
+	var l toolapi.Leftovers
+	if err := json.Unmarshal(check, &l); err != nil {
+		done(Duplicated{}, fmt.Errorf("%w: malformed check for leftovers: %w", kv.ErrInvalid, err))
+		return
+	}
+	mayHaveHad := func(h record.Header) bool {
+		if h.Origin == (record.Origin{}) {
+			return h.Index <= l.Known
+		}
+		return (l.Relayed || h.Origin.Table == w.Table) && h.WriteTimeMS < l.BeforeMS
+	}
+	find := func(r *host.Replica, out *Duplicated) (err error) {
+		out.Hidden, out.Next, err = r.HasLeftover(w, l.From, l.To, mayHaveHad)
+		return err
+	}
+	in.Duplicate(who, table, slot, w.Table, w, func(out Duplicated, err error) {
+		if err != nil {
+			done(out, err)
+			return
+		}
+		go in.inspect(who, acl.Write, table, slot, done, find) // this may be the shard's goroutine, which must not wait
+	})
+}
+
 // inspect calls read on the leader of the shard that owns slot, after a read barrier.
 func (in *Receiver) inspect(
-	who *auth.Caller, table int32, slot uint16, done func(Duplicated, error), read func(*host.Replica, *Duplicated) error,
+	who *auth.Caller, right acl.Rights, table int32, slot uint16, done func(Duplicated, error),
+	read func(*host.Replica, *Duplicated) error,
 ) {
-	r, err := in.gate.AdmitToWholeShard(who, acl.Read, table, slot)
+	r, err := in.gate.AdmitToWholeShard(who, right, table, slot)
 	if err != nil {
 		done(Duplicated{}, err)
 		return

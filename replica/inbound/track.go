@@ -2,6 +2,7 @@ package inbound
 
 import (
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/host"
 )
@@ -27,7 +28,7 @@ func tracked(w *kv.Duplicate, here *Duplicated) *kv.Duplicate {
 // shard.Shard.Notes. The notes contain record keys, so the caller needs the Read right on the whole table.
 // done is called exactly once, possibly on another goroutine.
 func (in *Receiver) DuplicateNotes(who *auth.Caller, table int32, slot uint16, from, to []byte, done func(Duplicated, error)) {
-	in.inspect(who, table, slot, done, func(r *host.Replica, out *Duplicated) (err error) {
+	in.inspect(who, acl.Read, table, slot, done, func(r *host.Replica, out *Duplicated) (err error) {
 		out.Notes, out.Next, err = r.Notes(from, to, notesBytes)
 		return err
 	})

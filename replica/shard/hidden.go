@@ -19,7 +19,7 @@ import (
 // Before it connects two tables, a tool therefore checks each table's rules against the other's records.
 
 const (
-	// hiddenByWork limits one call of HiddenBy. A record costs its size, recordWork, and ruleWork for each rule.
+	// hiddenByWork limits one call of findLive. A record costs its size, recordWork, and ruleWork for each rule.
 	hiddenByWork         = 32 << 20
 	recordWork, ruleWork = 256, 8
 )
@@ -47,6 +47,43 @@ func (p *Shard) HiddenBy(page, from []byte) (hidden bool, next []byte, _ error) 
 	if err != nil {
 		return false, nil, fmt.Errorf("%w: %w", kv.ErrInvalid, err)
 	}
+	if !covered.Valid() {
+		return false, nil, nil
+	}
+	lower, upper := covered.Bounds()
+	return p.findLive(larger(lower, from), upper, ruleWork*len(rules), func(k, value []byte, h record.Header) bool {
+		return slices.ContainsFunc(rules, func(r copiedRule) bool { return r.hides(k, value, h.WriteTimeMS) })
+	})
+}
+
+// HasLeftover reports whether a live record in [from, to) satisfies counts, and is missing from a part of a full copy.
+// If it has neither found such a record nor finished, next is the key at which to continue.
+func (p *Shard) HasLeftover(
+	part *kv.Duplicate, from, to []byte, counts func(record.Header) bool,
+) (found bool, next []byte, _ error) {
+	copied := map[string]bool{}
+	err := part.Each(func(_ uint64, c *feed.Change) error {
+		copied[string(c.Key)] = true
+		return nil
+	})
+	if err != nil {
+		return false, nil, err
+	}
+	found, next, err = p.findLive(from, to, 0, func(k, _ []byte, h record.Header) bool {
+		return counts(h) && !copied[string(k)]
+	})
+	if !p.Slots().Holds(part.Slots) { // a split may have taken records away during the search
+		return false, nil, kv.ErrForeign
+	}
+	return found, next, err
+}
+
+func larger(a, b []byte) []byte { return slices.MaxFunc([][]byte{a, b}, bytes.Compare) }
+
+// findLive searches the shard's live records in [from, to) for a match, each test for which costs matchWork.
+func (p *Shard) findLive(
+	from, to []byte, matchWork int, matches func(k, value []byte, h record.Header) bool,
+) (found bool, next []byte, _ error) {
 	h, err := p.Acquire()
 	if err != nil {
 		return false, nil, kv.ErrUnknown
@@ -54,16 +91,11 @@ func (p *Shard) HiddenBy(page, from []byte) (hidden bool, next []byte, _ error) 
 	defer h.Release()
 	slots := p.Slots()
 	st, err := apply.Load(h, slots)
-	covered = key.Slots{From: max(covered.From, slots.From), To: min(covered.To, slots.To)}
-	if err != nil || !covered.Valid() {
+	lower, upper := slots.Bounds()
+	o := engine.IterOptions{Lower: larger(lower, from), Bulk: true, Label: "duplicate"}
+	o.Upper = slices.MinFunc([][]byte{upper, to}, bytes.Compare)
+	if err != nil || bytes.Compare(o.Lower, o.Upper) >= 0 {
 		return false, nil, err
-	}
-	o := engine.IterOptions{Bulk: true, Label: "duplicate"}
-	o.Lower, o.Upper = covered.Bounds()
-	if bytes.Compare(from, o.Upper) >= 0 {
-		return false, nil, nil
-	} else if bytes.Compare(from, o.Lower) > 0 {
-		o.Lower = from
 	}
 	work, nowSec := 0, p.NowSec()
 	err = scanRecords(h, o, func(k, value []byte, stored record.Header) error {
@@ -71,16 +103,16 @@ func (p *Shard) HiddenBy(page, from []byte) (hidden bool, next []byte, _ error) 
 			next = bytes.Clone(k)
 			return errEnough
 		}
-		work += len(value) + recordWork + ruleWork*len(rules)
-		hidden = eval.Visible(nowSec, st.Drops, k, value, stored.Expire, stored.Index, stored.WriteTimeMS) &&
-			slices.ContainsFunc(rules, func(r copiedRule) bool { return r.hides(k, value, stored.WriteTimeMS) })
-		if hidden {
+		work += len(value) + recordWork + matchWork
+		found = eval.Visible(nowSec, st.Drops, k, value, stored.Expire, stored.Index, stored.WriteTimeMS) &&
+			matches(k, value, stored)
+		if found {
 			return errEnough
 		}
 		return nil
 	})
 	p.NoteDamage(err)
-	return hidden, next, err
+	return found, next, err
 }
 
 // A copiedRule is a wipe or a truncation of another table.

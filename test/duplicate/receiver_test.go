@@ -125,7 +125,7 @@ func TestForgottenWipeOfTheStandbySparesTheLiveTable(t *testing.T) {
 		pass(day+time.Hour, sites...)
 		standby.awaitNoRules()
 		standby.duplicateTo(live, "")
-		standby.awaitDelivery()
+		standby.awaitOutput("dup ls -o json", "before the duplication was added")
 		live.awaitRecords(table, "a")
 	})
 }

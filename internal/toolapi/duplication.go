@@ -1,0 +1,54 @@
+package toolapi
+
+import (
+	"context"
+	"errors"
+
+	"github.com/arionkv/arion/kv/key"
+)
+
+// Leftovers selects the receiver's live records that a part of a full copy lacks, although the sender may once have had
+// them. It is sent as JSON.
+type Leftovers struct {
+	// From and To are the stored keys between which the part has all the sender's records.
+	From, To []byte
+	// BeforeMS excludes the records that came from another table, and were written then or later.
+	BeforeMS uint64
+	// Known is the version up to which the receiver's own records count.
+	Known uint64
+	// Relayed includes the records that came from a third table. Those from the sender always count.
+	Relayed bool
+}
+
+// Rules is Table.DuplicateRules.
+type Rules func(ctx context.Context, slot uint16, rules, from []byte) (Duplicated, error)
+
+// ErrUnchecked means that a table has wipes or truncations, which the other table's servers cannot check.
+var ErrUnchecked = errors.New("the servers are too old to check another table's wipes")
+
+// Hides reports whether a wipe or truncation of the first table applies to a live record of the second. It examines
+// at least the given slots.
+func Hides(ctx context.Context, wiped, kept Rules, slots key.Slots) (bool, error) {
+	for slot := slots.From; slot < slots.To; {
+		source, err := wiped(ctx, uint16(slot), nil, nil)
+		if err != nil {
+			return false, err
+		}
+		end := min(max(source.Slots.To, slot+1), slots.To)
+		for from := []byte(nil); len(source.Rules) > 0 && slot < end; {
+			checked, err := kept(ctx, uint16(slot), source.Rules, from)
+			if err != nil || checked.Hidden {
+				return checked.Hidden, err
+			}
+			if checked.Unchecked {
+				return false, ErrUnchecked
+			}
+			from = checked.Next
+			if len(from) == 0 {
+				slot = max(checked.Slots.To, slot+1)
+			}
+		}
+		slot = end
+	}
+	return false, nil
+}
