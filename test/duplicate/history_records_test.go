@@ -1,0 +1,380 @@
+package duplicate
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/toolapi"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// A value is the moment of its write. It is negative if the filter excludes it, and 0 for an absent record.
+type value int
+
+func (v value) moment() int { return int(max(v, -v)) }
+
+type write struct {
+	key     string
+	expires time.Time // zero if never
+}
+
+// contents are the records of a table, by key.
+type contents map[string]value
+
+// A removal is a delete or a wipe of the keys with a prefix.
+type removal struct {
+	prefix string
+	moment int
+	wipe   bool
+}
+
+// A watchedTable is one table, under whatever name.
+type watchedTable struct {
+	site   *historySite
+	id     int32
+	number uint64
+	name   string // empty while it is dropped
+	envs   map[string]string
+	sends  *duplication
+
+	records contents
+	past    []pastContents
+	changed map[string]int // the moment at which each record was last seen to change
+	lost    map[value]int  // the moment at which each former value was seen to go
+	// permitted are the values that may have reached the table.
+	permitted map[value]bool
+	// removals are those that may have reached the table, with the latest moment at which they may have arrived.
+	removals  map[*removal]int
+	protected bool
+}
+
+func (t *watchedTable) String() string { return fmt.Sprintf("%s.%s(%d)", t.site.name, t.name, t.id) }
+
+type duplication struct {
+	from      *watchedTable
+	to        setting.Duplication
+	added     int
+	removed   bool
+	receivers []*watchedTable // the tables that it may write to
+
+	filtered      bool
+	filterRemoved int
+
+	follows  bool
+	followed int // the moment at which it was first seen to have delivered everything
+	carried  map[*removal]*watchedTable
+	// delivered are the values that the receiver has had, and stored those that a restarted sender would not repeat.
+	delivered, stored map[value]bool
+}
+
+func (d *duplication) passes(v value) bool {
+	return !d.filtered || v > 0 || (d.filterRemoved > 0 && v.moment() > d.filterRemoved)
+}
+
+// holder returns the table that has the name of the receiver, or nil.
+func (d *duplication) holder() *watchedTable { return d.from.site.other.named(d.to.Table) }
+
+func (h *history) inOrder() []*duplication {
+	return slices.SortedFunc(maps.Values(h.duplications), func(a, b *duplication) int { return a.added - b.added })
+}
+
+// listTables learns the names, settings and duplications of all tables.
+func (h *history) listTables() {
+	for _, s := range h.sites {
+		listed, err := s.admin.ListTables(h.t.Context(), admin.StatusAvailable)
+		require.NoError(h.t, err)
+		for _, t := range s.tables {
+			t.name = ""
+		}
+		for _, l := range listed {
+			i := slices.IndexFunc(s.tables, func(t *watchedTable) bool { return t.id == l.ID })
+			if i < 0 {
+				i = len(s.tables)
+				s.tables = append(s.tables, h.watch(s, l))
+			}
+			s.tables[i].name, s.tables[i].envs = l.Name, l.Envs
+			h.listDuplication(s.tables[i])
+		}
+	}
+	for _, d := range h.duplications {
+		t := d.holder()
+		if t == nil || d.removed || slices.Contains(d.receivers, t) {
+			continue
+		}
+		unused := t.envs[setting.RestoredFrom] == ""
+		for _, v := range t.records {
+			unused = unused && h.mayBeGone(t, v, 0)
+		}
+		if unused || d.added == h.stepBegan || (d.to.Into == 0 && d.followed == 0) {
+			d.receivers = append(d.receivers, t)
+		}
+	}
+}
+
+func (h *history) watch(s *historySite, l admin.Table) *watchedTable {
+	routing, err := toolapi.OfClient(s.client).QueryRouting(h.t.Context(), l.Name)
+	require.NoError(h.t, err)
+	return &watchedTable{
+		site: s, id: l.ID, number: uint64(*routing.TableNumber), records: contents{}, changed: map[string]int{},
+		lost: map[value]int{}, permitted: map[value]bool{}, removals: map[*removal]int{},
+	}
+}
+
+func (h *history) listDuplication(t *watchedTable) {
+	text := t.envs[setting.DuplicateTo]
+	if text == "" {
+		if t.sends != nil {
+			t.sends.removed, t.sends = true, nil
+		}
+		return
+	}
+	all, err := setting.ParseDuplications(text)
+	require.NoError(h.t, err)
+	for _, to := range all { // a switch can add a second one, which the commands leave alone
+		if h.duplications[to.ID] == nil {
+			h.duplications[to.ID] = &duplication{
+				from: t, added: h.stepBegan, filtered: len(to.Filter) > 0, carried: map[*removal]*watchedTable{},
+				delivered: map[value]bool{},
+			}
+		}
+		h.duplications[to.ID].to = to
+	}
+	t.sends = h.duplications[all[0].ID]
+}
+
+// written notes that the writer sets a record, or deletes it.
+func (h *history) written(t *watchedTable, key string, v value, ttl time.Duration) {
+	if v == 0 {
+		t.removals[&removal{prefix: key, moment: h.moment}] = h.moment
+		return // the next reading shows its effect
+	}
+	h.writes[v] = &write{key: key}
+	if ttl > 0 {
+		h.writes[v].expires = h.now().Add(ttl)
+	}
+	t.permitted[v] = true
+	h.change(t, key, v)
+}
+
+func (h *history) change(t *watchedTable, key string, v value) {
+	if old := t.records[key]; old != 0 {
+		t.lost[old] = h.moment
+	}
+	t.records[key], t.changed[key] = v, h.moment
+	if v == 0 {
+		delete(t.records, key)
+	}
+	t.past = append(t.past, pastContents{h.readAt, h.now(), maps.Clone(t.records)})
+}
+
+func unlessAbsent(err error) error {
+	if errors.Is(err, client.ErrNotFound) {
+		return nil
+	}
+	return err
+}
+
+func (h *history) read(t *watchedTable) contents {
+	found := contents{}
+	t.site.Eventually(fmt.Sprint("the records of ", t), func() error { return h.readInto(found, t) })
+	return found
+}
+
+func (h *history) readInto(found contents, t *watchedTable) error {
+	clear(found)
+	ctx := h.t.Context()
+	if h.model == "records" {
+		page, err := t.site.client.Table(t.name).Query(ctx, client.Query{Scan: true})
+		for _, r := range page.Records {
+			n, err := strconv.Atoi(string(r.Value))
+			require.NoError(h.t, err)
+			found[string(r.SortKey)] = value(n)
+		}
+		return err
+	}
+	return t.site.withBins(t.name, func(b *client.Bins) error {
+		for _, key := range recordKeys {
+			r, err := b.Get(ctx, key[:1], client.BinName(key[:1], key).Digest)
+			if err == nil {
+				n, _ := r.Int("n") // a missing bin counts as a missing record
+				found[key] = value(n)
+			} else if !errors.Is(err, client.ErrNotFound) {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// spread notes what the duplications may have carried by now. A wipe is carried only by those that existed when it
+// reached their sender. An earlier delete may be carried, as a tombstone in the first copy.
+func (h *history) spread() {
+	h.next()
+	for range h.duplications { // once for each link of a chain
+		for _, d := range h.duplications {
+			for _, to := range d.receivers {
+				for v := range d.from.permitted {
+					if d.passes(v) {
+						to.permitted[v] = true
+					}
+				}
+				for r, arrived := range d.from.removals {
+					if d.carried[r] != to && (!r.wipe || arrived >= d.added) {
+						to.removals[r] = h.moment
+					}
+				}
+			}
+		}
+	}
+}
+
+// readTables checks why records have appeared and disappeared.
+func (h *history) readTables() {
+	h.spread()
+	defer func(began time.Time) { h.readAt = began }(h.now())
+	for _, s := range h.sites {
+		for _, t := range s.live() {
+			found := h.read(t)
+			if !maps.Equal(found, t.records) {
+				h.note("    %v has %v", t, found)
+			}
+			for _, key := range recordKeys {
+				if before, now := t.records[key], found[key]; before != now {
+					h.checkChange(t, key, before, now)
+					h.change(t, key, now)
+				}
+			}
+		}
+	}
+	maps.DeleteFunc(h.duplications, func(_ uint64, d *duplication) bool { return d.removed })
+}
+
+func (h *history) checkChange(t *watchedTable, key string, before, now value) {
+	switch {
+	case now.moment() < before.moment() && !h.mayBeGone(t, before, 0):
+		h.violated("loss", "%v has lost %s = %d", t, key, before)
+	case now == 0:
+	case !t.permitted[now] || h.writes[now].key != key:
+		h.violated("leak", "%v has received %s = %d", t, key, now)
+	case t.lost[now] > 0 && h.mustStayDeleted(t, now):
+		h.violated("resurrection", "%v has got %s = %d back", t, key, now)
+	}
+}
+
+// mayBeGone reports whether a TTL, a delete, or a wipe that arrived after a moment explains the absence of v.
+func (h *history) mayBeGone(t *watchedTable, v value, wipesAfter int) bool {
+	key := h.writes[v].key
+	for r, arrived := range t.removals {
+		if r.moment > v.moment() && strings.HasPrefix(key, r.prefix) && (!r.wipe || arrived >= wipesAfter) {
+			return true
+		}
+	}
+	for later := range t.permitted {
+		if later.moment() >= v.moment() && h.writes[later].key == key && h.hasExpired(later) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasExpired needs no margin, because time passes in multiples of eight hours.
+func (h *history) hasExpired(v value) bool {
+	return !h.writes[v].expires.IsZero() && h.now().After(h.writes[v].expires)
+}
+
+// mustStayDeleted reports whether v can only have come back from a table that t's own duplication owes its deletion.
+func (h *history) mustStayDeleted(t *watchedTable, v value) bool {
+	back := t.sends
+	if back == nil || back.filtered || back.followed == 0 || back.followed >= t.lost[v] || len(back.receivers) > 1 {
+		return false
+	}
+	for _, d := range h.duplications {
+		if slices.Contains(d.receivers, t) && (d.filtered || !d.stored[v] || d.from != back.receivers[0]) {
+			return false
+		}
+	}
+	return true
+}
+
+// noteStoredProgress is called after hours have passed, when the running senders have stored their cursors.
+func (h *history) noteStoredProgress() {
+	for _, d := range h.duplications {
+		if d.follows && len(d.receivers) == 1 && d.holder() == d.receivers[0] {
+			d.stored = maps.Clone(d.delivered)
+		}
+	}
+}
+
+// checkDeliveries returns an error if a duplication is still starting, or follows but has not delivered everything.
+func (h *history) checkDeliveries() (pending error) {
+	for _, d := range h.inOrder() {
+		to := d.holder()
+		d.follows = false
+		intended := slices.Contains(d.receivers, to) && (d.to.Into == 0 || d.to.Into == to.number)
+		if d.from.name == "" || d.to.Paused || !intended {
+			continue
+		}
+		all, err := d.from.site.admin.Duplications(h.t.Context(), d.from.name)
+		require.NoError(h.t, err)
+		s := all[slices.IndexFunc(all, func(s admin.DuplicationStatus) bool { return s.As == d.to.Table })]
+		switch {
+		case s.State == "stopped":
+			h.note("    %v is stopped: %.70s", d.from, s.Trouble)
+			h.counts["stopped"]++
+		case s.State != "follows" || (s.Trouble != "" && !strings.HasPrefix(s.Trouble, "the copy is incomplete")):
+			pending = fmt.Errorf("the duplication of %v neither follows nor stops: %+v", d.from, s)
+		default:
+			pending = errors.Join(pending, h.checkDelivery(d, to))
+		}
+	}
+	return pending
+}
+
+func (h *history) checkDelivery(d *duplication, to *watchedTable) error {
+	for _, key := range recordKeys {
+		sent, has := d.from.records[key], to.records[key]
+		replaced := func(v value) bool { return h.writes[v].key == key && v.moment() > sent.moment() }
+		switch {
+		case sent == has:
+		case sent == 0:
+			deleted := d.from.changed[key]
+			if d.from.lost[has] > 0 && deleted > d.added && to.changed[key] < deleted && h.wasDeleted(d, has) {
+				return fmt.Errorf("%v still has %s = %d, which %v has deleted", to, key, has, d.from)
+			}
+		case !d.passes(sent), has.moment() > sent.moment(), h.mayBeGone(to, sent, d.added):
+		case !slices.ContainsFunc(slices.Collect(maps.Keys(to.lost)), replaced):
+			return fmt.Errorf("%v lacks %s = %d of %v", to, key, sent, d.from)
+		}
+	}
+	h.counts["follows"]++
+	d.follows = true
+	if d.followed == 0 {
+		d.followed = h.moment
+	}
+	for key, v := range d.from.records {
+		d.delivered[v] = d.delivered[v] || to.records[key] == v
+	}
+	for r := range d.from.removals {
+		d.carried[r] = to
+	}
+	return nil
+}
+
+// wasDeleted reports whether a delete or wipe of v reached the sender while the duplication existed.
+func (h *history) wasDeleted(d *duplication, v value) bool {
+	for r, arrived := range d.from.removals {
+		if arrived > d.added && r.moment > v.moment() && strings.HasPrefix(h.writes[v].key, r.prefix) {
+			return true
+		}
+	}
+	return false
+}
