@@ -140,10 +140,12 @@ func (s *Scanner) Resume(c Cursor) (*Scanner, error) {
 func (s *Scanner) siblingAt(d *cursorData) *Scanner {
 	other := s.origin.scannerAt(d)
 	if s.where != nil {
-		other.where, other.whereOfCursor = s.where, s.whereOfCursor
+		other.where, other.whereOfCursor = cmp.Or(s.readingOf(d.hasFilter), s.where), s.whereOfCursor
 	}
 	return other
 }
+
+func (d *cursorData) hasFilter(f *expr.Filter) bool { return bytes.Equal(f.Encoded(), d.Where) }
 
 // conflictWith names something that s asks for and the cursor does not, or returns "".
 func (d *cursorData) conflictWith(s *Scanner) string {
@@ -155,8 +157,7 @@ func (d *cursorData) conflictWith(s *Scanner) string {
 		return "hash key"
 	case differs(s.o.SortKeys, d.Options.SortKeys), differs(s.o.HashKeys, d.Options.HashKeys),
 		differs(s.bounds.Filter, d.Bounds.Filter) && d.Bounds.Filter.Type != NoFilter,
-		s.where != nil && len(d.Where) > 0 && !bytes.Equal(s.where.Encoded(), d.Where) &&
-			!bytes.Equal(s.where.Former().Encoded(), d.Where):
+		s.where != nil && len(d.Where) > 0 && s.readingOf(d.hasFilter) == nil:
 		return "filter"
 	case s.o.Reverse && !d.Options.Reverse:
 		return "direction"

@@ -65,10 +65,12 @@ func (s *Scanner) ContinueAt(token string) (*Scanner, error) {
 }
 
 func (s *Scanner) readToken(text string, d *cursorData) bool {
-	token, err := query.DecodeToken(text, s.strictIdentity(s.where))
-	if err != nil {
-		token, err = query.DecodeToken(text, s.strictIdentity(s.where.Former()))
-	}
+	var token query.Token
+	var err error
+	d.Where = s.readingOf(func(f *expr.Filter) bool {
+		token, err = query.DecodeToken(text, s.strictIdentity(f))
+		return err == nil
+	}).Encoded()
 	if err != nil {
 		token, err = query.DecodeToken(text, s.identity())
 	}

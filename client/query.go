@@ -36,6 +36,9 @@ import (
 //	Cursor        string         // continue after an earlier page of the same query
 //	Patience      time.Duration  // if not 0, return a page after about this time even if it is not full
 //
+// FirstPerHashKey returns only the first matching record of each hash key, or the last with Reverse. It skips the other
+// records without reading them, and cannot be combined with Index, OrderBy or aggregates. It needs release level 15.
+//
 // A query sees every write that was acknowledged before the query started. It does not read from a snapshot:
 // a record whose indexed fields change while the query runs may be missed or returned twice. With Apache
 // Pegasus and older Arion servers, queries fail with ErrNotSupported.

@@ -13,7 +13,6 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // This file sends the requests of a query.Run to the servers.
@@ -37,7 +36,7 @@ func (t *Table) describeForQuery(ctx context.Context) (query.Description, error)
 	if err != nil {
 		return query.Description{}, err
 	}
-	if !release.Scans.In(snap.Level) {
+	if snap.Level < version.Level { // the cluster may have been finalized
 		t.route.Recheck(snap)
 	}
 	return query.Description{Number: snap.Number, Level: levelOf(snap)}, nil

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"context"
 	"slices"
 	"time"
 
@@ -22,6 +23,7 @@ import (
 // instead of adding to it.
 func (s *Scanner) Where(filter string, args ...any) (*Scanner, error) {
 	f, err := expr.ParseFilter(filter, args...)
+	f = s.t.filterAt(context.Background(), f)
 	if err == nil && !s.whereOfCursor {
 		f, err = expr.And(s.where, f)
 	}

@@ -82,7 +82,7 @@ func (x *Transaction) If(hashKey []byte, checks ...Check) *Transaction {
 		if x.err = cmp.Or(x.err, err); c.ReturnValue {
 			x.reject("a check in a transaction cannot set ReturnValue; use GetMutation to read the record")
 		}
-		x.builder.If(hashKey, condition)
+		x.builder.If(hashKey, x.t.conditionsAt([]kv.Condition{condition})[0])
 		x.conditions = append(x.conditions, ConditionError{Index: len(x.conditions), HashKey: hashKey, Check: c})
 	}
 	return x

@@ -175,6 +175,10 @@ func (x *Txn) prepare() prepared[TxnResult] {
 }
 
 func prepareTxn[T any](t *Table, spec *opSpec, txn *kv.Txn, decode func(*pendingCall, []byte) (T, error)) prepared[T] {
+	if kv.HasFilter(txn.If) {
+		txn = new(*txn)
+		txn.If = t.conditionsAt(txn.If)
+	}
 	request := &arion.TxnRequest{Txn: txn.AppendTo(make([]byte, 0, txn.Size()))}
 	p := prepare(t, spec, txn.Hash(), frame.RPCArionTxn, request, decode).living(kv.TTLsOf(txn))
 	p.op.c.level = txn.ReleaseLevel()

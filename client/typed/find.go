@@ -31,6 +31,9 @@ type Query struct {
 	// OrderBy lists the field paths to sort by, each optionally followed by "desc". Reverse reverses the order.
 	OrderBy []string
 	Reverse bool
+	// FirstPerHashKey returns only the first matching record of each hash key, or the last with Reverse. It needs
+	// release level 15.
+	FirstPerHashKey bool
 	// Fields, if not empty, lists the only field paths to return. The other fields of each value are left at
 	// their zero values.
 	Fields []string
@@ -45,7 +48,7 @@ func (q *Query) untyped() client.Query {
 	raw := client.Query{
 		Where: q.Where, Args: q.Args, Index: q.Index, Scan: q.Scan, OrderBy: q.OrderBy, Reverse: q.Reverse,
 		SortKeyPrefix: []byte(q.SortKeyPrefix), SortKeyFrom: []byte(q.SortKeyFrom), SortKeyBelow: []byte(q.SortKeyBelow),
-		Fields: q.Fields, Limit: q.Limit, Cursor: q.Cursor,
+		Fields: q.Fields, Limit: q.Limit, Cursor: q.Cursor, FirstPerHashKey: q.FirstPerHashKey,
 	}
 	if q.HashKey != nil {
 		raw.HashKey = []byte(*q.HashKey)

@@ -556,6 +556,7 @@ components:
       properties:
         fields: {type: array, minItems: 1, items: {type: string}, description: "The paths to return."}
         keys_only: {type: boolean}
+        first_per_hash_key: {type: boolean}
         max_bytes: {type: integer, minimum: 1, maximum: 16777216}
         cursor: {type: string}
     Query:
@@ -566,6 +567,12 @@ components:
         - type: object
           properties:
             limit: {type: integer, minimum: 1, maximum: 10000, description: The most records of the page; 100 if it is left out.}
+    CountQuery:
+      allOf:
+        - {$ref: "#/components/schemas/Selection"}
+        - type: object
+          properties:
+            first_per_hash_key: {type: boolean}
     AggregateQuery:
       allOf:
         - {$ref: "#/components/schemas/Selection"}
@@ -848,6 +855,8 @@ paths:
         &args {name: args, in: query, schema: {type: string}, description: A JSON array with a value for each question mark.},
         &index {name: index, in: query, schema: {type: string}, description: The index to read. By default it is chosen by the filter.},
         &scan {name: scan, in: query, schema: {type: boolean}, description: Read the whole table if no index fits.},
+        &first {name: first_per_hash_key, in: query, schema: {type: boolean},
+          description: "Only the first match of each hash key, or the last with reverse. Needs release level 15."},
         {name: fields, in: query, schema: {type: string}, description: "The paths to return, with commas."}, *keyCheck]
       responses: *ofList
     post:
@@ -861,13 +870,13 @@ paths:
       operationId: countQueryByURL
       summary: Count the records that a query finds.
       parameters: [*table, *tableID, *maxAge, *onlyHashKey, *hashKeyPrefix, *hashKeySuffix, *hashKeyContains, *sortKeyFrom, *sortKeyBelow,
-        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *part, *parts, *where, *args, *index, *scan, *keyCheck]
+        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *part, *parts, *where, *args, *index, *scan, *first, *keyCheck]
       responses: *ofCount
     post:
       operationId: countQuery
       summary: Count the records that a query finds.
       parameters: [*table, *tableID, *maxAge]
-      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Selection"}}}}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/CountQuery"}}}}
       responses: *ofCount
   /tables/{table}/query/aggregate:
     post:

@@ -123,6 +123,9 @@ func (r *feedRequest) parseFilter() error {
 	if r.filter, err = expr.DecodeFeedFilter(encoded); err != nil {
 		return errInvalid.because("where: %v", err)
 	}
+	if r.filter != nil {
+		r.filter = r.filter.At(r.gate.ReleaseLevel())
+	}
 	r.departures, err = r.params.flag("departures")
 	if r.departures && r.filter == nil {
 		return errInvalid.because("the \"departures\" parameter requires the \"where\" parameter")

@@ -81,7 +81,7 @@ func parameterOf(member string, value jsontext.Value) (string, error) {
 	}
 	switch member {
 	case "args", "if_args", "set_args", "limit", "part", "parts", "max_bytes",
-		"scan", "reverse", "keys_only", "create", "return", "dry_run":
+		"scan", "reverse", "keys_only", "first_per_hash_key", "create", "return", "dry_run":
 		return string(value), nil // the parameter's parser rejects values of the wrong type
 	case "create_ttl":
 		return ttlParameter(value), nil

@@ -53,7 +53,8 @@ var (
 	// the checksum in legacy cursors depends on this order
 	listingParams   = slices.Concat(filterParams, []string{"part", "parts"})
 	queryParams     = slices.Concat(listingParams, []string{"where", "args", "index", "scan"})
-	shapeParams     = []string{"fields", "order_by"}
+	firstParams     = []string{"first_per_hash_key"}
+	shapeParams     = slices.Concat(firstParams, []string{"fields", "order_by"})
 	aggregateParams = []string{"group_by", "aggregates"}
 	changeParams    = []string{"limit", "cursor", "dry_run"}
 )
@@ -103,8 +104,8 @@ var resources = map[string]resource{
 		"POST": selects((*request).query, formParams, readParams).withBody(queryParams, pageParams, shapeParams),
 	},
 	"query/count": {
-		"GET":  selects((*request).queryCount, queryParams, readParams),
-		"POST": selects((*request).queryCount, readParams).withBody(queryParams, []string{"limit"}),
+		"GET":  selects((*request).queryCount, queryParams, firstParams, readParams),
+		"POST": selects((*request).queryCount, readParams).withBody(queryParams, firstParams, []string{"limit"}),
 	},
 	"query/aggregate": {"POST": selects((*request).aggregate, readParams).
 		withBody(queryParams, aggregateParams, []string{"order_by", "reverse", "limit"})},

@@ -61,12 +61,13 @@ func (s *selection) parseKeys(p params) (err error) {
 }
 
 func (s *selection) parseFlags(p params) error {
-	var scanErr, reverseErr, keysOnlyErr error
+	var scanErr, reverseErr, keysOnlyErr, firstErr error
 	s.Scan, scanErr = p.flag("scan")
 	s.Reverse, reverseErr = p.flag("reverse")
 	s.NoValue, keysOnlyErr = p.flag("keys_only")
+	s.FirstPerHashKey, firstErr = p.flag("first_per_hash_key")
 	s.Scan = s.Scan || p.isEmpty("hash_key") // records with an empty hash key are spread over the whole table
-	return cmp.Or(scanErr, reverseErr, keysOnlyErr)
+	return cmp.Or(scanErr, reverseErr, keysOnlyErr, firstErr)
 }
 
 func (s *selection) parseNumbers(p params) error {

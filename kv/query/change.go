@@ -120,6 +120,9 @@ func (c *Change) Run(ctx context.Context, t Table, q Query) (Tally, error) {
 	var needsSweep bool
 	q.Cursor, needsSweep = strings.CutPrefix(q.Cursor, sweepCursorMark)
 	r := &changeRun{Change: c, table: t, query: q, filter: filter, began: time.Now()}
+	if err := r.fixReading(ctx); err != nil {
+		return Tally{}, err
+	}
 	switch {
 	case c.DryRun:
 		err = r.count(ctx)

@@ -9,12 +9,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/warn"
 )
 
-// Times are stored as strings and compared bytewise. If a bound is written in a different format from the
-// stored times, the comparison therefore divides the records at the wrong point in time.
+// Keys and plain dates are compared bytewise, and so are all times below release.Times. If such a bound is written in a
+// different format from the stored times, the comparison divides the records at the wrong point in time.
 
 var (
 	isoTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d(?:([T ])\d\d:\d\d(:\d\d)?(?:\.(\d{1,9}))?(Z|[+-]\d\d(?::?\d\d)?)?)?$`)
@@ -110,16 +111,37 @@ const zoneSpan = 27 * time.Hour
 
 // checkTimes looks for a record that the filter would treat differently if it compared instants.
 func (f *filterCheck) checkTimes(ctx context.Context) {
+	f.readAtLevel(ctx)
+	comparesInstants := f.where.AsText() != f.where
 	for i, term := range f.terms {
+		isKey := term.Path == "$hash_key" || term.Path == "$sort_key"
 		for _, c := range term.Comparisons {
 			bound, isTime := parseSpelledTime(c.Text)
 			// A date sorts just before the times of its day.
 			isExact := bound.layout == time.DateOnly && (c.Operator == "<" || c.Operator == ">=")
-			if isTime && !isExact && !f.checkTimesNear(ctx, i, bound) {
+			isInstant := comparesInstants && !isKey && bound.layout != time.DateOnly
+			if isTime && !isExact && !isInstant && !f.checkTimesNear(ctx, i, bound) {
 				return
 			}
 		}
 	}
+}
+
+// readAtLevel makes the check evaluate the filter as the cluster does.
+func (f *filterCheck) readAtLevel(ctx context.Context) {
+	if f.err != nil || f.where.AsText() == f.where {
+		return
+	}
+	conn, err := f.c.Session.Connect(ctx)
+	if err != nil {
+		f.err = err
+		return
+	}
+	routing, err := toolapi.OfClient(conn).QueryRouting(ctx, f.c.Session.Table)
+	if err == nil && routing.ReleaseLevel != nil {
+		f.where = f.where.At(*routing.ReleaseLevel)
+	}
+	f.err = err
 }
 
 // checkTimesNear examines the stored times near a bound of the term with the given position. It returns false if the

@@ -63,6 +63,7 @@ class Selection(TypedDict, total=False):
     scan: bool | None
     order_by: str | Sequence[str] | None
     reverse: bool | None
+    first_per_hash_key: bool | None
     fields: str | Sequence[str] | None
     keys_only: bool | None
     limit: int | None
@@ -276,6 +277,8 @@ class QuerySteps(OnTable, Generic[V]):
 
         The blocking client also rejects an async progress callback.
         """
+        if self._members.get("first_per_hash_key"):
+            raise InvalidArgument("a filtered update or delete cannot use first_per_hash_key, so nothing was changed")
         for name in self._unset:
             if name not in SHAPING or ("limit" in self._members and name in ("order_by", "reverse")):
                 raise InvalidArgument(f"{name} is None; in a filtered update or delete, set it or omit it")

@@ -28,6 +28,9 @@ class TableSteps(RecordSteps[V], MultiGetSteps[V], OutcomeSteps, FeedSteps[V], A
         The options are index, scan, order_by, reverse, limit, fields, keys_only, and the following key
         conditions: hash_key, hash_key_prefix, hash_key_suffix, hash_key_contains, sort_key_from,
         sort_key_below, sort_key_prefix, sort_key_suffix and sort_key_contains.
+
+        `first_per_hash_key=True` returns only the first match of each hash key, or the last with `reverse=True`.
+        It needs release level 15.
         """
         return self._query_type(self._table, members_of(options, where=where, args=args))
 

@@ -40,6 +40,7 @@ func queryFlags(f *pflag.FlagSet) {
 	f.String("prefix", "", "only sort keys that start with this prefix")
 	walk.BoundFlags(f)
 	f.Bool("reverse", false, "return results in descending order")
+	f.Bool("first_per_hash_key", false, "only the first match of each hash key; with --reverse, the last")
 	f.StringArray("fields", nil, "show only these paths of each value, separated by commas")
 	f.StringArray("order_by", nil, "paths to order by, as in 'opened desc, id'")
 	f.StringArray("group_by", nil, "group by these paths, and show one row per group")
@@ -151,6 +152,7 @@ func readQuery(c *cli.Run) (client.Query, error) {
 		Index: c.FlagText("index"), Scan: c.FlagOn("scan"), Reverse: c.FlagOn("reverse"),
 		OrderBy: listOf(c, "order_by"), GroupBy: listOf(c, "group_by"), Aggregates: listOf(c, "aggregate"),
 		Fields: fields, NoValue: c.FlagOn("no_value"), Limit: c.FlagInt("limit"), Cursor: cursor,
+		FirstPerHashKey: c.FlagOn("first_per_hash_key"),
 	}, nil
 }
 

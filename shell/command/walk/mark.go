@@ -18,7 +18,7 @@ import (
 const markSign = "."
 
 func markOf(where *expr.Filter, shellTest string) string {
-	return fmt.Sprintf("%08x", crc32.ChecksumIEEE(fmt.Appendf(nil, "%x %x", where.Encoded(), shellTest)))
+	return fmt.Sprintf("%08x", crc32.ChecksumIEEE(fmt.Appendf(nil, "%x %x", where.AsText().Encoded(), shellTest)))
 }
 
 // markOfValueTest returns the checksum that identifies the combination of --where and a value filter.

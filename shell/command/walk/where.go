@@ -25,14 +25,15 @@ var valueChecks = map[string]client.CheckType{
 
 // filterValues adds a value filter to s. The servers normally evaluate it. The shell evaluates it instead if
 // it exceeds the size limits of an expression, or if --rate is set, because the rate limit must also count
-// records that do not match.
+// records that do not match. So it does for an exact timestamp, which an expression would compare as an instant.
 func (s *Selection) filterValues(c *cli.Run, kind string, pattern []byte) {
 	s.Checks = append(s.Checks, client.Check{Type: valueChecks[kind], Operand: pattern})
 	s.mark = markOfValueTest(s.where, kind, pattern)
 	s.formerMark = markOfValueTest(s.where.Former(), kind, pattern)
 	test, err := withValueTest(s.where, kind, pattern)
-	rate, _ := c.Flags.GetFloat64("rate") // 0 if the command does not define the flag
-	if err == nil && rate == 0 {
+	rate, _ := c.Flags.GetFloat64("rate")         // 0 if the command does not define the flag
+	alone, _ := withValueTest(nil, kind, pattern) // if this fails, so has the combined test
+	if err == nil && rate == 0 && alone.AsText() == alone {
 		s.where = test
 	} else {
 		s.value = cli.Matcher(kind, pattern)
