@@ -29,6 +29,10 @@ type RestoreOptions struct {
 	Until    time.Time
 	Latest   bool
 	Replicas int // 0 keeps the replica count of the backup
+	// A restore omits the records that have expired by now. To keep those that were visible at the restored moment,
+	// ExtendTTL postpones their expiry by whole seconds, and ClearTTL makes them permanent.
+	ExtendTTL time.Duration
+	ClearTTL  bool
 	// DryRun reports a table name that is already in use in RestorePlan.Details instead of failing. A dry-run
 	// plan cannot be executed.
 	DryRun bool
@@ -60,7 +64,8 @@ type RestoredTable struct {
 	Bytes   int64     // the size of one replica
 }
 
-// Report returns one line for each table, with the time that the table is restored to, followed by the notes.
+// Report returns one line for each table, with the time that the table is restored to, followed by the notes and
+// by what happens to expired records.
 func (p *RestorePlan) Report() (lines []string) {
 	if p == nil || p.r == nil {
 		return nil
@@ -68,7 +73,7 @@ func (p *RestorePlan) Report() (lines []string) {
 	for i := range p.r.picks {
 		lines = append(lines, p.r.picks[i].reached())
 	}
-	return append(lines, p.r.notes...)
+	return append(append(lines, p.r.notes...), p.r.expiries())
 }
 
 // restore holds the working state of PlanRestore.
@@ -139,6 +144,10 @@ func (o RestoreOptions) Check() error {
 		return misuse("--users can only be used with all", "")
 	case !o.Until.IsZero() && (o.Latest || o.Until.UnixMilli() <= 0):
 		return misuse("--until must be either a time after 1970 or latest", "")
+	case o.ClearTTL && o.ExtendTTL != 0:
+		return misuse("specify either --extend_ttl or --clear_ttl", "")
+	case o.ExtendTTL != 0 && o.ExtendTTL < time.Second:
+		return misuse("--extend_ttl must be at least one second", "")
 	}
 	return nil
 }
@@ -335,7 +344,14 @@ func describeReach(table string, r plan.Reach) (lines string) {
 // arguments returns the arguments for both backup.check and backup.restore, so that the check covers exactly
 // the request that is later executed.
 func (r *restore) arguments(p *pick) []string {
-	return []string{r.From, p.backup.ID, p.Name, p.name, orDash("until", p.untilMS), orDash("replicas", r.Replicas)}
+	args := []string{r.From, p.backup.ID, p.Name, p.name, orDash("until", p.untilMS), orDash("replicas", r.Replicas)}
+	switch {
+	case r.ClearTTL:
+		return append(args, "clear_ttl")
+	case r.ExtendTTL > 0:
+		return append(args, orDash("extend_ttl", int64(r.ExtendTTL/time.Second)))
+	}
+	return args
 }
 
 // Restore executes a plan. It restores the tables in order and stops at the first error, keeping the tables

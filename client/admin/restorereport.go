@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -53,11 +54,26 @@ func (p *pick) reached() string {
 	return p.name + ": as in " + from
 }
 
+// expiries describes what happens to records with a TTL.
+func (r *restore) expiries() string {
+	switch {
+	case r.ClearTTL:
+		return "records that were visible at the restored time no longer expire; those that had expired are omitted"
+	case r.ExtendTTL > 0:
+		return fmt.Sprintf("records that were visible at the restored time expire %s later; those that have expired "+
+			"even so are omitted", plural.Count(int64(r.ExtendTTL/time.Second), "second"))
+	}
+	return "records whose TTL has ended by now are omitted; to keep them, use --extend_ttl or --clear_ttl"
+}
+
 // account adds notes for the user that describe how the restored table will differ from the latest state of the
 // original table. It returns an error if the table cannot be restored to the requested time.
 func (r *restore) account(p *pick) error {
 	if p.preview.Duplicated {
 		r.note("the duplications of %s are not restored; run dup add to set them up again", p.name)
+	}
+	if saved, _ := setting.Parse(p.preview.Envs); saved.DefaultTTL > 0 && (r.ClearTTL || r.ExtendTTL > 0) {
+		r.note("%s keeps its setting default_ttl (%d s), which applies to new writes", p.name, saved.DefaultTTL)
 	}
 	r.noteTransactions(p)
 	r.noteArchive(p)

@@ -29,7 +29,8 @@ func keepWhole(state *catalog.State, t *backup.Table, reach plan.Reach, from set
 		return from
 	}
 	if old := state.TableNamed(name); old != nil && old.Status == catalog.StatusCreating {
-		values, _ := setting.Parse(old.Envs) // validated when the table was created
+		values, _ := setting.Parse(old.Envs)   // validated when the table was created
+		values.Source.Expiries = from.Expiries // Restore.ChangeExpiries sets them later
 		if from.HorizonMS, from.AwaitRepeats = values.Source.HorizonMS, values.Source.AwaitRepeats; from == values.Source {
 			return from
 		}

@@ -71,7 +71,21 @@ func prepareRestore(ctx context.Context, r request) (_ *api.Restore, replicas in
 		return nil, 0, err
 	}
 	restore, err := r.PrepareRestore(ctx, r.state, setting.Source{URL: r.args[0], Backup: r.args[1], Table: r.args[2], UntilMS: uint64(until)}, r.args[3])
+	if err == nil && len(r.args) > 6 {
+		err = changeExpiries(r, restore, r.args[6])
+	}
 	return restore, int32(count), err
+}
+
+func changeExpiries(r request, restore *api.Restore, option string) error {
+	if option == "clear_ttl" {
+		return restore.ChangeExpiries(r.state, 0)
+	}
+	seconds, err := amount(option, "extend_ttl", math.MaxUint32)
+	if err != nil || seconds == 0 {
+		return err
+	}
+	return restore.ChangeExpiries(r.state, uint32(seconds))
 }
 
 // restoreTable starts a restore and returns the id of the new table.

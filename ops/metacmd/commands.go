@@ -203,11 +203,11 @@ var (
 	// BackupRestore replies with the id of the new table. It is safe to retry, because the existing table
 	// prevents a second restore.
 	BackupRestore = document[int32](Spec{
-		Name: "backup.restore", Args: "URL BACKUP TABLE NEW_NAME until=MS|- replicas=N|-", Min: 6, Max: 6, Rights: acl.Control | acl.Read | acl.Create,
+		Name: "backup.restore", Args: restoreArgs, Min: 6, Max: 7, Rights: acl.Control | acl.Read | acl.Create,
 		Help: "create a table from a backup, and replay its archived changes up to a given time",
 	})
 	BackupCheck = document[plan.Preview](Spec{
-		Name: "backup.check", Args: "URL BACKUP TABLE NEW_NAME until=MS|- replicas=N|-", Min: 6, Max: 6, Rights: acl.Control,
+		Name: "backup.check", Args: restoreArgs, Min: 6, Max: 7, Rights: acl.Control,
 		Help: "dry run of backup.restore: show how far the table's changes are archived, as JSON",
 	})
 	// BackupScan waits one second for its result. If the result is Unscanned, the search continues in the
@@ -251,3 +251,5 @@ func parseRules(text string) (*acl.Rules, error) {
 	}
 	return rules, nil
 }
+
+const restoreArgs = "URL BACKUP TABLE NEW_NAME until=MS|- replicas=N|- [extend_ttl=SECONDS|clear_ttl]"

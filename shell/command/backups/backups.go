@@ -67,6 +67,9 @@ func restoreFlags(f *pflag.FlagSet) {
 	f.String("as", "", "name of the new table; default: its name in the backup")
 	f.String("until", "",
 		"replay archived changes up to this point: a time such as 2026-12-17T15:04:05Z, an age such as 5m, or latest")
+	f.String("extend_ttl", "",
+		"postpone the expiry of the records that were visible at the restored time by this duration, such as 30d")
+	f.Bool("clear_ttl", false, "make the records that were visible at the restored time permanent")
 	f.IntP("replica_count", "r", 0, "number of replicas; 0 uses the number in the backup")
 	f.Bool("users", false, "when restoring all tables, also restore the users and roles that do not already exist")
 	f.BoolP("wait", "w", false, "wait until the restored tables are available, and show progress")

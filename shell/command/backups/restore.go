@@ -49,6 +49,13 @@ func restoreOptions(c *cli.Run) (o admin.RestoreOptions, err error) {
 	o = admin.RestoreOptions{
 		From: c.Text(0), Table: c.Text(1), As: c.FlagText("as"), Backup: c.FlagText("backup"), Latest: c.FlagText("until") == "latest",
 		Users: c.FlagOn("users"), Replicas: c.FlagInt("replica_count"), DryRun: c.FlagOn("dry_run"),
+		ClearTTL: c.FlagOn("clear_ttl"),
+	}
+	if c.Flags.Changed("extend_ttl") {
+		o.ExtendTTL, err = cli.TTL("--extend_ttl", c.FlagText("extend_ttl"))
+		if o.ExtendTTL == 0 || err != nil {
+			return o, cmp.Or(err, cli.Usagef("--extend_ttl must be at least one second"))
+		}
 	}
 	if o.Table == "all" {
 		o.Table, o.All = "", true
