@@ -23,7 +23,8 @@ func TestEveryOperationOnRecordsHasBothForms(t *testing.T) {
 	// These return handles or iterators, or concern sessions or consumer groups.
 	others := []string{"Bins", "Changes", "Partitions",
 		"PartitionScanner", "UnorderedScanners", "Scan", "QueryAll", "EndSession", "Sessions",
-		"Consume", "Groups", "CreateGroup", "CreateGroupFor", "SetGroupOwner", "ResetGroup", "DeleteGroup", "Identify"}
+		"Consume", "ConsumeBatches",
+		"Groups", "CreateGroup", "CreateGroupFor", "SetGroupOwner", "ResetGroup", "DeleteGroup", "Identify"}
 	for _, handle := range []reflect.Type{reflect.TypeFor[*client.Table](), reflect.TypeFor[*client.Ordered](), reflect.TypeFor[*client.Txn]()} {
 		for m := range handle.Methods() {
 			if m.Type.NumIn() < 2 || m.Type.In(1) != reflect.TypeFor[context.Context]() || slices.Contains(others, m.Name) {

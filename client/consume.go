@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -34,9 +35,11 @@ type ConsumeOptions struct {
 	Filter     string
 	Args       []any
 	Departures bool
+	// MaxBatch is the maximum number of changes in a batch of ConsumeBatches. The default is 100.
+	MaxBatch int
 	// OnError, if set, is called each time the handler fails, with the attempt number starting at 1. If OnError
 	// returns an error, Consume returns that error, and the change is delivered to another worker. Without OnError,
-	// repeated failures are logged.
+	// repeated failures are logged. For a batch, c is its first change.
 	OnError func(c Change, attempt int, err error) error
 }
 
@@ -48,6 +51,8 @@ const (
 	groupRequestTimeout = group.Lease / 3
 	// quietFailures is the number of consecutive failures that a worker does not log.
 	quietFailures = 2
+	// defaultMaxBatch is the default of ConsumeOptions.MaxBatch.
+	defaultMaxBatch = 100
 )
 
 // Consume runs one worker of a consumer group until ctx is done or the feed fails permanently, for example
@@ -61,6 +66,36 @@ const (
 // last second are delivered again; use Change.ID to detect duplicates. The context passed to handle is
 // cancelled when the worker loses its slots.
 func (t *Table) Consume(ctx context.Context, o ConsumeOptions, handle func(context.Context, Change) error) error {
+	if handle == nil {
+		return t.consume(ctx, o, nil)
+	}
+	if o.MaxBatch != 0 {
+		return invalid(opGroup.name, t.name, "the option MaxBatch requires ConsumeBatches")
+	}
+	o.MaxBatch = 1
+	return t.consume(ctx, o, func(ctx context.Context, one []Change) error { return handle(ctx, one[0]) })
+}
+
+// ConsumeBatches is like Consume, but calls handle with up to o.MaxBatch changes at a time, in order. A batch has the
+// changes that are ready, and never waits for more. A wipe or a drop is a batch of its own.
+//
+// A batch is committed as one: if handle fails, the whole batch is retried. After a crash or a change of workers,
+// uncommitted changes may be divided into different batches. The handler may keep the batch.
+func (t *Table) ConsumeBatches(
+	ctx context.Context, o ConsumeOptions, handle func(context.Context, []Change) error,
+) error {
+	if handle == nil {
+		return t.consume(ctx, o, nil)
+	}
+	if o.MaxBatch < 0 {
+		return invalid(opGroup.name, t.name, "the option MaxBatch must not be negative (got %d)", o.MaxBatch)
+	}
+	o.MaxBatch = cmp.Or(o.MaxBatch, defaultMaxBatch)
+	return t.consume(ctx, o, func(ctx context.Context, batch []Change) error { return handle(ctx, slices.Clone(batch)) })
+}
+
+// consume runs a worker. handle must neither keep nor modify its batch.
+func (t *Table) consume(ctx context.Context, o ConsumeOptions, handle func(context.Context, []Change) error) error {
 	defer t.c.work.begin().end()
 	o.Start = cmp.Or(o.Start, StartNow)
 	if err := o.Start.Check(); err != nil {
@@ -103,7 +138,7 @@ type worker struct {
 	t      *Table
 	o      ConsumeOptions
 	filter *expr.Filter
-	handle func(context.Context, Change) error
+	handle func(context.Context, []Change) error
 	name   string
 	epoch  uint64 // 0 before the first claim
 	lost   bool   // the worker is stopping with ErrChangesLost
@@ -123,7 +158,7 @@ func (w *worker) report(ctx context.Context, do group.Action) (group.Reply, erro
 	w.mu.Lock()
 	q := group.Request{Do: do, Group: w.o.Group, Worker: w.name, Epoch: w.epoch, Ranges: w.share.Advance(w.inPage), Failure: w.failure}
 	w.mu.Unlock()
-	q.Lost, q.Filter = w.lost, group.FilterDigest(w.filter.Encoded(), w.o.Departures)
+	q.Lost, q.Filter = w.lost, group.FilterDigest(w.filter.AsText().Encoded(), w.o.Departures)
 	sent := time.Now()
 	r, err := w.t.askGroup(ctx, q)
 	if err == nil && (do == group.Claim || !r.Fenced) {
@@ -213,25 +248,51 @@ func (w *worker) follow(reading, owning context.Context) error {
 	changes.run(reading, true)
 	defer func() { _ = changes.Close() }() // Close cannot fail
 	var parts []key.Slots
+	var batch []Change
+	var afterBatch group.Range
+	flush := func() (done bool, err error) {
+		if len(batch) == 0 {
+			return true, nil
+		}
+		if done, err = w.deliver(reading, owning, batch); done {
+			w.advance(afterBatch, &batch[len(batch)-1])
+		}
+		batch = batch[:0]
+		return done, err
+	}
 	for {
-		c, err := changes.Next()
+		c, err := changes.Next() // within a page, this does not wait
 		if reading.Err() != nil {
 			return nil //nolint:nilerr // the shift is over
 		}
 		if err != nil {
 			return err
 		}
+		parts = parts[:0]
 		if c.Kind != 0 {
-			parts = claimed.Pending(parts[:0], c.concerns(), c.Version, c.Place)
-			for _, part := range parts {
-				c.confine(part)
-				if done, err := w.deliver(reading, owning, &c); !done {
-					return err
-				}
+			parts = claimed.Pending(parts, c.concerns(), c.Version, c.Place)
+		}
+		isRule := c.Slots.Valid()
+		joins := !isRule && len(parts) > 0
+		if joins {
+			batch, afterBatch = append(batch, c), changes.last.asRange()
+		}
+		if c.Kind == 0 || isRule || len(batch) == w.o.MaxBatch {
+			if done, err := flush(); !done {
+				return err
+			}
+		}
+		if joins || len(batch) > 0 {
+			continue
+		}
+		for _, part := range parts {
+			c.confine(part)
+			if done, err := w.deliver(reading, owning, []Change{c}); !done {
+				return err
 			}
 		}
 		w.advance(changes.last.asRange(), &c)
-		if c.Slots.Valid() && !w.commitWipe(reading) {
+		if isRule && !w.commitWipe(reading) {
 			return nil // the next claim commits the wipe
 		}
 	}
@@ -272,16 +333,20 @@ func (w *worker) advance(to group.Range, c *Change) {
 
 // deliver calls the handler until it succeeds or the shift ends. It checks the lease before each attempt,
 // because a process that was suspended may reach this point before the lease timer fires.
-func (w *worker) deliver(reading, owning context.Context, c *Change) (done bool, _ error) {
+func (w *worker) deliver(reading, owning context.Context, batch []Change) (done bool, _ error) {
+	c, more := &batch[0], ""
+	if len(batch) > 1 {
+		more = fmt.Sprintf(", in a batch of %d,", len(batch))
+	}
 	backoff := retry.Backoff{Min: changesRetry, Max: maxHandlerPause}
 	for attempt := 1; w.leaseLeft() > 0; attempt++ {
-		err := w.handle(owning, *c)
+		err := w.handle(owning, batch)
 		if err == nil || owning.Err() != nil {
 			return err == nil, nil //nolint:nilerr // the next owner of the slots repeats the change
 		}
 		w.mu.Lock()
-		w.failure = fmt.Sprintf("attempt %d to handle the %s of %.60q : %.60q (%s) has failed: %.250v", attempt, c.Kind,
-			c.HashKey, c.SortKey, c.ID(), err)
+		w.failure = fmt.Sprintf("attempt %d to handle the %s of %.60q : %.60q (%s)%s has failed: %.250v", attempt, c.Kind,
+			c.HashKey, c.SortKey, c.ID(), more, err)
 		w.mu.Unlock()
 		if w.o.OnError != nil {
 			if err := w.o.OnError(*c, attempt, err); err != nil {

@@ -13,7 +13,7 @@ from ._async_transport import AsyncTransport
 from ._blocking_transport import BlockingTransport
 from ._calls import public
 from ._cluster import PAGED, SLOW, Call, Cluster, Options, Request, segment
-from ._feed import Start
+from ._feed import Start, start_text
 from ._records import Handle, OnTable
 from ._transport import Steps
 from ._values import Codec, Duration, Object, seconds, to_json
@@ -158,12 +158,13 @@ class AdminSteps(OnTable):
 
         An existing group is left unchanged.
         """
-        return _create(self._cluster, f"{self._table.path}/groups/{segment(name)}?{urlencode({'start': start})}")
+        query = urlencode({"start": start_text(start)})
+        return _create(self._cluster, f"{self._table.path}/groups/{segment(name)}?{query}")
 
     @public
     def reset_group(self, name: str, to: Start) -> Steps[None]:
         """Reset a consumer group to a new start position."""
-        target = f"{self._table.path}/groups/{segment(name)}/reset?{urlencode({'to': to})}"
+        target = f"{self._table.path}/groups/{segment(name)}/reset?{urlencode({'to': start_text(to)})}"
         yield from _Unrepeatable(self._cluster, writes=True).complete(Request("POST", target, attempt_timeout=SLOW))
 
     @public

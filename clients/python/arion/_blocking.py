@@ -94,7 +94,21 @@ class Table(TableSteps[Query[V], Batch[V], V], Blocking):
         Each change is delivered at least once. A background thread renews the worker's lease, so the handler
         may take any amount of time. See `changes` for the options.
         """
-        worker = Worker(self._table, group, options)
+        worker = Worker(self._table, group, options, whole_pages=False)
+        self._work(worker, lambda one: handler(one[0]), stop)
+
+    def consume_batches(
+        self,
+        group: str,
+        handler: Callable[[list[Change[V]]], object],
+        *,
+        stop: threading.Event | None = None,
+        **options: Unpack[FeedOptions],
+    ) -> None:
+        """Like `consume`, but pass the handler a list of up to `limit` changes, which is committed as one."""
+        self._work(Worker(self._table, group, options, whole_pages=True), handler, stop)
+
+    def _work(self, worker: Worker, handler: Callable[[list[Change[V]]], object], stop: threading.Event | None) -> None:
         stopped = stop.is_set if stop else lambda: False
         ended = threading.Event()
 
@@ -106,9 +120,9 @@ class Table(TableSteps[Query[V], Batch[V], V], Blocking):
         renewer.start()
         try:
             while not stopped():
-                for change in self._cluster.run(worker.poll(stopped)):
-                    with worker.handling(change):
-                        finished(handler(change))
+                for batch in self._cluster.run(worker.poll(stopped)):
+                    with worker.handling(batch):
+                        finished(handler(batch))
         finally:
             ended.set()
             renewer.join()

@@ -8,12 +8,13 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import InitVar, dataclass, field
+from datetime import datetime
 from typing import Any, Generic, Literal, NamedTuple, TypedDict, Unpack
 from urllib.parse import urlencode
 
 from ._calls import public
 from ._cluster import PAGED, QUICK, Call, Cluster, Request, check_options, log, segment
-from ._json import Envelope
+from ._json import Envelope, _time_text
 from ._records import Handle, OnTable
 from ._transport import Response, Steps
 from ._typed_reads import value_property
@@ -31,7 +32,12 @@ FIRST_LIMIT, DEFAULT_LIMIT = 10, 100
 # The timeout for leaving the group after cancellation. It is short because the caller is waiting.
 CANCELLED_LEAVE_SECONDS = 1.0
 
-Start = Literal["now", "oldest", "copy"]
+Start = Literal["now", "oldest", "copy"] | datetime
+
+
+def start_text(start: Start) -> str:
+    """Return a start position as the HTTP API takes it."""
+    return _time_text(start) if isinstance(start, datetime) else start
 
 
 class FeedOptions(TypedDict, total=False):
@@ -95,6 +101,8 @@ def _read(
     params: Object = {**options, "wait": 0 if cursor is None else min(wait, int(call.cluster.timeout / 2))}
     if options.get("limit") is None:
         params.pop("limit", None)
+    if "start" in options:
+        params["start"] = start_text(options["start"])
     if "args" in options:
         params["args"] = to_json(options["args"])
     request = request._replace(body=to_json(_progress(cursor)))
@@ -117,8 +125,8 @@ class FeedSteps(OnTable, Generic[V]):
     ) -> Steps[ChangePage[V]]:
         """Return the changes after a cursor, waiting up to `wait` seconds for the first one.
 
-        Without a cursor, reading starts at the option `start` ("now", "oldest" or "copy"). The other options
-        are `limit` and, for filtering, `where`, `args` and `departures`.
+        Without a cursor, reading starts at the option `start` ("now", "oldest", "copy" or a past datetime).
+        The other options are `limit` and, for filtering, `where`, `args` and `departures`.
         """
         request = Request("POST", self._table.path + "/changes", attempt_timeout=wait + 2 * QUICK)
         return _read(Call(self._cluster), self._table.codec, request, cursor, wait, options)
@@ -137,8 +145,9 @@ class _WorkerCall(Call):
 class Worker(OnTable):
     """A worker in a consumer group. `renew` runs concurrently with the other methods, in its own thread or task."""
 
-    def __init__(self, table: Handle, group: str, options: FeedOptions) -> None:
+    def __init__(self, table: Handle, group: str, options: FeedOptions, *, whole_pages: bool) -> None:
         super().__init__(table)
+        self._whole_pages = whole_pages
         self._path = f"{table.path}/groups/{segment(group)}"
         self._name = urlencode({"worker": f"{socket.gethostname()[:60]}-{secrets.token_hex(6)}"})
         limit = options.get("limit")
@@ -155,8 +164,8 @@ class Worker(OnTable):
     def _request(self, action: str, body: bytes = b"") -> Request:
         return Request("POST", f"{self._path}/{action}?{self._name}", body)
 
-    def poll(self, stopped: Callable[[], bool]) -> Steps[Iterator[Change]]:
-        """Commit the processed changes and return an iterator over the next page.
+    def poll(self, stopped: Callable[[], bool]) -> Steps[Iterator[list[Change]]]:
+        """Commit the processed changes and return an iterator over the batches of the next page.
 
         The page counts as processed once the iterator is exhausted.
         """
@@ -176,28 +185,30 @@ class Worker(OnTable):
     def _has_lease(self) -> bool:
         return time.monotonic() < self._lease_end
 
-    def _deliver(self, page: ChangePage) -> Iterator[Change]:
+    def _deliver(self, page: ChangePage) -> Iterator[list[Change]]:
         self._page = page
         began, handled = time.monotonic(), 0
-        for change in page.changes:
+        size = max(len(page.changes), 1) if self._whole_pages else 1
+        for first in range(0, len(page.changes), size):
             if self._lost is page or not self._has_lease():
                 log.warning("%s: the worker has lost its lease, so its current page will be redelivered", self._path)
                 break
-            yield change
-            handled += 1
+            yield page.changes[first : first + size]
+            handled += size
         else:
             self._cursor = page.cursor
         self._adjust_limit(handled, time.monotonic() - began)
         self._page = None
 
     @contextmanager
-    def handling(self, change: Change) -> Iterator[None]:
+    def handling(self, batch: list[Change]) -> Iterator[None]:
         """Record any exception that the handler raises, so that it can be shown in the group's status."""
+        change, more = batch[0], f", in a batch of {len(batch)}," if len(batch) > 1 else ""
         try:
             yield
         except Exception as error:
             record = f"{change.hash_key!r:.60} : {change.sort_key!r:.60}"
-            self._failure = f"handling the {change.kind} of {record} ({change.id}) failed: {error!a:.250}"
+            self._failure = f"handling the {change.kind} of {record} ({change.id}){more} failed: {error!a:.250}"
             raise
 
     def _adjust_limit(self, handled: int, seconds: float) -> None:

@@ -114,7 +114,23 @@ class Table(TableSteps[Query[V], Batch[V], V], Awaited):
         **options: Unpack[FeedOptions],
     ) -> None:
         """Like `arion.Table.consume`, but for an async handler. A background task renews the worker's lease."""
-        worker = Worker(self._table, group, options)
+        worker = Worker(self._table, group, options, whole_pages=False)
+        await self._work(worker, lambda one: handler(one[0]), stop)
+
+    async def consume_batches(
+        self,
+        group: str,
+        handler: Callable[[list[Change[V]]], Awaitable[object]],
+        *,
+        stop: asyncio.Event | None = None,
+        **options: Unpack[FeedOptions],
+    ) -> None:
+        """Like `consume`, but pass the handler a list of up to `limit` changes, which is committed as one."""
+        await self._work(Worker(self._table, group, options, whole_pages=True), handler, stop)
+
+    async def _work(
+        self, worker: Worker, handler: Callable[[list[Change[V]]], Awaitable[object]], stop: asyncio.Event | None
+    ) -> None:
         stopped = stop.is_set if stop else lambda: False
         # A separate transport, so that lease renewals do not queue behind the program's other calls.
         transport = AsyncTransport()
@@ -128,9 +144,9 @@ class Table(TableSteps[Query[V], Batch[V], V], Awaited):
         cancelled = False
         try:
             while not stopped():
-                for change in await transport.run(worker.poll(stopped)):
-                    with worker.handling(change):
-                        await handler(change)
+                for batch in await transport.run(worker.poll(stopped)):
+                    with worker.handling(batch):
+                        await handler(batch)
         except asyncio.CancelledError:
             cancelled = True
             raise
