@@ -42,6 +42,7 @@ func changesFlags(f *pflag.FlagSet) {
 	f.String("cursor_file", "", "file that records the progress; default: next to the output file")
 	f.Bool("follow", false, "run until you press q or Ctrl-C; this is the default without --count")
 	f.Bool("copy", false, "start with a copy of all existing records")
+	addStartFlag(f, "start", client.StartNow, "starting position, unless a cursor is saved")
 	f.Bool("in_order", false, "with --copy: keep each record's versions in order, even if the copy is resumed")
 	f.Bool("details", false,
 		"include old values and expiry events, if the table has changes.old_values or changes.expiries")
@@ -74,7 +75,7 @@ type sink interface {
 
 // runChanges follows a table's change feed. If the destination is a file, the name of the cursor file defaults
 // to the destination's name plus ".cursor". Other destinations have no default cursor file. If there is no saved
-// cursor, the feed starts at the current time or, with --copy, starts with a copy of the existing records.
+// cursor, the feed starts where --start or --copy says.
 func runChanges(ctx context.Context, c *cli.Run) error {
 	defer c.Session.UseTable(c.Optional(0, c.Session.Table))()
 	where, mistake := c.Where()
@@ -85,7 +86,17 @@ func runChanges(ctx context.Context, c *cli.Run) error {
 	if departures && where == nil {
 		return cli.Usagef("--departures needs --where")
 	}
-	if c.FlagOn("in_order") && !c.FlagOn("copy") {
+	start, err := startFlag(c, "start")
+	if err != nil {
+		return err
+	}
+	if c.FlagOn("copy") {
+		if c.Flags.Changed("start") {
+			return cli.Usagef("specify either --copy or --start")
+		}
+		start = client.StartWithCopy
+	}
+	if c.FlagOn("in_order") && start != client.StartWithCopy {
 		return cli.Usagef("--in_order needs --copy")
 	}
 	t, err := c.Session.CurrentTable(ctx)
@@ -108,7 +119,7 @@ func runChanges(ctx context.Context, c *cli.Run) error {
 	ctx, stop := c.UntilQuit(ctx)
 	defer stop()
 	follower, err := t.Changes(ctx, client.ChangesOptions{
-		Cursor: from.Cursor, Copy: c.FlagOn("copy"), Details: c.FlagOn("details") || departures,
+		Cursor: from.Cursor, Start: start, Details: c.FlagOn("details") || departures,
 		Filter: where.String(), Departures: departures, InOrder: c.FlagOn("in_order"),
 	})
 	if errors.Is(err, client.ErrDisabled) {

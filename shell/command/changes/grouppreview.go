@@ -24,11 +24,9 @@ var anyPosition = group.Ranges{{Slots: key.AllSlots, At: feed.Position{History: 
 // groups, and records in the plan what that copy cannot show.
 func rehearse(ctx context.Context, c *cli.Run, t *client.Table, q group.Request, plan *cli.Plan) error {
 	if q.Do.Creates() || q.Do == group.Reset { // these first ask each shard for a position in its feed
-		changes, err := t.Changes(ctx, client.ChangesOptions{})
-		if err != nil {
+		if err := probeStart(ctx, c, t, &q); err != nil {
 			return err
 		}
-		_ = changes.Close() // nothing was read
 		q.Ranges = anyPosition
 	}
 	if err := q.Check(); err != nil {
@@ -53,6 +51,29 @@ func rehearse(ctx context.Context, c *cli.Run, t *client.Table, q group.Request,
 		return &cli.Refusal{Code: code.InvalidParameters.String(), What: c.Verb + ": " + kv.Detail(err), Exit: cli.ExitFailed}
 	}
 	return nil
+}
+
+// probeStart returns the error with which q would fail to find its start in the feed.
+func probeStart(ctx context.Context, c *cli.Run, t *client.Table, q *group.Request) error {
+	flag := "start"
+	if q.Do == group.Reset {
+		flag = "to"
+	}
+	start, _ := startFlag(c, flag) // the command has checked it
+	if start.SinceMS() == 0 {
+		start = client.StartNow // it fails like the other named starts, and reads no records
+	}
+	changes, err := t.Changes(ctx, client.ChangesOptions{Start: start})
+	if err == nil {
+		return changes.Close()
+	}
+	if errors.Is(err, client.ErrChangesLost) {
+		groups, _ := t.Groups(ctx) // without a listing, the loss is reported
+		if q.AlreadyCreated(groups) {
+			return nil
+		}
+	}
+	return err
 }
 
 func callerOf(ctx context.Context, c *cli.Run, table string) (caller group.Caller, err error) {

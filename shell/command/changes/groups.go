@@ -19,7 +19,8 @@ import (
 	"github.com/arionkv/arion/shell/warn"
 )
 
-const starts = "now, oldest (the oldest retained change) or copy (all existing records)"
+const starts = "now, oldest (the oldest retained change), copy (all existing records), " +
+	"a time such as 2026-12-17T15:04:05Z, or an age such as 2h"
 
 func addStartFlag(f *pflag.FlagSet, name string, preset client.GroupStart, purpose string) {
 	f.String(name, string(preset), purpose+": "+starts)
@@ -105,6 +106,9 @@ var adviceByState = map[string]string{
 
 func startFlag(c *cli.Run, flag string) (client.GroupStart, error) {
 	start := client.GroupStart(c.FlagText(flag))
+	if at, err := c.Moment(flag); err == nil {
+		start = client.StartAt(at)
+	}
 	if start.Check() != nil {
 		return "", cli.Usagef("--" + flag + " must be " + starts)
 	}

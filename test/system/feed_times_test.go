@@ -1,0 +1,134 @@
+package system
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/kv/release"
+	"github.com/arionkv/arion/test/cluster"
+)
+
+// inClusterAt runs a test in virtual time, on a new cluster of a release level.
+func inClusterAt(t *testing.T, level int32, test func(*testing.T, *cluster.Cluster)) {
+	before := version.Level
+	version.Level = level
+	defer func() { version.Level = before }()
+	cluster.Virtual(t, cluster.Options{Log: io.Discard}, test)
+}
+
+// shellFailure runs a command that must fail, and returns its message.
+func shellFailure(t *testing.T, c *cluster.Cluster, command string) string {
+	out, errs, status := c.Shell(t.Context(), strings.Fields(command)...)
+	require.NotZero(t, status, "%s: %s%s", command, out, errs)
+	return errs
+}
+
+// consumeBriefly returns the batches that a worker receives within a few seconds.
+func consumeBriefly(t *testing.T, inbox *client.Table, o client.ConsumeOptions) (batches [][]client.Change) {
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	defer cancel()
+	err := inbox.ConsumeBatches(ctx, o, func(_ context.Context, batch []client.Change) error {
+		batches = append(batches, batch)
+		return nil
+	})
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+	return batches
+}
+
+func countByValue(batches [][]client.Change) map[string]int {
+	counts := map[string]int{}
+	for _, batch := range batches {
+		for _, c := range batch {
+			counts[string(c.Value)]++
+		}
+	}
+	return counts
+}
+
+func TestFeedAndGroupStartAtAPastTime(t *testing.T) {
+	inClusterAt(t, release.FeedTimes.Level(), func(t *testing.T, c *cluster.Cluster) {
+		shell(t, c, "table create inbox -e changes.keep=60,storage.shards=2")
+		inbox := c.Connect().Table("inbox")
+		writeAfterAPause := func(value string) client.GroupStart {
+			time.Sleep(5 * time.Second)
+			before := client.StartAt(time.Now().Add(-time.Second))
+			fill(t, inbox, 10, value)
+			return before
+		}
+		first, second := writeAfterAPause("first"), writeAfterAPause("second")
+		shell(t, c, "shard split inbox.0")
+		third := writeAfterAPause("third")
+
+		o := client.ConsumeOptions{Group: "g", Start: second}
+		require.Equal(t, map[string]int{"second": 10, "third": 10}, countByValue(consumeBriefly(t, inbox, o)))
+		shell(t, c, fmt.Sprintf("group reset g --table inbox --yes --to %s", first))
+		require.Equal(t, map[string]int{"first": 10, "second": 10, "third": 10}, countByValue(consumeBriefly(t, inbox, o)))
+		web := &poller{t: t, c: c}
+		require.Empty(t, web.post(fmt.Sprint("groups/g/reset?to=", third)))
+		require.Equal(t, map[string]int{"third": 10}, countByValue(consumeBriefly(t, inbox, o)))
+		require.Empty(t, web.post(fmt.Sprint("changes?start=", second)))
+		require.Len(t, web.ids, 20)
+		require.Contains(t, shell(t, c, fmt.Sprint("changes inbox -n 1 --start ", third)), "third")
+		require.Contains(t, shell(t, c, "changes inbox -n 1 --start oldest"), "first")
+		require.Contains(t, shellFailure(t, c, "changes inbox --start 2131-01-01T00:00:00Z"), "in the future")
+
+		for range 90 { // only a consumer's requests advance the clock of an idle shard
+			time.Sleep(time.Second)
+			require.Empty(t, web.post(fmt.Sprint("changes?wait=0&start=", second)), "a cursor takes precedence")
+		}
+		require.ErrorIs(t, inbox.ResetGroup(t.Context(), "g", third), client.ErrChangesLost)
+		require.ErrorContains(t, inbox.CreateGroup(t.Context(), "new", third), "retains its changes only since")
+		require.NoError(t, inbox.CreateGroup(t.Context(), "g", third), "it exists")
+		require.Contains(t, shellFailure(t, c, "group reset g --table inbox --to 1h --dry-run"), "only since")
+		shell(t, c, "group create g --table inbox --start 1h --dry-run")
+		shell(t, c, "group reset g --table inbox --to 30s --yes")
+		web = &poller{t: t, c: c}
+		require.Equal(t, "changes_lost", web.post(fmt.Sprint("changes?start=", third)))
+		require.Equal(t, "changes_lost", web.send(http.MethodPut, fmt.Sprint("groups/new?start=", third)))
+		require.Empty(t, web.send(http.MethodPut, fmt.Sprint("groups/g?start=", third)))
+		require.NoError(t, inbox.ResetGroup(t.Context(), "g", client.StartAt(time.Now().Add(-80*time.Second))),
+			"no change since then has been deleted")
+	})
+}
+
+func TestStartTimeNeedsItsReleaseLevel(t *testing.T) {
+	inClusterAt(t, release.FeedTimes.Level()-1, func(t *testing.T, c *cluster.Cluster) {
+		shell(t, c, createInbox)
+		inbox, start := c.Connect().Table("inbox"), client.StartAt(time.Now())
+		_, err := inbox.Changes(t.Context(), client.ChangesOptions{Start: start})
+		require.ErrorIs(t, err, client.ErrNotSupported)
+		require.Contains(t, shellFailure(t, c, fmt.Sprint("group create g --table inbox --start ", start)), "cluster finalize")
+		web := &poller{t: t, c: c}
+		for _, path := range []string{"changes?start=", "groups/g/poll?worker=w&start=", "groups/g/reset?to="} {
+			require.Equal(t, "not_supported", web.post(path+string(start)))
+			require.Contains(t, string(web.body), "cluster finalize")
+		}
+		groups, err := inbox.Groups(t.Context())
+		require.NoError(t, err)
+		require.Empty(t, groups)
+	})
+}
+
+func TestWipeIsABatchOfItsOwn(t *testing.T) {
+	cluster.Virtual(t, cluster.Options{Log: io.Discard}, func(t *testing.T, c *cluster.Cluster) {
+		shell(t, c, "table create inbox -e changes.keep=3600,storage.shards=1")
+		inbox := c.Connect().Table("inbox")
+		fill(t, inbox, 3, "before")
+		shell(t, c, "clear_data --table inbox --yes")
+		fill(t, inbox, 2, "after")
+		var got []string
+		for _, batch := range consumeBriefly(t, inbox, client.ConsumeOptions{Group: "g", Start: client.StartOldest}) {
+			got = append(got, fmt.Sprint(len(batch), " ", batch[0].Kind))
+		}
+		require.Equal(t, []string{"3 put", "1 wipe", "2 put"}, got)
+	})
+}
