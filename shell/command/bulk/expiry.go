@@ -23,17 +23,19 @@ var latestExpiry = time.Unix(key.EpochUnix+math.MaxUint32, 0).UTC()
 type expiryRules struct {
 	table      string
 	defaultTTL time.Duration // the table's TTL for records that have no expiry
+	merges     bool          // a record that has no expiry keeps the stored one
+	onlyNew    bool          // defaultTTL does not affect records that exist
 	far        int64         // records that expire after latestExpiry
 	defaulted  int64
 }
 
 // apply handles a record whose expiry time is later than latestExpiry. It normally removes the expiry, because
-// dates such as 9999-12-31 usually mean "never". However, if the table has a default TTL, a record without an
-// expiry would get that TTL and expire early. In that case, apply sets the expiry to latestExpiry.
+// dates such as 9999-12-31 usually mean "never". If the record could then expire early, apply sets the expiry to
+// latestExpiry instead.
 func (e *expiryRules) apply(r *transfer.Record) {
 	switch {
 	case r.Expires.After(latestExpiry):
-		if e.far, r.Expires, r.Hash = e.far+1, (time.Time{}), nil; e.defaultTTL > 0 {
+		if e.far, r.Expires, r.Hash = e.far+1, (time.Time{}), nil; e.impliesExpiry() {
 			r.Expires = latestExpiry
 		}
 	case r.Expires.IsZero() && e.defaultTTL > 0:
@@ -41,8 +43,11 @@ func (e *expiryRules) apply(r *transfer.Record) {
 	}
 }
 
+// impliesExpiry reports whether a record that is written without an expiry can have one nevertheless.
+func (e *expiryRules) impliesExpiry() bool { return e.defaultTTL > 0 || e.merges }
+
 func (e *expiryRules) warnings() (all []warn.Warning) {
-	if last := latestExpiry.Format(time.DateOnly); e.far > 0 && e.defaultTTL > 0 {
+	if last := latestExpiry.Format(time.DateOnly); e.far > 0 && e.impliesExpiry() {
 		all = append(all, warn.ExpiryChanged.Newf(
 			"the expiry of %s is after %s, and is set to that day", plural.Count(e.far, "record"), last))
 	} else if e.far > 0 {
@@ -50,9 +55,13 @@ func (e *expiryRules) warnings() (all []warn.Warning) {
 			"the expiry of %s is after %s, and is dropped", plural.Count(e.far, "record"), last))
 	}
 	if e.defaulted > 0 {
+		affected := plural.Count(e.defaulted, "record")
+		if e.onlyNew {
+			affected = "new records"
+		}
 		all = append(all, warn.ExpiryChanged.Newf(
 			"the default_ttl of table %s makes %s without an expiry expire after %s",
-			cli.Quoted(e.table), plural.Count(e.defaulted, "record"), e.defaultTTL))
+			cli.Quoted(e.table), affected, e.defaultTTL))
 	}
 	return all
 }

@@ -120,6 +120,7 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	settings := optionalSettings(ctx, c, t)
 	if m.expiry.table = t.Name(); model == setting.ModelRecords {
 		m.expiry.defaultTTL = time.Duration(settings.DefaultTTL) * time.Second
+		m.expiry.merges, m.expiry.onlyNew = m.options.Merge, !m.options.Replaces()
 	}
 	if m.dry {
 		return m.preview(ctx)
@@ -267,6 +268,8 @@ func (m *importer) read(size int) (batch *importBatch, read int, err error) {
 			err = m.reject(bad, map[string]any{"text": bad.Text})
 		case err != nil:
 			m.unreadable, err = true, fmt.Errorf("%s: %w", m.current(), err)
+		case m.cannotMerge(r):
+			err = m.rejectRecord(r, m.in.Line(), errNoObject)
 		case hasExpired(r.Expires, now):
 			m.state.Expired++
 		default:

@@ -122,6 +122,8 @@ func (m *importer) checkRows(ctx context.Context) (*checkedRows, error) {
 				return io.EOF
 			case bad != nil:
 				pass.reject(m.inFile(i, bad.Error()), transfer.LacksKey(bad))
+			case m.cannotMerge(r):
+				pass.reject(m.inFile(i, fmt.Sprintf("line %d: %v", in.Line(), errNoObject)), false)
 			case !report.Whole && o.KeyPrefix == "" && !pass.survey.HasChanges():
 				return keys.Add(r, in.Line())
 			}

@@ -18,6 +18,15 @@ import (
 // errNoObject rejects a record that has no fields to merge.
 var errNoObject = errors.New("--merge needs a JSON object as the value; --document stores the row as one")
 
+// cannotMerge reports whether r must be rejected with errNoObject.
+func (m *importer) cannotMerge(r transfer.Record) bool {
+	if !m.options.Merge {
+		return false
+	}
+	document, ok := expr.ParseJSON(r.Value, expr.MaxNesting)
+	return !ok || !document.IsObject()
+}
+
 // addMissing is the importTarget of --no_overwrite.
 func (m *importer) addMissing(ctx context.Context, batch []transfer.Record) (map[int]error, error) {
 	pending := make([]*client.Deferred[client.CheckResult], len(batch))
@@ -36,11 +45,7 @@ func (m *importer) addMissing(ctx context.Context, batch []transfer.Record) (map
 func (m *importer) merge(ctx context.Context, batch []transfer.Record) (map[int]error, error) {
 	pending := make([]*client.Deferred[client.TxnResult], len(batch))
 	for i, r := range batch {
-		if document, ok := expr.ParseJSON(r.Value, expr.MaxNesting); ok && document.IsObject() {
-			pending[i] = m.table.Txn(r.HashKey).Then(mergeMutations(r, document)...).CommitAsync(ctx)
-		} else {
-			pending[i] = client.Fail[client.TxnResult](errNoObject)
-		}
+		pending[i] = mergeTxn(m.table, r).CommitAsync(ctx)
 	}
 	return awaitWrites(ctx, pending, func(client.TxnResult) {})
 }
@@ -54,7 +59,7 @@ func awaitWrites[T any](ctx context.Context, pending []*client.Deferred[T], done
 		switch result, err := write.Wait(ctx); {
 		case err == nil:
 			done(result)
-		case isPermanentRejection(err), errors.Is(err, errNoObject):
+		case isPermanentRejection(err):
 			refused[i] = err
 		default:
 			failure = cmp.Or(failure, err)
@@ -63,9 +68,12 @@ func awaitWrites[T any](ctx context.Context, pending []*client.Deferred[T], done
 	return refused, failure
 }
 
-// mergeMutations returns the mutations that set the fields of document in the record, and its expiry if r has one.
-func mergeMutations(r transfer.Record, document expr.JSON) (mutations []client.Mutation) {
-	for some := range slices.Chunk(appendAssignments(nil, nil, document), expr.MaxTerms) {
+// mergeTxn returns the transaction that sets the fields of r in the stored record, and its expiry if r has one.
+func mergeTxn(t *client.Table, r transfer.Record) *client.Txn {
+	document, _ := expr.ParseJSON(r.Value, expr.MaxNesting) // cannotMerge has checked it
+	assignments := appendAssignments(nil, nil, document)
+	var mutations []client.Mutation
+	for some := range slices.Chunk(assignments, expr.MaxTerms) {
 		var actions []string
 		var names []any
 		for _, a := range some {
@@ -76,7 +84,12 @@ func mergeMutations(r transfer.Record, document expr.JSON) (mutations []client.M
 	if !r.Expires.IsZero() {
 		mutations = append(mutations, client.ExpireAtMutation(r.SortKey, r.Expires))
 	}
-	return mutations
+	if len(assignments) == 0 { // an update cannot create an empty document
+		absent := client.Check{SortKey: r.SortKey, Type: client.ValueNotExist}
+		create := client.PutUntilMutation(r.SortKey, r.Value, r.Expires)
+		return t.Txn(r.HashKey).If(absent).Then(create).Else(mutations...)
+	}
+	return t.Txn(r.HashKey).Then(mutations...)
 }
 
 // An assignment is one action of an update, with the member names that are its parameters.

@@ -54,6 +54,9 @@ func (m *importer) preview(ctx context.Context) error {
 	s := m.state
 	text := fmt.Sprintf("dry run: %s would be imported into %s, %d already expired, %d would be rejected",
 		plural.Count(s.Written, "record"), cli.Quoted(s.Table), s.Expired, s.Rejected)
+	if m.options.NoOverwrite {
+		m.c.Note("the count includes records that already exist, which --no_overwrite would skip")
+	}
 	return m.finish(render.Summary{Text: text, Local: true, Fields: []render.Field{
 		{Name: "dry_run", Value: true}, {Name: "would_write", Value: s.Written}, {Name: "expired", Value: s.Expired}, {Name: "rejected", Value: s.Rejected}}})
 }
