@@ -10,7 +10,6 @@ import (
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv/feed/group"
 	"github.com/arionkv/arion/kv/key"
 )
@@ -126,7 +125,8 @@ func (t *Table) checkStartLevel(ctx context.Context, start GroupStart) error {
 	if err != nil {
 		return t.routingError(opChanges.name, err)
 	}
-	if err := version.Check(start, levelOf(snap)); err != nil {
+	if levelOf(snap) < start.ReleaseLevel() {
+		err := levelTooLow("starting at a time", start.ReleaseLevel(), levelOf(snap))
 		return &Error{Op: opChanges.name, Table: t.name, Partition: -1, Kind: ErrNotSupported, Cause: err}
 	}
 	return nil

@@ -16,7 +16,11 @@ func (c *pendingCall) blameLevel(err error) {
 	e, ok := errors.AsType[*Error](err)
 	if ok && e.Code == code.InvalidParameters {
 		e.Kind = ErrNotSupported
-		e.Cause = fmt.Errorf("this write needs release level %d, but the cluster is at level %d: "+
-			"upgrade all servers, then run cluster finalize", c.level, levelOf(c.snap))
+		e.Cause = levelTooLow("this write", c.level, levelOf(c.snap))
 	}
+}
+
+func levelTooLow(what string, needed, actual int32) error {
+	return fmt.Errorf("%s needs release level %d, but the cluster is at level %d: "+
+		"upgrade all servers, then run cluster finalize", what, needed, actual)
 }

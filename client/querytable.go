@@ -9,10 +9,10 @@ import (
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // This file sends the requests of a query.Run to the servers.
@@ -36,7 +36,7 @@ func (t *Table) describeForQuery(ctx context.Context) (query.Description, error)
 	if err != nil {
 		return query.Description{}, err
 	}
-	if snap.Level < version.Level { // the cluster may have been finalized
+	if snap.Level < release.Latest { // the cluster may have been finalized
 		t.route.Recheck(snap)
 	}
 	return query.Description{Number: snap.Number, Level: levelOf(snap)}, nil
@@ -47,7 +47,7 @@ func (t *Table) describeForQuery(ctx context.Context) (query.Description, error)
 // level: Pegasus rejects all queries anyway, and fakekv accepts all.
 func levelOf(snap *route.Snapshot) int32 {
 	if snap.Level == 0 && snap.Number == 0 {
-		return version.Level
+		return release.Latest
 	}
 	return snap.Level
 }

@@ -8,17 +8,7 @@ import (
 
 // Level is the highest release level that this build knows; see docs/design/0030-events-and-upgrades.md.
 // A server reads it once, when it starts. Only tests assign to it, to stand in for another build.
-var Level = linkedLevel()
-
-// next makes a test build support release.Next, if the linker sets it with -X. No package does that.
-var next string
-
-func linkedLevel() int32 {
-	if next != "" {
-		return release.Next
-	}
-	return release.Latest
-}
+var Level int32 = release.Latest
 
 // Gated is implemented by catalog commands and writes that are newer than level 0.
 type Gated interface {

@@ -3,9 +3,6 @@ package expr
 import (
 	"errors"
 	"slices"
-
-	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // A timed test compares instants if the value and the constant are both timestamps, and otherwise works like any other
@@ -33,12 +30,6 @@ func (n *node) compareInstants() bool {
 		n.instants[i] = t
 	}
 	return n.timed()
-}
-
-// compareInstantsIfSupported is compareInstants for the parser. A build that does not support release.Times reads every
-// filter as text. Delete this method when release.Latest includes that feature.
-func (n *node) compareInstantsIfSupported() bool {
-	return release.Times.In(version.Level) && n.compareInstants()
 }
 
 // acceptsTimestamp evaluates a timed test for a string. isTimestamp is false if the string must be tested as text.

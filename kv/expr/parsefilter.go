@@ -146,7 +146,7 @@ func (p *parser) test(offset int, o op, left path, constants ...constant) node {
 	}
 	slices.SortStableFunc(constants, compareConstants)
 	n := node{op: o, path: left, constants: constants}
-	n.compareInstantsIfSupported()
+	n.compareInstants()
 	p.checkAt(offset, p.tally.admit(&n))
 	return n
 }
@@ -163,7 +163,7 @@ func (p *parser) between(left path) node {
 	p.tally.tests-- // the two tests are merged into one
 	from, to := low.constants[0], high.constants[0]
 	n := node{op: opBetween, path: left, constants: []constant{from, to}}
-	timed := n.compareInstantsIfSupported()
+	timed := n.compareInstants()
 	if from.kind != to.kind || (!timed && compareConstants(from, to) > 0) {
 		return node{op: opIn, path: left} // an empty range matches nothing
 	}
@@ -186,7 +186,7 @@ func (p *parser) against(n node) node {
 		p.failAt(start, "write %.40q for a string, or $value.%.40s for a member", word, word)
 	default:
 		n.constants = []constant{n.path.operand(p.constant())}
-		n.compareInstantsIfSupported()
+		n.compareInstants()
 	}
 	p.checkAt(start, p.tally.admit(&n))
 	return n

@@ -113,10 +113,7 @@ const (
 )
 
 // Latest is the highest release level that this build supports.
-const Latest = 14
-
-// Next is the level that is being built. Only tests reach it; see docs/design/0091-release-level-15.md.
-const Next = Latest + 1
+const Latest = 15
 
 // Minimum is the lowest level at which this build runs a cluster: the level of the previous release. The meta leader
 // raises an older cluster to it. Features up to this level are tested only against the level of a log entry or of

@@ -31,7 +31,7 @@ func TestLevelsNeverChange(t *testing.T) {
 			count++
 		}
 	}
-	require.Len(t, pinned, Next+1)
+	require.Len(t, pinned, Latest+1)
 	source, err := os.ReadFile("release.go")
 	require.NoError(t, err)
 	require.Equal(t, strings.Count(string(source), " Feature = "), count, "a feature is not pinned")
