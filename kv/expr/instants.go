@@ -3,6 +3,8 @@ package expr
 import (
 	"errors"
 	"slices"
+
+	"github.com/arionkv/arion/kv/release"
 )
 
 // A timed test compares instants if the value and the constant are both timestamps, and otherwise works like any other
