@@ -10,8 +10,17 @@ type computation struct {
 	row Row
 	doc []byte // the row's value if that is JSON, and otherwise nil
 	now instant
+	// permanent is true if the record existed without an expiry before the update.
+	permanent bool
 }
 
+// never is the result of $expires for a permanent record. It counts as missing, except that it is later than every
+// time. Otherwise max($expires, t), which is meant to extend a lifetime, would make a permanent record expire.
+const never = "never"
+
+func isNever(json []byte) bool { return string(json) == never }
+
+// isNull reports whether a result is missing, null or never.
 func isNull(json []byte) bool { return json == nil || json[0] == 'n' }
 
 func (c *computation) evaluate(t *term) ([]byte, Fault) {
@@ -33,6 +42,8 @@ func (c *computation) evaluate(t *term) ([]byte, Fault) {
 		return right, fault
 	case t.tag.chooses():
 		return extreme(t.tag, left, right)
+	case t.tag == tagLater && isNever(left):
+		return left, NoFault
 	case isNull(left) || isNull(right):
 		return nil, NoFault
 	case t.tag == tagLater:
@@ -42,8 +53,11 @@ func (c *computation) evaluate(t *term) ([]byte, Fault) {
 }
 
 func (c *computation) read(p *path) ([]byte, Fault) {
-	if p.function == noFunction && p.root == rootValue {
+	switch {
+	case p.function == noFunction && p.root == rootValue:
 		return c.member(p), NoFault
+	case p.isExpiry() && c.permanent:
+		return []byte(never), NoFault
 	}
 	plain := *p
 	plain.function = noFunction
@@ -78,6 +92,8 @@ func (c *computation) member(p *path) []byte {
 // extreme returns the smaller or the larger operand, and the left one on a tie. It ignores a missing or null operand.
 func extreme(g tag, left, right []byte) ([]byte, Fault) {
 	switch {
+	case (isNever(left) || isNever(right)) && (g == tagMax || (isNull(left) && isNull(right))):
+		return []byte(never), NoFault
 	case isNull(left) && isNull(right):
 		return nil, NoFault
 	case isNull(left):

@@ -72,6 +72,34 @@ func TestUpdatesOfExpiry(t *testing.T) {
 	require.Equal(t, OutOfRange, fault)
 }
 
+func TestExtendingALifetimeKeepsARecordPermanent(t *testing.T) {
+	const hour = 3600
+	now := ExpireOf(testNow) + 1
+	// The expiries are for a permanent record, for one that expires in two hours, and for a new one. 0 means unchanged.
+	for term, want := range map[string][3]uint32{
+		`max($expires, now() + 1h)`:                          {0, now + 2*hour, now + hour},
+		`max(now() + 3h, $expires)`:                          {0, now + 3*hour, now + 3*hour},
+		`max($expires + 1h, now() + 1h)`:                     {0, now + 3*hour, now + hour},
+		`max($expires, now()) + 1h`:                          {0, now + 3*hour, now + hour},
+		`max(time($expires, "second"), now() + 1h)`:          {0, now + 2*hour, now + hour},
+		`max(min($expires, none), now() + 1h)`:               {0, now + 2*hour, now + hour},
+		`min(max($expires, now() + 1h), now() + 5h)`:         {now + 5*hour, now + 2*hour, now + hour},
+		`max(if_not_exists($expires, now() + 4h), now()+1h)`: {now + 4*hour, now + 2*hour, now + 4*hour},
+	} {
+		u := updateOf(t, "n = 1, $expires = "+term)
+		for i, r := range []Row{{Value: []byte("{}")}, {Value: []byte("{}"), Expire: now + 2*hour}, {Absent: true}} {
+			got, fault := u.Run(r, testEnv())
+			require.Equal(t, NoFault, fault, term)
+			require.Equal(t, Result{Value: []byte(`{"n":1}`), SetsExpiry: want[i] != 0, Expire: want[i]}, got, term)
+		}
+	}
+	for _, term := range []string{`max($expires, at)`, `$expires + 1h`, `if_not_exists(none, $expires)`} {
+		got, fault := computed(t, "x = "+term)
+		require.Equal(t, NoFault, fault, term)
+		require.Empty(t, got, term)
+	}
+}
+
 func TestUpdateOfOnlyTheExpiryAcceptsAnyValueAndCreatesNothing(t *testing.T) {
 	u, env := updateOf(t, `$expires = if_not_exists(at, time($sort_key)) + 1d`), testEnv()
 	env.MaxValue = 1

@@ -32,6 +32,7 @@ const nodeWork = 4 << 10
 // If the update changes only $expires, the value need not be JSON, and an absent row stays absent.
 func (u *Update) Run(r Row, env Env) (Result, Fault) {
 	changesValue := slices.ContainsFunc(u.actions, func(a action) bool { return !a.path.isExpiry() })
+	permanent := !r.Absent && r.Expire == 0
 	switch {
 	case r.Absent && !changesValue:
 		return Result{Absent: true}, NoFault
@@ -45,7 +46,8 @@ func (u *Update) Run(r Row, env Env) (Result, Fault) {
 	out := Result{Value: append(make([]byte, 0, len(r.Value)+len(u.encoded)), r.Value...)}
 	// A rename holds its field twice for a moment.
 	maxSize := 2*max(env.MaxValue, len(r.Value)) + len(u.encoded)
-	c := computation{row: r, now: instant{unixEpoch + int64(env.NowMS/1000), int32(env.NowMS % 1000 * 1e6)}}
+	now := instant{unixEpoch + int64(env.NowMS/1000), int32(env.NowMS % 1000 * 1e6)}
+	c := computation{row: r, now: now, permanent: permanent}
 	for i := range u.actions {
 		a := &u.actions[i]
 		c.row.Value = out.Value
@@ -108,7 +110,7 @@ func (a *action) run(c *computation, out *Result) (fault Fault) {
 func (a *action) compute(c *computation, out *Result) Fault {
 	result, fault := c.evaluate(a.term)
 	switch {
-	case fault != NoFault || result == nil || (a.path.isExpiry() && isNull(result)):
+	case fault != NoFault || result == nil || isNever(result) || (a.path.isExpiry() && isNull(result)):
 		return fault
 	case a.path.isExpiry():
 		return out.setExpiry(result, c.now)
