@@ -115,7 +115,7 @@ func TestInvalidTermsNameTheirPlace(t *testing.T) {
 		`a = ^30d`: "only be added", `a = b * ^"2"`: "need a number", `a = b / ^0.0`: "zero", `a = b + ^1e401`: "exponent",
 		`a = 1d + ^now()`: "a time can only", `a = ^now() * 2`: "a time can only", `a = ^size(b) + 1d`: "expected a time",
 		`a = min(b, ^true)`: "two numbers", `a = ^abs(b)`: "unknown function", `a = ^b[*] + 1`: "[*]", `a = ^$value`: "whole",
-		`a = (b + 1^`: `")"`, `a = now() + ^01d`: "invalid duration",
+		`a = if_not_exists(^"a", 0)`: "expected a field", `a = (b + 1^`: `")"`, `a = now() + ^01d`: "invalid duration",
 		`a = 1, ^b = a + 1`: "earlier action", `a.x = 1, ^b = size(a)`: "earlier", `remove l[0] set ^b = l[1] * 2`: "earlier",
 		`rename a to b, ^b to c`: "earlier", `rename ^a to a.b`: "contain", `rename ^a[0] to b`: "positions",
 		`rename ^$expires to b`: "members", `rename a ^b`: `"to"`,
@@ -135,6 +135,27 @@ func TestUpdatesOfEarlierReleasesKeepTheirVerbs(t *testing.T) {
 		`a = 1`, `a = "2031-03-02"`, `a += 1e2`, `a -= -1`, `a=a-1`, `a = $value.a + 1`, `a = if_not_exists(a, [])`, `remove a`,
 	} {
 		require.LessOrEqual(t, EncodedLevel(updateOf(t, text).Encoded()), release.Arrays.Level(), text)
+	}
+}
+
+func TestQuotedNameInAFunctionIsNotTakenForAString(t *testing.T) {
+	for sql, want := range map[string]string{
+		`"a b" = if_not_exists("a b", "x")`:         `set $value["a b"] = if_not_exists($value["a b"], "x")`,
+		`n = if_not_exists("a b".c, 0) + 1`:         `set n = if_not_exists($value["a b"].c, 0) + 1`,
+		`a = max(a, 'x'), b = min(b, "2031-03-02")`: `set a = max($value.a, "x"), set b = min($value.b, "2031-03-02")`,
+	} {
+		u, err := ParseSQLUpdate(sql)
+		require.NoError(t, err, sql)
+		require.Equal(t, updateOf(t, want).Encoded(), u.Encoded(), sql)
+	}
+	_, err := ParseSQLUpdate(`"last seen" = max("last seen", now())`)
+	require.ErrorContains(t, err, `$value["last seen"]`)
+}
+
+func TestOptionalParameter(t *testing.T) {
+	for arg, want := range map[any]string{nil: `6`, "a": `"a"`} {
+		got, _ := computed(t, `x = if_not_exists(?, $value.n)`, arg)
+		require.Equal(t, want, got)
 	}
 }
 

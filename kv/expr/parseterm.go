@@ -192,27 +192,55 @@ func (p *termParser) call() written {
 	}
 	p.enterCall()
 	defer p.need(")")
-	g := tag(i)
-	if g == tagNow {
-		return written{term: term{tag: g}}
+	switch tag(i) {
+	case tagNow:
+		return written{term: term{tag: tagNow}}
+	case tagDefault:
+		return p.defaulted()
 	}
-	left := p.sum()
+	left := p.candidate()
 	p.need(",")
-	right := p.sum()
-	if g == tagDefault {
-		p.checkQuotes(right)
-	} else {
-		p.checkComparable(left, right)
-	}
+	return choice(tag(i), left, p.candidate())
+}
+
+func choice(g tag, left, right written) written {
 	return written{term: operation(g, left.term, right.term), duration: left.duration || right.duration}
 }
 
-func (p *termParser) checkComparable(operands ...written) {
-	for _, w := range operands {
-		if k := valueAt(w.constant, 0, nil).kind; k > kindNull && !k.ordered() {
-			p.failAt(w.start, "%v", NotComparable)
-		}
+// defaulted parses the arguments of if_not_exists.
+func (p *termParser) defaulted() written {
+	left, isParameter := written{}, p.peek() == '?'
+	if p.atQuotedName() {
+		left.term = pathTerm(p.path())
+		p.checkAt(p.pos, left.check())
+	} else {
+		left = p.sum()
 	}
+	p.need(",")
+	right := p.sum()
+	p.checkQuotes(right)
+	switch {
+	case left.tag != tagConstant:
+		return choice(tagDefault, left, right)
+	case !isParameter:
+		p.failAt(left.start, `expected a field; write one whose name needs quotes as $value["unit price"]`)
+	case isNull(left.constant):
+		return right
+	}
+	return left
+}
+
+// candidate parses an argument of min or max.
+func (p *termParser) candidate() written {
+	mayBeName := p.atQuotedName()
+	w := p.sum()
+	switch k := valueAt(w.constant, 0, nil).kind; {
+	case k > kindNull && !k.ordered():
+		p.failAt(w.start, "%v", NotComparable)
+	case k == kindText && mayBeName && !w.isTime():
+		p.failAt(w.start, "write $value[%.60s] for a field, or use single quotes for a string", w.constant)
+	}
+	return w
 }
 
 var (
