@@ -110,7 +110,18 @@ func (n *node) asText() node {
 
 // BoundsTime reports whether every matching row satisfies a comparison of the ith path of p with a timestamp.
 func (f *Filter) BoundsTime(p *Paths, i int) bool {
-	return f != nil && !f.top.mayBe(true, func(test *node, result bool) bool {
-		return !result || !test.timed() || !test.path.equal(&p.list[i])
+	return f.requires(func(test *node) bool { return test.timed() && test.path.equal(&p.list[i]) })
+}
+
+// RequiresTime reports whether the ith path of p is a field, and every matching row satisfies a test of its time.
+func (f *Filter) RequiresTime(p *Paths, i int) bool {
+	field := &p.list[i]
+	return field.root == rootValue && field.plain() && f.requires(func(test *node) bool {
+		return test.path.function.isTime() && test.path.root == rootValue && slices.Equal(test.path.steps, field.steps)
 	})
+}
+
+// requires reports whether the filter can only match if one of the given tests is true.
+func (f *Filter) requires(among func(test *node) bool) bool {
+	return f != nil && !f.top.mayBe(true, func(test *node, result bool) bool { return !result || !among(test) })
 }

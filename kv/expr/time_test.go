@@ -178,6 +178,12 @@ func TestIndexOnTimeOfHashKey(t *testing.T) {
 	require.Equal(t, 1, none.Narrow(pathsOf(t, "time($hash_key)"), []byte("2031-03-02")).Used)
 }
 
+func TestKeyTestReadsTheWholeValueAsAFilterDoes(t *testing.T) {
+	f, paths := filterOf(t, `$value = true or $value < "2031-03-02T10:00Z"`), pathsOf(t, "$value")
+	key, _ := paths.AppendKey(nil, Row{Value: []byte("true")})
+	require.True(t, f.Narrow(paths, nil).Times.Admits(key))
+}
+
 func rowWith(t *testing.T, value any) Row {
 	encoded, err := json.Marshal(map[string]any{"a": value, "l": []any{value}, "k": 1})
 	require.NoError(t, err)

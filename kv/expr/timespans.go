@@ -169,30 +169,50 @@ func (t *KeyTest) Admits(key []byte) bool {
 	if bytes.IndexByte(text, 0) >= 0 {
 		text = bytes.ReplaceAll(text, []byte{0, 0xff}, []byte{0})
 	}
+	v := textOf(text)
+	if t.path.whole() {
+		v.kind = kindWhole
+	}
 	var m matcher
 	return t.top.mayBe(true, func(test *node, result bool) bool {
 		if !test.path.equal(t.path) || test.unbounded() || test.hasCutConstant() {
 			return true
 		}
-		return m.accepts(test, textOf(text)) == result
+		return m.accepts(test, v) == result
 	})
 }
 
-// InTimeOrder reports whether all strings of the tested path are timestamps that sort like their seconds.
-func (t *KeyTest) InTimeOrder() bool { return t.forms.separator() != 0 && t.forms&undated == 0 }
+// AppendTimeKey is like AppendKey, but uses the canonical text of a timestamp. Timestamps then sort as instants, and
+// all other values keep their places.
+func (x Value) AppendTimeKey(dst []byte) []byte {
+	var buf [maxTimestampLen]byte
+	if t, ok := parseTimestamp(x.v.data); ok && x.IsText() {
+		return textOf(t.appendText(buf[:0])).appendKey(dst)
+	}
+	return x.AppendKey(dst)
+}
 
-// Seconds takes a span of keys whose first path is time(a), where a is the tested path. It returns a span with the keys
-// of a for the same seconds. It requires InTimeOrder.
+// InTimeOrder reports whether the keys of the tested path sort like their time keys, except within one second.
+func (t *KeyTest) InTimeOrder() bool { return t.forms.separator() != 0 }
+
+// Seconds takes a span of keys that begin with a time key of the tested path. It returns a span that contains the index
+// keys of the same values. It requires InTimeOrder.
 func (t *KeyTest) Seconds(times Span) (keys Span) {
 	secondOf := func(key []byte) Span {
-		text, _ := escapedText(key[:firstKeyLen(key)])
-		if bound, ok := parseTimestamp(text); ok {
+		key = key[:firstKeyLen(key)]
+		text, isText := escapedText(key)
+		bound, isTimestamp := parseTimestamp(text)
+		switch {
+		case isTimestamp:
 			return keysOfSecond(bound, t.forms.separator())
+		case isText && timeFormOf(text) == undated:
+			return WithPrefix(slices.Clip(key))
 		}
-		return Span{}
+		return Span{} // a bound from a shard that is not clean can fall between a timestamp and its canonical text
 	}
 	return Span{secondOf(times.From).From, secondOf(times.To).To}
 }
 
-// SecondOf returns the prefix of a key whose first path is time(a) that identifies the second.
-func SecondOf(key []byte) []byte { return key[:min(len(key), 1+secondLen)] }
+// SecondOf takes a key that begins with a time key, and returns the prefix that identifies its second. For a value that
+// is no timestamp, it returns a prefix of that value's key.
+func SecondOf(key []byte) []byte { return key[:min(firstKeyLen(key), 1+secondLen)] }

@@ -31,6 +31,8 @@ type order struct {
 	paths *expr.Paths
 	// opposed has a bit set for each path whose direction is the opposite of the first path's.
 	opposed uint8
+	// instants has a bit set for each path whose timestamps sort as instants; see expr.Value.AppendTimeKey.
+	instants uint8
 	// mustSort forces a sort, even if an index could provide the order.
 	mustSort bool
 	// A shard that sorts returns at most keep records: the first ones within the range ranks.
@@ -48,7 +50,7 @@ func cutDirection(term string) (subject string, descending bool) {
 }
 
 // parseOrder parses the terms of Query.OrderBy, and sets s.Reverse to the direction of the resulting order.
-// It omits paths that the request restricts to a single value, and sorts a path with a time bound by its time. It
+// It omits paths that the request restricts to a single value, and sorts a path with a time bound by time. It
 // returns nil if no order needs to be sent.
 func parseOrder(terms []string, s *kv.Select) (*order, error) {
 	if len(terms) > MaxOrderPaths {
@@ -60,6 +62,9 @@ func parseOrder(terms []string, s *kv.Select) (*order, error) {
 	for _, term := range terms {
 		subject, descending := cutDirection(term)
 		path, err := expr.ParsePaths(subject)
+		if err == nil && s.Where.RequiresTime(path, 0) && !s.Where.BoundsTime(path, 0) {
+			path, err = expr.ParsePaths(timeOf(subject)) // an index on the time can then provide the order
+		}
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("order by %.80q: %w", term, err)
@@ -72,11 +77,10 @@ func parseOrder(terms []string, s *kv.Select) (*order, error) {
 		case descending != firstDescends:
 			o.opposed |= 1 << len(texts)
 		}
-		text := path.Strings()[0]
 		if s.Where.BoundsTime(path, 0) {
-			text = timeOf(text)
+			o.instants |= 1 << len(texts)
 		}
-		texts = append(texts, text)
+		texts = append(texts, path.Strings()[0])
 	}
 	s.Reverse = s.Reverse != firstDescends
 	if texts == nil || texts[0] == sortKeyPath && len(s.HashKey) > 0 && s.Index == "" {
@@ -92,7 +96,11 @@ func (o *order) encode() []byte {
 		return nil
 	}
 	dst := appendFlag(append(appendField(nil, o.paths.Encoded()), o.opposed), o.mustSort)
-	return appendSpan(binary.AppendUvarint(dst, uint64(o.keep)), o.ranks)
+	dst = appendSpan(binary.AppendUvarint(dst, uint64(o.keep)), o.ranks)
+	if o.instants != 0 { // earlier releases do not know this byte
+		dst = append(dst, o.instants)
+	}
+	return dst
 }
 
 func decodeOrder(b []byte) (*order, error) {
@@ -101,7 +109,10 @@ func decodeOrder(b []byte) (*order, error) {
 		paths: readPaths(&c, MaxOrderPaths), opposed: c.Byte(), mustSort: readFlag(&c),
 		keep: int(c.UpTo(MaxSorted + 1)), ranks: readSpan(&c),
 	}
-	if o.keep == 0 || expr.Multivalued(o.paths) > 0 {
+	if c.Len() > 0 {
+		o.instants = c.Byte()
+	}
+	if o.keep == 0 || expr.Multivalued(o.paths) > 0 || int(o.instants)>>o.paths.Len() != 0 {
 		c.Fail("order")
 	}
 	return o, c.Finish()
@@ -115,7 +126,11 @@ func (o *order) rank(buf, stored []byte, d *expr.Document) []byte {
 	}
 	for i := range o.paths.Len() {
 		start := len(buf)
-		buf = d.Value(o.paths, i).AppendKey(buf)
+		if v := d.Value(o.paths, i); o.instants&(1<<i) != 0 {
+			buf = v.AppendTimeKey(buf)
+		} else {
+			buf = v.AppendKey(buf)
+		}
 		for j := start; j < len(buf) && o.opposed&(1<<i) != 0; j++ {
 			buf[j] = ^buf[j] // keys are prefix-free, so this reverses their order
 		}
@@ -127,7 +142,7 @@ func (o *order) rank(buf, stored []byte, d *expr.Document) []byte {
 // result either has the needsSort flag, or specifies how many leading paths of the index to ignore when records
 // are compared. The last argument is the Equal field of the index's expr.Narrowing.
 func (o *order) within(index []string, equal []int) ordering {
-	if o.paths == nil || o.opposed != 0 || o.mustSort {
+	if o.paths == nil || o.opposed != 0 || o.instants != 0 || o.mustSort {
 		return ordering{flags: needsSort}
 	}
 	wanted := o.paths.Strings()

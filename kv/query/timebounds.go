@@ -1,6 +1,8 @@
 package query
 
 import (
+	"fmt"
+	"math/bits"
 	"slices"
 
 	"github.com/arionkv/arion/kv/expr"
@@ -30,12 +32,21 @@ func (p *Plan) narrowToSeconds(c *candidate, shard Shard) {
 	}
 }
 
-// ordersByTime reports whether the order begins with the time of the candidate's ranged path, and every matching record
-// is bounded in that path. If the path is clean, the index then has the records in the order of their seconds.
+// ordersByTime reports whether the order begins with the instants of the candidate's ranged path. If the path is clean,
+// the index then has the records in the order of their seconds.
 func (p *Plan) ordersByTime(c *candidate) bool {
 	ranged := c.Used - 1
-	return c.Times != nil && p.order.paths != nil && len(c.Equal) == ranged &&
-		p.order.paths.Strings()[0] == timeOf(c.paths()[ranged]) && p.Where.BoundsTime(c.index.Fields.Paths, ranged)
+	return c.Times != nil && p.order.instants&1 != 0 && len(c.Equal) == ranged &&
+		p.order.paths.Strings()[0] == c.paths()[ranged]
+}
+
+// indexAdvice describes the index that would provide an order.
+func (o *order) indexAdvice() string {
+	if o.instants == 0 {
+		return "create an index"
+	}
+	path := o.paths.Strings()[bits.TrailingZeros8(o.instants)]
+	return fmt.Sprintf("write %s for %s in the filter, and create an index on %[1]s", timeOf(path), path)
 }
 
 // inTimeOrder reports whether a shard reads the candidate's records in the order of their seconds.

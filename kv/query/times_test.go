@@ -2,6 +2,7 @@ package query_test
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -85,11 +86,24 @@ func sortKeysOf(records []modelRecord, keep func(modelRecord) bool) (keys []stri
 	return keys
 }
 
-func sortedByTime(records []modelRecord) []modelRecord {
+// time returns the result of time(at), or "" if that is missing.
+func (m modelRecord) time() string {
+	canonical, _ := timemodel.Bucket(m.at, "")
+	return canonical
+}
+
+// boundedRank returns the text by which a string sorts under a time bound.
+func (m modelRecord) boundedRank() string {
+	text, _ := m.at.(string)
+	if _, isTimestamp := timemodel.Parse(text); isTimestamp {
+		return m.time()
+	}
+	return text
+}
+
+func sortedBy(records []modelRecord, rank func(modelRecord) string) []modelRecord {
 	return slices.SortedFunc(slices.Values(records), func(a, b modelRecord) int {
-		first, _ := timemodel.Bucket(a.at, "")
-		second, _ := timemodel.Bucket(b.at, "")
-		return cmp.Or(strings.Compare(first, second), strings.Compare(a.stored(), b.stored()))
+		return cmp.Or(strings.Compare(rank(a), rank(b)), strings.Compare(a.stored(), b.stored()))
 	})
 }
 
@@ -109,7 +123,7 @@ func TestGeneratedTimeQueriesAgreeWithModel(t *testing.T) {
 		tb.ServerOf = func(uint16) string { return "one" }
 		records := generateRecords(g, 60)
 		tb.store(records)
-		records = sortedByTime(records)
+		records = sortedBy(records, modelRecord.boundedRank)
 		tb.scanForms(func() bool { return random.IntN(5) > 0 }) // replicas and pages differ in what they know
 		for range 8 {
 			test := g.Test()
@@ -130,7 +144,7 @@ func TestGeneratedTimeQueriesAgreeWithModel(t *testing.T) {
 				checkTimeOrders(tb, records, one, 2+random.IntN(20))
 			}
 		}
-		checkTimeFunction(tb, records, g.Comparison().Constants[0])
+		checkTimeFunction(tb, sortedBy(records, modelRecord.time), g.Comparison().Constants[0])
 	}
 }
 
@@ -154,13 +168,12 @@ func checkTimeFunction(tb *table, records []modelRecord, bound string) {
 	if !isTime {
 		return
 	}
-	want := sortKeysOf(records, func(m modelRecord) bool {
-		at, _ := timemodel.Bucket(m.at, "")
-		return at >= least
-	})
-	q := query.Query{Where: "time(at) >= ?", Args: []any{bound}, OrderBy: []string{"time(at)"}, Limit: 7}
-	require.Equal(tb.t, want, tb.pages(q, nil).keys, bound)
-	require.Equal(tb.t, "time(at)", tb.page(q).index)
+	want := sortKeysOf(records, func(m modelRecord) bool { return m.time() >= least })
+	for _, order := range []string{"time(at)", "at"} {
+		q := query.Query{Where: "time(at) >= ?", Args: []any{bound}, OrderBy: []string{order}, Limit: 7}
+		require.Equal(tb.t, want, tb.pages(q, nil).keys, bound)
+		require.Equal(tb.t, "time(at)", tb.page(q).index)
+	}
 }
 
 func TestGeneratedTimeBucketsAgreeWithModel(t *testing.T) {
@@ -262,16 +275,51 @@ func TestCleanIndexExaminesAsFewRowsAsTextBounds(t *testing.T) {
 }
 
 func TestLongOrderUnderTimeBound(t *testing.T) {
-	tb := newTimeTable(t, 1, "at")
+	tb := newTimeTable(t, 1, "at", "time(at)")
 	tb.options.MaxBytes = 2000
 	tb.measure(300, time.RFC3339)
 	q := query.Query{Where: `at >= "2032-03-01T00:00Z"`, OrderBy: []string{"at"}}
 	require.NoError(t, tb.refusal(q), "the shard has yet to scan its index")
+	tb.store([]modelRecord{{"h", "open", 0, "never"}, {"h", "blank", 0, ""}})
 	tb.scanForms(always)
 	require.NoError(t, tb.refusal(q))
 	tb.store([]modelRecord{{"h", "late", 0, "2032-03-01T10:00:00+02:00"}})
 	tb.scanForms(always)
 	require.ErrorContains(t, tb.refusal(q), "index on time(at)")
+	q.OrderBy = []string{"g", "at"}
+	require.ErrorContains(t, tb.refusal(q), "index on time(at)")
+	require.NoError(t, tb.refusal(query.Query{Where: `time(at) >= "2032-03-01T00:00Z"`, OrderBy: []string{"at"}}))
+}
+
+func TestOtherStringsKeepTheirOrderUnderATimeBound(t *testing.T) {
+	for _, values := range [][]string{
+		{"2032-04", "2032-05", "2032-05-01", "2032-05-01T09:00+02:00", "2032-05-01T08:00Z", "2032-06", "later", "never"},
+		{"2032-05-01 08:00:00", "2032-05-01 09:00:00", "later", "n", "ne", "never", "not yet", "some day"},
+	} {
+		tb := newTimeTable(t, 2, "at")
+		var records []modelRecord
+		for i, at := range values {
+			records = append(records, modelRecord{fmt.Sprint("h", -i), at, 0, at})
+		}
+		tb.store(records)
+		tb.scanForms(always)
+		q := query.Query{Where: `at > "2032-03-01T00:00Z"`, OrderBy: []string{"at"}, Limit: 1}
+		require.Equal(t, values, tb.pages(q, nil).keys)
+		q.Reverse = true
+		slices.Reverse(values)
+		require.Equal(t, values, tb.pages(q, nil).keys)
+	}
+}
+
+func TestChangeOfAnIdleClientSeesTheFinalization(t *testing.T) {
+	tb := newTimeTable(t, 1, "at")
+	tb.store([]modelRecord{{"h", "late", 0, "2032-03-01 10:00:00"}})
+	tb.description.Level = release.Times.Level() - 1
+	tb.Refresh = func(context.Context) { tb.description.Level = release.Times.Level() }
+	change := query.Change{DryRun: true}
+	tally, err := change.Run(t.Context(), tb.Table, query.Query{Where: `at < "2032-03-01T00:00Z"`})
+	require.NoError(t, err)
+	require.Zero(t, tally.Matched)
 }
 
 // snapshotHook calls a function just before a snapshot is taken.

@@ -6,7 +6,6 @@ import (
 	"context"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
@@ -134,13 +133,9 @@ func (r *Run) sorted(ctx context.Context, visit func(Record) bool) (more bool, e
 func (r *Run) deliverSorted(visit func(Record) bool) (more bool, _ error) {
 	r.top.trim()
 	if r.top.dropped && r.limit == 0 && r.order.paths != nil && r.sortsAll {
-		remedy := "create an index"
-		if first := r.order.paths.Strings()[0]; strings.HasPrefix(first, "time(") {
-			remedy += " on " + first + " and use that in the filter"
-		}
 		return false, refuse(ErrTooLarge,
 			"no index provides this order, and the result exceeds %d records or %d bytes: set a limit, or %s",
-			MaxSorted, r.top.maxBytes, remedy)
+			MaxSorted, r.top.maxBytes, r.order.indexAdvice())
 	}
 	for i := range r.top.rows {
 		row := &r.top.rows[i]
