@@ -119,8 +119,11 @@ func (f *filterCheck) checkTimes(ctx context.Context) {
 			bound, isTime := parseSpelledTime(c.Text)
 			// A date sorts just before the times of its day.
 			isExact := bound.layout == time.DateOnly && (c.Operator == "<" || c.Operator == ">=")
-			isInstant := comparesInstants && !isKey && bound.layout != time.DateOnly
-			if isTime && !isExact && !isInstant && !f.checkTimesNear(ctx, i, bound) {
+			near := timesNear
+			if comparesInstants && !isKey && bound.layout != time.DateOnly {
+				near = datesNear
+			}
+			if isTime && !isExact && !f.checkBound(ctx, i, bound, near(term.Path, bound.Time)) {
 				return
 			}
 		}
@@ -144,12 +147,22 @@ func (f *filterCheck) readAtLevel(ctx context.Context) {
 	f.err = err
 }
 
-// checkTimesNear examines the stored times near a bound of the term with the given position. It returns false if the
-// filter treats one of them wrongly.
-func (f *filterCheck) checkTimesNear(ctx context.Context, position int, bound spelledTime) bool {
-	term, written := f.terms[position], bound.Format(bound.layout)
-	near := fmt.Sprintf(`%s between %q and "%s~"`, term.Path,
+// timesNear returns a filter for the timestamps and plain dates whose text may be on the wrong side of a bound.
+func timesNear(path string, bound time.Time) string {
+	return fmt.Sprintf(`%s between %q and "%s~"`, path,
 		bound.Add(-zoneSpan).Format(time.DateOnly), bound.Add(zoneSpan).Format(time.DateOnly))
+}
+
+// datesNear is like timesNear, but selects only plain dates.
+func datesNear(path string, bound time.Time) string {
+	return fmt.Sprintf(`%s in (%q, %q, %q)`, path, bound.AddDate(0, 0, -1).Format(time.DateOnly),
+		bound.Format(time.DateOnly), bound.AddDate(0, 0, 1).Format(time.DateOnly))
+}
+
+// checkBound tests a bound of the term with the given position on the records that the filter near selects. It returns
+// false if the checked filter treats one of them wrongly.
+func (f *filterCheck) checkBound(ctx context.Context, position int, bound spelledTime, near string) bool {
+	term, written := f.terms[position], bound.Format(bound.layout)
 	q := f.within(near)
 	q.Index = "" // an index need not suit this filter
 	for r := range f.records(ctx, q) {

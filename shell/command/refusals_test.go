@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/release"
 )
 
 // refuses requires that a command changes nothing, that it names a code, and that --accept overrides that code.
@@ -182,8 +184,14 @@ func TestSpellingsOfSQLAreRefused(t *testing.T) {
 }
 
 func TestTimeInAnotherFormatStopsAChange(t *testing.T) {
+	for _, level := range []int32{release.Times.Level() - 1, release.Times.Level()} {
+		testTimeFormats(t, level)
+	}
+}
+
+func testTimeFormats(t *testing.T, level int32) {
 	const midnight = `"2024-03-02T00:00:00.000000000Z"`
-	simulate(t, func(t *testing.T, s *testShell) {
+	simulateAt(t, level, func(t *testing.T, s *testShell) {
 		s.ok(`set b ` + midnight + ` '{"at":` + midnight + `,"day":"2024-03-02","local":"2024-03-02 01:00:00.500+01:00"}'`)
 		s.ok(`multi_set c 1 '{"until":"never"}' 2 '{"until":"2024-03-02"}'`)
 		for where, right := range map[string]string{
@@ -193,6 +201,10 @@ func TestTimeInAnotherFormatStopsAChange(t *testing.T) {
 			`day < "2024-03-02T00:00:00Z"`:     `"2024-03-02"`,
 			`local < "2024-03-02T00:00Z"`:      `"2024-03-02 01:00:00.000+01:00"`,
 		} {
+			if release.Times.In(level) && !strings.HasPrefix(where, "day") { // a plain date is still compared as text
+				s.ok("delete --dry-run --strict --where '" + where + "'")
+				continue
+			}
 			assert.Contains(t, s.refuses("delete --yes --where '"+where+"'", "time-format"), "write "+right)
 			assert.Contains(t, s.ok("select * where "+where), "write "+right)
 		}
