@@ -31,7 +31,7 @@ func TestDuplicateGoesToTheShardOfItsSlot(t *testing.T) {
 		})
 		s.refuse(frame.RPCArionDuplicate, 1, code.Timeout) // changes may come twice
 		want := toolapi.Duplicated{Table: math.MaxUint64, Slots: key.Slots{From: 0x8000, To: key.SlotCount},
-			History: 3, Known: 4, Next: b("next")}
+			History: 3, Known: 4, Next: b("next"), Unchecked: true}
 		require.Equal(t, want, must(toolapi.OfTable(s.tab).Duplicate(t.Context(), slot, sender, changes)))
 	})
 }

@@ -37,7 +37,7 @@ func TestDeleteWhereSparesRecordsThatStopMatching(t *testing.T) {
 			_, err := s.tab.UpdateWhere(t.Context(), q, client.Update{Set: `status = "paid"`}, client.BulkOptions{})
 			return err
 		}
-		r := must(s.tab.DeleteWhereAsync(t.Context(), q, client.BulkOptions{Progress: pay}).Wait(t.Context()))
+		r := must(s.tab.DeleteWhereAsync(t.Context(), q, client.BulkOptions{Batch: 256, Progress: pay}).Wait(t.Context()))
 		require.Equal(t, client.BulkResult{Matched: 300, Changed: 256, Skipped: 44}, r)
 		require.Equal(t, 44, s.Len("temp"))
 
@@ -118,13 +118,13 @@ func TestUpdateWhereSaysWhichPartItDid(t *testing.T) {
 		q, u := client.Query{Where: "exists(n)", Scan: true}, client.Update{Set: "n += 1"}
 		enough := errors.New("enough")
 		stop := func(client.BulkResult) error { return enough }
-		r, err := s.tab.UpdateWhere(t.Context(), q, u, client.BulkOptions{Progress: stop})
+		r, err := s.tab.UpdateWhere(t.Context(), q, u, client.BulkOptions{Batch: 256, Progress: stop})
 		require.Equal(t, enough, err)
 		require.EqualValues(t, 256, r.Changed)
 
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		r, err = s.tab.UpdateWhere(ctx, q, u, client.BulkOptions{Progress: func(client.BulkResult) error {
+		r, err = s.tab.UpdateWhere(ctx, q, u, client.BulkOptions{Batch: 256, Progress: func(client.BulkResult) error {
 			cancel()
 			return nil
 		}})
@@ -137,11 +137,12 @@ func TestUpdateWhereSaysWhichPartItDid(t *testing.T) {
 		require.ErrorContains(t, err, `1 of 300 failed, first: record "7" "cart"`)
 		require.Equal(t, client.BulkResult{Matched: 300, Changed: 299, Failed: 1}, r)
 
+		s.putCarts(5000, `{"n":0}`)
 		full := s.refuse(frame.RPCArionTxn, 0, code.DiskInsufficient)
 		r, err = s.tab.UpdateWhere(t.Context(), q, u, client.BulkOptions{})
 		require.ErrorIs(t, err, client.ErrDiskFull)
 		require.Equal(t, r.Matched, r.Failed)
-		require.LessOrEqual(t, r.Failed, int64(64), "only the writes in flight")
+		require.LessOrEqual(t, r.Failed, int64(1000), "only the page that was being written")
 		full.Remove()
 
 		s.refuse(frame.RPCArionTxn, 0, code.Timeout)

@@ -120,7 +120,7 @@ func sweepOfLargeValues(t *testing.T) *loggedReplica {
 }
 
 func emptyCopy() kv.Write {
-	copied := kv.Copied{From: []byte{0, 0}, To: key.StoredEnd, BeganMS: stampAt(now), Known: 1 << 20}
+	copied := kv.Copied{From: []byte{0, 0}, To: key.StoredEnd, BeganMS: stampAt(now), Known: 1 << 53}
 	return &kv.Duplicate{Table: 9, Slots: key.AllSlots, Copied: copied}
 }
 

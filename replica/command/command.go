@@ -34,7 +34,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/release"
 )
@@ -217,10 +216,10 @@ func decodeHeader(b []byte) (Entry, error) {
 		Body: b[headerLen:],
 	}
 	switch {
-	case e.Level > version.Level:
+	case e.Level > release.Latest:
 		return Entry{}, fmt.Errorf(
 			"%w: release level %d, but this build supports up to %d: start the node with the newer release", ErrVersion,
-			e.Level, version.Level)
+			e.Level, release.Latest)
 	case e.Level != release.Named(e.Level):
 		return Entry{}, fmt.Errorf("%w: release level %d is not valid in an entry", ErrCorrupt, e.Level)
 	}

@@ -62,7 +62,10 @@ func TestCopyOfAnIdleShardReachesTheStartOfItsFeed(t *testing.T) {
 	s.Set(setting.KeepChanges, "600")
 	index := s.backup(arion.BackupRequest{}).Index
 	_, at := s.replica(0).ChangesBegin()
-	at.Version = uint64(index)
+	got := s.save(arion.BackupRequest{Backup: "b", Index: index})
+	var copied backup.Shard
+	require.NoError(t, json.Unmarshal(got.Manifest, &copied), got.Hint)
+	at.Version = copied.At.Version
 	_, err := s.replica(0).ChangesAfter(at, 1)
 	require.NoError(t, err, "an archive can go on from the copy")
 	require.Equal(t, index, s.backup(arion.BackupRequest{}).Index, "later backups write nothing")
@@ -74,8 +77,9 @@ func TestCopyHoldsWhatWasAcknowledged(t *testing.T) {
 	s.replica(1).Write(&kv.Put{Key: key.AppendStored(nil, []byte("abc"), nil)}, func(out kv.Outcome, _ error) { written <- out })
 	version := (<-written).Version
 	require.Positive(t, version)
+	applied := s.replica(1).AppliedIndex()
 	index := s.backup(arion.BackupRequest{Shard: 1}).Index
-	require.GreaterOrEqual(t, uint64(index), version)
+	require.GreaterOrEqual(t, uint64(index), applied)
 
 	got := s.save(arion.BackupRequest{Backup: "b", Shard: 1, Index: index})
 	var copied backup.Shard

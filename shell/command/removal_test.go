@@ -10,6 +10,7 @@ import (
 
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv/release"
 )
 
 const permanentRecordsExpire = "all permanent records get the default_ttl, and expire after 8s"
@@ -74,7 +75,7 @@ func TestSettingsThatRemoveRecordsSaySo(t *testing.T) {
 }
 
 func TestPermanentRecordsThatGetTheDefaultTTLAreCounted(t *testing.T) {
-	simulate(t, func(t *testing.T, s *testShell) {
+	simulateAt(t, release.Retention.Level()-1, func(t *testing.T, s *testShell) {
 		s.ok("envs set default_ttl 3600 --table other")
 		s.write("x.csv", "hash_key,value,expires\na,1,\nb,2,9999-12-31T00:00:00Z\n")
 		s.ok("import x.csv")

@@ -10,6 +10,8 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -87,6 +89,9 @@ func (c *Cluster) queryConfig(args []byte) frame.Message {
 	out.AppID, out.PartitionCount, out.IsStateful = t.id, int32(len(t.parts)), true
 	if q.WantsNumber != nil {
 		out.NowUnixMs = new(c.ttlClockLocked().UnixMilli())
+		if version.Level < release.Latest { // a client assumes the latest level unless it is told another
+			out.ReleaseLevel = new(version.Level)
+		}
 	}
 	for i, p := range t.parts {
 		pc := &admin.PartitionConfiguration{Pid: &base.Gpid{AppID: t.id, PartitionIndex: int32(i)}, Ballot: t.term,

@@ -208,7 +208,7 @@ func TestUnreadableCheckpointOfTheLastSegment(t *testing.T) {
 			s := openUnkept(t, d)
 			save(t, s, putOf(1, 1, 1, 3000))
 			require.NoError(t, s.prepare())
-			require.NoError(t, s.switchLocked())
+			require.NoError(t, s.switchAndRelock())
 			require.NoError(t, tc.then(s))
 			d.names[segmentName(2)].now[headerLen] ^= 1
 

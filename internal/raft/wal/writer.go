@@ -89,7 +89,7 @@ func (s *Store) roomAndRelock(n int, wait func() error) error {
 			s.cond.Wait()
 			continue
 		}
-		if err := s.switchLocked(); err != nil {
+		if err := s.switchAndRelock(); err != nil {
 			return s.fail(err)
 		}
 	}
@@ -318,11 +318,11 @@ func (s *Store) syncFile(seg *segment) error {
 	return nil
 }
 
-// switchLocked seals the current segment and starts the next. No flush may be in progress. It holds
-// the mutex across two syncs: one for the old segment, then one for the new segment's checkpoint
+// switchAndRelock seals the current segment and starts the next. No flush may be in progress. Nothing is
+// appended during its two syncs: one for the old segment, then one for the new segment's checkpoint
 // alone. Recovery relies on this order. It means that only the last segment can have a torn tail,
 // and that an unreadable checkpoint followed by valid records is corruption.
-func (s *Store) switchLocked() error {
+func (s *Store) switchAndRelock() error {
 	if err := s.writeBufferAndRelock(); err != nil {
 		return err
 	}
