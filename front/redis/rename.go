@@ -165,9 +165,6 @@ func (v *view) writeFields(fields []namedRecord) error {
 			ops = append(ops, expiryOp(keyMS, 0))
 		}
 	}
-	// If the expiry has already passed when it is applied, this operation removes the remaining fields too.
-	last := expiryOp(keyMS, object.IfEarlier)
-	err := v.write(append(ops, last)...)
-	v.ops = append(v.ops, last...) // send it even if it had no effect on the local copy
-	return err
+	// If the expiry has already passed, the last operation removes the remaining fields too.
+	return v.write(append(ops, expiryOp(keyMS, object.IfEarlier))...)
 }

@@ -157,6 +157,11 @@ func (v *view) run(op []byte) (object.Results, error) {
 	v.ops = append(v.ops, op...)
 	*v.work += max(work, len(op)) + len(results)
 	v.editWork += work + lazyWork
+	object.EachOp(op, func(op *object.Op, _ []byte) {
+		if v.setsDeadline(op) { // appendChanges may set it a second time
+			v.editWork += work + lazyWork
+		}
+	})
 	if *v.work > maxViewWork {
 		return nil, errViewWork
 	}
@@ -205,11 +210,5 @@ func (v *view) fitsEdit() bool { return v.editWork <= object.MaxWork/2 }
 // commitOps returns the operations to send to the leader: a guard on the key's fingerprint, followed by the
 // recorded changes.
 func (v *view) commitOps() []byte {
-	ops := slices.Concat(object.AppendOp(nil, object.Guard, 0, v.fingerprint), v.ops)
-	// An absolute expiry may already have passed when the leader sets it. The next operation would then
-	// recreate the key without an expiry, so set the expiry again at the end.
-	if atMS := v.integer(object.ExpiryOf, object.Absolute); atMS > 0 && len(v.ops) > 0 {
-		ops = object.AppendOp(ops, object.Expire, object.Timed|object.Absolute|object.IfAbsent, atMS)
-	}
-	return ops
+	return v.appendChanges(object.AppendOp(nil, object.Guard, 0, v.fingerprint))
 }

@@ -28,8 +28,8 @@ func (op *Op) walks() bool {
 	return op.Code == ScanFields && op.Number > LargeFields
 }
 
-// eachOp calls visit for each operation in ops, together with its encoding. ops must have passed Check.
-func eachOp(ops []byte, visit func(op *Op, encoded []byte)) {
+// EachOp calls visit for each operation in ops, together with its encoding. ops must have passed Check.
+func EachOp(ops []byte, visit func(op *Op, encoded []byte)) {
 	for len(ops) > 0 {
 		op, rest, _ := cutOp(ops)
 		visit(&op, ops[:len(ops)-len(rest)])
@@ -45,7 +45,7 @@ func eachOp(ops []byte, visit func(op *Op, encoded []byte)) {
 // missing field as for a field with the value 0, although only an existing field keeps its expiry.
 func witness(ops []byte) []byte {
 	names := [][]byte{nil} // GetFields needs at least one name
-	eachOp(ops, func(op *Op, _ []byte) {
+	EachOp(ops, func(op *Op, _ []byte) {
 		if op.Code == AddInteger || op.Code == AddFloat {
 			name, _, _ := op.Args.two()
 			names = append(names, name)
@@ -60,7 +60,7 @@ func witness(ops []byte) []byte {
 // step even if the step also writes.
 func WithoutWalks(ops []byte) []byte {
 	cheap := witness(ops)
-	eachOp(ops, func(op *Op, encoded []byte) {
+	EachOp(ops, func(op *Op, encoded []byte) {
 		if op.walks() {
 			cheap = AppendOp(cheap, GetFields, 0, 0, nil)
 		} else {
@@ -76,7 +76,7 @@ func WithoutWalks(ops []byte) []byte {
 // hold the results of running WithoutWalks(ops).
 func Rehearsal(ops []byte, results Results) []byte {
 	rehearsal := []byte{rehearsalMark}
-	eachOp(append(witness(ops), ops...), func(_ *Op, encoded []byte) {
+	EachOp(append(witness(ops), ops...), func(_ *Op, encoded []byte) {
 		if _, fault := results.Cut(); fault != TooLarge {
 			rehearsal = append(rehearsal, encoded...)
 		}
@@ -102,7 +102,7 @@ func CutRehearsal(b []byte) (ops []byte, isRehearsal bool) {
 func Rehearse(dst []byte, src Source, draft Store, ops []byte, env Env) (encoded []byte, err error) {
 	env.MaxValue = MaxResults // the writes were already checked against the table's limit
 	out := results{b: dst, limit: len(dst) + MaxResults}
-	eachOp(ops, func(op *Op, one []byte) {
+	EachOp(ops, func(op *Op, one []byte) {
 		switch {
 		case err != nil:
 		case out.full():
@@ -130,7 +130,7 @@ func WithWalks(ops []byte, results, rehearsed Results) (all Results, agree bool)
 	before, _ := results.Cut() // the result of the witness read
 	after, _ := rehearsed.Cut()
 	agree = bytes.Equal(before, after)
-	eachOp(ops, func(op *Op, _ []byte) {
+	EachOp(ops, func(op *Op, _ []byte) {
 		result, fault := results.Cut()
 		if fault != TooLarge {
 			again, _ := rehearsed.Cut()
