@@ -227,10 +227,13 @@ func (p *Pass) charge() error {
 
 func (p *Pass) fence() fence { return p.gate.fence(p.Who, p.parts, p.Model) }
 
+// ErrLevel refuses a write that needs a higher release level than the server has heard of.
+var ErrLevel = fmt.Errorf("%w", kv.ErrInvalid)
+
 // CheckReleaseLevel refuses a kind of write that some replica might not be able to read yet.
 func (g *Gate) CheckReleaseLevel(w kv.Write) error {
 	if err := version.Check(w, g.host.ReleaseLevel()); err != nil {
-		return fmt.Errorf("%w: %w", kv.ErrInvalid, err)
+		return fmt.Errorf("%w: %w", ErrLevel, err)
 	}
 	return nil
 }

@@ -445,11 +445,18 @@ func (c *Call) answered(reply []byte) {
 	}
 }
 
+// errLeaderBehind makes a call wait for its leader. Servers hear of a finalization at different times, and a front
+// uses the new formats as soon as its own server has heard of it.
+var errLeaderBehind = &leaderError{"the leader has not heard of the cluster's new release level yet", kv.ErrNotLeader}
+
 // failed handles the error from one attempt of the call, by either retrying or finishing the call. The byLeader
 // argument is true if the error came from a gate.Pass on the leader. In that case the Pass has already written
 // the audit log entry, unless the call will be retried.
 func (c *Call) failed(err error, byLeader bool) {
 	s := &c.state
+	if errors.Is(err, gate.ErrLevel) && s.router.gate.CheckReleaseLevel(c.Write) == nil {
+		err = errLeaderBehind
+	}
 	if !s.retries.covers(err) && !c.retime(err) && !c.retriesInDoubt(err) {
 		if !byLeader {
 			c.audit(err)

@@ -50,6 +50,7 @@ var wireErrors = [...]error{
 	errors.New("the leader has failed"), // represents any error without a class
 	kv.ErrNotLeader, kv.ErrBusy, kv.ErrTimeout, kv.ErrForeign, kv.ErrDenied, kv.ErrForbidden, kv.ErrNoSpace, kv.ErrTooLarge,
 	kv.ErrInvalid, kv.ErrUnknown, kv.ErrOutdated, gate.ErrStandby, gate.ErrQuota, kv.ErrContended, kv.ErrUntimely, kv.ErrIDTaken, kv.ErrResultsLost,
+	gate.ErrLevel,
 }
 
 // A leaderError wraps an error, but has its own message.
