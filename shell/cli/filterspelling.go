@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -110,11 +111,51 @@ func (f *filterCheck) checkTargets(ctx context.Context) {
 	if len(fresh) == 0 {
 		return
 	}
+	// Examining a record takes longer than updating it, but most records have the same fields as an earlier one.
+	const maxOutlineBytes = 4 << 20
+	checked, size := map[string]bool{}, 0
+	var outline []byte
 	for r := range f.records(ctx, f.within(f.query.Where)) {
+		if outline = appendOutline(outline[:0], r.Value); checked[string(outline)] {
+			continue
+		}
 		if f.checkTargetsIn(ctx, r, fresh) {
 			return
 		}
+		// An invalid value may have the outline of a document, but has no fields.
+		if size < maxOutlineBytes && json.Valid(r.Value) {
+			checked[string(outline)] = true
+			size += len(outline)
+		}
 	}
+}
+
+// appendOutline appends the brackets and member names of a JSON document. Documents with equal outlines have the same
+// fields.
+func appendOutline(dst, document []byte) []byte {
+	var text []byte // the most recent string
+	for i := 0; i < len(document); i++ {
+		switch c := document[i]; c {
+		case '"':
+			start := i
+			for i++; i < len(document) && document[i] != '"'; i++ {
+				if document[i] == '\\' {
+					i++
+				}
+			}
+			text = document[start:min(i+1, len(document))]
+		case ':':
+			dst, text = append(dst, text...), nil
+		case '[':
+			dst = append(dst, c)
+			if bytes.HasPrefix(bytes.TrimSpace(document[i+1:]), []byte("]")) { // an empty array has no path with [*]
+				dst = append(dst, '0')
+			}
+		case ']', '{', '}':
+			dst = append(dst, c)
+		}
+	}
+	return dst
 }
 
 // checkTargetsIn reports whether one of the paths is unused, and is another spelling of a field of r.
