@@ -162,6 +162,10 @@ type grouping struct {
 	bytes  int
 	only   []accumulator // the single group if there is no groupBy; nil until the first record
 
+	// The most recent result of groupOf. The records of a time series arrive in order, so it is often needed again.
+	lastKey   []byte
+	lastGroup []accumulator
+
 	spread       int // index of the groupBy path that has [*], or -1
 	scopes       []scope
 	document     expr.Document
@@ -185,12 +189,16 @@ func (g *grouping) newGroup() []accumulator {
 
 // groupOf returns the group with the given key, creating it if necessary.
 func (g *grouping) groupOf(key []byte) []accumulator {
+	if g.lastGroup != nil && bytes.Equal(key, g.lastKey) {
+		return g.lastGroup
+	}
 	group, ok := g.groups[string(key)]
 	if !ok {
 		group = g.newGroup()
 		g.groups[string(key)] = group
 		g.bytes += len(key)
 	}
+	g.lastKey, g.lastGroup = append(g.lastKey[:0], key...), group
 	return group
 }
 

@@ -164,7 +164,7 @@ func (w *walk) fill(maxRows, maxBytes int, p *engine.Page, c engine.Consumer) er
 	passed := 0 // dead entries skipped in pieces that had no rows
 	for p.WalkedRows() == 0 && (w.begun || len(w.pieces) > 0) {
 		if !w.begun {
-			if err := w.seek(w.pieces[0]); err != nil {
+			if err := w.seek(w.pieces[0], maxRows); err != nil {
 				return err
 			}
 			w.pieces = w.pieces[1:]
@@ -184,7 +184,7 @@ func (w *walk) fill(maxRows, maxBytes int, p *engine.Page, c engine.Consumer) er
 	return nil
 }
 
-func (w *walk) seek(piece kv.Span) error {
+func (w *walk) seek(piece kv.Span, wanted int) error {
 	sn := w.sn
 	if sn.view == nil {
 		return errNoView
@@ -212,7 +212,7 @@ func (w *walk) seek(piece kv.Span) error {
 		if age == len(w.memtables) {
 			w.memtables = append(w.memtables, new(memtableReader))
 		}
-		w.memtables[age].begin(sn, age, r)
+		w.memtables[age].begin(sn, age, r, wanted)
 		w.sources = append(w.sources, w.memtables[age])
 	}
 	return w.merger.Seek(&sn.view.View, r, w.sources)
@@ -289,9 +289,12 @@ const (
 	memtableBytes                       = 32 << 10
 )
 
-func (m *memtableReader) begin(sn *snapshot, age int, r sst.Range) {
+func (m *memtableReader) begin(sn *snapshot, age int, r sst.Range, wanted int) {
 	m.sn, m.memtable = sn, C.size_t(int(sn.moment.memtables)-1-age)
 	m.rest, m.rows = r, firstMemtableRows
+	if r.Reverse && wanted < m.rows { // each step backwards in a skip list costs as much as a seek
+		m.rows = wanted + 1 // the merge looks one row ahead
+	}
 }
 
 func (m *memtableReader) Next() (*engine.Page, error) {
