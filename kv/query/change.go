@@ -157,8 +157,10 @@ func (r *changeRun) left() int { return cmp.Or(r.query.Limit, math.MaxInt) - int
 // matches.
 func (r *changeRun) byPages(ctx context.Context, cursor string, needsSweep bool) error {
 	fromStart := cursor == "" || needsSweep // records before a caller's cursor must not be deleted
+	pages := pageReader{changeRun: r}
+	defer pages.stop()
 	for {
-		run, keys, next, err := r.readPage(ctx, cursor)
+		run, keys, next, err := pages.read(ctx, cursor)
 		if err != nil {
 			return err
 		}
@@ -188,21 +190,6 @@ func (r *changeRun) byPages(ctx context.Context, cursor string, needsSweep bool)
 		}
 		return nil
 	}
-}
-
-func (r *changeRun) readPage(ctx context.Context, cursor string) (run *Run, keys []Key, next string, err error) {
-	q := r.query
-	q.Cursor, q.Patience = cursor, r.Timeout
-	q.Limit = min(r.left(), r.step(defaultPage))
-	if run, err = NewWith(r.table, q, r.Options); err != nil {
-		return nil, nil, "", err
-	}
-	records, next, err := run.Page(ctx)
-	keys = make([]Key, len(records))
-	for i := range records {
-		keys[i] = Key{records[i].HashKey, records[i].SortKey}
-	}
-	return run, keys, next, err
 }
 
 func (r *changeRun) mayPause() bool { return r.Timeout > 0 && r.query.Limit == 0 }

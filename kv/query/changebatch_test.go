@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -161,4 +162,15 @@ func TestAnUpdateThatIsCancelledDuringItsBatchesResumesAtItsCheckpoint(t *testin
 			b.requireEachWrittenOnce()
 		}
 	}
+}
+
+func TestAnUpdateThatPausesWhileItReadsAheadResumesAtItsCursor(t *testing.T) {
+	b := newBatchedTable(t, "other")
+	var q query.Query
+	for more := true; more; more = q.Cursor != "" {
+		tally, err := b.run(t.Context(), query.Change{Timeout: time.Nanosecond}, q)
+		require.NoError(t, err)
+		q.Cursor = tally.Cursor
+	}
+	b.requireEachWrittenOnce()
 }
