@@ -3,6 +3,7 @@ package kv
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
@@ -18,6 +19,8 @@ import (
 // a retry after a split reaches a shard that has the stored outcome.
 //
 //	22 u8 │ filter, block │ update, block │ max value u32 │ stored keys, each a block, to the end
+//
+// If there are IDs, the keys are followed by an empty block, and then by the IDs.
 type Batch struct {
 	// Filter is an encoded expr.Filter.
 	Filter []byte
@@ -27,6 +30,9 @@ type Batch struct {
 	MaxValue uint32
 	// Keys are stored keys in strictly ascending order.
 	Keys [][]byte
+	// IDs is empty, or has a NamedID for each key. The key then shares its receipt with a Txn that has the same ID, so
+	// a record is changed at most once, however a repeated request divides its keys.
+	IDs []WriteID
 }
 
 // MaxBatchRecords is the maximum number of keys in a Batch. It is part of the log format.
@@ -35,10 +41,12 @@ const MaxBatchRecords = 1024
 // BatchResult is the result for one key of a Batch. The values are stored on disk.
 type BatchResult byte
 
-// The results other than failures.
+// The results other than faults.
 const (
 	BatchChanged BatchResult = 0
 	BatchSkipped BatchResult = 1 // the record is absent or does not pass the filter
+	// BatchIDTaken means that another request has used the key's ID. It is the last result of its batch.
+	BatchIDTaken BatchResult = 0xFF
 )
 
 // batchFaults is the offset that is added to an object.Fault to make it a BatchResult.
@@ -47,6 +55,8 @@ const batchFaults = 2
 // BatchResultOf converts the outcome of a Batch.Txn. A failure without a reason has exceeded a limit.
 func BatchResultOf(out *Outcome) BatchResult {
 	switch fault := out.TxnFault(); {
+	case out.Refusal != nil:
+		return BatchIDTaken
 	case out.Status == OK:
 		return BatchChanged
 	case out.Status == Unmet:
@@ -58,7 +68,22 @@ func BatchResultOf(out *Outcome) BatchResult {
 }
 
 // Fault returns why the record could not be changed, or object.None; see ExplainFault.
-func (r BatchResult) Fault() object.Fault { return object.Fault(max(r, batchFaults) - batchFaults) }
+func (r BatchResult) Fault() object.Fault {
+	if r < batchFaults || r == BatchIDTaken {
+		return object.None
+	}
+	return object.Fault(r - batchFaults)
+}
+
+// OwnedBy returns a copy of b whose IDs are bound to the given user; see WriteID.OwnedBy.
+func (b *Batch) OwnedBy(user string) *Batch {
+	owned := *b
+	owned.IDs = make([]WriteID, len(b.IDs))
+	for i, id := range b.IDs {
+		owned.IDs[i] = id.OwnedBy(user)
+	}
+	return &owned
+}
 
 // Txn sets t to the write for the key with index i. It reuses the slices of t, which then shares memory with b.
 func (b *Batch) Txn(i int, t *Txn) {
@@ -118,11 +143,19 @@ func (b *Batch) Valid() bool {
 			return false
 		}
 	}
+	if len(b.IDs) > 0 && (len(b.IDs) != len(b.Keys) || slices.ContainsFunc(b.IDs, unfitForBatch)) {
+		return false
+	}
 	if len(b.Update) == 0 {
 		return b.MaxValue == 0
 	}
 	return validPatch(b.Update)
 }
+
+// namedIDLen is the length of an encoded NamedID, which has no Owner.
+const namedIDLen = 1 + 3*8
+
+func unfitForBatch(id WriteID) bool { return !id.Named() || id.Owner != 0 }
 
 // inOwnSlot reports whether stored is a stored key whose slot is the one that a Txn on the record would compute.
 func inOwnSlot(stored []byte) bool {
@@ -136,6 +169,9 @@ func (b *Batch) Size() int {
 	for _, k := range b.Keys {
 		n += blockLen + len(k)
 	}
+	if len(b.IDs) > 0 {
+		n += blockLen + len(b.IDs)*namedIDLen
+	}
 	return n
 }
 
@@ -146,15 +182,36 @@ func (b *Batch) AppendTo(dst []byte) []byte {
 	for _, k := range b.Keys {
 		dst = appendBlock(dst, k)
 	}
+	if len(b.IDs) > 0 {
+		dst = appendBlock(dst, nil)
+	}
+	for _, id := range b.IDs {
+		dst = id.AppendTo(dst)
+	}
 	return dst
 }
 
-// readBatch decodes a Batch into d.batch, reusing its list of keys.
+// readBatch decodes a Batch into d.batch, reusing its lists.
 func (d *Decoder) readBatch(f *fields) (valid bool) {
 	b := &d.batch
-	*b = Batch{Filter: f.block(), Update: f.block(), MaxValue: f.u32(), Keys: b.Keys[:0]}
+	*b = Batch{Filter: f.block(), Update: f.block(), MaxValue: f.u32(), Keys: b.Keys[:0], IDs: b.IDs[:0]}
 	for f.Len() > 0 && f.OK() && len(b.Keys) <= MaxBatchRecords {
-		b.Keys = append(b.Keys, f.block())
+		k := f.block()
+		if len(k) == 0 {
+			return b.readIDs(f) && b.Valid()
+		}
+		b.Keys = append(b.Keys, k)
 	}
 	return b.Valid()
+}
+
+func (b *Batch) readIDs(f *fields) (valid bool) {
+	for range b.Keys {
+		id, _, ok := CutWriteID(f.Bytes(namedIDLen))
+		if !ok {
+			return false
+		}
+		b.IDs = append(b.IDs, id)
+	}
+	return f.Len() == 0
 }

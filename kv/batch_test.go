@@ -36,6 +36,9 @@ func writesOfKinds22To24(t testing.TB) map[Write]string {
 	update, removal := sampleBatch(t, 2), sampleBatch(t, 1)
 	removal.Update, removal.MaxValue = []byte{}, 0
 	first, second := block(update.Keys[0]), block(update.Keys[1])
+	named := sampleBatch(t, 1)
+	named.IDs = []WriteID{{Sender: 1, Sequence: 2, Fingerprint: 3}}
+	ids := be32(0) + "\x03" + be32(0) + be32(1) + be32(0) + be32(2) + be32(0) + be32(3)
 	edit := &Edit{HashKey: []byte("h"), Ops: []byte("\x25\x00\x00\x00\x00"), MaxValue: 9, Lazy: true, Whole: true}
 	durable := Operate{Key: []byte(digest), Mode: RemoveRecord, Ops: []byte{}, Durable: true}
 	large := durable
@@ -43,6 +46,7 @@ func writesOfKinds22To24(t testing.TB) map[Write]string {
 	return map[Write]string{
 		update:   "\x16" + block(update.Filter) + block(update.Update) + be32(9) + first + second,
 		removal:  "\x16" + block(update.Filter) + be32(0) + be32(0) + first,
+		named:    "\x16" + block(update.Filter) + block(update.Update) + be32(9) + first + ids,
 		edit:     "\x17" + be32(9) + be32(1) + "h\x25\x00\x00\x00\x00",
 		&durable: "\x18\x10\x08\x00\x16" + digest,
 		&large:   "\x18\x14\x00\x80\x00\x00\x08\x00\x16" + digest,
@@ -90,6 +94,9 @@ func TestInvalidBatches(t *testing.T) {
 		"no filter":           func(b *Batch) { b.Filter = nil },
 		"a malformed update":  func(b *Batch) { b.Update = b.Filter },
 		"a limit on a delete": func(b *Batch) { b.Update = nil },
+		"too few IDs":         func(b *Batch) { b.IDs = []WriteID{NamedID("a", 1)} },
+		"too many IDs":        func(b *Batch) { b.IDs = slices.Repeat([]WriteID{NamedID("a", 1)}, 3) },
+		"an unnamed ID":       func(b *Batch) { b.IDs = []WriteID{NamedID("a", 1), {LifeSec: 1}} },
 	} {
 		b := sampleBatch(t, 2)
 		spoil(b)
@@ -116,6 +123,7 @@ func TestBatchResults(t *testing.T) {
 		{Outcome{Status: Unmet}, 1, object.None},
 		{failed("\x05"), 7, object.TooLarge},
 		{failed("\x43"), 69, PatchFault(expr.NotNumber)},
+		{Outcome{Refusal: ErrIDTaken}, 255, object.None},
 		{failed(""), 8, object.TooMuch},
 		{failed("index entries"), 8, object.TooMuch},
 	} {

@@ -27,9 +27,15 @@ func TestChangesByFilterAreBatched(t *testing.T) {
 	require.Equal(t, all, decoded[tallyJSON](t, s.ok("POST query/update", raise)))
 	require.Less(t, entries()-before, uint64(records/3))
 
-	for range 2 {
+	// A throttle makes a request write each record separately, which must find the receipts of the batches.
+	for _, throttle := range []string{"", "", "100000*reject*0"} {
+		before = entries()
+		s.Set("replica.write_throttling", throttle)
 		require.Equal(t, all, decoded[tallyJSON](t, s.ok("POST query/update", raise, idempotencyHeader, "k")))
+		require.True(t, throttle != "" || entries()-before < records/3)
 	}
+	s.Set("replica.write_throttling", "")
+	s.fails(errKeyReused, "POST query/update", `{"where": "n >= 0", "set": "n += 1"}`, idempotencyHeader, "k")
 	require.Contains(t, s.ok("GET records/h5/s", "").body, `"n":2005`)
 
 	a := s.do("POST query/update", `{"where": "n = 2000", "set": "text += 1"}`)

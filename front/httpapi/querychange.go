@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/replica/gate"
@@ -69,9 +70,9 @@ func (r *request) changeWhere(ctx context.Context, s *selection, update *expr.Up
 	delete(identifying, "cursor")
 	r.fingerprint = r.fingerprintOf(identifying, nil)
 	s.MaxBytes = gateway.MaxPageBytes
-	change := query.Change{Update: update, DryRun: dryRun, Write: r.writeMatch, Timeout: changeTime, Options: s.Options}
-	if r.key == "" { // an idempotency key needs a stored outcome for each record
-		change.WriteBatch = r.writeMatches
+	change := query.Change{
+		Update: update, DryRun: dryRun, Write: r.writeMatch, WriteBatch: r.writeMatches, Timeout: changeTime,
+		Options: s.Options,
 	}
 	return r.onOneTable(ctx, func(t *route.Description) error {
 		tally, err := change.Run(ctx, r.shared().NewShardReader(t, &s.Selection).QueryTable(), s.Query)
@@ -119,6 +120,10 @@ func (r *request) writeMatch(ctx context.Context, txn *kv.Txn) (query.Outcome, e
 
 // writeMatches is like writeMatch for a batch.
 func (r *request) writeMatches(ctx context.Context, batch *kv.Batch) ([]query.Result, query.Outcome, error) {
+	for i := 0; r.key != "" && i < len(batch.Keys); i++ {
+		_, hashKey, sortKey, _ := key.DecodeStored(batch.Keys[i]) // package query has encoded the key
+		batch.IDs = append(batch.IDs, r.recordID(hashKey, string(sortKey)))
+	}
 	c := route.Call{Op: load.Txn, Stage: gate.Resumed, Write: batch}
 	if err := r.call(ctx, &c); err != nil {
 		if errors.Is(c.Err, kv.ErrInvalid) { // the leader may not have heard of the release level yet
@@ -127,7 +132,11 @@ func (r *request) writeMatches(ctx context.Context, batch *kv.Batch) ([]query.Re
 		return nil, outcomeAfter(err), err
 	}
 	explain := func(f object.Fault) error { return failureOfUpdate(f) }
-	return query.ResultsOf(c.Outcome.Results, explain), query.Changed, nil
+	results := query.ResultsOf(c.Outcome.Results, explain)
+	if n := len(results); n > 0 && errors.Is(results[n-1].Err, kv.ErrIDTaken) {
+		results[n-1].Err = errKeyReused
+	}
+	return results, query.Changed, nil
 }
 
 func outcomeAfter(err error) query.Outcome {

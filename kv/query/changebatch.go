@@ -39,6 +39,8 @@ func ResultsOf(encoded []byte, explain func(object.Fault) error) []Result {
 			results[i].Outcome = Changed
 		case kv.BatchSkipped:
 			results[i].Outcome = Skipped
+		case kv.BatchIDTaken:
+			results[i] = Result{Failed, kv.ErrIDTaken}
 		default:
 			results[i] = Result{Rejected, explain(result.Fault())}
 		}

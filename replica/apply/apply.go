@@ -88,6 +88,7 @@ type Applier struct {
 	stage     stage
 	outcomes  outcomeLists
 	ahead     readAhead
+	batched   batchRows
 	fields    fieldSlots
 	entries   entryBuffers
 	limits    Limits
@@ -345,7 +346,10 @@ func (o *op) unresolved(key []byte) (rec found, ok bool, err error) {
 
 // fromStorage returns the row that the engine has, unless the run has deleted a range with it.
 func (o *op) fromStorage(key []byte) (rec found, ok bool, err error) {
-	stored, ok, err := o.ahead.get(o.storage, key, o.buf[:0])
+	stored, ok := o.batched.get(key, o.buf[:0])
+	if !ok {
+		stored, ok, err = o.ahead.get(o.storage, key, o.buf[:0])
+	}
 	if err != nil || !ok || o.run.inRemovedRange(key) {
 		return found{}, false, err
 	}

@@ -78,16 +78,17 @@ func TestABatchHasTheEffectsOfItsGuardedWrites(t *testing.T) {
 	h := batchHeader()
 	h.Follow, h.Details = true, command.OldValues
 	seen := map[kv.BatchResult]bool{}
-	for range 60 {
+	for round := range 60 {
 		var keys [][]byte
 		var puts []kv.Write
-		for i := range 12 {
+		density := rnd.Float64() // a batch walks over dense keys, and looks up sparse ones
+		for i := range 150 {
 			k := enc([]string{"", "h", "g"}[i%3], documentName(i))
 			value := pick(`{"n":0}`, `{"n":1,"ids":[1,2]}`, `{"n":"x"}`, `{"n":1,"text":"a longer document"}`, "no JSON")
 			if rnd.IntN(2) == 0 {
 				puts = append(puts, &kv.Put{Key: k, Value: []byte(value), Expire: uint32(rnd.IntN(3) * now)})
 			}
-			if i == 0 || rnd.IntN(4) > 0 {
+			if i == 0 || rnd.Float64() < density {
 				keys = append(keys, k)
 			}
 		}
@@ -98,16 +99,26 @@ func TestABatchHasTheEffectsOfItsGuardedWrites(t *testing.T) {
 		if actions != "" {
 			update, _ = expr.ParseUpdate(actions)
 		}
-		var writes []kv.Write
+		if rnd.IntN(2) == 0 { // the batch must see earlier writes both in the engine and in its own run
+			batched.run(entry(h, puts...))
+			single.run(entry(h, puts...))
+			puts = nil
+		}
+		writes := entry(h, puts...)
 		for _, k := range b.Keys {
+			var terms kv.Terms
+			if round%2 == 1 { // about half of the IDs have a receipt from an earlier round
+				terms.ID = kv.NamedID(fmt.Sprint(k, rnd.IntN(8)), 1)
+				b.IDs = append(b.IDs, terms.ID)
+			}
 			_, hashKey, sortKey, _ := key.DecodeStored(k)
 			matches := kv.Condition{Test: kv.IfMatch, Operand: b.Filter}
 			w := query.GuardedWrite(query.Key{HashKey: hashKey, SortKey: sortKey}, update, matches)
 			w.LimitValues(30)
-			writes = append(writes, w)
+			writes = command.AppendWrite(writes, w, &terms)
 		}
 		got, gotSteps := batched.stepsOf(entry(h, append(puts, b)...))
-		want, wantSteps := single.stepsOf(entry(h, append(puts, writes...)...))
+		want, wantSteps := single.stepsOf(writes)
 		require.Len(t, got[len(puts)].Results, len(keys))
 		for i, result := range got[len(puts)].Results {
 			require.EqualValues(t, kv.BatchResultOf(&want[len(puts)+i]), result)
@@ -117,6 +128,20 @@ func TestABatchHasTheEffectsOfItsGuardedWrites(t *testing.T) {
 		require.Equal(t, single.indexEntries(), batched.indexEntries())
 	}
 	require.GreaterOrEqual(t, len(seen), 4, "changes, skips and several faults")
+}
+
+func TestABatchEndsAtAnIDThatAnotherRequestHasUsed(t *testing.T) {
+	r, keys := newReplica(t), separateKeys(3)
+	r.storeAll(`{"n":0}`, keys...)
+	first, second := batchOf("n >= 0", "n += 1", keys[1]), batchOf("n >= 0", "n += 5", keys...)
+	first.IDs = []kv.WriteID{kv.NamedID("b", 2)}
+	second.IDs = []kv.WriteID{kv.NamedID("a", 4), kv.NamedID("b", 4), kv.NamedID("c", 4)}
+	r.batch(first)
+	require.Equal(t, []byte{0, byte(kv.BatchIDTaken)}, r.batch(second).Results)
+	for i, want := range []string{`{"n":5}`, `{"n":1}`, `{"n":0}`} {
+		_, hashKey, _, _ := key.DecodeStored(keys[i])
+		r.requireStored(string(hashKey), "", want, 0)
+	}
 }
 
 func TestARetriedBatchGetsItsOutcomeAfterASplit(t *testing.T) {

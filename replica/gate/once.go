@@ -14,6 +14,9 @@ func (g *Gate) NowMS(now time.Time) uint64 { return g.host.Clock().UnixMS(now) }
 // ownID ties the write's ID to the caller, so that no user can retrieve the stored outcome of another user's
 // write.
 func (p *Pass) ownID() {
+	if b, ok := p.write.(*kv.Batch); ok && len(b.IDs) > 0 {
+		p.write = b.OwnedBy(p.gate.guard.Name(p.Who)) // a copy, because the router may send b again
+	}
 	switch {
 	case p.ID.IsZero() && len(p.Riders) == 0:
 	case !p.gate.guard.On() && !p.ID.Named():
