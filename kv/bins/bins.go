@@ -14,7 +14,7 @@
 //	check.go, arguments.go    what of that may be stored, and how requests are read
 //	cdt.go, collection.go     operations on lists and maps: first they pick elements
 //	pick.go, returns.go       (pick.go), then they return or remove these, or they
-//	list.go, map.go           change them
+//	list.go, map.go           change them, in series.go without encoding a map each time
 //	path.go, select.go        where inside a value an operation takes place
 //	bits.go, hll.go           operations on bits, and on HyperLogLog sketches (sketch.go)
 //	text.go, textchange.go    operations on text, and their patterns (pattern.go)
@@ -163,6 +163,7 @@ type run struct {
 	results []Result
 	// returned is the size of results, see headroom.
 	returned int
+	series   series
 }
 
 const (
@@ -198,13 +199,15 @@ func (r *run) all(ops []Op, absent bool) uint8 {
 		return NotFound
 	}
 	for i := range ops {
-		if code := r.one(i, &ops[i]); code != OK {
+		follows := i > 0 && ops[i-1].Code == OpCDTModify && ops[i-1].Name == ops[i].Name
+		if code := r.one(i, &ops[i], follows); code != OK {
 			return code
 		}
 		if r.returned >= headroom*r.env.maxBytes() || len(r.results) > maxResults {
 			return TooBig
 		}
 	}
+	r.endSeries()
 	if absent && r.rec.empty() {
 		return NotFound
 	}
@@ -212,18 +215,19 @@ func (r *run) all(ops []Op, absent bool) uint8 {
 }
 
 // one executes the operation at position i. It checks the budget afterwards, which also catches
-// overspending by helpers that charge work without looking at the result of spend.
-func (r *run) one(i int, op *Op) uint8 {
+// overspending by helpers that charge work without looking at the result of spend. See execute for follows.
+func (r *run) one(i int, op *Op, follows bool) uint8 {
 	switch {
 	case int(op.Code) >= len(operations) || operations[op.Code] == nil:
 		return Parameter
 	case len(op.Name) > maxName:
 		return BinName
 	case op.Code == OpRead && op.Name == "":
+		r.endSeries()
 		r.readAll(i)
 		return OK
 	}
-	v, code := operations[op.Code](r, op)
+	v, code := r.execute(op, follows)
 	if code != OK {
 		return code
 	}

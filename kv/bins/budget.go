@@ -24,6 +24,9 @@ const (
 	perWideClass    = 1 << 21 // see wideClass
 )
 
+// openingCost is the price of decoding a collection of the given size. A map's keys count as elements.
+func openingCost(bytes, elements int) int { return bytes + 16*elements }
+
 // spend charges work and reports whether the budget covered it. An overdrawn budget stays
 // overdrawn, so the check can be left to a later call. A nil budget is unlimited.
 func (b *budget) spend(work int) bool {

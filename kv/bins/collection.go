@@ -9,7 +9,7 @@ import "slices"
 // so that an element's index is its place for both. Only an ordered list is in the order
 // of its values.
 //
-// Nothing is kept between operations. Each opens the collection, changes these slices and packs it
+// Unless it is part of a series, each operation opens the collection, changes these slices and packs it
 // again, which takes time in proportion to its size; scope.open charges for that.
 type collection struct {
 	kind   kind     // kindList or kindMap
@@ -25,6 +25,8 @@ type collection struct {
 	left *budget
 	// maxBytes is the size of the largest record. Only scope.open sets it.
 	maxBytes int
+	// elementBytes is the total size of the keys and values. Only open and put maintain it.
+	elementBytes int
 }
 
 // open splits a validated list or map into its top-level elements. It charges no budget; see
@@ -38,12 +40,14 @@ func open(b []byte) *collection {
 	}
 	c.values = make([][]byte, h.count)
 	b = b[h.size:]
+	c.elementBytes = len(b)
 	for i := range c.values {
 		if c.keys != nil {
 			c.keys[i], b = cut(b)
 		}
 		c.values[i], b = cut(b)
 	}
+	c.elementBytes -= len(b)
 	return c
 }
 
@@ -143,7 +147,9 @@ func (c *collection) put(key, v []byte) {
 	if !found {
 		c.keys = slices.Insert(c.keys, i, key)
 		c.values = slices.Insert(c.values, i, nil)
+		c.elementBytes += len(key)
 	}
+	c.elementBytes += len(v) - len(c.values[i])
 	c.values[i], c.ranks = v, nil
 }
 

@@ -82,8 +82,10 @@ func (c *collection) allowed(add *collection, flags int64) (*collection, uint8) 
 
 // merge merges add into c, both sorted by key. For a key in both, the value from add wins.
 func (c *collection) merge(add *collection) {
-	if len(add.keys) == 1 {
-		c.put(add.keys[0], add.values[0])
+	if len(add.keys) <= 1 {
+		for i, key := range add.keys {
+			c.put(key, add.values[i])
+		}
 		return
 	}
 	var keys, values [][]byte

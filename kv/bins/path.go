@@ -318,7 +318,7 @@ func (s *scope) open(v value, k kind) (*collection, uint8) {
 		return &collection{kind: k, absent: true, left: &s.left, maxBytes: s.env.maxBytes()}, OK
 	case v.particle != ParticleList && v.particle != ParticleMap || h.kind != k:
 		return nil, BinType
-	case !s.left.spend(len(v.data) + 16*h.count):
+	case !s.left.spend(openingCost(len(v.data), h.count)):
 		return nil, Parameter
 	}
 	c := open(v.data)
