@@ -3,9 +3,12 @@ package seed
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strconv"
 	"testing"
 )
@@ -23,4 +26,17 @@ func Rand(tb testing.TB) *rand.Rand {
 	}
 	tb.Logf("repeat with ARION_SEED=%d", seed)
 	return rand.New(rand.NewPCG(seed, uint64(crc32.ChecksumIEEE([]byte(tb.Name())))))
+}
+
+// Sample returns n of the cases, chosen by the seed and by their names. Unlike a shuffle, it keeps its choice if the
+// list gains or loses other cases, as a list of operations that were observed in a concurrent run may.
+func Sample[T fmt.Stringer](tb testing.TB, cases []T, n int) []T {
+	tb.Helper()
+	salt := Rand(tb).Uint64()
+	rank := func(c T) string {
+		sum := sha256.Sum256(fmt.Append(nil, salt, " ", c))
+		return string(sum[:])
+	}
+	ranked := slices.SortedFunc(slices.Values(cases), func(a, b T) int { return cmp.Compare(rank(a), rank(b)) })
+	return ranked[:min(n, len(ranked))]
 }

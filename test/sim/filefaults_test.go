@@ -114,9 +114,7 @@ func TestEachFileOperationFails(t *testing.T) {
 	}
 	slices.SortFunc(faults, func(a, b fileFault) int { return cmp.Compare(a.String(), b.String()) })
 	if *fileFaultsFlag == "" {
-		random := seed.Rand(t)
-		random.Shuffle(len(faults), func(i, j int) { faults[i], faults[j] = faults[j], faults[i] })
-		faults = faults[:sample]
+		faults = seed.Sample(t, faults, sample)
 	}
 	chosen := regexp.MustCompile(*fileFaultsFlag)
 	faults = slices.DeleteFunc(faults, func(f fileFault) bool { return !chosen.MatchString(f.String()) })

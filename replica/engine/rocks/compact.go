@@ -137,7 +137,7 @@ func (s *store) compactGradually(o engine.CompactOptions, f *cancelFlag) error {
 
 // limitCompactions bounds the input of each compaction, as far as the overlap of tables allows.
 func (s *store) limitCompactions(bytes uint64) error {
-	return s.take("set options", C.arion_limit_compactions(s.c, C.uint64_t(bytes)))
+	return s.takeOptions("set options", C.arion_limit_compactions(s.c, C.uint64_t(bytes)))
 }
 
 // cancelFlag wraps the C flag that cancels a compaction. A context callback may still be running

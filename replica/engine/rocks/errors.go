@@ -30,12 +30,15 @@ var marks = map[int32]error{
 	C.ARION_CLOSED:     engine.ErrClosed,
 }
 
-// overQuota is in every libc's message for EDQUOT. RocksDB has a status code for a full disk but none
-// for an exceeded quota, which must be recognised by its text.
-const overQuota = "quota exceeded"
+// lacksSpace reports whether a message contains libc's text for ENOSPC or EDQUOT. RocksDB has no status code for an
+// exceeded quota, and drops the code for a full disk when it reports a failure to write its OPTIONS file.
+func lacksSpace(text string) bool {
+	text = strings.ToLower(text)
+	return strings.Contains(text, "no space left on device") || strings.Contains(text, "quota exceeded")
+}
 
 func markOf(code int32, text string) error {
-	if code == C.ARION_ERROR && strings.Contains(strings.ToLower(text), overQuota) {
+	if code == C.ARION_ERROR && lacksSpace(text) {
 		return engine.ErrNoSpace
 	}
 	return marks[code]
@@ -64,3 +67,13 @@ func explain(text string) string {
 }
 
 func (s *store) take(op string, r C.arion_result) error { return s.classify(take(op, s.dir, r)) }
+
+// takeOptions is take for a change of options. Newer versions of RocksDB report an error if they have applied the
+// change, but cannot record it in their OPTIONS file. Arion never reads that file, and a compaction that frees a full
+// disk must not depend on writing it.
+func (s *store) takeOptions(op string, r C.arion_result) error {
+	if err := take(op, s.dir, r); err != nil && !strings.Contains(err.Error(), "Unable to persist options") {
+		return s.classify(err)
+	}
+	return nil
+}

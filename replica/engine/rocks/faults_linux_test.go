@@ -221,6 +221,23 @@ func TestResumeAfterAnExceededQuota(t *testing.T) {
 	}
 }
 
+func TestOptionsChangeWithoutSpaceForTheirFile(t *testing.T) {
+	r := newFaultRun(t)
+	require.NoError(t, r.do(r.open, r.apply, r.flush))
+	full := faultfs.Fault{Pattern: "write db/OPTIONS-*", Times: math.MaxInt, Err: syscall.ENOSPC}
+	fault := faultfs.Inject(t, r.root, full)
+	require.NoError(t, r.e.(engine.Tuner).Tune(setting.Tuning{Compression: setting.CompressionZSTD}))
+	require.NoError(t, r.do(r.mergeGradually, r.checkpoint))
+	require.NotEmpty(t, fault.FirstFailed())
+
+	// The host releases its headroom only for this error. RocksDB 7.8 opens the database without the file.
+	if err := r.do(r.close, r.open); err != nil {
+		require.ErrorIs(t, err, engine.ErrNoSpace)
+	}
+	fault.Stop()
+	r.requireRestart()
+}
+
 // A failed flush would stop the replica from applying entries, and thus from serving reads.
 func TestWritesContinueWhileAFlushLacksSpace(t *testing.T) {
 	dir, o := smallDisk(t, "4m"), newOpener(t, DefaultConfig())

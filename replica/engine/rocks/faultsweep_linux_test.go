@@ -30,6 +30,10 @@ type faultCase struct {
 	resume   bool // write again before the restart
 }
 
+func (c faultCase) String() string {
+	return fmt.Sprintf("%d %v resume=%t", c.position, c.err, c.resume)
+}
+
 func (c faultCase) run(t *testing.T) {
 	t.Parallel()
 	r := newFaultRun(t)
@@ -37,6 +41,9 @@ func (c faultCase) run(t *testing.T) {
 	err := r.workload()
 	fault.Stop()
 	t.Logf("%s: %v", fault.FirstFailed(), err)
+	if err != nil && c.err != syscall.EIO {
+		require.ErrorIs(t, err, syscall.ENOSPC, "callers wait or release space only for this error")
+	}
 	if r.e != nil && c.err != syscall.EIO && (c.resume || r.e.Stats().MustReopen) {
 		r.requireResumes()
 	}
@@ -62,10 +69,9 @@ func TestEachFileOperationFails(t *testing.T) {
 			faultCase{position, syscall.ENOSPC, true}, faultCase{position, syscall.EDQUOT, true})
 	}
 	if !*allFaults {
-		seed.Rand(t).Shuffle(len(cases), func(i, j int) { cases[i], cases[j] = cases[j], cases[i] })
-		cases = cases[:sample]
+		cases = seed.Sample(t, cases, sample)
 	}
 	for _, c := range cases {
-		t.Run(fmt.Sprintf("%d %v resume=%t", c.position, c.err, c.resume), c.run)
+		t.Run(c.String(), c.run)
 	}
 }

@@ -29,5 +29,5 @@ func (s *store) Tune(t setting.Tuning) error {
 		last = "kZSTD"
 	}
 	options := fmt.Appendf(nil, "write_buffer_size=%d;bottommost_compression=%s", cmp.Or(t.MemtableBytes, s.opener.cfg.MemtableBytes), last)
-	return s.take("tune", C.arion_tune(s.c, ptr(options), C.size_t(len(options)), flag(!t.NoCacheFill)))
+	return s.takeOptions("tune", C.arion_tune(s.c, ptr(options), C.size_t(len(options)), flag(!t.NoCacheFill)))
 }
