@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/test/bench/follow"
 	"github.com/arionkv/arion/test/bench/grow"
 	"github.com/arionkv/arion/test/bench/impact"
+	"github.com/arionkv/arion/test/bench/inputs"
 	"github.com/arionkv/arion/test/bench/keys"
 	"github.com/arionkv/arion/test/bench/overload"
 	"github.com/arionkv/arion/test/bench/peer"
@@ -41,6 +42,7 @@ var benchmarks = []benchmark{
 	{"redis-pipeline", compare.Pipeline, "pipelined SETs of one connection, on Arion and on Redis"},
 	{"import", compare.Import, "the rate and memory of imports, against puts"},
 	{"keys", keys.Case, "hash keys that are large or old"},
+	{"inputs", inputs.Case, "the time of requests at a usual size and at ten times that size"},
 	{"overload", overload.Case, "a cluster that is offered more than it can serve"},
 	{"grow", grow.Case, "the rate of a table while its cluster grows from three servers to nine"},
 	{"split", impact.Split, "the longest call during a split"},
