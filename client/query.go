@@ -94,7 +94,7 @@ func (t *Table) QueryAll(ctx context.Context, q Query) iter.Seq2[Match, error] {
 			var ended error // check ctx here, since yielding buffered records makes no request that would check it
 			err := r.Each(ctx, func(rec query.Record) bool {
 				ended = ctx.Err()
-				return ended == nil && yield(matchOf(&rec), nil)
+				return ended == nil && yield(matchOf(r, &rec), nil)
 			})
 			return nothing{}, cmp.Or(err, ended)
 		})(ctx)
@@ -110,13 +110,16 @@ func readPage(ctx context.Context, r *query.Run) (QueryPage, error) {
 	records, cursor, err := r.Page(ctx)
 	page := QueryPage{Records: make([]Match, len(records)), Cursor: cursor, Index: r.Index, Examined: r.Examined}
 	for i := range records {
-		page.Records[i] = matchOf(&records[i])
+		page.Records[i] = matchOf(r, &records[i])
 	}
 	return page, err
 }
 
-func matchOf(r *query.Record) Match {
-	return Match{r.HashKey, r.SortKey, Versioned{Value: r.Value, Version: r.Version, Expires: expiresAt(r.Expire), Written: time.UnixMilli(int64(r.WriteTimeMS))}}
+func matchOf(run *query.Run, r *query.Record) Match {
+	return Match{r.HashKey, r.SortKey, Versioned{
+		Value: run.Selected(r), Version: r.Version,
+		Expires: expiresAt(r.Expire), Written: time.UnixMilli(int64(r.WriteTimeMS)),
+	}}
 }
 
 // queryCall copies q immediately, and returns a function that runs the query.

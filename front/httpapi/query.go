@@ -63,6 +63,9 @@ func (r *request) query(ctx context.Context, s *selection) error {
 		if err != nil {
 			return err
 		}
+		for i := range records {
+			records[i].Value = run.Selected(&records[i])
+		}
 		r.writePage(records, s.NoValue, pageEnd{Cursor: cursor, workJSON: workOf(s, run)})
 		return nil
 	})
