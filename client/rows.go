@@ -11,8 +11,8 @@ import (
 // SetRows writes rows in the form that a scan returns them, each with its own absolute expiry time. It is
 // intended for copying records: unlike a TTL, an absolute time depends neither on the local clock nor on how
 // long the copy takes. Expiry times are truncated to whole seconds. A row without an expiry time gets the
-// table's default TTL. A row whose expiry time has passed still overwrites the existing record, which is then
-// no longer visible.
+// table's default TTL, unless it is Permanent. A row whose expiry time has passed still overwrites the existing
+// record, which is then no longer visible.
 //
 // Grouping, atomicity and results are the same as for BatchSet.
 func (t *Table) SetRows(ctx context.Context, rows []Row) ([]error, error) {
@@ -22,13 +22,14 @@ func (t *Table) SetRows(ctx context.Context, rows []Row) ([]error, error) {
 // SetRowsAsync is the asynchronous version of SetRows.
 func (t *Table) SetRowsAsync(ctx context.Context, rows []Row) *Deferred[[]error] {
 	type group struct {
-		hashKey string
-		expires int64
+		hashKey   string
+		expires   int64
+		permanent bool
 	}
 	t = t.Pinned()
 	b := newWriteBatch(ctx, t, "set-rows", len(rows))
 	groups := groupBy(len(rows), func(i int) (group, bool) {
-		return group{string(rows[i].HashKey), rows[i].Expires.Unix()}, len(rows[i].HashKey) > 0
+		return group{string(rows[i].HashKey), rows[i].Expires.Unix(), rows[i].Permanent}, len(rows[i].HashKey) > 0
 	})
 	groups = divideGroups(groups, t.c.cfg.batchBytes, func(i int) int { return len(rows[i].SortKey) + len(rows[i].Value) })
 	for _, indexes := range groups {
@@ -42,7 +43,7 @@ func (t *Table) SetRowsAsync(ctx context.Context, rows []Row) *Deferred[[]error]
 // expiry time.
 func (t *Table) setGroup(rows []Row, indexes []int) prepared[nothing] {
 	first := rows[indexes[0]]
-	at, err := checkExpires(opSet.name, t.name, first.Expires)
+	at, err := first.expiry(opSet.name, t.name)
 	if err != nil {
 		return prepared[nothing]{err: err}
 	}
@@ -58,14 +59,14 @@ func (t *Table) setGroup(rows []Row, indexes []int) prepared[nothing] {
 
 // SetRowIfAbsent writes a row like SetRows, but only if the record does not exist. The result's Passed field
 // reports whether the row was written. It is implemented as a CheckAndSet on a single record, so the hash key
-// may be empty.
+// may be empty unless the row is Permanent.
 func (t *Table) SetRowIfAbsent(ctx context.Context, row Row) (CheckResult, error) {
 	return waitOrCancel(ctx, t.SetRowIfAbsentAsync(ctx, row))
 }
 
 // SetRowIfAbsentAsync is the asynchronous version of SetRowIfAbsent.
 func (t *Table) SetRowIfAbsentAsync(ctx context.Context, row Row) *Deferred[CheckResult] {
-	at, err := checkExpires(opCheckAndSet.name, t.name, row.Expires)
+	at, err := row.expiry(opCheckAndSet.name, t.name)
 	if err == nil {
 		err = checkKey(opCheckAndSet.name, t.name, row.HashKey, false)
 	}
@@ -75,6 +76,13 @@ func (t *Table) SetRowIfAbsentAsync(ctx context.Context, row Row) *Deferred[Chec
 	absent := Check{SortKey: row.SortKey, Type: ValueNotExist}
 	put := Put{SortKey: row.SortKey, Value: row.Value}
 	return t.checkAndSetAt(&opCheckAndSet, row.HashKey, absent, put, at).async(ctx, t.c)
+}
+
+func (r *Row) expiry(op, table string) (expiry, error) {
+	if r.Permanent && r.Expires.IsZero() {
+		return expiry{permanent: true}, nil
+	}
+	return checkExpires(op, table, r.Expires)
 }
 
 // checkExpires validates an expiry time and converts it to the protocol's format; it is the inverse of

@@ -57,6 +57,8 @@ type Row struct {
 	HashKey, SortKey, Value []byte
 	// Expires is when the record dies, with ScanOptions.Expiry; zero = never.
 	Expires time.Time
+	// Permanent makes SetRows and SetRowIfAbsent write a row that has no Expires with the TTL Permanent.
+	Permanent bool
 }
 
 // Scanner delivers records in order of their keys, page by page. When a leader

@@ -67,7 +67,9 @@ func (s *selectSource) readSelected() (rows []Row, _ error) {
 			last.Expires = expiresAt(a.Rows[i].Expire)
 		}
 		value := slices.Clip(a.Rows[i].Value)
-		rows = append(rows, Row{slices.Clip(last.HashKey), slices.Clip(last.SortKey), value, last.Expires})
+		rows = append(rows, Row{
+			HashKey: slices.Clip(last.HashKey), SortKey: slices.Clip(last.SortKey), Value: value, Expires: last.Expires,
+		})
 	}
 	if len(a.Rows) > 0 {
 		s.at.After = key.Append(s.at.After[:0], last.HashKey, last.SortKey)

@@ -17,7 +17,8 @@ const FilterHelp = `filters (put them in single quotes):
   status = "open" and (total > 100 or not exists(address.city))
   items[0].sku in ("a", "b"), total between 5 and 9, begins_with(name, "A"), contains(tags, "new")
   tags[*] = "new" (any element), size(tags) > 2, nocase(email) = "a@b.c", name like "A%", note is null
-  $hash_key, $sort_key and $value name the keys and the whole value
+  at >= "2031-03-02T10:00:00+01:00" (as an instant), time(at, "day") = "2031-03-02" (second to year; also in group by)
+  $hash_key, $sort_key, $value and $expires name the keys, the whole value and the expiry time
   each ? stands for the next --arg, or the next element of --args`
 
 // WhereFlags adds the --where flag, a filter that the servers evaluate, and the flags for its parameters.

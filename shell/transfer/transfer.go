@@ -33,6 +33,8 @@ type Record struct {
 	Ordered *OrderedParts     // only for the model ordered
 	// Hash is set for a field of a Redis hash that expires as a whole. Expires is then the earlier of its times.
 	Hash *HashExpiry
+	// Permanent exempts a record without Expires from the table's default TTL. Readers do not set it.
+	Permanent bool
 }
 
 // Format is the form of a file.

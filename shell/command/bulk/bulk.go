@@ -88,7 +88,10 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 		return previewCopy(ctx, c, selected, target)
 	}
 	selected.Expiry, selected.PageSize = !c.FlagOn("no_ttl"), c.FlagInt("max_batch_count")
-	expiry := expiryRules{table: target.Name(), defaultTTL: time.Duration(optionalSettings(ctx, c, target).DefaultTTL) * time.Second}
+	expiry, err := expiryRulesOfCopy(ctx, c, target)
+	if err != nil {
+		return err
+	}
 	var mu sync.Mutex
 	var state copyState
 	w, err := walk.New(ctx, c, selected, &state)
@@ -105,15 +108,19 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 	}
 	err = w.Run(ctx, func(ctx context.Context, rows []client.Row) error {
 		alive, expired := unexpired(rows, time.Now().Add(clusterAhead(ctx, target)))
+		mu.Lock()
+		for i, row := range alive {
+			r := transfer.Record{HashKey: row.HashKey, Expires: row.Expires}
+			expiry.apply(&r)
+			alive[i].Permanent = r.Permanent
+		}
+		mu.Unlock()
 		kept, err := copyPage(ctx, c, target, alive)
 		if err != nil {
 			return err
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		for _, r := range alive {
-			expiry.apply(&transfer.Record{Expires: r.Expires})
-		}
 		state.Kept += kept
 		state.Expired += int64(expired)
 		return nil

@@ -8,7 +8,9 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/transfer"
@@ -25,6 +27,7 @@ type expiryRules struct {
 	defaultTTL time.Duration // the table's TTL for records that have no expiry
 	merges     bool          // a record that has no expiry keeps the stored one
 	onlyNew    bool          // defaultTTL does not affect records that exist
+	permanent  bool          // a record that has no expiry is written as permanent
 	far        int64         // records that expire after latestExpiry
 	defaulted  int64
 }
@@ -33,18 +36,22 @@ type expiryRules struct {
 // dates such as 9999-12-31 usually mean "never". If the record could then expire early, apply sets the expiry to
 // latestExpiry instead.
 func (e *expiryRules) apply(r *transfer.Record) {
-	switch {
-	case r.Expires.After(latestExpiry):
+	if r.Expires.After(latestExpiry) {
 		if e.far, r.Expires, r.Hash = e.far+1, (time.Time{}), nil; e.impliesExpiry() {
 			r.Expires = latestExpiry
 		}
-	case r.Expires.IsZero() && e.defaultTTL > 0:
+	}
+	switch {
+	case !r.Expires.IsZero():
+	case e.permanent && (len(r.HashKey) > 0 || !e.onlyNew): // a permanent write with a condition needs a hash key
+		r.Permanent = true
+	case e.defaultTTL > 0:
 		e.defaulted++
 	}
 }
 
 // impliesExpiry reports whether a record that is written without an expiry can have one nevertheless.
-func (e *expiryRules) impliesExpiry() bool { return e.defaultTTL > 0 || e.merges }
+func (e *expiryRules) impliesExpiry() bool { return !e.permanent && (e.defaultTTL > 0 || e.merges) }
 
 func (e *expiryRules) warnings() (all []warn.Warning) {
 	if last := latestExpiry.Format(time.DateOnly); e.far > 0 && e.impliesExpiry() {
@@ -74,6 +81,27 @@ func optionalSettings(ctx context.Context, c *cli.Run, t *client.Table) setting.
 	info, _ := admin.New(t.Client()).GetTable(ctx, t.Name()) // on error, info has no settings and the defaults apply
 	values, _ := setting.Parse(info.Envs)                    // settings that fail to parse are not in effect
 	return values
+}
+
+// allowsPermanent reports whether t's cluster accepts writes that bypass a default TTL.
+func allowsPermanent(ctx context.Context, c *cli.Run, t *client.Table) (allows bool, err error) {
+	err = c.Brief(ctx, func(ctx context.Context) error {
+		routing, err := toolapi.OfClient(t.Client()).QueryRouting(ctx, t.Name())
+		allows = err == nil && routing.ReleaseLevel != nil && release.Retention.In(*routing.ReleaseLevel)
+		return err
+	})
+	return allows, err
+}
+
+// expiryRulesOfCopy returns the rules for a copy of the current table. A record that is permanent despite that table's
+// default TTL stays permanent, so that copying it back from a restored table does not make it expire.
+func expiryRulesOfCopy(ctx context.Context, c *cli.Run, target *client.Table) (e expiryRules, err error) {
+	e = expiryRules{table: target.Name(), onlyNew: c.FlagOn("no_overwrite")}
+	e.defaultTTL = time.Duration(optionalSettings(ctx, c, target).DefaultTTL) * time.Second
+	if e.defaultTTL > 0 && !c.FlagOn("no_ttl") && c.Session.DefaultTTLOf(ctx, c.Session.Table) > 0 {
+		e.permanent, err = allowsPermanent(ctx, c, target)
+	}
+	return e, err
 }
 
 // clusterAhead returns how far the clock of t's cluster is ahead of the local clock. It returns 0 if the

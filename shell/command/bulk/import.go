@@ -121,6 +121,11 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	if m.expiry.table = t.Name(); model == setting.ModelRecords {
 		m.expiry.defaultTTL = time.Duration(settings.DefaultTTL) * time.Second
 		m.expiry.merges, m.expiry.onlyNew = m.options.Merge, !m.options.Replaces()
+		if c.FlagText("ttl") == cli.Never {
+			if m.expiry.permanent, err = allowsPermanent(ctx, c, t); err != nil {
+				return err
+			}
+		}
 	}
 	if m.dry {
 		return m.preview(ctx)

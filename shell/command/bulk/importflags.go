@@ -80,7 +80,7 @@ func expiryColumnFlags(f *pflag.FlagSet) {
 		"column that holds the expiry time; default expires, or none if other column flags are given")
 	f.String("expires_after", "", "duration to add to the time in --expires_column, such as 30d")
 	f.String("ttl_column", "", "column that holds the TTL; default ttl_seconds, or none if other column flags are given")
-	f.String("ttl", "", "TTL for records that have no expiry in the file, such as 3600, 12h or 7d")
+	f.String("ttl", "", "TTL for records that have no expiry in the file, such as 3600, 12h, 7d or never")
 	f.Bool("no_ttl", false, "ignore the expiry times in the file")
 	timeFlags(f)
 }

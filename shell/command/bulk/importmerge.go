@@ -81,12 +81,16 @@ func mergeTxn(t *client.Table, r transfer.Record) *client.Txn {
 		}
 		mutations = append(mutations, client.UpdateMutation(r.SortKey, strings.Join(actions, ", "), names...))
 	}
-	if !r.Expires.IsZero() {
+	create := client.PutUntilMutation(r.SortKey, r.Value, r.Expires)
+	switch {
+	case r.Permanent:
+		create = client.PutMutation(r.SortKey, r.Value, client.Permanent)
+		mutations = append(mutations, client.ExpireMutation(r.SortKey, client.Permanent))
+	case !r.Expires.IsZero():
 		mutations = append(mutations, client.ExpireAtMutation(r.SortKey, r.Expires))
 	}
 	if len(assignments) == 0 { // an update cannot create an empty document
 		absent := client.Check{SortKey: r.SortKey, Type: client.ValueNotExist}
-		create := client.PutUntilMutation(r.SortKey, r.Value, r.Expires)
 		return t.Txn(r.HashKey).If(absent).Then(create).Else(mutations...)
 	}
 	return t.Txn(r.HashKey).Then(mutations...)

@@ -49,7 +49,7 @@ func openTarget(ctx context.Context, c *cli.Run, t *client.Table, model setting.
 }
 
 func rowOf(r transfer.Record) client.Row {
-	return client.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expires: r.Expires}
+	return client.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expires: r.Expires, Permanent: r.Permanent}
 }
 
 func writeRows(ctx context.Context, c *cli.Run, t *client.Table, batch []transfer.Record) (map[int]error, error) {

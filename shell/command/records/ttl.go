@@ -10,7 +10,7 @@ import (
 	"github.com/arionkv/arion/shell/parse"
 )
 
-func ttlFlag(f *pflag.FlagSet) { f.String("ttl", "", "time to live, such as 3600, 12h or 7d") }
+func ttlFlag(f *pflag.FlagSet) { f.String("ttl", "", "time to live, such as 3600, 12h, 7d or never") }
 
 // ttlOf parses the TTL from argument n or from --ttl. It returns 0 if neither is given.
 func ttlOf(c *cli.Run, n int) (time.Duration, error) {

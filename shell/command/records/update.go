@@ -17,9 +17,11 @@ import (
 
 const updateHelp = `update <hash_key> <sort_key> changes one record; update [table] --where changes all matches.
 SQL syntax: ` + updateForm + `. Without where, it asks for confirmation.
-changes (applied atomically and in order; other fields and the expiry are unchanged):
+changes (applied atomically and in order; everything else is unchanged):
   --set 'status = "paid", address.city = ?, payments += 1, stock -= 2, seen = if_not_exists(seen, 0)'
-  --remove 'reminder, items[0], "old" from tags'
+  --set 'copy = $value.total, net = total / 1.2, peak = max(peak, load), $expires = time(at) + 30d'
+  --remove 'reminder, items[0], "old" from tags', or --remove '$expires' to make a record permanent
+  --rename 'temp to celsius'
   --append '"gift" to tags', or --add to append it only if it is not already present
 `
 
@@ -39,7 +41,7 @@ func UpdateVerbs() []cli.Verb {
 }
 
 func updateFlags(f *pflag.FlagSet) {
-	f.String("set", "", "fields to assign with =, or to increment or decrement with += and -=")
+	f.String("set", "", "fields to assign with =, +=, -=, *= or /=")
 	f.String("remove", "", "fields to remove")
 	f.String("rename", "", "fields to rename, each written as OLD to NEW")
 	f.String("append", "", "elements to append to arrays, each written as VALUE to PATH")
