@@ -15,7 +15,7 @@ from ._calls import Blocking, public
 from ._cluster import PAGED, SLOW, TRANSIENT, Call, Request, Write, check_options
 from ._frames import column_names, pandas_frame, polars_frame, row_of, selected_names
 from ._models import ModelCodec
-from ._records import Handle, OnTable
+from ._records import Handle, OnTable, action_args
 from ._transport import NEEDS_AIO, Response, Returned, Steps
 from ._values import (
     ALL_DECIMAL_JSON,
@@ -256,8 +256,8 @@ class QuerySteps(OnTable, Generic[V]):
         """Update every record that matches the filter. No record is updated twice."""
         self._check_change(progress)
         if "limit" in self._members:
-            return self._change_first({"op": "update", "set": actions, "args": args}, progress)
-        return self._change("/query/update", {"set": actions, "set_args": args}, progress)
+            return self._change_first({"op": "update", "set": actions, "args": action_args(args)}, progress)
+        return self._change("/query/update", {"set": actions, "set_args": action_args(args)}, progress)
 
     @public
     def delete(self, *, progress: Callable[[Tally], object] | None = None) -> Steps[Tally]:

@@ -3,6 +3,7 @@
 import operator
 import re
 from collections.abc import Callable, Sequence
+from datetime import timedelta
 from typing import Any, Generic, NamedTuple, cast
 from urllib.parse import quote_from_bytes, unquote
 from zlib import crc32
@@ -131,8 +132,13 @@ def _as_put(hash_key: Key, sort_key: Key, value: bytes, ttls: Object) -> Object:
     return with_keys(put, hash_key, sort_key)
 
 
+def action_args(args: Sequence[Any]) -> list[Any]:
+    """Convert each timedelta to seconds, which an update can add to a time."""
+    return [arg.total_seconds() if isinstance(arg, timedelta) else arg for arg in args]
+
+
 def update_members(actions: str, args: Sequence[Any], where: str | None, where_args: Sequence[Any]) -> Object:
-    members = {"set": actions, "args": args}
+    members: Object = {"set": actions, "args": action_args(args)}
     if where is not None or where_args:
         members |= {"if": where or "", "if_args": where_args}
     return members

@@ -1,6 +1,6 @@
 import asyncio
 import threading
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta, timezone
 
 import pytest
 from conftest import Proxy
@@ -69,8 +69,14 @@ def test_a_start_time_is_sent_in_utc(arion_table: Table, proxy: Proxy) -> None:
         lambda time: table.create_group("g", time),
         lambda time: table.reset_group("g", time),
     ):
-        with pytest.raises(arion.ArionError, match="in the future|cluster finalize"):
+        with pytest.raises(arion.ArionError, match="in the future"):
             start(future)
         assert b"=2131-03-02T10%3A00%3A00.000000000Z" in requests[-1]
         with pytest.raises(arion.InvalidArgument, match="no time zone"):
             start(future.replace(tzinfo=None))
+
+
+def test_the_feed_starts_at_a_past_time(arion_table: Table) -> None:
+    arion_table.set("h", "s", "earlier")
+    past = datetime.now(UTC) - timedelta(hours=1)
+    assert [change.value for change in arion_table.changes(start=past).changes] == ["earlier"]

@@ -1,5 +1,6 @@
 from collections.abc import Callable
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
+from typing import Any
 
 import pytest
 
@@ -29,19 +30,25 @@ def test_create_ttl_leaves_an_existing_expiry(arion_table: Table) -> None:
         lambda t: t.transact(lambda tx: tx.claim("h", "1", permanent=True)),
     ],
 )
-def test_permanent_write_is_applied_or_names_the_release_level(
-    arion_table: Table, write: Callable[[Table], object]
-) -> None:
+def test_permanent_writes(arion_table: Table, write: Callable[[Table], object]) -> None:
     arion_table.set("h", "owner", 1, ttl=3600)
-    try:
-        write(arion_table)
-    except arion.NotSupported as error:
-        assert "cluster finalize" in str(error)
-        record = arion_table.get_record("h", "owner")
-        assert record is not None and record.ttl is not None
-    else:
-        record = arion_table.get_record("new", "owner") or arion_table.get_record("h", "owner")
-        assert record is not None and record.ttl is None
+    write(arion_table)
+    record = arion_table.get_record("new", "owner") or arion_table.get_record("h", "owner")
+    assert record is not None and record.ttl is None
+
+
+@pytest.mark.parametrize("options", [{}, {"limit": 5}])
+def test_updates_by_filter_compute_fields_and_expiries(arion_table: Table, options: dict[str, Any]) -> None:
+    arion_table.set("h", "1", {"a": 3, "at": datetime(2101, 1, 1, tzinfo=UTC)})
+    arion_table.set("h", "2", {"a": 4})
+    query = arion_table.query("exists(a)", hash_key="h", **options)
+    assert query.update("half = a / 2, $expires = time(at) + ? rename a to b", timedelta(days=1)).changed == 2
+    assert [record.value for record in arion_table.range("h", fields=["b", "half", "$expires"])] == [
+        {"b": 3, "half": 1.5, "$expires": "2101-01-02T00:00:00.000000000Z"},
+        {"b": 4, "half": 2},
+    ]
+    arion_table.update("h", "1", "$expires -= ?", timedelta(hours=1))
+    assert arion_table.query("$expires = ?", datetime(2101, 1, 1, 23, tzinfo=UTC), hash_key="h").count() == 1
 
 
 def test_other_text_is_no_ttl(arion_table: Table) -> None:

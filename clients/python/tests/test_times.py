@@ -13,15 +13,6 @@ TIMES = {
 }
 
 
-def compares_instants(table: Table) -> bool:
-    try:
-        table.query("exists(time(at))", scan=True).count()
-    except arion.NotSupported as error:
-        assert "cluster finalize" in str(error)
-        return False
-    return True
-
-
 @pytest.fixture
 def readings(arion_table: Table) -> Table:
     for sort_key, at in TIMES.items():
@@ -30,18 +21,14 @@ def readings(arion_table: Table) -> Table:
     return arion_table
 
 
-def test_datetime_bound_follows_the_release_level(readings: Table) -> None:
+def test_datetime_bound_compares_instants(readings: Table) -> None:
     bound = datetime(2031, 3, 2, 11, tzinfo=timezone(timedelta(hours=1)))
     found = [record.sort_key for record in readings.query("at >= ?", bound, hash_key="a", order_by="at desc")]
-    assert found == (["4", "3", "2"] if compares_instants(readings) else ["1", "3"])
+    assert found == ["4", "3", "2"]
 
 
 def test_hourly_buckets_and_newest_records(readings: Table) -> None:
     newest = readings.scan(first_per_hash_key=True, reverse=True)
-    if not compares_instants(readings):
-        with pytest.raises(arion.NotSupported, match="cluster finalize"):
-            list(newest)
-        return
     assert sorted((record.hash_key, record.sort_key) for record in newest) == [("a", "4"), ("b", "1")]
     hours = readings.range("a").aggregate("count(*)", group_by='time(at, "hour")')
     assert [(datetime.fromisoformat(group.keys[0]), group.values[0]) for group in hours] == [
