@@ -226,6 +226,9 @@ components:
         results: {type: array, items: {$ref: "#/components/schemas/Result"}}
         repeated: {type: boolean, description: "An earlier request with this id did the work. The results are absent if they exceeded 16 KiB."}
         transaction: {type: string, description: The member of this name that its changes have in the feed.}
+    FeedStart:
+      description: A named position in the change feed, or a past time within its retention.
+      anyOf: [{type: string, enum: [now, oldest, copy]}, {type: string, format: date-time}]
     FeedProgress:
       type: object
       properties:
@@ -983,7 +986,7 @@ paths:
       summary: Read the table's changes after a cursor. It changes nothing.
       parameters:
         - *table
-        - &start {name: start, in: query, schema: {type: string, enum: [now, oldest, copy], default: now}, description: "Where a consumer without a cursor, or a new group, begins."}
+        - &start {name: start, in: query, schema: {$ref: "#/components/schemas/FeedStart"}, description: "Where a consumer without a cursor, or a new group, begins. The default is now."}
         - *where
         - *args
         - &wait {name: wait, in: query, schema: {type: integer, minimum: 0, maximum: 15, default: 5}, description: Seconds to wait if there is no change.}
@@ -1057,7 +1060,7 @@ paths:
     post:
       operationId: resetGroup
       summary: Move a consumer group to a new beginning.
-      parameters: [*table, *consumerGroup, {name: to, in: query, required: true, schema: {type: string, enum: [now, oldest, copy]}}]
+      parameters: [*table, *consumerGroup, {name: to, in: query, required: true, schema: {$ref: "#/components/schemas/FeedStart"}}]
       responses: {"204": *stored, default: *error}
   /tables/{table}/groups/{group}/owner:
     put:
