@@ -6,12 +6,11 @@ import (
 	"time"
 )
 
-// Time is a time type for document fields that are compared in filters or sorted in indexes. It is encoded in
-// JSON in the format of TimeKey.
+// Time is a time type for document fields that are sorted or indexed. It is encoded in JSON in the format of TimeKey,
+// whose text sorts chronologically. It can also decode the JSON of a time.Time.
 //
-// The JSON encoding of a time.Time does not sort chronologically, because it includes a time zone and a
-// variable number of decimal places. Time can decode that format too, but such records sort correctly only
-// after they have been rewritten.
+// That JSON has a time zone and a variable number of decimals. Filters compare it correctly with a time, but an order
+// or an index on such a field needs the function time.
 type Time struct{ time.Time }
 
 // Now returns the current time according to the local clock.

@@ -6,8 +6,8 @@
 //
 // It is the API for working with JSON documents. [Table.Find] and [Aggregate] run a [Query],
 // [Table.UpdateFields] and [Table.UpdateWhere] change fields on the servers, [Table.Transact] changes several
-// records atomically, and [Table.Consume] processes the change feed. Store times as [Time] so that they sort
-// correctly.
+// records atomically, and [Table.Consume] processes the change feed. A [Time] sorts correctly even as
+// text.
 //
 // Calls return the errors of package client, or ErrCodec. Each method of Table, except for iterators and
 // feeds, has an asynchronous version whose name ends in Async. That version encodes its arguments before it
