@@ -2,19 +2,14 @@ package host
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/idl/pegasus/admin"
-	"github.com/arionkv/arion/idl/pegasus/base"
-	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv/release"
-	"github.com/arionkv/arion/ops/metacmd"
 )
 
 // levelTimeout is the maximum wait for the meta servers' first response, which usually arrives within 100
@@ -72,9 +67,8 @@ func levelError(resp *arion.SyncResponse) error {
 		resp.ReleaseLevel, release.Minimum, advice)}
 }
 
-// awaitLevel reports why the node is waiting for a higher release level. It also asks the meta leader to finalize,
-// because a leader of the previous release does not raise the level by itself. It does not ask if the leader could
-// go beyond the minimum, which is for the operator to decide.
+// awaitLevel reports why the node is waiting for a higher release level. Only an upgraded meta leader can raise the
+// level to the minimum: finalization aims at the highest level that any server supports.
 func (h *Host) awaitLevel(why belowMinimum) {
 	h.mu.Lock()
 	news := h.failure == nil || h.failure.Error() != why.Error()
@@ -83,12 +77,4 @@ func (h *Host) awaitLevel(why belowMinimum) {
 	if news {
 		h.log.Warn(why.Error())
 	}
-	if version.Level != release.Minimum {
-		return
-	}
-	ctx, cancel := context.WithTimeout(h.ctx, syncTimeout)
-	defer cancel()
-	// The next round shows whether the level has risen, and asks again if it has not.
-	finalize := &admin.Command{Cmd: metacmd.UpgradeFinalize.Name, Arguments: []string{}}
-	_ = h.link.pool.Call(ctx, h.link.leader, frame.RPCCLICall, finalize, new(base.String))
 }

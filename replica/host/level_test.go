@@ -68,10 +68,7 @@ func TestNodeOpensNothingBelowTheMinimumLevel(t *testing.T) {
 
 	n.tell(func(*arion.SyncResponse) {})
 	require.ErrorContains(t, n.Ready(), "an upgraded meta leader raises it")
-	n.tell(func(r *arion.SyncResponse) {
-		require.Contains(t, n.commands, "upgrade.finalize")
-		r.Hint = "db1 runs an older build"
-	})
+	n.tell(func(r *arion.SyncResponse) { r.Hint = "db1 runs an older build" })
 	require.ErrorContains(t, n.Ready(), "db1 runs an older build")
 	require.Empty(t, n.Tables())
 	require.Empty(t, n.serving.Load().replicas)

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -43,18 +42,12 @@ type node struct {
 	desired arion.SyncResponse
 	away    bool
 	asked   int
-	// commands are the remote commands that the node has sent.
-	commands []string
 }
 
 // Call answers SYNC.
 func (n *node) Call(_ context.Context, _, _ string, arg, result frame.Message) error {
 	n.metaMu.Lock()
 	defer n.metaMu.Unlock()
-	if c, ok := arg.(*admin.Command); ok {
-		n.commands = append(n.commands, c.Cmd)
-		return nil
-	}
 	if n.asked++; n.away {
 		return errors.New("connection refused")
 	}
