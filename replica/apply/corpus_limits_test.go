@@ -90,7 +90,11 @@ func doing(hashKey string, do ...kv.Mutation) kv.Part {
 	return kv.Part{HashKey: []byte(hashKey), Do: do}
 }
 
-func limitCases() []limitCase { return slices.Concat(lazyLimits(), workLimits(), countLimits()) }
+func limitCases(t *testing.T) []limitCase {
+	return slices.Concat(
+		lazyLimits(), workLimits(), countLimits(), computedLimits(), batchLimits(t), wholeEditLimits(), binLimits(),
+	)
+}
 
 var (
 	expireOp = object.AppendOp(nil, object.Expire, object.Timed, 60_000)
@@ -234,6 +238,42 @@ func countLimits() []limitCase {
 		}},
 		{"tombstones", 1, 1 << 27, func(ms int) [][]byte {
 			return [][]byte{sentEntry(now, 1, "cursor"), entry(command.Header{Level: release.Latest, StampMS: stampAt(now) + uint64(ms)}, remove("h", ""))}
+		}},
+	}
+}
+
+// wholeEditLimits decide whether a whole edit changes nothing.
+func wholeEditLimits() []limitCase {
+	const fields = 2000
+	onString := func(ops []byte) func(int) [][]byte {
+		return func(n int) [][]byte { return [][]byte{quietly(sized("h", "", n)), quietly(wholeEditOf(ops))} }
+	}
+	appendOne := object.AppendOp(nil, object.Overwrite, 0, -1, []byte("x"))
+	return []limitCase{
+		{"whole-edit-work", 1, mb / 2, onString(bytes.Repeat(appendOne, 200))},
+		{"whole-edit-results", 1, mb / 2, onString(append(bytes.Repeat(bareOp(object.GetString), 40), appendOne...))},
+		{"whole-edit-visits", maxWholeVisits/fields - 8, maxWholeVisits/fields + 1, func(n int) [][]byte {
+			counts := wholeEditOf(deleting(fieldNames(1, fields-1)), bytes.Repeat(bareOp(object.CountFields), n))
+			return [][]byte{quietly(wholeEditOf(settingAll(fieldNames(0, fields)))), quietly(counts)}
+		}},
+	}
+}
+
+// binLimits bound how long a durable delete keeps a generation, and the work after which a filter is undecided.
+func binLimits() []limitCase {
+	return []limitCase{
+		{"bins-kept-generation", 1, 1 << 17, func(sec int) [][]byte {
+			ifNew := plainAdd()
+			ifNew.Mode, ifNew.Generation = kv.GenerationEqual, 1
+			later := command.Header{Level: release.Latest, StampMS: stampAt(now + uint32(sec))}
+			return [][]byte{quietly(plainAdd(), deleteAccount(true)), entry(later, plainAdd(), ifNew)}
+		}},
+		{"bins-undecided-filter", 504_000, 505_000, func(n int) [][]byte {
+			isEmpty := "\x93\x01" + lettersOfS + packedText("")
+			change := operateOn("a", 0, []byte(addOne))
+			change.Filter = []byte("\x9f\x11" + strings.Repeat(isEmpty, 14)) // or
+			stored := operateOn("a", 0, encodedOp(bins.OpWrite, bins.ParticleString, "s", strings.Repeat("a", n)))
+			return [][]byte{quietly(stored), quietly(change)}
 		}},
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/txn"
@@ -38,7 +39,7 @@ func TestRecordCorpus(t *testing.T) {
 		"records": (*history).ofAllRecords, "transactions": (*history).ofTransactions, "bins": (*history).ofBins, "ordered": (*history).ofOrdered,
 		"expressions": (*history).ofExpressions, "unhashed": (*history).ofUnhashed,
 		"operations": (*history).ofOperations, "sequences": (*history).ofSequences,
-		"patterns": (*history).ofPatterns,
+		"patterns": (*history).ofPatterns, "durable-deletes": (*history).ofDurableDeletes,
 	} {
 		record("random-"+name, false, func(t *testing.T) [][][]byte { return randomLogs(t, write) })
 	}
@@ -49,8 +50,12 @@ func TestRecordCorpus(t *testing.T) {
 	record("random-index-budgets", false, indexBudgetLogs)
 	record("random-allowances", false, allowanceLogs)
 	record("random-corrections", false, correctionLogs)
+	record("random-documents", false, documentLogs)
+	record("random-computed", false, computedLogs)
+	record("random-whole-edits", true, wholeEditLogs)
+	record("random-beginnings", false, beginningLogs)
 	record("batches", false, func(*testing.T) [][][]byte { return [][][]byte{batchLog(quietly), batchLog(withFeed)} })
-	for _, l := range limitCases() {
+	for _, l := range limitCases(t) {
 		record("limit-"+l.name, false, l.bothSides)
 	}
 }
@@ -91,7 +96,13 @@ func randomLogs(t *testing.T, write func(*history) kv.Write) (logs [][][]byte) {
 			case h.IntN(8) == 0:
 				e = h.ofUpkeep(r)
 			}
-			if h.IntN(10) > 0 { // a new leader may not know the level yet
+			// A new leader may not know the level yet. A shard that begins below it has no base, so its versions are
+			// close to h.index.
+			known := h.IntN(10) > 0
+			if i == 0 {
+				known = seed%2 == 0
+			}
+			if known || needsLatestLevel(t, e) {
 				e = h.withIDs(t, atLatestLevel(t, e))
 			}
 			r.run(e)
@@ -100,6 +111,36 @@ func randomLogs(t *testing.T, write func(*history) kv.Write) (logs [][][]byte) {
 		logs = append(logs, log)
 	}
 	return logs
+}
+
+// needsLatestLevel reports whether only a leader that knows the latest level can propose an entry.
+func needsLatestLevel(t *testing.T, encoded []byte) (needs bool) {
+	e, err := command.Decode(encoded)
+	require.NoError(t, err)
+	if e.Kind == command.KindForget {
+		f, err := command.DecodeForget(e.Body)
+		require.NoError(t, err)
+		return f.StampMS != 0
+	}
+	withWrites(t, encoded, func(w kv.Write) { needs = needs || version.Check(w, release.Latest-1) != nil })
+	return needs
+}
+
+// withWrites returns a copy of an entry after calling change on each of its writes.
+func withWrites(t *testing.T, encoded []byte, change func(kv.Write)) []byte {
+	e, err := command.Decode(encoded)
+	require.NoError(t, err)
+	if e.Kind != command.KindWrites {
+		return encoded
+	}
+	var writes []kv.Write
+	for c := e.Writes(); c.Next(); {
+		w, err := new(kv.Decoder).Decode(c.Write)
+		require.NoError(t, err)
+		change(w)
+		writes = append(writes, w)
+	}
+	return entry(e.Header, writes...)
 }
 
 func atLatestLevel(t *testing.T, encoded []byte) []byte {
@@ -130,6 +171,62 @@ func lazyLogs(t *testing.T) (logs [][][]byte) {
 		logs = append(logs, w.log)
 	}
 	return logs
+}
+
+// wholeEditLogs repeats two of lazyLogs with whole edits, and with batches that meet their rules and locks.
+func wholeEditLogs(t *testing.T) (logs [][][]byte) {
+	for _, lazy := range lazyLogs(t)[:2] {
+		var log [][]byte
+		for i, encoded := range lazy {
+			log = append(log, withWrites(t, encoded, func(w kv.Write) {
+				if e, ok := w.(*kv.Edit); ok {
+					e.Whole = true
+				}
+			}))
+			if e, err := command.Decode(encoded); err == nil && i%8 == 0 {
+				log = append(log, entry(e.Header, batchOf("exists($expires)", "", enc("a", "f03"), enc("b", "f03"))))
+			}
+		}
+		logs = append(logs, log)
+	}
+	large := object.AppendOp(nil, object.SetFields, 0, 0, []byte{0}, make([]byte, 100<<10))
+	return append(logs, [][]byte{quietly(wholeEditOf(large, settingEach(fieldNames(0, 1000))))})
+}
+
+// beginningLogs starts shards with each kind of entry that may set a base, and continues with a feed.
+func beginningLogs(*testing.T) (logs [][][]byte) {
+	load := latestEntry(command.KindLoad, command.Load{Plan: State{Slots: key.AllSlots}.PlanLoad(1)}.AppendTo(nil))
+	before := entry(command.Header{Level: release.Latest - 1, StampMS: stampAt(now - 5), Follow: true}, sized("h", "a", 1))
+	for _, first := range [][]byte{load, before, latestEntry(command.KindNoop, nil), withFeed(sized("h", "a", 1))} {
+		logs = append(logs, [][]byte{first, withFeed(sized("h", "b", 1)), quietly(remove("h", "a"))})
+	}
+	return logs
+}
+
+// ofDurableDeletes adds durable deletes, and filters that may be undecided, to ofBins.
+func (h *history) ofDurableDeletes() kv.Write {
+	const malformed, hasSmallN = "\xc1", "\x93\x05\x93\x51\x02\xa1n\x03"
+	vary := func(o *kv.Operate) {
+		o.Filter = oneOf(h, nil, nil, nil, []byte(oneOf(h, malformed, hasSmallN)))
+		switch h.IntN(8) {
+		case 0:
+			o.Mode, o.Ops = kv.RemoveRecord, nil
+		case 1:
+			o.Mode, o.Ops = 0, encodedOp(bins.OpWrite, bins.ParticleNone, "n", "") // the last bin
+		case 2:
+			o.Mode, o.Ops = oneOf(h, kv.SetGeneration, kv.GenerationEqual), []byte(addOne)
+			o.Generation = oneOf[uint16](h, 1, math.MaxUint16)
+		}
+	}
+	w := h.ofBins()
+	switch w := w.(type) {
+	case *kv.Operate:
+		vary(w)
+		w.Durable = h.IntN(4) > 0
+	case *kv.TxnStep:
+		vary(&w.Write)
+	}
+	return w
 }
 
 // ofAllRecords adds conditions, the operations on objects and the writes of Apache Pegasus to ofRecords.
@@ -227,7 +324,9 @@ func (h *history) ofUpkeep(r *replica) []byte {
 	}
 	stored, _, _ := r.stored("h", "a")
 	change := command.Change{Key: enc("h", "a"), Index: stored.Index, WriteTimeMS: stored.WriteTimeMS, Expire: h.expiry()}
+	forget := command.Forget{Version: max(r.State().Version(), 3) - h.Uint64N(4), StampMS: h.ms - h.Uint64N(3000)}
 	return oneOf(h,
+		of(command.KindForget, forget.AppendTo(nil)),
 		of(command.KindNoop, nil), of(command.KindClockBack, nil), of(command.KindCompare, oneOf(h, nil, command.AppendPiece(nil, key.AllSlots))),
 		of(command.KindSent, command.Sent{Duplication: 1, Cursor: oneOf(h, nil, []byte("cursor"))}.AppendTo(nil)),
 		of(command.KindLoad, command.Load{Plan: oneOf(h, r.State().PlanLoad(h.index), command.LoadPlan{ID: h.index})}.AppendTo(nil)),

@@ -159,11 +159,6 @@ func TestCorpusReplaysInLongerRuns(t *testing.T) {
 	}
 }
 
-// featuresOfKinds exempts the kinds of write that cannot be recorded until release.Latest includes their features.
-var featuresOfKinds = map[kv.Kind]release.Feature{
-	kv.KindBatch: release.BatchedChanges, kv.KindWholeEdit: release.WholeEdits, kv.KindDurable: release.DurableDeletes,
-}
-
 // A new kind of entry or write fails this test until a recording has it.
 func TestCorpusHasEveryKind(t *testing.T) {
 	tier.NeverRace(t, "apply is sequential")
@@ -185,13 +180,7 @@ func TestCorpusHasEveryKind(t *testing.T) {
 	}
 	source, err := os.ReadFile("../../kv/write.go")
 	require.NoError(t, err)
-	kinds := strings.Count(string(source), " Kind = ")
-	for _, f := range featuresOfKinds {
-		if !f.In(release.Latest) {
-			kinds--
-		}
-	}
-	require.Len(t, writes, kinds)
+	require.Len(t, writes, strings.Count(string(source), " Kind = "))
 }
 
 // These numbers decide what is stored too, but not within a log of a bearable length.
