@@ -18,7 +18,8 @@ rename=(unshare --uts sh -c 'hostname fixture && exec "$@"' sh)
 "${rename[@]}" go test -trimpath -ldflags "$(scripts/link-flags.sh --test)" -count=1 ./test/released -run TestWriteFixtures -released.program="$program" -released.dir="$work"
 
 mkdir -p "$to"
+# The headroom files hold only random bytes, and a server creates them again.
 for ending in stopped killed; do
-  tar --sparse --sort=name --owner=0 --group=0 --numeric-owner -C "$work/$ending" -c . | gzip -9n >"$to/$ending.tar.gz"
+  tar --exclude=headroom --sparse --sort=name --owner=0 --group=0 --numeric-owner -C "$work/$ending" -c . | gzip -9n >"$to/$ending.tar.gz"
 done
 ls -l "$to"

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/tier"
@@ -27,7 +28,7 @@ func TestEveryFixtureOpensWithANodeMissing(t *testing.T) {
 				s, want := unpackFixture(t, archive)
 				s.env = append(s.env, "ARION_META_SUSPECT_AFTER=2s")
 				s.startServers("--convert", "--replicas", "2")
-				require.Equal(t, release.Minimum, s.level())
+				require.Equal(t, max(want.Level, release.Minimum), s.level())
 				c := s.connect()
 				require.Equal(t, want.AtEnd["users"], s.records(c, "users"))
 				require.Equal(t, want.AtEnd["shop"], s.binRecords(c, "shop"))
@@ -68,37 +69,25 @@ func startBelowMinimum(t *testing.T) (*site, expected) {
 func TestRollingUpgradeFromBelowTheMinimumLevel(t *testing.T) {
 	needLastRelease(t)
 	addresses := []string{replicaAddr, fmt.Sprint("127.0.0.1:", replicaPort+1), fmt.Sprint("127.0.0.1:", replicaPort+2)}
-	for _, first := range []string{"meta", "replica"} {
-		t.Run(first+" servers first", func(t *testing.T) {
-			s, want := startBelowMinimum(t)
-			s.shell("create counters -p 8 -e storage.shards=4")
-			c := s.connect()
-			load := startCounting(t, c.Table("counters"), addresses)
+	s, want := startBelowMinimum(t)
+	s.shell("create counters -p 8 -e storage.shards=4")
+	c := s.connect()
+	load := startCounting(t, c.Table("counters"), addresses)
 
-			s.program = cluster.Binary(t)
-			restartMeta := func() {
-				s.script("restart", "meta1")
-				load.awaitProgress("after the restart of meta1")
-			}
-			if first == "meta" {
-				restartMeta()
-			}
-			for i := range addresses {
-				name := fmt.Sprint("replica", i+1)
-				s.script("restart", name) // without a drain, which the tables with one replica would block
-				require.Equal(t, release.Minimum, s.level())
-				load.awaitProgress("after the restart of " + name)
-			}
-			if first == "replica" {
-				restartMeta()
-			}
-			load.stop()
-			require.Equal(t, want.AtEnd["users"], s.records(c, "users"))
-		})
+	s.program = cluster.Binary(t)
+	for _, name := range []string{"meta1", "replica1", "replica2", "replica3"} {
+		s.script("restart", name) // without a drain, which the tables with one replica would block
+		load.awaitProgress("after the restart of " + name)
 	}
+	require.Equal(t, release.Minimum, s.level(), "only the operator goes beyond the minimum")
+	s.shell("cluster finalize")
+	require.Equal(t, release.Latest, s.level())
+	load.awaitProgress("after cluster finalize")
+	load.stop()
+	require.Equal(t, want.AtEnd["users"], s.records(c, "users"))
 }
 
-func TestRollingUpgradeKeepsDuplicatingToTheLastRelease(t *testing.T) {
+func TestRollingUpgradeKeepsDuplicatingWithTheLastRelease(t *testing.T) {
 	needLastRelease(t)
 	old, _ := startBelowMinimum(t)
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Metas: 1, Replicas: 1})
@@ -106,16 +95,22 @@ func TestRollingUpgradeKeepsDuplicatingToTheLastRelease(t *testing.T) {
 	shell := func(script string) {
 		sender.run("shell", "--meta", strings.Join(p.Metas(), ","), "--yes", "--timeout", "1m", "-e", script)
 	}
-	c := old.connect()
-	arrives := func(hashKey string) {
+	arrives := func(at *client.Table, hashKey string) {
 		old.eventually(hashKey+" to arrive", func() error {
-			_, err := c.Table("sent").Get(t.Context(), []byte(hashKey), []byte("k"))
+			_, err := at.Get(t.Context(), []byte(hashKey), []byte("k"))
 			return err
 		})
 	}
+	sent, received := old.connect().Table("sent"), cluster.Connect(t, p.Metas()).Table("received")
 	shell("create sent -p 2 -r 1; use sent; set copied k v; dup add sent --to " + metaAddr)
-	arrives("copied")
-	shell("use sent; set followed k v 3600")
-	arrives("followed")
+	arrives(sent, "copied")
+	shell("use sent; set followed k v 3600; update computed k --create --set 'at = now(), $expires = now() + 1h'")
+	arrives(sent, "followed")
+	arrives(sent, "computed")
+
+	old.shell("create received -p 2 -r 1; use received; set copied k v; dup add received --to " + p.Metas()[0])
+	arrives(received, "copied")
+	old.shell("use received; set followed k v 3600")
+	arrives(received, "followed")
 	require.Equal(t, release.Minimum-1, old.level())
 }

@@ -112,7 +112,7 @@ func (s *site) openFixture(want expected) (*client.Client, func(syscall.Signal))
 	// Without this mark, the onebox would add a Redis database to the settings of the oldest fixtures.
 	require.NoError(s.t, os.WriteFile(s.path("onebox/redis-database"), nil, 0o600))
 	end := s.start("onebox", "--dir", "onebox") // as make run does
-	require.Equal(s.t, release.Minimum, s.level())
+	require.Equal(s.t, max(want.Level, release.Minimum), s.level())
 	c := s.connect()
 	s.hasCache = want.AtEnd[cachePart] != nil
 	got := s.contents(c)
@@ -154,6 +154,10 @@ func (s *site) checkFixture(want expected) {
 	}
 	if want.HasSwap {
 		s.checkSwappedTables()
+	}
+	if want.Readings != nil {
+		s.checkReadings(c, want)
+		s.checkGenerations(c)
 	}
 	if want.HasLedger {
 		s.checkLedger(c, want)

@@ -88,8 +88,15 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 		restart(name, present)
 	}
+	double := func() error {
+		all := client.Query{Where: "total >= 3"}
+		_, err := c.Table("orders").UpdateWhere(t.Context(), all, client.Update{Set: "total *= 2"}, client.BulkOptions{})
+		return err
+	}
+	require.ErrorContains(t, double(), "cluster finalize")
 	shell("cluster finalize")
 	load.awaitProgress("after cluster finalize")
+	cluster.Eventually(t, patience, "a computed update", double)
 	query()
 	load.stop()
 	t.Log(shell("cluster versions"))

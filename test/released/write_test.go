@@ -54,6 +54,8 @@ type expected struct {
 	HasRecordIndex bool
 	HasRestored    bool // a table that was restored to a moment among transactions
 	HasLedger      bool // transactions across hash keys
+	Level          int  // the release level, or 0 in fixtures below level 15
+	Readings       *readings
 }
 
 // TestWriteFixtures is the tool behind scripts/make-fixture.sh.
@@ -78,6 +80,7 @@ func (s *site) writeFixture(ending syscall.Signal) {
 	end := s.start(onebox...)
 	var want expected
 	s.createTables()
+	want.Level = s.level()
 	want.Token = s.createUsers()
 	c := s.connect()
 	s.createIndexAndModule(c)
@@ -94,6 +97,7 @@ func (s *site) writeFixture(ending syscall.Signal) {
 	want.HasArrays = s.writeArrays()
 	want.HasElements = s.writeElements(c)
 	want.HasGroup = s.writeGroup()
+	want.Readings = s.createReadings()
 	if want.HasLedger = s.createLedger(c); want.HasLedger {
 		s.writeLedger(c)
 	}
@@ -107,6 +111,10 @@ func (s *site) writeFixture(ending syscall.Signal) {
 	want.HasPatterns = s.writePatterns(c)
 	want.HasLazy = s.writeLargeHashes()
 	want.HasRenewed = want.HasLazy
+	if want.Readings != nil {
+		s.changeReadings(c, want.Readings)
+		s.writeGenerations(c)
+	}
 	if want.HasLedger {
 		s.writeLedger(c)
 	}
