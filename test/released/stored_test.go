@@ -31,7 +31,7 @@ import (
 var errDifferent = errors.New("the records differ")
 
 // make test checks these two fixtures, and make test-deep all of them.
-const oldestFixture, newestFixture = "testdata/0b606ae2/killed.tar.gz", "testdata/5ae2acb3/killed.tar.gz"
+const oldestFixture, newestFixture = "testdata/0b606ae2/killed.tar.gz", "testdata/56f3b96f/killed.tar.gz"
 
 func TestStoredDataOpens(t *testing.T) { checkFixtures(t, oldestFixture, newestFixture) }
 
