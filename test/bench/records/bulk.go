@@ -8,10 +8,10 @@ import (
 	"context"
 	"fmt"
 	"log"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/arionkv/arion/test/bench/load"
@@ -28,8 +28,9 @@ type bulkRow struct {
 	// clause source in psql. Any other task is checked by counting the lines that it prints.
 	filter, source string
 	oneIn          int  // the count must be the number of documents divided by oneIn
+	lines          int  // the count, if oneIn is 0
 	header         bool // the first line is not a record
-	empty          bool // the task starts with an empty table
+	empty          bool // the task starts with an empty table, and loads it for the following tasks
 }
 
 func (r bulkRow) String() string { return r.name }
@@ -37,13 +38,16 @@ func (r bulkRow) String() string { return r.name }
 const (
 	bulkSchema = "create table bench (value jsonb not null); create unique index on bench ((value->>'id'));" +
 		"create table typed (id text primary key, customer text, city text, status text, total numeric, paid boolean," +
-		" note text)"
+		" note text); create table readings (device text, at timestamptz, value jsonb not null, primary key (device, at))"
+	// newestSQL seeks once for each device in the primary key. DISTINCT ON would read every row.
+	newestSQL = "with recursive r as ((select * from readings order by device desc, at desc limit 1) union all" +
+		" select n.* from r, lateral (select * from readings where device < r.device" +
+		" order by device desc, at desc limit 1) n) select * from r"
 	// verbatim makes COPY pass lines of JSON through, because they contain neither of these characters.
 	verbatim = `(format csv, quote e'\x01', delimiter e'\x02')`
 )
 
-// bulkRows is in the order in which the rows run. The JSON Lines are imported first, because the following rows use
-// them. $DIR stands for the directory of the input files.
+// bulkRows is in the order in which the rows run. $DIR stands for the directory of the input files.
 var bulkRows = []bulkRow{
 	{
 		name: "import-jsonl", shell: "import $DIR/in.jsonl --document --hash_key_column id",
@@ -80,6 +84,32 @@ var bulkRows = []bulkRow{
 		psql:   `\copy typed from '$DIR/in.csv' csv header`,
 		filter: "total >= 0", source: "typed", oneIn: 1, empty: true,
 	},
+	{
+		name: "import-readings", shell: "import $DIR/readings.csv",
+		psql:   `\copy readings from '$DIR/readings.csv' csv header`,
+		filter: "exists(temp)", source: "readings", oneIn: 1, empty: true,
+	},
+	{
+		name: "hourly-field", shell: `query --scan --group_by 'time(at, "hour")' --aggregate 'avg(temp)' -o csv`,
+		psql: "select date_trunc('hour', (value->>'at')::timestamptz), avg((value->'temp')::numeric) from readings" +
+			" group by 1 order by 1",
+		lines: readingHours, header: true,
+	},
+	{
+		name: "hourly-key", shell: `query --scan --group_by 'time($sort_key, "hour")' --aggregate 'avg(temp)' -o csv`,
+		psql:  "select date_trunc('hour', at), avg((value->'temp')::numeric) from readings group by 1 order by 1",
+		lines: readingHours, header: true,
+	},
+	{
+		name: "newest", shell: "query --scan --first_per_hash_key --reverse -o csv", psql: newestSQL,
+		lines: readingDevices, header: true,
+	},
+	{
+		name: "rename", shell: "update --where 'exists(temp)' --rename 'temp to celsius'",
+		psql: "update readings set value = (value - 'temp') || jsonb_build_object('celsius', value->'temp')" +
+			" where value ? 'temp'",
+		filter: "exists(celsius)", source: "readings where value ? 'celsius'", oneIn: 1,
+	},
 }
 
 // bulkStore is a column of the case Bulk.
@@ -99,14 +129,14 @@ type bulkContest struct {
 // shows the noise.
 func Bulk(l *rig.Lab) func(context.Context) error {
 	b := &bulkContest{contest: &contest{Lab: l}}
-	l.IntVar(&b.documents, "documents", 200_000, "documents of about 250 bytes; a multiple of 4")
+	l.IntVar(&b.documents, "documents", 200_000, "documents of about 250 bytes; a multiple of 1000")
 	l.IntVar(&b.rounds, "rounds", 3, "runs for each cell, of which the median counts")
 	l.IntVar(&b.memoryMB, "memory", 1024, "node.memory in MB; PostgreSQL's cache gets two fifths of it")
 	rig.List(l, &b.rows, "rows", "*", fmt.Sprint("patterns among ", bulkRows), rig.Among(bulkRows...))
 	postgres, builds := postgresFlag(l), buildsFlag(l)
 	return func(ctx context.Context) error {
-		if b.documents%4 != 0 {
-			return fmt.Errorf("-documents must be a multiple of 4 (got %d)", b.documents)
+		if b.documents%readingDevices != 0 {
+			return fmt.Errorf("-documents must be a multiple of %d (got %d)", readingDevices, b.documents)
 		}
 		stores := []bulkStore{{b.newPostgres(*postgres, "bulk", bulkSchema), filepath.Join(*postgres, "psql")}}
 		for _, build := range builds() {
@@ -120,7 +150,7 @@ func Bulk(l *rig.Lab) func(context.Context) error {
 			}
 			defer s.close()
 		}
-		if err := writeDocuments(b.Dir, b.documents); err != nil {
+		if err := cmp.Or(writeDocuments(b.Dir, b.documents), writeReadings(b.Dir, b.documents)); err != nil {
 			return err
 		}
 		return b.run(ctx, stores)
@@ -129,11 +159,10 @@ func Bulk(l *rig.Lab) func(context.Context) error {
 
 // run measures the rows, and compares all stores with the first.
 func (b *bulkContest) run(ctx context.Context, stores []bulkStore) error {
-	chosen := func(r bulkRow) bool { return slices.Contains(b.rows, r) }
 	runs := map[[2]string]series{}
 	for round := range b.rounds {
 		for i, r := range bulkRows {
-			if !chosen(r) && i > 0 {
+			if !b.needs(i) {
 				continue
 			}
 			for _, s := range load.Turns(round, stores) {
@@ -160,6 +189,15 @@ func (b *bulkContest) run(ctx context.Context, stores []bulkStore) error {
 	return nil
 }
 
+// needs reports whether row i is chosen, or loads the table for a row that is.
+func (b *bulkContest) needs(i int) bool {
+	needed := slices.Contains(b.rows, bulkRows[i])
+	for j := i + 1; bulkRows[i].empty && j < len(bulkRows) && !bulkRows[j].empty; j++ {
+		needed = needed || slices.Contains(b.rows, bulkRows[j])
+	}
+	return needed
+}
+
 // runRow times a task on one store, and checks its result.
 func (b *bulkContest) runRow(ctx context.Context, r bulkRow, s bulkStore) (time.Duration, error) {
 	if r.empty {
@@ -169,13 +207,19 @@ func (b *bulkContest) runRow(ctx context.Context, r bulkRow, s bulkStore) (time.
 	}
 	var printed lineCounter
 	began := time.Now()
-	dir := func(string) string { return b.Dir }
-	_, err := rig.RunTo(ctx, &printed, s.program, s.args(os.Expand(r.shell, dir), os.Expand(r.psql, dir))...)
+	dir := strings.NewReplacer("$DIR", b.Dir)
+	_, err := rig.RunTo(ctx, &printed, s.program, s.args(dir.Replace(r.shell), dir.Replace(r.psql))...)
 	took := time.Since(began)
+	if err == nil && r.empty && !s.underTest {
+		err = runSQL(ctx, s.server, "vacuum analyse") // the planner needs statistics
+	}
 	if err != nil {
 		return 0, err
 	}
-	got, want := int(printed), b.documents/r.oneIn
+	got, want := int(printed), r.lines
+	if r.oneIn > 0 {
+		want = b.documents / r.oneIn
+	}
 	if r.header {
 		want++
 	}
@@ -198,7 +242,7 @@ func (s bulkStore) args(shell, psql string) []any {
 
 func (s bulkStore) empty(ctx context.Context) error {
 	if !s.underTest {
-		return runSQL(ctx, s.server, "truncate bench, typed")
+		return runSQL(ctx, s.server, "truncate bench, typed, readings")
 	}
 	// A new table has no deletion markers from the previous round.
 	if _, _, err := rig.Output(ctx, s.program, s.args("table drop "+tableName+" -r 1", "")...); err != nil {

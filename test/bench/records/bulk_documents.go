@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // document is an order in the input files of the case Bulk. A quarter are open, and half are paid.
@@ -67,4 +68,27 @@ func writeDocuments(dir string, documents int) error {
 	}
 	rows.Flush()
 	return errors.Join(err, lines.Flush(), rows.Error(), jsonFile.Sync(), csvFile.Sync())
+}
+
+// The readings are divided equally among the devices, and arrive in order of time.
+const readingDevices, readingHours = 1000, 7 * 24
+
+// writeReadings writes a time series to readings.csv, with the device as the hash key and the time as the sort key.
+func writeReadings(dir string, readings int) error {
+	file, err := os.Create(filepath.Join(dir, "readings.csv"))
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	rows, random := csv.NewWriter(file), rand.New(rand.NewPCG(1, 1))
+	start, step := time.Date(2031, 3, 2, 0, 0, 0, 0, time.UTC), readingHours*time.Hour/time.Duration(readings)
+	err = rows.Write([]string{"hash_key", "sort_key", "value"})
+	for n := 0; n < readings && err == nil; n++ {
+		device, at := fmt.Sprint("device-", n%readingDevices), start.Add(time.Duration(n)*step).Format(time.RFC3339)
+		value := fmt.Sprintf(`{"device":%q,"at":%q,"site":%q,"temp":%.2f,"humidity":%d,"ok":true}`,
+			device, at, cities[n%readingDevices%len(cities)], 15+10*random.NormFloat64(), random.IntN(100))
+		err = rows.Write([]string{device, at, value})
+	}
+	rows.Flush()
+	return errors.Join(err, rows.Error(), file.Sync())
 }
