@@ -73,6 +73,7 @@ function App() {
   }, []);
   const state = error || (outdated && !document.hidden) ? 'critical' : cluster && cluster.state !== 'limited' ? cluster.state : '';
   useEffect(() => {
+    if (document.body.hidden) return; // the login has ended, and the tab's history must not keep its titles
     document.title = `${state && state !== 'well' ? '⚠ ' : ''}${rest[0] || chosen.title} · Arion`;
   }, [state, chosen, rest[0]]);
   // Without the meta servers nobody knows which tables there are.

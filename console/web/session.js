@@ -5,8 +5,8 @@
 const tabs = new BroadcastChannel('login');
 let login = null; // the id of the login whose data the document has received
 
-// startAgain erases the document's addresses, which may contain keys or a command, and reloads the document. A script
-// can delete entries of the tab's history only by going back and adding a new entry.
+// startAgain erases the document's addresses and titles, which may contain keys or a command, and reloads the document.
+// A script can delete entries of the tab's history only by going back and adding a new entry.
 async function startAgain() {
   if (document.body.hidden) return;
   document.body.hidden = true;
@@ -14,6 +14,7 @@ async function startAgain() {
   const first = window.navigation?.entries().find(entry => entry.sameDocument);
   if (first) await Promise.allSettled([window.navigation.traverseTo(first.key).finished]);
   history.replaceState(null, '', location.pathname);
+  document.title = 'Arion';
   history.pushState(null, '', location.pathname);
   location.reload();
 }

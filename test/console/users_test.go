@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
@@ -207,6 +209,24 @@ func TestBackShowsNoAddressOfAnEndedLogin(t *testing.T) {
 	evaluate[bool](s, "setTimeout(() => history.go(-2)), true")
 	s.untilReloaded(`navigation.entries().length === 2 && document.body.innerText.includes('Log out')`)
 	require.Equal(t, []string{"", ""}, hashes())
+}
+
+func TestBackShowsNoTitleOfAnEndedLogin(t *testing.T) {
+	s := securedStage(t)
+	s.addUser("ada", "admin", "*")
+	s.open("shell/get ceo salary")
+	s.logIn("ada")
+	s.until(`document.title.includes('salary')`)
+	s.logOut()
+	s.do(func(ctx context.Context, tab *chromedp.Target) (chromedp.Void, error) {
+		history, err := cdp.Call(ctx, tab, page.GetNavigationHistory, cdp.Empty{})
+		require.NoError(t, err)
+		require.NotEmpty(t, history.Entries)
+		for _, entry := range history.Entries {
+			require.NotContains(t, entry.Title, "salary")
+		}
+		return chromedp.Void{}, nil
+	})
 }
 
 // back goes to the previous entry of the tab's history, and waits until a condition holds there.
