@@ -25,9 +25,10 @@ export function Record({chosen, ...rest}) {
     ${unread ? html`<${Loading} error=${problem} />` : html`<${Editor} old=${old} ...${rest} />`}</aside>`;
 }
 
-function describeExpiry(old, ttl) {
+function describeExpiry(model, old, ttl) {
   if (ttl === null) return old.expires ? 'Its expiry stays as it is.' : 'It stays permanent.';
   if (ttl) return `The record will expire after ${plural(ttl, 'second')}.`;
+  if (model.permanentWithoutTTL) return 'The record will be permanent, even if the table has a default_ttl.';
   return 'The record will have no TTL of its own, so the default_ttl of the table applies, if it has one.';
 }
 
@@ -66,7 +67,7 @@ function Editor({table, model, old, refusal, written}) {
       const ttl = old && life === null ? null : secondsOf(life ?? '');
       model.put(key, old, value, ttl); // throws if the model cannot store this value
       const would = !old ? 'write a new record' : edited === null ? 'change the TTL of' : 'replace the value of';
-      const radius = model.expires ? describeExpiry(old, ttl) : old && model.caution;
+      const radius = model.expires ? describeExpiry(model, old, ttl) : old && model.caution;
       const change = edited !== null && html`<${Difference} before=${show(raw, form)} after=${show(value, form)} />`;
       write({would: `${would} ${name}`, radius}, change, saving({table, model}, key, old, value, ttl));
     } catch (error) {

@@ -119,7 +119,7 @@ const binKey = ([set, key]) => `${quote(set)} ${/^(digest:[0-9a-f]{40}|int:-?\d+
 const bins = {
   keys: ['Set', 'Key'],
   filters: ['Set', 'Key is'],
-  forms: ['json'], version: 'Generation', expires: true,
+  forms: ['json'], version: 'Generation', expires: true, permanentWithoutTTL: true,
   group: r => r.set && [r.set, ''],
   scan: ([set]) => `bins scan ${word(set)}`,
   lookup: ([set, key]) => key && `bins get ${binKey([set, key].map(bytesOf))}`,
