@@ -144,6 +144,14 @@ func TestPlanOfADrainCountsTheNamedNode(t *testing.T) {
 	})
 }
 
+func TestPlanOfAReplacementDoesNotCountTheNewNode(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.oneShard()
+		plan := s.object("node replace --dry-run " + node2)
+		assert.Equal(t, "all its replicas are rebuilt from the other nodes", plan["radius"])
+	})
+}
+
 // The grace period begins anew whenever the drain has moved.
 func TestHowLongADrainMayBeStuck(t *testing.T) {
 	for _, line := range []string{"node drain --wait " + node2, "job wait drain:" + node2} {

@@ -78,6 +78,7 @@ func TestAddingAnExistingReplicaFailsWhetherOrNotItHasCaughtUp(t *testing.T) {
 		capture(s, frame.RPCProposeBalancer, wire.NewConfigurationBalancerRequest, refusal)
 		require.Contains(t, s.ends(ExitFailed, "shard add temp.0 "+node2), "already has a replica of the shard\n")
 		require.Contains(t, s.ends(ExitFailed, "shard add temp.1 "+node2), "of the shard that has not caught up")
+		require.Contains(t, s.ends(ExitFailed, "shard add temp.0 "+spareNode), "is not a node of this cluster")
 	})
 }
 

@@ -190,6 +190,10 @@ func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, then d
 		if asking {
 			p.Object = c.Text(0)
 		}
+		if c.Verb == "node replace" { // the lists show only the new, empty node at this address
+			p.Radius = "all its replicas are rebuilt from the other nodes"
+			return p, nil
+		}
 		p.Radius, err = holdingsOf(ctx, a, node.Name)
 		if c.Verb == "node drain" && !c.FlagOn("leaders") {
 			p.Notes = drainObstacles(ctx, a, node.Name)

@@ -128,13 +128,19 @@ func placeOfPartition(ctx context.Context, a *admin.Admin, name string) (locatio
 }
 
 // explainRefusal adds the reason why a replica cannot be added, for which the reply to a proposal has no field.
-func (l location) explainRefusal(err error, step admin.Step) error {
+func (l location) explainRefusal(ctx context.Context, a *admin.Admin, err error, step admin.Step) error {
 	e, ok := errors.AsType[*admin.Error](err)
-	if ok && cli.Unexplained(e) && step.Kind == admin.StepAdd {
-		e.Hint = step.Node + " already has a replica of the shard"
-		if !l.has(step.Node) {
-			e.Hint += " that has not caught up, or the shard's replicas are being changed"
-		}
+	if !ok || !cli.Unexplained(e) || step.Kind != admin.StepAdd {
+		return err
+	}
+	e.Hint = step.Node + " already has a replica of the shard"
+	if l.has(step.Node) {
+		return err
+	}
+	if node, _ := cli.FindNode(ctx, a, step.Node); node.Unknown { // the refusal matters more than a failed lookup
+		e.Hint = step.Node + " is not a node of this cluster; node list shows the nodes"
+	} else {
+		e.Hint += " that has not caught up, or the shard's replicas are being changed"
 	}
 	return err
 }
@@ -161,7 +167,7 @@ func proposeSteps(ctx context.Context, c *cli.Run, find func(context.Context, *a
 	}
 	return dryrun.Change(ctx, c, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.Propose(ctx, p.Partition, false, todo...); err != nil {
-			return p.explainRefusal(err, todo[0])
+			return p.explainRefusal(ctx, a, err, todo[0])
 		}
 		return c.Done(cli.SummaryWith(c.Wording(accepted, "send balance proposal result: ERR_OK"), "steps", len(todo)))
 	})
