@@ -88,8 +88,16 @@ func TakeInventory(ctx context.Context, s store.Store, key []byte) (*Inventory, 
 // Check returns ErrDamaged if a file of the tables is missing, has the wrong size or has been found damaged. It reads
 // no contents, but opens some files that may be in an archive storage class.
 func (v *Inventory) Check(ctx context.Context, tables ...Table) error {
-	var doubtful []store.Object
-	err := (&Manifest{Tables: tables}).eachFile(func(t *Table, shard *Shard, f *File) error {
+	doubtful, err := v.lookUp(tables...)
+	if err != nil {
+		return err
+	}
+	return openOldest(ctx, v.store, doubtful)
+}
+
+// lookUp is Check without requests to the store. It returns the files that may be in an archive storage class.
+func (v *Inventory) lookUp(tables ...Table) (doubtful []store.Object, damage error) {
+	damage = (&Manifest{Tables: tables}).eachFile(func(t *Table, shard *Shard, f *File) error {
 		name := ObjectOf(f.SHA256, v.key)
 		o, found := v.objects[name]
 		_, marked := v.objects[name+damagedSuffix]
@@ -110,8 +118,5 @@ func (v *Inventory) Check(ctx context.Context, tables ...Table) error {
 		return fmt.Errorf("%w: %s of table %s, shard %d, %s (%s)",
 			ErrDamaged, f.Name, t.Name, shard.Number, problem, name)
 	})
-	if err != nil {
-		return err
-	}
-	return openOldest(ctx, v.store, doubtful)
+	return doubtful, damage
 }

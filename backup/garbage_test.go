@@ -133,7 +133,7 @@ func TestWrongKeyCollectsNothing(t *testing.T) {
 
 // prune does what a plan does after a backup.
 func prune(ctx context.Context, s store.Store, plan string, keep int, used []string, key []byte, now time.Time) error {
-	if err := Retire(ctx, s, plan, keep, used, nil); err != nil {
+	if err := Retire(ctx, s, key, plan, keep, used, nil); err != nil {
 		return err
 	}
 	return Collect(ctx, s, key, now)

@@ -10,19 +10,26 @@ import (
 )
 
 // Retire deletes the manifests of a plan's old backups, except for those named in used. A backup is deleted only if
-// keep newer backups of the plan replace it for each of its tables; live has the numbers of the cluster's tables.
+// keep newer backups of the plan have an intact copy of each of its tables; live has the numbers of the cluster's
+// tables, and key is that of the store.
 // Retire refuses a keep below 1. It may run beside backups, since it leaves the files to Collect. A manifest that
 // cannot be read is neither counted nor deleted, and its error is returned at the end.
 //
 // Extra backups do not count, or replacing a table by mistake could push out its last backup. The
 // newest keep of them stay too, unless they are older than all the others that stay.
-func Retire(ctx context.Context, s store.Store, plan string, keep int, used []string, live map[int64]bool) error {
+func Retire(
+	ctx context.Context, s store.Store, key []byte, plan string, keep int, used []string, live map[int64]bool,
+) error {
 	if keep < 1 || plan == "" {
 		return fmt.Errorf("keeping %d backups of plan %q would delete them all", keep, plan)
 	}
 	all, err := readAllManifests(ctx, s)
+	files, listErr := TakeInventory(ctx, s, key) // after the manifests, whose files are written first
+	if listErr != nil {
+		return listErr
+	}
 	var old []string
-	regular, extra := newTally(live), newTally(live)
+	regular, extra := newTally(files, live), newTally(files, live)
 	for _, m := range slices.Backward(all) {
 		switch {
 		case m.Plan != plan:
@@ -42,14 +49,15 @@ func Retire(ctx context.Context, s store.Store, plan string, keep int, used []st
 
 // A tally counts backups by what they contain.
 type tally struct {
+	files        *Inventory
 	live         map[int64]bool
 	byNumber     map[int64]int
 	byName       map[string]int
 	total, ofAll int
 }
 
-func newTally(live map[int64]bool) *tally {
-	return &tally{live: live, byNumber: map[int64]int{}, byName: map[string]int{}}
+func newTally(files *Inventory, live map[int64]bool) *tally {
+	return &tally{files: files, live: live, byNumber: map[int64]int{}, byName: map[string]int{}}
 }
 
 func (c *tally) add(m *Manifest) {
@@ -58,8 +66,10 @@ func (c *tally) add(m *Manifest) {
 		c.ofAll++
 	}
 	for _, t := range m.Tables {
-		c.byNumber[t.Number]++
-		c.byName[t.Name]++
+		if _, damage := c.files.lookUp(t); damage == nil {
+			c.byNumber[t.Number]++
+			c.byName[t.Name]++
+		}
 	}
 }
 

@@ -61,7 +61,7 @@ func (r *retention) retireBackups(ctx context.Context, name string, task *tasks.
 			return err
 		}
 		defer r.retired.Add(1)
-		return backup.Retire(ctx, at, p.Name, p.Keep, r.k.used(), liveTables(r.k.o.Group.State()))
+		return backup.Retire(ctx, at, r.k.o.Stores.Key, p.Name, p.Keep, r.k.used(), liveTables(r.k.o.Group.State()))
 	})
 }
 

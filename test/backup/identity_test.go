@@ -3,6 +3,7 @@ package backup_test
 import (
 	"context"
 	"io"
+	"slices"
 	"sync/atomic"
 	"testing"
 
@@ -34,6 +35,24 @@ func TestRefusedLocationGetsNoRequest(t *testing.T) {
 		require.Zero(t, requests.Load())
 		f.must("backup create s3://a?endpoint=http://127.0.0.1:9 users --wait")
 		require.Positive(t, requests.Load())
+	})
+}
+
+func TestDamagedBackupReplacesNoIntactOne(t *testing.T) {
+	withBuckets(t, nil, func(f *fixture, a bucket) {
+		f.must("backup create s3://a users --wait")
+		first := a.below("files/")
+		f.must("set later sort value --table users")
+		f.must("backup create s3://a users --wait")
+		for _, o := range a.below("files/") {
+			if !slices.ContainsFunc(first, func(old store.Object) bool { return old.Name == o.Name }) {
+				a.objects.Delete(o.Name)
+			}
+		}
+		f.must("backup create s3://a orders --keep 1 --wait")
+		require.Equal(f, []string{"users", "users", "orders"}, f.contents())
+		f.must("backup create s3://a users --keep 1 --wait")
+		require.Equal(f, []string{"orders", "users"}, f.contents())
 	})
 }
 
