@@ -137,7 +137,7 @@ func TestEachRequestFailsInTurn(t *testing.T) {
 		f.must("backup create s3://sound bank --wait") // before the table's first transaction
 		until := " --until " + f.tornMoment(bank).UTC().Format(time.RFC3339Nano)
 		time.Sleep(20 * time.Second)
-		require.Contains(t, f.must("backup restore s3://sound bank --dry-run"+until), "are omitted")
+		require.Contains(t, f.must("backup restore s3://sound bank --dry-run"+until), "transactions of")
 
 		const restore = " bank --as copy -r 1 --wait"
 		copyHas := func(want map[string]string) func(string) {

@@ -114,7 +114,7 @@ func TestBank(t *testing.T) {
 		if line := "backup restore file:x bank --wait -r 1 --as " + name; until == "" {
 			f.shell(0, line)
 		} else {
-			require.Contains(t, f.shell(0, line+" --until "+until), "are omitted")
+			require.Contains(t, f.shell(0, line+" --until "+until), "transactions of")
 		}
 		sum, writes := f.balance(name)
 		require.Zero(t, sum, name)
@@ -143,6 +143,7 @@ func TestRestoreKeepsATransactionThatDeletesALargeRange(t *testing.T) {
 	require.NoError(t, err)
 	f.awaitArchived("inbox", later.Written)
 	moment := later.Written.UTC().Format(time.RFC3339Nano)
-	require.NotContains(t, f.shell(0, "backup restore file:x inbox --wait -r 1 --as restored --until "+moment), "omitted")
+	report := f.shell(0, "backup restore file:x inbox --wait -r 1 --as restored --until "+moment)
+	require.NotContains(t, report, "transactions of")
 	require.Equal(t, map[string]string{"large/later": "v"}, f.records(f.admin.Client().Table("restored")))
 }
