@@ -62,6 +62,11 @@ type cursor struct {
 	First bool `json:",omitempty"`
 	// Had is the version up to which the destination had received all changes before the current copy.
 	Had uint64 `json:",omitempty"`
+	origins
+}
+
+// origins says where else the shard's records were written.
+type origins struct {
 	// Returns says that the destination table has been duplicated to this shard, and Relays that the shard has held
 	// records from a third table.
 	Returns bool `json:",omitempty"`
@@ -76,7 +81,7 @@ func (c *cursor) anew() cursor {
 	return cursor{
 		Anew: true, At: c.At, Recovered: c.Recovered, RestampedMS: c.RestampedMS, Former: cmp.Or(c.Table, c.Former),
 		Metas: c.Metas, Given: c.Given, Cluster: c.Cluster, Filtered: c.Filtered, OwedMS: cmp.Or(c.OwedMS, c.UntilMS),
-		Places: c.Places, First: c.First, Had: c.delivered(), Returns: c.Returns, Relays: c.Relays,
+		Places: c.Places, First: c.First, Had: c.delivered(), origins: c.origins,
 	}
 }
 

@@ -72,15 +72,20 @@ func (s *sending) cover(r *request, from, to []byte) {
 	}
 }
 
-// noteOrigin records where a change of the table with the given number was made.
-func (c *cursor) noteOrigin(change *feed.Change, own uint64) {
+// noteOrigin records where a change was made. A new kind of origin is stored before the change is sent, because a later
+// sender may find no trace of the change.
+func (s *sending) noteOrigin(ctx context.Context, change *feed.Change) error {
 	switch from := change.Origin.Table; {
-	case !ofRecord(change) || from == 0 || from == own:
-	case from == c.Table:
-		c.Returns = true
+	case !ofRecord(change) || from == 0 || from == s.Number:
+	case from == s.cursor.Table:
+		s.cursor.Returns = true
 	default:
-		c.Relays = true
+		s.cursor.Relays = true
 	}
+	if s.cursor.origins == s.stored {
+		return nil
+	}
+	return s.note(ctx)
 }
 
 // doubt handles leftovers. The first time, it only has the part sent again, since nextPart may explain them.

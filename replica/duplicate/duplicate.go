@@ -364,6 +364,7 @@ func (s *sending) loadCursor(ctx context.Context) error {
 	}
 	b, err := s.Source.Sent(s.To.ID)
 	s.cursor, s.loaded = decodeCursor(b), err == nil
+	s.stored = s.cursor.origins
 	if s.cursor.Table != 0 && !s.cursor.Slots.Holds(s.Source.Slots()) {
 		// A split that was tried again: meanwhile the parent has passed over the changes of this half.
 		s.cursor.Copying, s.cursor.Had = true, 0
@@ -382,6 +383,7 @@ func (s *sending) note(ctx context.Context) error {
 		return fmt.Errorf("save duplication progress: %w", err)
 	}
 	s.news, s.notedAt = false, s.runner.now()
+	s.stored = s.cursor.origins
 	s.mu.Lock()
 	s.noted = s.cursor.UntilMS
 	s.mu.Unlock()

@@ -34,6 +34,7 @@ type sending struct {
 	receiver metaGroup // the cluster of to
 	cursor   cursor
 	filter   *bins.Filter // the current or the removed filter; nil sends everything
+	stored   origins      // those of the stored cursor
 	loaded   bool
 	news     bool // something was sent since the cursor was written down
 	notedAt  time.Time
@@ -265,7 +266,7 @@ func (s *sending) begin(ctx context.Context) error {
 	}
 	next.Filtered, next.OwedMS = s.cursor.Filtered, s.cursor.OwedMS
 	next.First = s.cursor.First
-	next.Returns, next.Relays = s.cursor.Returns, s.cursor.Relays
+	next.origins = s.cursor.origins
 	if !next.Recovered {
 		next.Had = s.cursor.Had
 	}
@@ -515,7 +516,9 @@ func (s *sending) requests(part *shard.Part) []request {
 // two-way duplication does not loop. A copy includes them, since a record missing from it counts as
 // deleted.
 func (s *sending) route(ctx context.Context, requests []request, own key.Slots, version uint64, c *feed.Change, copied bool) error {
-	s.cursor.noteOrigin(c, s.Number)
+	if err := s.noteOrigin(ctx, c); err != nil {
+		return err
+	}
 	if (c.Origin.Table == s.cursor.Table && !copied) || isPlaceholder(c) {
 		return nil
 	}

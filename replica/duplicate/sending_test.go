@@ -264,6 +264,7 @@ func TestPartIsRepeatedUntilTheReceiverIsThrough(t *testing.T) {
 func TestCopyIncludesWhatCameFromTheDestination(t *testing.T) {
 	for _, copied := range []bool{false, true} {
 		s := &sending{cursor: cursor{Table: 2}, places: []toolapi.Duplicated{{Slots: key.AllSlots}}}
+		s.cursor.Returns, s.stored.Returns = true, true
 		requests := s.requests(nil)
 		change := &feed.Change{Kind: feed.Put, Key: stored(0), Origin: feed.Origin{Table: 2}}
 

@@ -140,6 +140,25 @@ func TestLateCopyStopsRatherThanMissARelayedDelete(t *testing.T) {
 	})
 }
 
+func TestPauseJustAfterTheFirstRelayedWriteMissesNoDelete(t *testing.T) {
+	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
+		sites := startSites(t, w, "records", 1, 1, 1)
+		origin, relay := sites[0], sites[1]
+		last := sites[2]
+		origin.duplicateTo(relay, "")
+		relay.duplicateTo(last, "")
+		relay.awaitDelivery()
+		pass(time.Hour, sites...) // the sender stores its progress now, and not again before the pause
+		origin.put(table, "deleted")
+		last.awaitRecords(table, "deleted")
+		relay.pause()
+		relay.remove("deleted")
+		forgetDeletes(sites...)
+		relay.run("dup resume %s", table)
+		relay.awaitOutput("dup ls -o json", "may lack deletes")
+	})
+}
+
 func TestStandbyThatReturnsAfterDaysBringsNoDeletedRecordBack(t *testing.T) {
 	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
 		sites := startSites(t, w, "records", 2, 1)
