@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops/metacmd"
 )
 
@@ -28,7 +29,9 @@ type pastContents struct {
 	records       contents
 }
 
-func (h *history) location(s *historySite) string { return s.name + pick(h, "1", "1", "2") }
+func (s *historySite) location(n int) string { return fmt.Sprintf("%s%d-%d", s.name, s.installs, n) }
+
+func (h *history) location(s *historySite) string { return s.location(pick(h, 1, 1, 2)) }
 
 func (h *history) backUp(t *watchedTable) {
 	s := t.site
@@ -38,7 +41,7 @@ func (h *history) backUp(t *watchedTable) {
 		flags += " --name " + name
 	}
 	s.used = true
-	if h.oneIn(4) && h.command(s, "backup create file:%s1 %s --name first --wait", s.name, tables) {
+	if h.oneIn(4) && h.command(s, "backup create file:%s %s --name first --wait", s.location(1), tables) {
 		h.damage(t) // the next backup has the same files
 	}
 	if !h.command(s, "backup create file:%s %s %s --wait", h.location(s), tables, flags) {
@@ -155,6 +158,9 @@ func (h *history) restoreAs(s *historySite, b plan.Held, name string) {
 	require.NoError(h.t, err)
 	i := slices.IndexFunc(all, func(other admin.Backup) bool { return other.ID == b.Backup })
 	if i < 0 {
+		if h.checkBackups(s); slices.Contains(s.held, b) {
+			h.violated("restore", "%+v does not exist, but is reported to protect %v", b, saved)
+		}
 		return // a newer backup has replaced it since the report
 	}
 	j := slices.IndexFunc(all[i].Tables, func(t plan.TableSummary) bool { return uint64(t.Number) == saved.number })
@@ -162,16 +168,44 @@ func (h *history) restoreAs(s *historySite, b plan.Held, name string) {
 	if j < 0 || !h.command(s, restore, b.To, all[i].Tables[j].Name, b.Backup, name) {
 		h.violated("restore", "%+v is reported to protect %v", b, saved)
 	}
-	h.readTables() // the backup may have records that arrived after the last reading
-	h.listTables()
-	restored := s.named(name)
-	found := h.read(restored)
-	h.note("    %v has %v", restored, found)
 	began, err := plan.Began(b.Backup)
 	require.NoError(h.t, err)
+	h.checkRestored(saved, name, began.Add(-backupMargin), all[i].Ended.Add(backupMargin))
+}
+
+// restoreArchive sets up an archive, and restores the writes that follow the next backup.
+func (h *history) restoreArchive(t *watchedTable) {
+	s, name, location := t.site, t.site.freeName(), h.location(t.site)
+	if name == "" || !h.command(s, "envs set %s file:%s --table %s", setting.ArchiveChanges, location, t.name) {
+		return
+	}
+	s.used = true
+	if !h.command(s, "backup create file:%s %s --name archived --wait", location, t.name) {
+		return
+	}
+	h.step(func() {
+		for range 3 {
+			h.writeRecord(t)
+		}
+	})
+	written := h.now()
+	time.Sleep(archiveLag)
+	if !h.command(s, "backup restore file:%s %s --until latest --as %s --wait", location, t.name, name) {
+		h.violated("archive", "%v cannot be restored to its latest state", t)
+	}
+	h.checkRestored(t, name, written, h.now())
+}
+
+// checkRestored checks that the named table has the records that saved had between two times.
+func (h *history) checkRestored(saved *watchedTable, name string, from, to time.Time) {
+	h.readTables() // the backup may have records that arrived after the last reading
+	h.listTables()
+	restored := saved.site.named(name)
+	found := h.read(restored)
+	h.note("    %v has %v", restored, found)
 	for _, key := range recordKeys {
 		v := found[key]
-		had := saved.valuesBetween(key, began.Add(-backupMargin), all[i].Ended.Add(backupMargin))
+		had := saved.valuesBetween(key, from, to)
 		changing := len(had) > 1 && (v == 0 || saved.permitted[v]) // a duplication may have brought values that were not seen
 		if expired := v == 0 && had[0] != 0 && h.hasExpired(had[0]); v != had[0] && !changing && !expired {
 			h.violated("restore", "the backup of %v has %s = %d instead of %v", saved, key, v, had)
@@ -183,8 +217,12 @@ func (h *history) restoreAs(s *historySite, b plan.Held, name string) {
 	}
 }
 
-// backupMargin covers the rounding of the time in a backup's id.
-const backupMargin = 2 * time.Second
+const (
+	// backupMargin covers the rounding of the time in a backup's id.
+	backupMargin = 2 * time.Second
+	// archiveLag is more than the time for which a write may be missing from an archive.
+	archiveLag = 7 * time.Second
+)
 
 // valuesBetween returns the successive values that a record may have had between two times.
 func (t *watchedTable) valuesBetween(key string, from, to time.Time) []value {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -31,9 +32,11 @@ var (
 		{8, (*history).addDuplication}, {3, (*history).removeDuplication}, {2, (*history).pauseOrResume},
 		{4, (*history).longPause}, {3, (*history).removeFilter}, {3, (*history).switchOver},
 		{3, (*history).allowWrites}, {4, (*history).wipe}, {3, (*history).wait},
+		{1, (*history).reinstall}, {3, (*history).confirmReceiver},
 	}
 	backupOperations = []operation{
 		{8, (*history).backUp}, {1, (*history).cancelPlan}, {4, (*history).damage}, {2, (*history).restore},
+		{1, (*history).restoreArchive},
 	}
 )
 
@@ -122,6 +125,7 @@ func (h *history) wipe(t *watchedTable) {
 	prefix := pick(h, "", "x", "y")
 	h.note("%v> wipe %q", t, prefix)
 	h.counts["wipe"]++
+	h.wiped = true
 	t.removals[&removal{prefix: prefix, moment: h.next(), wipe: true}] = h.moment
 	if h.model == "bins" {
 		require.NoError(h.t, t.site.truncate(t.name, prefix))
@@ -162,10 +166,50 @@ func (h *history) outage(t *watchedTable) {
 	for range 3 {
 		h.writeRecord(h.pickTable(s.other))
 	}
-	h.pass(d)
+	if h.pass(d); d > 0 {
+		time.Sleep(requestTime) // skipped time ends no request, which would otherwise arrive a day late
+	}
 	s.Restart(s.Replicas()[0])
 	for _, t := range s.live() {
 		h.read(t) // waits for the elections
+	}
+}
+
+// reinstall replaces the cluster to which t is duplicated by an unrelated one, with a table of the receiver's name.
+func (h *history) reinstall(t *watchedTable) {
+	if t.sends == nil {
+		return
+	}
+	s := t.site.other
+	h.note("%s> reinstall", s.name)
+	h.counts["reinstall"]++
+	for _, name := range slices.Backward(s.Names()) {
+		s.Stop(name)
+		s.Wipe(name)
+	}
+	for _, name := range s.Names() {
+		s.Restart(name)
+	}
+	s.WaitReady()
+	for _, lost := range s.tables {
+		lost.name = ""
+	}
+	for _, d := range h.duplications {
+		d.removed = d.removed || d.from.site == s
+	}
+	require.NoError(h.t, s.client.Close())
+	s.client = s.Connect()
+	s.admin, s.tables, s.backups = admin.New(s.client), nil, backups{}
+	s.installs++
+	h.createTable(s, t.sends.to.Table)
+}
+
+// confirmReceiver lets a duplication continue into a reinstalled cluster, where it counts as new.
+func (h *history) confirmReceiver(t *watchedTable) {
+	d, there := t.sends, t.site.other
+	if d != nil && d.installs != there.installs && h.command(t.site, "dup move %s %s", t.name, there.MetaList()) {
+		d.installs, d.added, d.followed = there.installs, h.stepBegan, 0
+		d.delivered, d.stored = map[value]bool{}, nil
 	}
 }
 
@@ -194,7 +238,11 @@ func (h *history) swap(t *watchedTable) {
 	h.command(t.site, "table swap %s %s", t.name, pick(h, others...).name)
 }
 
-func (h *history) drop(t *watchedTable) { h.command(t.site, "table drop %s", t.name) }
+func (h *history) drop(t *watchedTable) {
+	if h.command(t.site, "table drop %s", t.name) {
+		t.name = ""
+	}
+}
 
 func (h *history) recall(t *watchedTable) {
 	s := t.site

@@ -64,6 +64,7 @@ type duplication struct {
 	to        setting.Duplication
 	added     int
 	removed   bool
+	installs  int             // identifies the receiving cluster
 	receivers []*watchedTable // the tables that it may write to
 
 	filtered      bool
@@ -92,8 +93,10 @@ func (h *history) listTables() {
 	for _, s := range h.sites {
 		listed, err := s.admin.ListTables(h.t.Context(), admin.StatusAvailable)
 		require.NoError(h.t, err)
-		for _, t := range s.tables {
-			t.name = ""
+		for _, t := range s.live() {
+			if !slices.ContainsFunc(listed, func(l admin.Table) bool { return l.ID == t.id }) {
+				h.violated("loss", "%v is gone", t)
+			}
 		}
 		for _, l := range listed {
 			i := slices.IndexFunc(s.tables, func(t *watchedTable) bool { return t.id == l.ID })
@@ -110,7 +113,7 @@ func (h *history) listTables() {
 		if t == nil || d.removed || slices.Contains(d.receivers, t) {
 			continue
 		}
-		unused := t.envs[setting.RestoredFrom] == ""
+		unused := t.envs[setting.RestoredFrom] == "" && d.installs == t.site.installs
 		for _, v := range t.records {
 			unused = unused && h.mayBeGone(t, v, 0)
 		}
@@ -143,7 +146,7 @@ func (h *history) listDuplication(t *watchedTable) {
 		if h.duplications[to.ID] == nil {
 			h.duplications[to.ID] = &duplication{
 				from: t, added: h.stepBegan, filtered: len(to.Filter) > 0, carried: map[*removal]*watchedTable{},
-				delivered: map[value]bool{},
+				delivered: map[value]bool{}, installs: t.site.other.installs,
 			}
 		}
 		h.duplications[to.ID].to = to
@@ -314,29 +317,53 @@ func (h *history) noteStoredProgress() {
 	}
 }
 
-// checkDeliveries returns an error if a duplication is still starting, or follows but has not delivered everything.
+// checkDeliveries returns an error if a duplication is still starting, or follows but has not delivered everything, or
+// follows although its receiver is gone.
 func (h *history) checkDeliveries() (pending error) {
 	for _, d := range h.inOrder() {
 		to := d.holder()
 		d.follows = false
 		intended := slices.Contains(d.receivers, to) && (d.to.Into == 0 || d.to.Into == to.number)
-		if d.from.name == "" || d.to.Paused || !intended {
+		if d.from.name == "" || d.to.Paused {
 			continue
 		}
 		all, err := d.from.site.admin.Duplications(h.t.Context(), d.from.name)
 		require.NoError(h.t, err)
 		s := all[slices.IndexFunc(all, func(s admin.DuplicationStatus) bool { return s.As == d.to.Table })]
+		follows := s.State == "follows" && (s.Trouble == "" || strings.HasPrefix(s.Trouble, "the copy is incomplete"))
 		switch {
+		case !intended && follows:
+			pending = fmt.Errorf("the duplication of %v follows, although its receiver is gone", d.from)
+		case !intended:
 		case s.State == "stopped":
 			h.note("    %v is stopped: %.70s", d.from, s.Trouble)
 			h.counts["stopped"]++
-		case s.State != "follows" || (s.Trouble != "" && !strings.HasPrefix(s.Trouble, "the copy is incomplete")):
+			pending = errors.Join(pending, h.checkStop(d, s.Trouble))
+		case !follows:
 			pending = fmt.Errorf("the duplication of %v neither follows nor stops: %+v", d.from, s)
 		default:
 			pending = errors.Join(pending, h.checkDelivery(d, to))
 		}
 	}
 	return pending
+}
+
+// checkStop returns an error if a duplication to the right table has stopped for a reason that cannot apply.
+func (h *history) checkStop(d *duplication, reason string) error {
+	replaced := len(d.receivers) > 1
+	for words, possible := range map[string]bool{
+		"was wiped or truncated earlier":   d.followed == 0 && h.wiped,
+		"before the duplication was added": len(d.holder().records) > 0,
+		"may lack deletes":                 h.skipped >= day || replaced,
+		"the removed filter had excluded":  d.filterRemoved > 0,
+		"has passed to another table":      replaced,
+		"now points to cluster":            d.installs != d.from.site.other.installs,
+	} {
+		if possible && strings.Contains(reason, words) {
+			return nil
+		}
+	}
+	return fmt.Errorf("the duplication of %v has stopped needlessly: %s", d.from, reason)
 }
 
 func (h *history) checkDelivery(d *duplication, to *watchedTable) error {

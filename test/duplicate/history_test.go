@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -38,11 +39,14 @@ const (
 	settleTime = 1100 * time.Millisecond
 	// deliveryTime is how long a duplication may report that it follows while the tables differ.
 	deliveryTime = time.Minute
+	// requestTime is for how long a sender tries to deliver one request.
+	requestTime = 10 * time.Second
 )
 
 func TestHistories(t *testing.T) {
 	tier.Deep(t)
 	tier.NeverRace(t, "a long scenario whose paths shorter tests cover")
+	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // each simulation collects its garbage when it ends
 	counts := map[string]int{}
 	for seed := *firstHistory; seed < *firstHistory+*historyCount; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -60,6 +64,7 @@ type history struct {
 	journal strings.Builder
 	counts  map[string]int // of successful commands and of checks
 	skipped time.Duration  // by which the servers' clocks are ahead
+	wiped   bool           // whether any table has been wiped
 	readAt  time.Time      // when the last reading of all tables began
 
 	// moment orders the steps, writes and removals.
@@ -75,6 +80,8 @@ type historySite struct {
 	other  *historySite
 	admin  *admin.Admin
 	tables []*watchedTable // including the dropped ones
+	// installs counts how often the cluster has been replaced by an empty one at the same addresses.
+	installs int
 	backups
 }
 
