@@ -185,11 +185,26 @@ func (t *KeyTest) Admits(key []byte) bool {
 // AppendTimeKey is like AppendKey, but uses the canonical text of a timestamp. Timestamps then sort as instants, and
 // all other values keep their places.
 func (x Value) AppendTimeKey(dst []byte) []byte {
-	var buf [maxTimestampLen]byte
 	if t, ok := parseTimestamp(x.v.data); ok && x.IsText() {
-		return textOf(t.appendText(buf[:0])).appendKey(dst)
+		return t.appendKey(dst)
 	}
 	return x.AppendKey(dst)
+}
+
+// AppendTimeKey appends the time key of the value that an index key has for the tested path.
+func (t *KeyTest) AppendTimeKey(dst, key []byte) []byte {
+	key = key[KeyLen(key, t.position):]
+	key = key[:firstKeyLen(key)]
+	text, _ := escapedText(key)
+	if stamp, ok := parseTimestamp(text); ok {
+		return stamp.appendKey(dst)
+	}
+	return append(dst, key...)
+}
+
+// appendKey appends the index key of the canonical text.
+func (t instant) appendKey(dst []byte) []byte {
+	return append(t.appendText(append(dst, byte(kindText))), 0, 1)
 }
 
 // InTimeOrder reports whether the keys of the tested path sort like their time keys, except within one second.

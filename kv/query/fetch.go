@@ -149,6 +149,9 @@ func (r *Run) requestsFor(streams []*shardStream, due *shardStream) []kv.Select 
 			q.MaxBytes = max(int(share*float64(r.options.MaxBytes)), 1)
 			q.Strict = s != due && r.listsRecords()
 		}
+		if r.sortsByTime() && !r.perShard {
+			q.MaxRows = s.shareOf(r.top.maxRows, float64(s.width())/float64(width))
+		}
 		if q.MaxRows > math.MaxInt32/2 {
 			q.MaxRows = 0
 		}
@@ -239,7 +242,12 @@ func (r *Run) take(s *shardStream, a *Answer) error {
 		s.rows = a.Rows
 		return nil
 	}
-	r.sortsAll = r.sortsAll || !decodeOrdering(a.Ordering).has(resumesSort)
+	reply := decodeOrdering(a.Ordering)
+	r.sortsAll = r.sortsAll || !reply.has(resumesSort)
+	if reply.has(bySeconds) {
+		r.takeSeconds(s, a.Rows)
+		return nil
+	}
 	for i := range a.Rows {
 		if r.fold == nil {
 			r.top.add(a.Rows[i])

@@ -100,7 +100,10 @@ func (r *Run) drain(ctx context.Context, visit func(Record) bool) error {
 			}
 			s.rows = nil
 		}
-		r.separateShards() // a long read is faster with one request per shard
+		r.endPassedStreams()
+		if !r.ordering.has(bySeconds) {
+			r.separateShards() // a long read is faster with one request per shard
+		}
 		r.divideScans()
 		streams := r.batch(nil, (*shardStream).needsFetch)
 		counted := visit == nil && !r.reduces() && r.count >= int64(r.wanted)

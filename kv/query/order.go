@@ -187,6 +187,9 @@ const (
 	// resumesSort means that the shard sorts only the seconds that it needs, or expects to do so once it has checked its
 	// index. Many passes of the sort then cost about as much as one.
 	resumesSort
+	// bySeconds means that the shard reads its matches in the order of their seconds, so its later pages have no row from
+	// an earlier second.
+	bySeconds
 )
 
 func (o ordering) has(flag uint8) bool { return o.flags&flag != 0 }

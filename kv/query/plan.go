@@ -82,6 +82,7 @@ type Plan struct {
 	allSpans []expr.Span // ascending, and not narrowed by Positions
 	times    *expr.KeyTest
 	scratch  []byte
+	position []byte               // of the record at hand; see FoundAt
 	compiled *expr.CompiledFilter // nil unless Compile was called
 
 	ofHashKey bool // see candidate.ofHashKey
@@ -157,7 +158,9 @@ func (p *Plan) adopt(c *candidate, declared []setting.Index) {
 		p.Answer.Index, p.Answer.IndexID = c.index.Name, c.id()
 		p.Forms, p.times = c.forms, c.Times
 	}
-	if c.inTimeOrder() || (c.byTime && c.formsPending) {
+	if c.inTimeOrder() {
+		c.flags |= resumesSort | bySeconds
+	} else if c.byTime && c.formsPending {
 		c.flags |= resumesSort
 	}
 	if p.NoValues && c.fixesPositions() { // only a Change uses this flag
@@ -177,9 +180,9 @@ func (p *Plan) adopt(c *candidate, declared []setting.Index) {
 	case p.fold != nil:
 		p.Reducer = newGrouping(p.fold)
 	case c.inTimeOrder():
-		p.Reducer, p.allSpans = newTopReducer(p, true), c.spansOfRanks(p.order.ranks)
+		p.Reducer, p.allSpans = newSecondsReducer(p), c.spansOfRanks(p.order.ranks)
 	case c.has(needsSort):
-		p.Reducer = newTopReducer(p, false)
+		p.Reducer = newTopReducer(p)
 	}
 	p.Decided = p.ByIndex() && p.Where.DecidedBy(p.Used.Paths, &c.Narrowing)
 	p.findStreams(p.allSpans)
@@ -310,6 +313,7 @@ func (p *Plan) FoundAt(position, stored, value []byte) bool {
 	if !p.ByIndex() {
 		return true
 	}
+	p.position = position
 	if expr.Multivalued(p.Used.Paths) > 0 {
 		return p.isLowest(position, slices.Collect(fieldindex.Positions(p.Used, stored, value)))
 	}

@@ -66,17 +66,3 @@ func (c *candidate) spansOfRanks(ranks expr.Span) (spans []expr.Span) {
 
 // Admits reports whether the index entry at a position can belong to a matching record.
 func (p *Plan) Admits(position []byte) bool { return p.times.Admits(position) }
-
-// Expected returns the number of records after which the Reducer is probably Exhausted, or 0 if it needs all records.
-func (p *Plan) Expected() int {
-	if t, ok := p.Reducer.(*topReducer); ok && t.bySecond {
-		return t.list.maxRows + 1
-	}
-	return 0
-}
-
-// Exhausted reports whether the Reducer needs none of the remaining records.
-func (p *Plan) Exhausted() bool {
-	t, ok := p.Reducer.(*topReducer)
-	return ok && t.exhausted
-}

@@ -120,7 +120,8 @@ func TestGeneratedTimeQueriesAgreeWithModel(t *testing.T) {
 		g := timemodel.NewGenerator(random)
 		tb := newTimeTable(t, 2, "at", "g at", "$hash_key at", "all[*]", "time(at)")
 		tb.splitAt(key.SlotCount / 4)
-		tb.ServerOf = func(uint16) string { return "one" }
+		servers := uint16(1 + random.IntN(3))
+		tb.ServerOf = func(slot uint16) string { return fmt.Sprint(slot / (key.SlotCount / 4) % servers) }
 		records := generateRecords(g, 60)
 		tb.store(records)
 		records = sortedBy(records, modelRecord.boundedRank)
@@ -271,6 +272,25 @@ func TestCleanIndexExaminesAsFewRowsAsTextBounds(t *testing.T) {
 			require.Equal(t, want.keys, got.keys)
 			require.GreaterOrEqual(t, float64(want.examined), 0.9*float64(got.examined), "%+v", timed[i])
 		}
+	}
+}
+
+func TestOrderByTimeAsksEachServerForItsShare(t *testing.T) {
+	tb := newTimeTable(t, 4, "at")
+	tb.ServerOf = func(slot uint16) string { return fmt.Sprint(slot / (key.SlotCount / 4)) }
+	tb.fill(4000, func(i int) (string, string, string) {
+		at := firstMeasurement.Add(time.Duration(i) * 700 * time.Millisecond).Format("2006-01-02T15:04:05.000Z")
+		return fmt.Sprint("d", i), fmt.Sprint(i), `{"at":"` + at + `"}`
+	})
+	tb.scanForms(always)
+	for _, order := range []string{"at", "at desc"} {
+		text := query.Query{Where: `at >= "2032"`, OrderBy: []string{order}, Limit: 500}
+		timed := text
+		timed.Where = `at >= "2032-03-01T00:00Z"`
+		want, got := tb.pages(text, nil), tb.pages(timed, nil)
+		require.Len(t, want.keys, 4000)
+		require.Equal(t, want.keys, got.keys)
+		require.GreaterOrEqual(t, float64(want.examined), 0.9*float64(got.examined), order)
 	}
 }
 

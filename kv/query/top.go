@@ -35,10 +35,17 @@ func sizeOfRow(row *kv.Row) int { return len(row.Key) + len(row.Value) }
 
 // add copies a row into the list, unless the row cannot be among the top rows.
 func (t *topList) add(row kv.Row) {
+	if t.ranks.Has(row.Key) {
+		row.Key, row.Value = bytes.Clone(row.Key), bytes.Clone(row.Value)
+		t.keep(row)
+	}
+}
+
+// keep is like add, but retains the row's memory.
+func (t *topList) keep(row kv.Row) {
 	if !t.ranks.Has(row.Key) {
 		return
 	}
-	row.Key, row.Value = bytes.Clone(row.Key), bytes.Clone(row.Value)
 	t.rows = append(t.rows, row)
 	t.bytes += sizeOfRow(&row)
 	if len(t.rows)/2 >= t.maxRows || t.bytes/2 >= t.maxBytes {
@@ -72,34 +79,29 @@ type topReducer struct {
 	list     topList
 	document expr.Document
 	rank     []byte
-
-	// bySecond is true if the records arrive in the order of their seconds. The reducer is then exhausted as soon as a
-	// second ends with enough rows in the list.
-	bySecond, exhausted bool
-	added               int
-	second              []byte // of the last row added
 }
 
-func newTopReducer(p *Plan, bySecond bool) *topReducer {
+func newTopReducer(p *Plan) *topReducer {
 	list := topList{maxRows: p.order.keep, maxBytes: math.MaxInt, reverse: p.Reverse, ranks: p.order.ranks}
-	return &topReducer{plan: p, list: list, bySecond: bySecond}
+	return &topReducer{plan: p, list: list}
 }
 
 func (t *topReducer) Add(stored []byte, r *kv.Record) {
-	t.document.Reset(rowOf(stored, r.Value, r.Expire))
-	t.rank = t.plan.order.rank(t.rank, stored, &t.document)
-	if t.bySecond && t.added >= t.list.maxRows && !bytes.Equal(expr.SecondOf(t.rank), t.second) {
-		t.exhausted = true
-	} else if t.list.ranks.Has(t.rank) {
-		t.added, t.second = t.added+1, append(t.second[:0], expr.SecondOf(t.rank)...)
+	t.rankRecord(stored, r)
+	if t.list.ranks.Has(t.rank) {
 		row := kv.Row{Key: t.rank, Record: *r}
 		row.Value = t.plan.Shown(r.Value)
 		t.list.add(row)
 	}
 }
 
+func (t *topReducer) rankRecord(stored []byte, r *kv.Record) {
+	t.document.Reset(rowOf(stored, r.Value, r.Expire))
+	t.rank = t.plan.order.rank(t.rank, stored, &t.document)
+}
+
 func (t *topReducer) Full() bool {
-	return t.exhausted || t.list.bytes >= min(cmp.Or(t.plan.MaxBytes, reducedPageBytes), reducedPageBytes)
+	return t.list.bytes >= min(cmp.Or(t.plan.MaxBytes, reducedPageBytes), reducedPageBytes)
 }
 
 func (t *topReducer) Rows(emit func(key []byte, r *kv.Record)) error {

@@ -1,0 +1,116 @@
+package query
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/fieldindex"
+)
+
+// A clean index has the records of an order by time in the order of their seconds. This file ends such a sort early. As
+// in a merge, each server is first asked for its share of the records, and for more only if they can still matter.
+
+// secondsReducer is a topReducer whose records arrive in the order of their seconds.
+type secondsReducer struct {
+	topReducer
+	added  int
+	second []byte // of the last row added
+	// exhausted is true once a second has ended with enough rows in the list.
+	exhausted bool
+	// chunk is the unused memory for copies of rows. Few rows are discarded, so they can share their allocations.
+	chunk []byte
+}
+
+func newSecondsReducer(p *Plan) *secondsReducer {
+	t := &secondsReducer{topReducer: *newTopReducer(p)}
+	t.list.rows = make([]kv.Row, 0, min(t.expected(), defaultPage+2))
+	return t
+}
+
+func (t *secondsReducer) Add(stored []byte, r *kv.Record) {
+	if p := t.plan; p.order.paths.Len() == 1 { // the index entry has the time, so the value need not be parsed again
+		t.rank = fieldindex.Complete(p.times.AppendTimeKey(t.rank[:0], p.position), stored)
+	} else {
+		t.rankRecord(stored, r)
+	}
+	second := expr.SecondOf(t.rank)
+	if t.added >= t.list.maxRows && !bytes.Equal(second, t.second) {
+		t.exhausted = true
+	} else if t.list.ranks.Has(t.rank) {
+		t.added, t.second = t.added+1, append(t.second[:0], second...)
+		row := kv.Row{Key: t.clone(t.rank), Record: *r}
+		row.Value = t.clone(t.plan.Shown(r.Value))
+		t.list.keep(row)
+	}
+}
+
+func (t *secondsReducer) clone(b []byte) []byte {
+	const chunkBytes = 4 << 10
+	if len(b) == 0 || len(b) > chunkBytes/4 || t.added > t.list.maxRows { // rows may be discarded from now on
+		return bytes.Clone(b)
+	}
+	if len(b) > len(t.chunk) {
+		t.chunk = make([]byte, chunkBytes)
+	}
+	copied := t.chunk[:copy(t.chunk, b)]
+	t.chunk = t.chunk[len(b):]
+	return slices.Clip(copied)
+}
+
+// hasShare reports whether the request asks for fewer records than the query needs, because other servers have the rest.
+func (t *secondsReducer) hasShare() bool {
+	return t.plan.MaxRows > 0 && t.plan.MaxRows < t.list.maxRows-1
+}
+
+func (t *secondsReducer) expected() int {
+	if t.hasShare() {
+		return t.plan.MaxRows
+	}
+	return t.list.maxRows + 1
+}
+
+func (t *secondsReducer) Full() bool {
+	return t.exhausted || (t.hasShare() && t.added >= t.plan.MaxRows) || t.topReducer.Full()
+}
+
+// Expected returns the number of records after which the Reducer is probably full, or 0 if it needs all records.
+func (p *Plan) Expected() int {
+	if t, ok := p.Reducer.(*secondsReducer); ok {
+		return t.expected()
+	}
+	return 0
+}
+
+// Exhausted reports whether the Reducer needs none of the remaining records.
+func (p *Plan) Exhausted() bool {
+	t, ok := p.Reducer.(*secondsReducer)
+	return ok && t.exhausted
+}
+
+// sortsByTime reports whether the order begins with instants, so that shards may read by seconds.
+func (r *Run) sortsByTime() bool { return r.order != nil && r.order.instants&1 != 0 }
+
+// takeSeconds adds a reply with the flag bySeconds to the top list.
+func (r *Run) takeSeconds(s *shardStream, rows []kv.Row) {
+	r.top.rows = slices.Grow(r.top.rows, len(rows))
+	for i := range rows {
+		r.top.keep(rows[i])
+		s.reached = rows[i].Key
+	}
+}
+
+// endPassedStreams ends the streams that have read beyond the last second of a full top list.
+func (r *Run) endPassedStreams() {
+	if !slices.ContainsFunc(r.streams, func(s *shardStream) bool { return !s.ended && s.reached != nil }) {
+		return
+	}
+	r.top.trim()
+	for _, s := range r.streams {
+		if s.reached != nil && r.top.dropped && !r.top.ranks.Has(s.reached) {
+			last := r.top.rows[len(r.top.rows)-1].Key
+			s.ended = s.ended || !bytes.Equal(expr.SecondOf(s.reached), expr.SecondOf(last))
+		}
+	}
+}
