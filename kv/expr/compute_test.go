@@ -112,6 +112,7 @@ func TestInvalidTermsNameTheirPlace(t *testing.T) {
 	for text, want := range map[string]string{
 		`a = ^b`: "$value.b", `a = ^(b)`: "$value.b", `a = if_not_exists(a, ^open)`: "quoted string",
 		`a = ^eu-west-1`: "for a string", `a = ^2031-10-15`: "for a string", `a = ^10/15/2031`: "for a string",
+		`a = ^Europe/Oslo`: "for a string", `a = ^image/svg+xml`: "for a string",
 		`a = ^30d`: "only be added", `a = b * ^"2"`: "need a number", `a = b / ^0.0`: "zero", `a = b + ^1e401`: "exponent",
 		`a = 1d + ^now()`: "a time can only", `a = ^now() * 2`: "a time can only", `a = ^size(b) + 1d`: "expected a time",
 		`a = min(b, ^true)`: "two numbers", `a = ^abs(b)`: "unknown function", `a = ^b[*] + 1`: "[*]", `a = ^$value`: "whole",

@@ -47,8 +47,8 @@ func (p *termParser) assignment() written {
 	return w
 }
 
-// unquotedText matches text such as eu-west-1, 2031-10-15 and 10/15/2031, which would be read as arithmetic.
-var unquotedText = regexp.MustCompile(`^([\pL\pN_.]+(-[\pL\pN_.]+)+|\d+/\d+/\d+)$`)
+// unquotedText matches text such as eu-west-1, 10/15/2031 and Europe/Oslo, which would be read as arithmetic.
+var unquotedText = regexp.MustCompile(`^([\pL\pN_.]+(-[\pL\pN_.]+)+|\d+/\d+/\d+|\pL[\pL\pN_.-]*/\pL[\pL\pN_./+-]*)$`)
 
 // checkQuotes rejects the term that has just been parsed if it is more likely a string without quotes.
 func (p *termParser) checkQuotes(w written) {
