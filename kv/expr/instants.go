@@ -2,6 +2,7 @@ package expr
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/arionkv/arion/kv/release"
@@ -70,6 +71,22 @@ func (n *node) checkTimeFunction() error {
 		_, isTime := parseTime(c.data)
 		if c.kind != kindNull && (c.kind != kindText || !isTime) {
 			return errors.New(`a time can only be compared with a timestamp or date, such as "2031-03-02T10:00:00Z"`)
+		}
+	}
+	return nil
+}
+
+// checkRounded rejects a test for equality between a rounded time and a constant that no time is rounded to. Such a
+// test is never true, so its negation would select every record.
+func (n *node) checkRounded() error {
+	if n.path.function < functionSecond || (n.op != opEqual && n.op != opIn) {
+		return nil
+	}
+	for _, c := range n.constants {
+		rounded := n.path.function.apply(c.value, nil)
+		if rounded.kind == kindText && !equal(rounded, c.value) {
+			return fmt.Errorf("%s can never equal this time; that %s starts at %q",
+				n.path.appendText(nil), timeUnits[n.path.function-functionSecond], rounded.data)
 		}
 	}
 	return nil

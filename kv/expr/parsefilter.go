@@ -1,6 +1,9 @@
 package expr
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // ParseFilter parses a filter. Each ? is replaced with the next element of args. A string or []byte becomes a
 // string, and any other value is converted with encoding/json. An error at a specific position is a
@@ -147,7 +150,7 @@ func (p *parser) test(offset int, o op, left path, constants ...constant) node {
 	slices.SortStableFunc(constants, compareConstants)
 	n := node{op: o, path: left, constants: constants}
 	n.compareInstants()
-	p.checkAt(offset, p.tally.admit(&n))
+	p.checkAt(offset, cmp.Or(p.tally.admit(&n), n.checkRounded()))
 	return n
 }
 
@@ -188,7 +191,7 @@ func (p *parser) against(n node) node {
 		n.constants = []constant{n.path.operand(p.constant())}
 		n.compareInstants()
 	}
-	p.checkAt(start, p.tally.admit(&n))
+	p.checkAt(start, cmp.Or(p.tally.admit(&n), n.checkRounded()))
 	return n
 }
 

@@ -117,11 +117,11 @@ func BenchmarkHourOfTimestamp(b *testing.B) {
 
 func TestTimeEncodings(t *testing.T) {
 	supportTimes(t)
-	const stamp, date = "2031-03-02T10:00", "2031-03-02T00:00:00.000000000Z"
+	const stamp, date = "2031-03-02T10:00", "2031-01-01T00:00:00.000000000Z"
 	stampHex := hex.EncodeToString([]byte(stamp))
 	for text, want := range map[string]string{
 		`a >= "` + stamp + `"`:                 "08270001000161" + "010510" + stampHex,
-		`time(a, 'Year') != "2031-03-02"`:      "08832c01000161" + "01051e" + hex.EncodeToString([]byte(date)),
+		`time(a, 'Year') != "2031-01-01"`:      "08832c01000161" + "01051e" + hex.EncodeToString([]byte(date)),
 		`exists(time($sort_key))`:              "08090e0000",
 		`a[*] between "3" and "` + stamp + `"`: "082d00020001618080808008020501330510" + stampHex,
 	} {
@@ -155,14 +155,16 @@ func TestTimeEncodings(t *testing.T) {
 
 func TestMistakesWithTimeFunctions(t *testing.T) {
 	for text, want := range map[string]string{
-		`time(a) > "yesterday"`:        "timestamp or date",
-		`time(a) in (1)`:               "timestamp or date",
-		`begins_with(time(a), "2031")`: "cannot be searched",
-		`time(a) like "2031%"`:         "cannot be searched",
-		`time(a) ilike "2031-03-02"`:   "expected =",
-		`time(a, hour) = "2031-03-02"`: `a unit in quotes: "second", "minute"`,
-		`time(a, "hours") is null`:     "a unit in quotes",
-		`size(a, "hour") = 1`:          `expected ")"`,
+		`time(a) > "yesterday"`:                            "timestamp or date",
+		`time(a) in (1)`:                                   "timestamp or date",
+		`begins_with(time(a), "2031")`:                     "cannot be searched",
+		`time(a) like "2031%"`:                             "cannot be searched",
+		`time(a) ilike "2031-03-02"`:                       "expected =",
+		`time(a, hour) = "2031-03-02"`:                     `a unit in quotes: "second", "minute"`,
+		`time(a, "hours") is null`:                         "a unit in quotes",
+		`time(a, "day") != "2031-03-02T00:00+02"`:          `that day starts at "2031-03-01T00:00:00.000000000Z"`,
+		`time(a, "month") in ("2031-03-01", "2031-04-02")`: "can never equal",
+		`size(a, "hour") = 1`:                              `expected ")"`,
 	} {
 		_, err := ParseFilter(text)
 		require.ErrorContains(t, err, want, text)
