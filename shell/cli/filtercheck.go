@@ -307,6 +307,10 @@ func (f *filterCheck) explainGap(ctx context.Context, r expr.Row, o expr.Outcome
 		return warn.TypeMismatch.Newf("%sits %s has another type: it is %.60s; %s, or %s",
 			selects, term.Path, stored, advice, f.toExclude(term.Suitable))
 	}
+	if stored != "" {
+		return warn.MissingField.Newf("%sthe function has no result for its %s, which is %.60s",
+			selects, term.Path, stored).WithAdvice(f.toExclude(term.Suitable))
+	}
 	w := warn.MissingField.New(selects + "it has no field " + term.Path)
 	known := pathsIn(append(f.sample(ctx), r)...)
 	if meant := similarPath(term.Path, f.c.Session.Table, known); meant != "" && !slices.Contains(known, term.Path) {

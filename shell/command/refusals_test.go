@@ -38,6 +38,7 @@ func TestChangeThatSelectsByAGapIsRefused(t *testing.T) {
 			`status != $value.Status`:     {"missing-field", "no field Status"},
 			`email not in (null)`:         {"missing-field", "no field email"},
 			`not contains(labels, "a")`:   {"missing-field", "no field labels"},
+			`time(zip) != "2031-03-02"`:   {"missing-field", "and exists(time(zip))"},
 			`status != 1`:                 {"type-mismatch", "status has another type"},
 			`zip not between 1 and 20000`: {"type-mismatch", "zip has another type"},
 			`on != "true"`:                {"type-mismatch", "on has another type"},
