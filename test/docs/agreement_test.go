@@ -42,6 +42,17 @@ func updateCase(actions, before, after string) agreementCase {
 
 func deleteCase(where string, deleted ...string) agreementCase {
 	before := records{"text": `{"a":"x"}`, "null": `{"a":null}`, "missing": `{}`, "array": `{"a":[null,1]}`}
+	return deleteAmong(before, where, deleted)
+}
+
+func timeCase(where string, deleted ...string) agreementCase {
+	return deleteAmong(records{
+		"midnight": `{"at":"2024-03-02T00:00:00.000Z"}`, "spaced": `{"at":"2024-03-02 10:00:00"}`,
+		"east": `{"at":"2024-03-02T01:00:00+02:00"}`, "fraction": `{"at":"2024-03-02T12:00:00.5Z"}`,
+	}, where, deleted)
+}
+
+func deleteAmong(before records, where string, deleted []string) agreementCase {
 	after := maps.Clone(before)
 	maps.DeleteFunc(after, func(sortKey, _ string) bool { return slices.Contains(deleted, sortKey) })
 	return agreementCase{Op: "delete", Expression: where, before: before, after: after}
@@ -61,6 +72,8 @@ var agreementCases = []agreementCase{
 	updateCase("remove l[2], l[1]", `{"l":[0,1,2,3]}`, `{"l":[0,3]}`),
 	updateCase("n += 1", `{"id":9007199254740993,"n":1}`, `{"id":9007199254740993,"n":2}`),
 	updateCase("n += 1", `{"n":"1"}`, `{"n":"1"}`),
+	updateCase("rename a to b set n /= 3", `{"a":1.50,"n":2}`, `{"n":0.6666666666666667,"b":1.50}`),
+	updateCase("zone = Europe/Oslo", `{"zone":"UTC"}`, `{"zone":"UTC"}`),
 	{Op: "update", Expression: "n = 1", fails: true},
 
 	deleteCase("a != null", "text", "array"),
@@ -68,6 +81,11 @@ var agreementCases = []agreementCase{
 	deleteCase("a = null", "null"),
 	deleteCase("a is null", "null", "missing"),
 	deleteCase(`a = "X"`),
+
+	timeCase(`at >= "2024-03-02T00:00:00Z"`, "midnight", "spaced", "fraction"),
+	timeCase(`at < "2024-03-02T00:00:00+00:00"`, "east"),
+	timeCase(`at > "2024-03-02T14:00:00+02:00"`, "fraction"),
+	timeCase(`time(at, "day") = "2024-03-01"`, "east"),
 }
 
 // A runCases function runs each case on the hash key prefix+index of the table t, and reports which cases failed.
