@@ -186,25 +186,24 @@ func (t *KeyTest) Admits(key []byte) bool {
 // all other values keep their places.
 func (x Value) AppendTimeKey(dst []byte) []byte {
 	if t, ok := parseTimestamp(x.v.data); ok && x.IsText() {
-		return t.appendKey(dst)
+		return append(t.appendText(append(dst, byte(kindText))), 0, 1)
 	}
 	return x.AppendKey(dst)
 }
 
-// AppendTimeKey appends the time key of the value that an index key has for the tested path.
+// AppendTimeKey appends the time key of the value that an index key has for the tested path. It requires InTimeOrder,
+// and so needs no calendar.
 func (t *KeyTest) AppendTimeKey(dst, key []byte) []byte {
 	key = key[KeyLen(key, t.position):]
-	key = key[:firstKeyLen(key)]
-	text, _ := escapedText(key)
-	if stamp, ok := parseTimestamp(text); ok {
-		return stamp.appendKey(dst)
+	if kind(at(key, 0)) != kindText || !isDigit(at(key, 1)) || len(key) <= 1+secondLen {
+		return append(dst, key[:firstKeyLen(key)]...)
 	}
-	return append(dst, key...)
-}
-
-// appendKey appends the index key of the canonical text.
-func (t instant) appendKey(dst []byte) []byte {
-	return append(t.appendText(append(dst, byte(kindText))), 0, 1)
+	dst = append(append(dst, key[:1+secondLen]...), ".000000000Z\x00\x01"...)
+	text := dst[len(dst)-len("2031-03-02T10:00:00.000000000Z\x00\x01"):]
+	text[dateLen] = 'T'
+	nanos, _ := parseFraction(key, 1+secondLen)
+	putDigits(text[secondLen+1:][:len(nanosPerDecimal)], int64(nanos))
+	return dst
 }
 
 // InTimeOrder reports whether the keys of the tested path sort like their time keys, except within one second.

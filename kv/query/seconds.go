@@ -94,11 +94,31 @@ func (r *Run) sortsByTime() bool { return r.order != nil && r.order.instants&1 !
 
 // takeSeconds adds a reply with the flag bySeconds to the top list.
 func (r *Run) takeSeconds(s *shardStream, rows []kv.Row) {
-	r.top.rows = slices.Grow(r.top.rows, len(rows))
-	for i := range rows {
-		r.top.keep(rows[i])
-		s.reached = rows[i].Key
+	if len(r.top.rows) == 0 { // the other streams probably have as many rows
+		r.top.rows = make([]kv.Row, 0, min((len(rows)+1)*len(r.streams), 2*r.top.maxRows))
 	}
+	if len(rows) > 0 {
+		s.reached = rows[len(rows)-1].Key
+	}
+	r.top.merge(slices.DeleteFunc(rows, func(row kv.Row) bool { return !r.top.ranks.Has(row.Key) }))
+}
+
+// merge adds rows that are in the list's order, and retains their memory. A sorted list stays sorted, which saves most
+// of the work of trim.
+func (t *topList) merge(rows []kv.Row) {
+	old := len(t.rows)
+	t.rows = append(t.rows, rows...)
+	for end := len(t.rows) - 1; len(rows) > 0; end-- {
+		last := &rows[len(rows)-1]
+		if old > 0 && (bytes.Compare(t.rows[old-1].Key, last.Key) > 0) != t.reverse {
+			old--
+			t.rows[end] = t.rows[old]
+		} else {
+			t.rows[end], rows = *last, rows[:len(rows)-1]
+			t.bytes += sizeOfRow(last)
+		}
+	}
+	t.limit()
 }
 
 // endPassedStreams ends the streams that have read beyond the last second of a full top list.

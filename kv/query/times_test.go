@@ -404,7 +404,7 @@ func TestEntryInAnotherZoneIsWrittenBetweenPlanAndSnapshot(t *testing.T) {
 // BenchmarkTimeBounds compares queries on an index in UTC whose bounds are timestamps with the same queries on text.
 func BenchmarkTimeBounds(b *testing.B) {
 	tb := newTimeTable(b, 4, "at")
-	tb.ServerOf = func(uint16) string { return "one" }
+	tb.ServerOf = func(slot uint16) string { return fmt.Sprint(slot / (key.SlotCount / 4) % 3) }
 	tb.measure(50_000, time.RFC3339)
 	tb.scanForms(always)
 	timed, text := boundedQueries("T")
@@ -412,6 +412,7 @@ func BenchmarkTimeBounds(b *testing.B) {
 		for j, q := range []query.Query{text[i%3], timed[i%3]} {
 			b.Run(name+"/"+[]string{"text", "time"}[j], func(b *testing.B) {
 				rows := 0
+				q.Limit = 1000
 				for b.Loop() {
 					if name == "count" {
 						q.Limit = 0

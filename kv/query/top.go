@@ -41,13 +41,15 @@ func (t *topList) add(row kv.Row) {
 	}
 }
 
-// keep is like add, but retains the row's memory.
+// keep adds a row that is within the list's ranks, and retains its memory.
 func (t *topList) keep(row kv.Row) {
-	if !t.ranks.Has(row.Key) {
-		return
-	}
 	t.rows = append(t.rows, row)
 	t.bytes += sizeOfRow(&row)
+	t.limit()
+}
+
+// limit trims a list that has reached twice its size.
+func (t *topList) limit() {
 	if len(t.rows)/2 >= t.maxRows || t.bytes/2 >= t.maxBytes {
 		t.trim()
 	}
@@ -141,9 +143,10 @@ func (r *Run) deliverSorted(visit func(Record) bool) (more bool, _ error) {
 	}
 	for i := range r.top.rows {
 		row := &r.top.rows[i]
-		r.order.ranks = startingAfter(row.Key, r.request.Reverse)
-		if err := r.deliver(row, visit); err != nil || r.wanted == 0 {
-			return r.top.dropped || i+1 < len(r.top.rows), err
+		after := r.top.rows[i+1:]
+		if err := r.deliver(row, visit); err != nil || r.wanted == 0 || len(after) == 0 {
+			r.order.ranks = startingAfter(row.Key, r.request.Reverse)
+			return r.top.dropped || len(after) > 0, err
 		}
 	}
 	return r.top.dropped, nil
