@@ -59,7 +59,7 @@ func (t *secondsReducer) clone(b []byte) []byte {
 	return slices.Clip(copied)
 }
 
-// hasShare reports whether the request asks for fewer records than the query needs, because other servers have the rest.
+// hasShare reports whether the request asks for only some of the records, because other servers have the rest.
 func (t *secondsReducer) hasShare() bool {
 	return t.plan.MaxRows > 0 && t.plan.MaxRows < t.list.maxRows-1
 }
