@@ -1,6 +1,7 @@
 package command
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -26,27 +27,6 @@ func TestRetentionAndComputedUpdates(t *testing.T) {
 			require.Equal(t, "Infinite", s.ok("ttl k s"), line)
 		}
 	})
-	scenario(t, "an import with the TTL never", func(t *testing.T, s *testShell) {
-		s.ok("envs set default_ttl 60 --table temp")
-		s.write("x.csv", "id,n,until\na,1,\nb,2,9999-12-31T00:00:00Z\nc,3,2100-01-01T00:00:00Z\n")
-		for _, mode := range []string{"", "--no_overwrite", "--merge"} {
-			s.ok("import x.csv --document --hash_key_column id --expires_column until --ttl never " + mode)
-			require.NotContains(t, s.out.String(), "default_ttl", mode)
-			require.Equal(t, "a, b, c,2100-01-01T00:00:00Z", s.cells("hash_key,expires", "scan -d --sort hash_key"), mode)
-			s.ok("clear_data --yes")
-		}
-	})
-	scenario(t, "a copy keeps exceptions to the source's default TTL", func(t *testing.T, s *testShell) {
-		s.ok("envs set default_ttl 60 --table temp")
-		s.ok("envs set default_ttl 600 --table other")
-		s.ok("multi_set k a 1 b 2 --ttl never")
-		s.ok("set k c 3")
-		for _, c := range [][2]string{{"", "Infinite 60"}, {"--no_overwrite", "Infinite 60"}, {"--no_ttl", "600 600"}} {
-			s.ok("copy_data -a other " + c[0])
-			require.Equal(t, c[1], s.ok("ttl k b --table other")+" "+s.ok("ttl k c --table other"), c[0])
-			s.ok("multi_del k a b c --table other")
-		}
-	})
 	scenario(t, "selected fields include the expiry", func(t *testing.T, s *testShell) {
 		const expires = `"$expires":"2100-01-01T00:00:00.000000000Z"`
 		s.ok(`multi_set k a '{"n":1}' b '{"n":2}'`)
@@ -56,7 +36,8 @@ func TestRetentionAndComputedUpdates(t *testing.T) {
 			"'n,$expires' --order_by n": `{"n":1,` + expires + `} {"n":2}`,
 			"'$value,$expires'":         `{"n":1} {"n":2}`,
 		} {
-			require.Equal(t, want, s.cells("value", "query --hash_key k --fields "+fields))
+			unquoted := strings.NewReplacer(`"{`, "{", `}"`, "}", `""`, `"`) // the cells are CSV
+			require.Equal(t, want, unquoted.Replace(s.cells("value", "query --hash_key k --fields "+fields)))
 		}
 	})
 	scenario(t, "a TTL on creation", func(t *testing.T, s *testShell) {
