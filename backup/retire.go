@@ -11,7 +11,7 @@ import (
 
 // Retire deletes the manifests of a plan's old backups, except for those named in used. A backup is deleted only if
 // keep newer backups of the plan have an intact copy of each of its tables; live has the numbers of the cluster's
-// tables, and key is that of the store.
+// tables, including those that can be recalled, and key is that of the store.
 // Retire refuses a keep below 1. It may run beside backups, since it leaves the files to Collect. A manifest that
 // cannot be read is neither counted nor deleted, and its error is returned at the end.
 //
@@ -74,7 +74,7 @@ func (c *tally) add(m *Manifest) {
 }
 
 // replacing returns how many of the counted backups replace m for each of its tables. Only a backup of the same table
-// replaces that of a live table. A dropped table gets no further backups, and its old ones must still expire. They are
+// replaces that of a live table. A purged table gets no further backups, and its old ones must still expire. They are
 // replaced by backups that asked for the same thing: a table of that name, or all tables.
 func (c *tally) replacing(m *Manifest) int {
 	least := c.total

@@ -165,7 +165,12 @@ func (k *Scheduler) awaitSurvey(ctx context.Context, state *catalog.State, locat
 			wanted.lastIDs = append(wanted.lastIDs, p.Last.ID)
 		}
 	}
-	wanted.tables = slices.Sorted(maps.Keys(liveTables(state)))
+	for _, t := range state.Tables() {
+		if t.Live() {
+			wanted.tables = append(wanted.tables, t.Number)
+		}
+	}
+	slices.Sort(wanted.tables)
 	latest, previous := k.startSurvey(location, wanted)
 	if latest == nil {
 		return nil

@@ -61,7 +61,7 @@ func (r *retention) retireBackups(ctx context.Context, name string, task *tasks.
 			return err
 		}
 		defer r.retired.Add(1)
-		return backup.Retire(ctx, at, r.k.o.Stores.Key, p.Name, p.Keep, r.k.used(), liveTables(r.k.o.Group.State()))
+		return backup.Retire(ctx, at, r.k.o.Stores.Key, p.Name, p.Keep, r.k.used(), existingTables(r.k.o.Group.State()))
 	})
 }
 
@@ -132,13 +132,11 @@ func (k *Scheduler) used() (ids []string) {
 	return ids
 }
 
-// liveTables returns the numbers of the tables that have not been dropped.
-func liveTables(state *catalog.State) map[int64]bool {
-	live := map[int64]bool{}
+// existingTables returns the numbers of the tables that are in use or can still be recalled.
+func existingTables(state *catalog.State) map[int64]bool {
+	exists := map[int64]bool{}
 	for _, t := range state.Tables() {
-		if t.Live() {
-			live[t.Number] = true
-		}
+		exists[t.Number] = true
 	}
-	return live
+	return exists
 }

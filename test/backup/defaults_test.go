@@ -129,14 +129,17 @@ func TestKeepDeletesOnlyWhatNewerBackupsReplace(t *testing.T) {
 			{"table rename users people", "people", "orders people"},
 			{"table swap people orders", "people", "people people"},
 			{"", "all", "orders,people"},
-			{"drop orders", "people", "orders,people people"},
+			{"drop orders -r 1", "people", "orders,people people"},
 			{"", "all", "people"},
 			{"create old -r 1", "old", "people old"},
-			{"drop old", "all", "old people"},
+			{"drop old -r 1", "all", "old people"},
 			{"create old -r 1", "old", "people old"},
+			{"", "all", "people,old"},
+			{"drop old", "all", "people,old people"}, // it can still be recalled
 		} {
 			if step.before != "" {
 				f.must(step.before)
+				time.Sleep(time.Minute) // until a dropped table has been purged
 			}
 			f.must("backup create " + step.tables + " --to s3://a --keep 1 --wait")
 			require.Equal(f, step.want, strings.Join(f.contents(), " "), step)
