@@ -82,16 +82,19 @@ func (r *run) restoreBeside(t *table, when string) (to place, held content, err 
 			return to, nil, err
 		}
 	}
-	until := ""
+	flags := ""
 	switch when {
 	case "latest":
-		until = "--until latest"
+		flags = "--until latest"
 	case "moment":
-		until = "--until " + r.pastMoment(t).UTC().Format(time.RFC3339Nano)
+		flags = "--until " + r.pastMoment(t).UTC().Format(time.RFC3339Nano)
+	}
+	if t.model != ordered && r.random.IntN(3) == 0 { // no record expires during a run, so the contents stay the same
+		flags += pick(r.random, []string{" --extend_ttl 1h", " --clear_ttl"})
 	}
 	const line = "backup restore %s %s --as %s %s --wait"
 	to, due := place{t.site, r.freshName("restored")}, r.archivedBy()
-	said := r.shell(t.site, line, t.site.backups(), t.name, to.name, until)
+	said := r.shell(t.site, line, t.site.backups(), t.name, to.name, flags)
 	if !said.ok() {
 		if _, err := r.judge(said, r.exists(to, true)); err != nil {
 			return to, nil, err
@@ -101,7 +104,7 @@ func (r *run) restoreBeside(t *table, when string) (to place, held content, err 
 		}
 		r.sleep(archiveLag)
 		to.name, due = r.freshName("restored"), r.archivedBy()
-		if said, err = r.insist(t.site, line, t.site.backups(), t.name, to.name, until); err != nil {
+		if said, err = r.insist(t.site, line, t.site.backups(), t.name, to.name, flags); err != nil {
 			return to, nil, err
 		}
 	}

@@ -86,6 +86,9 @@ func (r *run) startClients(t *table) {
 		if t.model == records && number == hasty {
 			c.door = queryingDoor{c.door, at.site.clients[number].Table(at.name)}
 		}
+		if t.model == records && number == connections-1 {
+			c.door = filteringDoor{c.door, at.site.clients[number].Table(at.name), c.random}
+		}
 		if t.database != 0 && number == connections-1 {
 			c.door = &redisDoor{site: at.site, database: t.database, random: c.random}
 		}

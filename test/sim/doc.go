@@ -9,6 +9,7 @@
 //	tables.go, bulkload.go, backups.go what the operator does, through the shell (shell.go)
 //	duplicates.go, nodes.go
 //	clients.go, bank.go, ledger.go     what clients do meanwhile, through records.go, redis.go, bins.go and ordered.go
+//	queries.go, filtering.go           the same calls as queries and changes by filter
 //	pinned.go                          clients that choose their server, on both sides of a fault
 //	copies.go                          the change feed and the embedded copy that follow each table
 //
