@@ -10,8 +10,6 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/typed"
-	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/kv/release"
 )
 
 func (s *sim) putNumbers(t *testing.T, from, to int) {
@@ -63,7 +61,6 @@ func TestBatchIsRetriedAndCommittedAsOne(t *testing.T) {
 }
 
 func TestTypedBatchesFromAPastTime(t *testing.T) {
-	supportFeedTimes(t)
 	simulate(t, func(t *testing.T, s *sim) {
 		s.putNumbers(t, 0, 2)
 		time.Sleep(time.Second)
@@ -79,12 +76,6 @@ func TestTypedBatchesFromAPastTime(t *testing.T) {
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.Equal(t, []int{2, 3}, got)
 	})
-}
-
-func supportFeedTimes(t *testing.T) {
-	before := version.Level
-	version.Level = release.FeedTimes.Level()
-	t.Cleanup(func() { version.Level = before })
 }
 
 func TestContradictoryFeedOptionsAreRejected(t *testing.T) {

@@ -8,20 +8,10 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/kv/release"
 )
 
-// simulateBatches is like simulate, for a cluster that supports batched changes.
-func simulateBatches(t *testing.T, test func(*testing.T, *sim)) {
-	former := version.Level
-	defer func() { version.Level = former }()
-	version.Level = release.BatchedChanges.Level()
-	simulate(t, test)
-}
-
 func TestChangesByFilterSendBatches(t *testing.T) {
-	simulateBatches(t, func(t *testing.T, s *sim) {
+	simulate(t, func(t *testing.T, s *sim) {
 		s.putCarts(1100, `{"n":0}`)
 		s.Put("temp", b("7"), b("cart"), b(`{"n":"seven"}`))
 		q, u := client.Query{Where: "exists(n)", Scan: true}, client.Update{Set: "n += 1"}
@@ -43,7 +33,7 @@ func TestChangesByFilterSendBatches(t *testing.T) {
 }
 
 func TestABatchThatFailsCountsEachOfItsRecords(t *testing.T) {
-	simulateBatches(t, func(t *testing.T, s *sim) {
+	simulate(t, func(t *testing.T, s *sim) {
 		s.putCarts(100, `{"n":0}`)
 		q, u := client.Query{Where: "exists(n)", Scan: true}, client.Update{Set: "n += 1"}
 		s.refuse(frame.RPCArionTxn, 1, code.InvalidData)

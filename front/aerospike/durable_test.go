@@ -23,7 +23,6 @@ func useLevel(t *testing.T, level int32) {
 func (m request) durably() request { return m.flags(0, aerospike.Info2DurableDelete, 0, 0) }
 
 func TestTheGenerationContinuesAfterADurableDelete(t *testing.T) {
-	useLevel(t, release.DurableDeletes.Level())
 	s := serve(t, gatetest.Options{})
 	c := s.dial("root")
 	generation := func() int { return int(c.call(add("s", 1, 1)).Generation) }
@@ -52,7 +51,6 @@ func TestADurableDeleteIsAPlainOneAtEarlierLevels(t *testing.T) {
 }
 
 func TestAnUndecidedFilterFailsAWriteAndCountsAsAJobsFailure(t *testing.T) {
-	useLevel(t, release.UndecidedFilters.Level())
 	s, c := withLargeRecord(t)
 	s.register()
 	for _, m := range []request{add("s", 1, 10), remove("s", 1), about("s", 1).calling("sum")} {

@@ -6,16 +6,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/host"
 )
 
 func TestChangesByFilterAreBatched(t *testing.T) {
 	const records = 100
-	former := version.Level
-	t.Cleanup(func() { version.Level = former })
-	version.Level = release.BatchedChanges.Level()
 	s := numbered(t, records, "")
 	entries := func() (n uint64) {
 		s.Host.Each(func(_, _ int32, r *host.Replica) { n += r.AppliedIndex() })

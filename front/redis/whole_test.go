@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 	"github.com/arionkv/arion/test/tier"
@@ -23,7 +22,6 @@ func useLevel(t *testing.T, level int32) {
 }
 
 func TestATransactionAddsManyFieldsAfterALargeOne(t *testing.T) {
-	useLevel(t, release.WholeEdits.Level())
 	c := start(t, gatetest.Options{Shards: 2}).dial()
 	var sets [][]string
 	for i := range 1000 {
@@ -38,7 +36,6 @@ func TestATransactionAddsManyFieldsAfterALargeOne(t *testing.T) {
 
 func TestATransactionOnOneKeyIsWholeUpToTheLimitOfAnEdit(t *testing.T) {
 	tier.NoRace(t, "a long test with one caller")
-	useLevel(t, release.WholeEdits.Level())
 	s := start(t, gatetest.Options{})
 	c := s.dial()
 	appends := func(n int) [][]string { return slices.Repeat([][]string{{"APPEND", "s", "x"}}, n) }
@@ -56,7 +53,6 @@ func TestATransactionOnOneKeyIsWholeUpToTheLimitOfAnEdit(t *testing.T) {
 
 // An Edit changes the expiry of this hash lazily, which is charged more than the rewrites of a transaction.
 func TestManyExpiriesOfAMediumHashFallBackToATransaction(t *testing.T) {
-	useLevel(t, release.WholeEdits.Level())
 	c := start(t, gatetest.Options{}).dial()
 	c.do(fillCommand("h", 300)...)
 	require.Len(t, c.exec(slices.Repeat([][]string{{"EXPIRE", "h", "100"}, {"PERSIST", "h"}}, 40)...).items, 80)
@@ -67,6 +63,5 @@ func TestManyExpiriesOfAMediumHashFallBackToATransaction(t *testing.T) {
 func TestWholeEditsAroundEachThresholdAreThoseOfRedis(t *testing.T) {
 	tier.Deep(t)
 	tier.NoRace(t, "a long test with one caller")
-	useLevel(t, release.WholeEdits.Level())
 	compareShapes(t, slices.DeleteFunc(shapes(), func(s shape) bool { return s.keys > 0 }))
 }

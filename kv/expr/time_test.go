@@ -12,17 +12,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/seed"
 	"github.com/arionkv/arion/test/timemodel"
 )
-
-func supportTimes(t *testing.T) {
-	former := version.Level
-	version.Level = release.Times.Level()
-	t.Cleanup(func() { version.Level = former })
-}
 
 func timeText(f function, text string) string {
 	return string(f.apply(textOf([]byte(text)), nil).data)
@@ -92,7 +85,6 @@ func FuzzTimestamp(f *testing.F) {
 }
 
 func TestTimesDoNotAllocate(t *testing.T) {
-	supportTimes(t)
 	row := Row{SortKey: []byte("2031-03-02 10:00:01"), Value: []byte(`{"at":"2031-03-02T10:20:30.5+02:00"}`)}
 	f := filterOf(t, `at > "2031-03-02T08:00Z" and time(at, "month") = "2031-03-01"`)
 	compiled, paths := CompileFilter(f), pathsOf(t, `time(at, "hour")`, `time($sort_key, "day")`)
@@ -116,7 +108,6 @@ func BenchmarkHourOfTimestamp(b *testing.B) {
 }
 
 func TestTimeEncodings(t *testing.T) {
-	supportTimes(t)
 	const stamp, date = "2031-03-02T10:00", "2031-01-01T00:00:00.000000000Z"
 	stampHex := hex.EncodeToString([]byte(stamp))
 	for text, want := range map[string]string{
@@ -193,7 +184,6 @@ func rowWith(t *testing.T, value any) Row {
 }
 
 func TestGeneratedTimeFilters(t *testing.T) {
-	supportTimes(t)
 	random := seed.Rand(t)
 	for range 150 {
 		g := timemodel.NewGenerator(random)

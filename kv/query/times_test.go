@@ -13,7 +13,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/kv/release"
@@ -26,11 +25,8 @@ import (
 
 // newTimeTable returns a table at release level 15.
 func newTimeTable(t testing.TB, shards int, indexes ...string) *table {
-	former := version.Level
-	version.Level = release.Times.Level()
-	t.Cleanup(func() { version.Level = former })
 	tb := newTable(t, shards, indexes...)
-	tb.description.Level = version.Level
+	tb.description.Level = release.Times.Level()
 	return tb
 }
 

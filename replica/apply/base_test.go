@@ -5,26 +5,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 )
-
-// supportFeature lets the test decode entries of the feature's release level, which it returns.
-func supportFeature(t *testing.T, f release.Feature) int32 {
-	before := version.Level
-	version.Level = max(before, f.Level())
-	t.Cleanup(func() { version.Level = before })
-	return f.Level()
-}
 
 func (r *replica) versionOfPutAt(level int32) uint64 {
 	return r.run(entry(command.Header{StampMS: stampAt(now), Level: level}, put("h", "s", "v", 0)))[0].Version
 }
 
 func TestNewTableStartsAtItsOwnBase(t *testing.T) {
-	level, seen := supportFeature(t, release.VersionBases), map[uint64]bool{}
+	level, seen := release.VersionBases.Level(), map[uint64]bool{}
 	for number := range uint64(50) {
 		r, twin := newReplica(t), newReplica(t)
 		r.Number, twin.Number = number, number
@@ -45,7 +36,7 @@ func TestBaseIsPermanentAndExactAsAFloat(t *testing.T) {
 }
 
 func TestExistingVersionsContinueAtTheLevelOfBases(t *testing.T) {
-	level, r := supportFeature(t, release.VersionBases), newReplica(t)
+	level, r := release.VersionBases.Level(), newReplica(t)
 	require.EqualValues(t, 1, r.versionOfPutAt(level-1))
 	require.EqualValues(t, 2, r.versionOfPutAt(level))
 	for _, st := range []State{r.State().Child(key.AllSlots), r.State().Reformed(7), r.State().Restored(7)} {
@@ -56,7 +47,7 @@ func TestExistingVersionsContinueAtTheLevelOfBases(t *testing.T) {
 }
 
 func TestLoadThatSetsTheBaseIsStagedAgain(t *testing.T) {
-	level, r := supportFeature(t, release.VersionBases), newReplica(t)
+	level, r := release.VersionBases.Level(), newReplica(t)
 	ingests := func() bool {
 		plan := r.State().PlanLoad(5)
 		header := command.Header{Kind: command.KindLoad, StampMS: stampAt(now), Level: level}

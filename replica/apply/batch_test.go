@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/feed"
@@ -21,13 +20,6 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/test/seed"
 )
-
-// allowKinds22To24 lets the test decode log entries of the release level that introduces those kinds of write.
-func allowKinds22To24(t *testing.T) {
-	former := version.Level
-	t.Cleanup(func() { version.Level = former })
-	version.Level = max(former, release.BatchedChanges.Level())
-}
 
 // batchOf returns a batch for the stored keys. It deletes if there are no actions.
 func batchOf(filter, actions string, keys ...[]byte) *kv.Batch {
@@ -71,7 +63,6 @@ func (r *replica) stepsOf(e []byte) (outcomes []kv.Outcome, steps []string) {
 }
 
 func TestABatchHasTheEffectsOfItsGuardedWrites(t *testing.T) {
-	allowKinds22To24(t)
 	rnd := seed.Rand(t)
 	pick := func(of ...string) string { return of[rnd.IntN(len(of))] }
 	batched, single := indexedReplica(t, 1), indexedReplica(t, 1)
@@ -145,7 +136,6 @@ func TestABatchEndsAtAnIDThatAnotherRequestHasUsed(t *testing.T) {
 }
 
 func TestARetriedBatchGetsItsOutcomeAfterASplit(t *testing.T) {
-	allowKinds22To24(t)
 	r, keys := newReplica(t), separateKeys(300)
 	r.storeAll(`{"n":0}`, keys...)
 	b := batchOf("n >= 0", "n += 1", keys...)
@@ -168,7 +158,6 @@ func TestARetriedBatchGetsItsOutcomeAfterASplit(t *testing.T) {
 }
 
 func TestABatchStopsBeforeALockedKey(t *testing.T) {
-	allowKinds22To24(t)
 	r, keys := newReplica(t), separateKeys(4)
 	r.storeAll("{}", keys...)
 	_, locked, _, _ := key.DecodeStored(keys[2])
@@ -182,7 +171,6 @@ func TestABatchStopsBeforeALockedKey(t *testing.T) {
 }
 
 func TestABatchStopsBeforeAKeyThatADeferredRuleHoldsUp(t *testing.T) {
-	allowKinds22To24(t)
 	r, keys := newReplica(t), separateKeys(3)
 	h := batchHeader()
 	r.limits, h.Follow = tinyLimits, true
@@ -194,7 +182,6 @@ func TestABatchStopsBeforeAKeyThatADeferredRuleHoldsUp(t *testing.T) {
 }
 
 func TestABatchStopsAtEachBudgetOfItsEntry(t *testing.T) {
-	allowKinds22To24(t)
 	large := `{"s":"` + strings.Repeat("v", mb/2) + `"}`
 	keys := separateKeys(20)
 	for name, c := range map[string]struct {
@@ -224,7 +211,6 @@ func TestABatchStopsAtEachBudgetOfItsEntry(t *testing.T) {
 }
 
 func TestEachKeyOfABatchHasItsOwnLimitOnWork(t *testing.T) {
-	allowKinds22To24(t)
 	r, keys := newReplica(t), separateKeys(2)
 	r.storeAll(`{"s":"`+strings.Repeat("v", 2*mb)+`"}`, keys[0])
 	r.storeAll(`{"s":"v"}`, keys[1])

@@ -13,7 +13,7 @@ import (
 )
 
 func TestFeedKnowsSinceWhenItIsComplete(t *testing.T) {
-	level, r := supportFeature(t, release.FeedTimes), newReplica(t)
+	level, r := release.FeedTimes.Level(), newReplica(t)
 	header := command.Header{Level: level - 1, Follow: true}
 	sinceAfter := func(kind command.Kind, stampMS uint64, body []byte) uint64 {
 		header.Kind, header.StampMS = kind, stampMS

@@ -34,7 +34,6 @@ func (r *replica) generationAfter(writes ...kv.Write) int {
 }
 
 func TestADurableDeleteContinuesTheGeneration(t *testing.T) {
-	allowKinds22To24(t)
 	r := newReplica(t)
 	require.Equal(t, 3, r.generationAfter(plainAdd(), deleteAccount(true), plainAdd()))
 	stale := plainAdd()
@@ -56,7 +55,6 @@ func TestADurableDeleteContinuesTheGeneration(t *testing.T) {
 }
 
 func TestAKeptGenerationBelongsToItsSlotAndSurvivesARestart(t *testing.T) {
-	allowKinds22To24(t)
 	r := newReplica(t)
 	r.operateAt(now, plainAdd(), deleteAccount(true))
 	var rows []string
@@ -84,7 +82,6 @@ func (r *replica) dropExpiredGeneration() {
 }
 
 func TestAKeptGenerationExpiresWithOrWithoutACompaction(t *testing.T) {
-	allowKinds22To24(t)
 	for age, want := range map[uint32]uint16{keepGenerationSec - 1: 3, keepGenerationSec: 1, keepGenerationSec + 9: 1} {
 		for _, compacts := range []bool{false, true} {
 			r := newReplica(t)
@@ -101,7 +98,6 @@ func TestAKeptGenerationExpiresWithOrWithoutACompaction(t *testing.T) {
 
 // A backup can bring the row to a cluster whose other servers ignore it.
 func TestEarlierLevelsIgnoreAKeptGeneration(t *testing.T) {
-	allowKinds22To24(t)
 	r := newReplica(t)
 	r.operateAt(now, plainAdd(), deleteAccount(true))
 	h := command.Header{Level: release.DurableDeletes.Level() - 1, StampMS: stampAt(now)}
@@ -109,7 +105,6 @@ func TestEarlierLevelsIgnoreAKeptGeneration(t *testing.T) {
 }
 
 func TestTheDeletesOfATransactionAreDurable(t *testing.T) {
-	allowKinds22To24(t)
 	r := newReplica(t)
 	remove, add := inTxn(1, kv.TxnWrite), inTxn(1, kv.TxnWrite)
 	remove.Write = *deleteAccount(false)

@@ -34,7 +34,6 @@ func (r *replica) requireRefusedWhole(w *kv.Edit) {
 }
 
 func TestAWholeEditAboveTheLimitChangesNothing(t *testing.T) {
-	allowKinds22To24(t)
 	const size = 500_000
 	r := newReplica(t)
 	r.do(sized("h", "", size))
@@ -49,7 +48,6 @@ func TestAWholeEditAboveTheLimitChangesNothing(t *testing.T) {
 }
 
 func TestAWholeEditIsChargedForTheFieldsThatItSkips(t *testing.T) {
-	allowKinds22To24(t)
 	const fields = 2000
 	r := newReplica(t)
 	r.fill("h", fields)
@@ -59,7 +57,6 @@ func TestAWholeEditIsChargedForTheFieldsThatItSkips(t *testing.T) {
 }
 
 func TestAWholeEditAddsManyFieldsAfterALargeOne(t *testing.T) {
-	allowKinds22To24(t)
 	r := newReplica(t)
 	large := object.AppendOp(nil, object.SetFields, 0, 0, []byte{0}, make([]byte, 100<<10))
 	require.Equal(t, kv.OK, r.wholly(wholeEditOf(large, settingEach(fieldNames(0, 1000)))).Status)
@@ -70,7 +67,6 @@ func TestAWholeEditAddsManyFieldsAfterALargeOne(t *testing.T) {
 
 // The tiny limits make deletes and expiries of the hash lazy.
 func TestWholeEditsGiveTheResultsOfPlainOnes(t *testing.T) {
-	allowKinds22To24(t)
 	rnd := seed.Rand(t)
 	ops := &lazyTwins{rnd: rnd, ms: stampAt(now)}
 	all := wholeEditOf(bareOp(object.GetString), bareOp(object.AllFields), bareOp(object.ExpiryOf),

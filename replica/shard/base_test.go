@@ -5,17 +5,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv/release"
 )
 
 // finalize gives the next entries the release level of a feature.
-func (s *solo) finalize(f release.Feature) {
-	before := version.Level
-	version.Level = max(before, f.Level())
-	s.t.Cleanup(func() { version.Level = before })
-	s.SetReleaseLevel(f.Level())
-}
+func (s *solo) finalize(f release.Feature) { s.SetReleaseLevel(f.Level()) }
 
 func TestOnlyAnUntouchedShardAwaitsABase(t *testing.T) {
 	used := newSolo(t)

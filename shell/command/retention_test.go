@@ -5,14 +5,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/kv/release"
 )
 
 func TestRetentionAndComputedUpdates(t *testing.T) {
-	defer func(former int32) { version.Level = former }(version.Level)
-	version.Level = release.Retention.Level()
 	scenario(t, "never and persist bypass the default TTL", func(t *testing.T, s *testShell) {
 		s.ok("envs set default_ttl 60 --table temp")
 		for _, line := range []string{

@@ -10,19 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/cluster"
 )
 
-func useRetentionLevel(t *testing.T) {
-	former := version.Level
-	t.Cleanup(func() { version.Level = former })
-	version.Level = release.Retention.Level()
-}
-
 func TestComputedUpdateIsAppliedOnceThroughAFailover(t *testing.T) {
-	useRetentionLevel(t)
 	onStage(t, cluster.Options{Metas: 1, Replicas: 3}, func(t *testing.T, s *stage) {
 		expires := time.Now().Add(time.Hour).Truncate(time.Second)
 		put := client.PutUntilMutation(aSortKey, []byte(`{"n":3}`), expires)
@@ -43,7 +34,6 @@ func TestComputedUpdateIsAppliedOnceThroughAFailover(t *testing.T) {
 
 func TestInterruptedRenameCanBeRepeatedBesideWriters(t *testing.T) {
 	const records = 40
-	useRetentionLevel(t)
 	onStage(t, cluster.Options{Metas: 1, Replicas: 3}, func(t *testing.T, s *stage) {
 		ctx := t.Context()
 		for i := range records {
@@ -86,7 +76,6 @@ func (x *crossing) retained(at place, where string) (found []string) {
 }
 
 func TestRetentionPassesThroughIndexesFeedsDuplicationsAndRestores(t *testing.T) {
-	useRetentionLevel(t)
 	meet(t, realScale, func(x *crossing) {
 		at, group := x.from.records, client.ConsumeOptions{Group: "retention"}
 		x.here("envs set default_ttl 3600 --table hashes")
@@ -128,7 +117,6 @@ func TestRetentionPassesThroughIndexesFeedsDuplicationsAndRestores(t *testing.T)
 
 func TestExpiresFollowsADeferredRule(t *testing.T) {
 	const fields = 300 // enough for the key's expiry to be changed lazily
-	useRetentionLevel(t)
 	meet(t, realScale, func(x *crossing) {
 		at := x.from.records
 		x.redis(at, "", hset("large", fields, "v"))

@@ -7,17 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/tier"
 )
 
 func TestBatchedChangesCountExactlyThroughFailoversAndThrottles(t *testing.T) {
 	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
 	const records = 1200
-	former := version.Level
-	t.Cleanup(func() { version.Level = former })
-	version.Level = release.BatchedChanges.Level()
 	run(t, func(t *testing.T, s scene) {
 		ctx := t.Context()
 		s.shell("table create users --shards 4")

@@ -227,9 +227,6 @@ func TestTimesAcrossFinalization(t *testing.T) {
 }
 
 func TestReplicasNarrowTimeBoundsWhileTheIndexIsInUTC(t *testing.T) {
-	former := version.Level
-	t.Cleanup(func() { version.Level = former })
-	version.Level = release.Times.Level()
 	run(t, func(t *testing.T, s scene) {
 		ctx := t.Context()
 		s.shell("table create readings --shards 2")
