@@ -134,10 +134,13 @@ func (h *history) watch(s *historySite, l admin.Table) *watchedTable {
 
 func (h *history) listDuplication(t *watchedTable) {
 	text := t.envs[setting.DuplicateTo]
-	if text == "" {
-		if t.sends != nil {
-			t.sends.removed, t.sends = true, nil
+	for id, d := range h.duplications {
+		if d.from == t && !strings.Contains(text, fmt.Sprintf(`"id":%d,`, id)) {
+			d.removed = true
 		}
+	}
+	if text == "" {
+		t.sends = nil
 		return
 	}
 	all, err := setting.ParseDuplications(text)
@@ -398,6 +401,13 @@ func (h *history) checkDelivery(d *duplication, to *watchedTable) error {
 
 // wasDeleted reports whether a delete or wipe of v reached the sender while the duplication existed.
 func (h *history) wasDeleted(d *duplication, v value) bool {
+	for later := range d.from.lost {
+		// The filter has withheld the last write, and its expiry has left no record to delete.
+		replaced := h.writes[later].key == h.writes[v].key && later.moment() > v.moment()
+		if replaced && !d.passes(later) && h.hasExpired(later) {
+			return false
+		}
+	}
 	for r, arrived := range d.from.removals {
 		if arrived > d.added && r.moment > v.moment() && strings.HasPrefix(h.writes[v].key, r.prefix) {
 			return true
