@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/text/encoding/ianaindex"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
@@ -27,7 +28,10 @@ func decode(in *bufio.Reader, name string) (text io.Reader, from string, err err
 		return in, Raw, nil
 	}
 	named, err := htmlindex.Get(cmp.Or(name, utf8Name))
-	if err != nil || named == encoding.Replacement {
+	if err != nil { // HTML's names come first, because IANA gives some of them, such as latin1, another meaning
+		named, err = ianaindex.IANA.Encoding(name)
+	}
+	if err != nil || named == nil || named == encoding.Replacement { // nil: registered, but not implemented
 		return nil, "", fmt.Errorf(
 			"the encoding %q is unknown; try utf-8, utf-16le, windows-1252, windows-1251, shift_jis, gbk or raw", name)
 	}
