@@ -98,7 +98,7 @@ func (m *mapper) sortableKey(c *cell, key []byte, keyType string) ([]byte, error
 		}
 		return []byte(typed.IntKey(n)), nil
 	case keyTime:
-		t, zoned, err := m.readExactTime(text)
+		t, zoned, err := m.forDate(c, text).readExactTime(text)
 		if err == nil && (t.IsZero() || t.After(lastSortableTime)) {
 			err = errNoTime(text)
 		}

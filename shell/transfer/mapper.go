@@ -235,7 +235,7 @@ func (m *mapper) expiryOf(r *row) (time.Time, error) {
 		return time.Time{}, err
 	}
 	if atText != "" {
-		t, zoned, err := m.readTime(unixTime, atText)
+		t, zoned, err := m.forDate(at, atText).readTime(unixTime, atText)
 		if err != nil {
 			return time.Time{}, fmt.Errorf("%s: %w", at.name, err)
 		}

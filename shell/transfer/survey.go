@@ -22,6 +22,8 @@ type Survey struct {
 	byName  map[string]*surveyedColumn
 	options Options   // of the last file
 	named   []*wanted // the columns that flags name, for each file with rows
+	names   fieldNames
+	dates   map[string]*surveyedDates // by column name
 	// hasChanges is true once a change of an incremental export has been read.
 	hasChanges bool
 }
@@ -176,7 +178,7 @@ func (c *surveyedColumn) kind() cellType {
 	return typeText
 }
 
-// Compare records the types of the fields of a document that the table already has.
+// Compare records the names and types of the fields of a document that the table already has.
 func (s *Survey) Compare(document []byte) {
 	document = bytes.TrimSpace(document)
 	if !bytes.HasPrefix(document, []byte("{")) {
@@ -186,6 +188,7 @@ func (s *Survey) Compare(document []byte) {
 		'"': typeText, '0': typeNumber, 't': typeBool, 'f': typeBool, '{': typeJSON, '[': typeJSON,
 	}
 	eachChild(document, func(name string, value []byte) bool {
+		s.names.compare(name)
 		c, kind := s.byName[name], kinds[jsontext.Value(value).Kind()]
 		switch {
 		case c == nil || kind == "" || string(value) == `""`:
@@ -198,10 +201,8 @@ func (s *Survey) Compare(document []byte) {
 	})
 }
 
-// HasInferred reports whether the type of some column is inferred.
-func (s *Survey) HasInferred() bool {
-	return slices.ContainsFunc(s.columns, func(c *surveyedColumn) bool { return c.declared == "" })
-}
+// CanCompare reports whether the files have columns to compare with the table's documents.
+func (s *Survey) CanCompare() bool { return len(s.names) > 0 }
 
 // HasChanges reports whether the files are a log of changes, in which a key may occur repeatedly.
 func (s *Survey) HasChanges() bool { return s.hasChanges }
@@ -210,6 +211,7 @@ func (s *Survey) HasChanges() bool { return s.hasChanges }
 func (s *Survey) Conclude() (Inferred, []warn.Warning) {
 	var found Findings
 	s.reportUnseen(&found)
+	s.names.report(&found)
 	all := convention{flag: s.options.decimalFlag()}
 	for _, c := range s.columns {
 		if c.kind() == typeNumber {
@@ -218,6 +220,7 @@ func (s *Survey) Conclude() (Inferred, []warn.Warning) {
 		}
 	}
 	inferred := Inferred{Types: map[string]cellType{}, Commas: map[string]bool{}, List: []string{}}
+	inferred.DateOrders = s.concludeDates(&found)
 	for _, c := range s.columns {
 		kind := c.kind()
 		if kind == typeNumber && (c.declared == "" || all.flag == 0) {

@@ -57,6 +57,8 @@ type Inferred struct {
 	Types map[string]cellType `json:"types"`
 	// Commas says whether a column of numbers has a decimal comma.
 	Commas map[string]bool `json:"decimal_commas,omitempty"`
+	// DateOrders has "dmy" or "mdy" for a column of times whose cells show the order of day and month.
+	DateOrders map[string]string `json:"date_orders,omitempty"`
 	// List describes Types as COLUMN=TYPE items, in the order of the columns.
 	List []string `json:"type_list"`
 }
@@ -133,6 +135,9 @@ func (m *mapper) typingOf(r *row, c *cell) *typing {
 	inferred := t.kind == "" && !r.json && !asText
 	if m.Survey != nil && (inferred || t.kind == typeNumber || t.kind == typeTime) {
 		t.surveyed = m.Survey.column(c.column, t.kind)
+	}
+	if m.Survey != nil && (!r.json || m.Merge) {
+		m.Survey.names.observe(c.name)
 	}
 	if t.kind == "" && !r.json {
 		t.kind = cmp.Or(m.Inferred.Types[c.name], typeText)
@@ -295,7 +300,7 @@ func (o *Options) readExactTime(text string) (t time.Time, zoned bool, err error
 
 // appendTime appends a time in the format of the client libraries, which sorts in chronological order.
 func (m *mapper) appendTime(out []byte, r *row, c *cell, text string) ([]byte, error) {
-	t, zoned, err := m.readExactTime(text)
+	t, zoned, err := m.forDate(c, text).readExactTime(text)
 	if err != nil {
 		return nil, err
 	}

@@ -34,6 +34,7 @@ func (m *importer) chooseKey(ctx context.Context) error {
 	o := m.options
 	o.KeyPrefix, o.Types = trialPrefix, transfer.Types{}
 	o.ItemTimes = nil
+	o.Survey = &transfer.Survey{} // accepts the dates whose order is still open
 	for i := 0; i < len(m.files) && sampled < sampledDocuments; i++ {
 		err := m.readFile(ctx, i, o, &findings{}, func(_ transfer.Reader, r transfer.Record, _ error) error {
 			var fields map[string]json.RawMessage
@@ -90,7 +91,7 @@ func mayNotRead(err error) bool {
 
 // compareTypes shows the survey some of the table's documents.
 func (m *importer) compareTypes(ctx context.Context, survey *transfer.Survey) error {
-	if !m.options.Document || !survey.HasInferred() {
+	if !m.options.Document || !survey.CanCompare() {
 		return nil
 	}
 	_, err := m.sample(ctx, sampledDocuments, survey.Compare)
