@@ -128,7 +128,7 @@ func (w *guardedWriter) deleteByValue(ctx context.Context, txn *kv.Txn) (deleted
 		if errors.Is(err, ErrNotFound) {
 			return false, nil
 		}
-		if err != nil || !passesAll(w.t.conditionsAt(txn.If), row) {
+		if err != nil || !passesAll(w.t.conditionsAt(ctx, txn.If), row) {
 			return false, err
 		}
 		sortKey := base.BlobOf(row.SortKey)

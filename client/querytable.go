@@ -23,7 +23,7 @@ func (t *Table) queryTable() query.Table {
 	return query.Table{
 		Name: t.name, Layout: t.layout, Ask: t.askShard,
 		Describe: t.describeForQuery, Refresh: t.refreshRouting, ServerOf: t.leaderOf,
-		SealKey: t.sealKey,
+		Recheck: t.route.AwaitRecheck, SealKey: t.sealKey,
 	}
 }
 

@@ -156,29 +156,25 @@ var opTxn = opSpec{name: "txn", class: classWrite, write: true, once: true}
 // Commit carries it out. Servers of Apache
 // Pegasus answer ErrNotSupported.
 func (x *Txn) Commit(ctx context.Context) (TxnResult, error) {
-	return x.prepare().wait(ctx)
+	return x.prepare(ctx).wait(ctx)
 }
 
 // CommitAsync is Commit without waiting.
 func (x *Txn) CommitAsync(ctx context.Context) *Deferred[TxnResult] {
-	return x.prepare().async(ctx, x.t.c)
+	return x.prepare(ctx).async(ctx, x.t.c)
 }
 
-func (x *Txn) prepare() prepared[TxnResult] {
+func (x *Txn) prepare(ctx context.Context) prepared[TxnResult] {
 	if len(x.txn.Then)+len(x.txn.Else) == 0 {
 		x.err = cmp.Or[error](x.err, invalid(opTxn.name, x.t.name, "the transaction has no mutations"))
 	}
 	if x.err != nil {
 		return prepared[TxnResult]{err: x.err}
 	}
-	return prepareTxn(x.t, &opTxn, &x.txn, decodeTxn)
+	return prepareTxn(x.t, &opTxn, x.t.txnAt(ctx, &x.txn), decodeTxn)
 }
 
 func prepareTxn[T any](t *Table, spec *opSpec, txn *kv.Txn, decode func(*pendingCall, []byte) (T, error)) prepared[T] {
-	if kv.HasFilter(txn.If) {
-		txn = new(*txn)
-		txn.If = t.conditionsAt(txn.If)
-	}
 	request := &arion.TxnRequest{Txn: txn.AppendTo(make([]byte, 0, txn.Size()))}
 	p := prepare(t, spec, txn.Hash(), frame.RPCArionTxn, request, decode).living(kv.TTLsOf(txn))
 	p.op.c.level = txn.ReleaseLevel()

@@ -244,7 +244,7 @@ func outcomeAfter(err error) query.Outcome {
 
 func (w *guardedWriter) try(ctx context.Context, txn *kv.Txn) (held bool, _ error) {
 	deletes := txn.Then[0].Kind == kv.KindRemove
-	r, err := prepareTxn(w.t, w.spec, txn, decodeTxn).wait(ctx)
+	r, err := prepareTxn(w.t, w.spec, w.t.txnAt(ctx, txn), decodeTxn).wait(ctx)
 	switch {
 	case !errors.Is(err, ErrNotSupported):
 	case deletes:

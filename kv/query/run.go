@@ -35,6 +35,9 @@ type Table struct {
 	Describe func(context.Context) (Description, error)
 	// Refresh, if not nil, is called before a query is rejected because of its Description, which may be stale.
 	Refresh func(context.Context)
+	// Recheck, if not nil, is called before a query compares timestamps as text. It may briefly wait for a newer
+	// Description.
+	Recheck func(context.Context)
 	// ServerOf, if not nil, returns the server that is believed to lead the shard of a slot, or "" if that is
 	// unknown.
 	ServerOf func(slot uint16) string
@@ -185,6 +188,12 @@ func (r *Run) start(ctx context.Context, mode kv.SelectMode) error {
 	}
 	if err := r.describeAfresh(ctx); err != nil {
 		return err
+	}
+	if r.startsAsText() && r.table.Recheck != nil {
+		r.table.Recheck(ctx)
+		if err := r.describe(ctx); err != nil {
+			return err
+		}
 	}
 	if r.startsAsText() {
 		r.readAsText()

@@ -184,6 +184,11 @@ func TestTimesAcrossFinalization(t *testing.T) {
 		s.requireFeedSelects(asText)
 		s.requireReadsSelect(asText)
 		s.requireWritesSelect(asText)
+		idleReader, idleWriter := base.Connect().Table("readings"), base.Connect().Table("readings")
+		for _, idle := range []*client.Table{idleReader, idleWriter} {
+			_, err := idle.Get(ctx, readingsKey, []byte("a"))
+			require.NoError(t, err)
+		}
 		for _, line := range []string{
 			"index create readings by_time time(at)", "query readings --first_per_hash_key",
 			"query readings --scan --group_by time(at,'hour')",
@@ -213,6 +218,11 @@ func TestTimesAcrossFinalization(t *testing.T) {
 		s.requireReadsSelect(asInstants)
 		s.requireWritesSelect(asInstants)
 		assert.Equal(t, "edcb", s.queried(client.Query{Where: afterTen, OrderBy: []string{"at desc"}}))
+
+		time.Sleep(time.Minute) // simulated
+		assert.Equal(t, asInstants, timeScene{base, idleReader}.queried(client.Query{HashKey: readingsKey, Where: afterTen}))
+		_, err = idleWriter.Update(ctx, readingsKey, []byte("a"), client.Update{Set: "n = 6", If: afterTen})
+		require.ErrorIs(t, err, client.ErrConditionFailed)
 
 		s.shell("index create readings by_time time(at)")
 		assert.Equal(t, "abcde", s.queried(client.Query{Index: "by_time"}))
