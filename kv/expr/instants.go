@@ -125,6 +125,11 @@ func (n *node) asText() node {
 	return text
 }
 
+// ComparesTime reports whether any test of the filter compares the ith path of p with a timestamp.
+func (f *Filter) ComparesTime(p *Paths, i int) bool {
+	return f != nil && f.top.hasTest(func(test *node) bool { return test.timed() && test.path.equal(&p.list[i]) })
+}
+
 // BoundsTime reports whether every matching row satisfies a comparison of the ith path of p with a timestamp.
 func (f *Filter) BoundsTime(p *Paths, i int) bool {
 	return f.requires(func(test *node) bool { return test.timed() && test.path.equal(&p.list[i]) })

@@ -43,7 +43,7 @@ func (f *Filter) NarrowWith(p *Paths, hashKey []byte, forms TimeForms) Narrowing
 				longer = append(longer, Span{slices.Concat(s.From, in.From), slices.Concat(s.From, in.To)})
 			}
 		}
-		n.Spans, n.Times = longer, f.keyTest(p, i, forms)
+		n.Spans, n.Times = longer, f.KeyTest(p, i, forms)
 		n.Used++
 		loose := looseness(set)
 		if loose >= loosenessOfRanges {

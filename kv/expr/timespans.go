@@ -76,26 +76,31 @@ func (forms TimeForms) separator() byte {
 
 // keysOfSecond returns the keys of the timestamps within the second of t, in a clean path.
 func keysOfSecond(t instant, separator byte) Span {
-	text := t.appendText(nil)[:secondLen]
-	text[dateLen] = separator
-	return WithPrefix(appendTextPrefix(nil, text))
+	return WithPrefix(t.keyPrefix(secondLen, separator))
+}
+
+// keyPrefix returns the start of the index key of t in UTC, with the first n bytes of its text.
+func (t instant) keyPrefix(n int, separator byte) []byte {
+	key := t.appendText(append(make([]byte, 0, 32), byte(kindText)))
+	key[1+dateLen] = separator
+	return slices.Clip(key[:1+n])
 }
 
 // keysOfDays returns a span that contains every spelling of t. No zone is a whole day away from UTC.
 func keysOfDays(t instant) Span {
-	keysOfDay := func(second int64) Span {
-		return WithPrefix(appendTextPrefix(nil, instant{seconds: second}.appendText(nil)[:dateLen]))
-	}
+	day := func(second int64) []byte { return instant{seconds: second}.keyPrefix(dateLen, 'T') }
 	first, last := max(t.seconds-secondsPerDay, 0), min(t.seconds+secondsPerDay, endOfSeconds-1)
-	return Span{keysOfDay(first).From, keysOfDay(last).To}
+	return Span{day(first), WithPrefix(day(last)).To}
 }
 
 // timeInterval returns the keys that may satisfy a comparison with t, in a path that has the given forms.
 func timeInterval(o op, t instant, forms TimeForms) interval {
-	same := keysOfDays(t)
+	var same Span
 	separator := forms.separator()
 	if separator != 0 {
 		same = keysOfSecond(t, separator)
+	} else {
+		same = keysOfDays(t)
 	}
 	switch {
 	case o == opGreater:
@@ -120,9 +125,9 @@ type KeyTest struct {
 // maxEdges is the number of prefixes above which evaluating the tests is faster than comparing the prefixes.
 const maxEdges = 8
 
-// keyTest returns the KeyTest for the ith path of an index, or nil if that path needs none. A path with [*] has none,
+// KeyTest returns the KeyTest for the ith path of an index, or nil if that path needs none. A path with [*] has none,
 // because a query finds a record at its lowest key, which need not be the key of the matching element.
-func (f *Filter) keyTest(p *Paths, i int, forms TimeForms) *KeyTest {
+func (f *Filter) KeyTest(p *Paths, i int, forms TimeForms) *KeyTest {
 	if f == nil || p.list[i].wildcards() > 0 {
 		return nil
 	}
@@ -134,7 +139,7 @@ func (f *Filter) keyTest(p *Paths, i int, forms TimeForms) *KeyTest {
 	separator := t.forms.separator()
 	if separator != 0 && len(instants) <= maxEdges {
 		for _, edge := range instants {
-			t.edges = append(t.edges, keysOfSecond(edge, separator).From)
+			t.edges = append(t.edges, edge.keyPrefix(secondLen, separator))
 		}
 	}
 	return t
@@ -201,8 +206,11 @@ func (t *KeyTest) AppendTimeKey(dst, key []byte) []byte {
 	dst = append(append(dst, key[:1+secondLen]...), ".000000000Z\x00\x01"...)
 	text := dst[len(dst)-len("2031-03-02T10:00:00.000000000Z\x00\x01"):]
 	text[dateLen] = 'T'
-	nanos, _ := parseFraction(key, 1+secondLen)
-	putDigits(text[secondLen+1:][:len(nanosPerDecimal)], int64(nanos))
+	if fraction := key[1+secondLen:]; fraction[0] == '.' || fraction[0] == ',' {
+		for i := 1; i <= len(nanosPerDecimal) && isDigit(at(fraction, i)); i++ {
+			text[secondLen+i] = fraction[i]
+		}
+	}
 	return dst
 }
 

@@ -190,6 +190,7 @@ func (p *Plan) onlyHashKey() []byte {
 func (p *Plan) indexCandidate(x *setting.Index, shard Shard) *candidate {
 	hashKey := p.onlyHashKey()
 	c := &candidate{index: x, Narrowing: p.Where.Narrow(x.Fields.Paths, hashKey), forms: expr.AnyTimeForms}
+	c.byTime = p.ordersByTime(c)
 	p.narrowToSeconds(c, shard)
 	switch {
 	case hashKey == nil:
@@ -206,8 +207,8 @@ func (p *Plan) indexCandidate(x *setting.Index, shard Shard) *candidate {
 	}
 	paths := c.paths()
 	c.ordering = p.order.within(paths, c.Equal)
-	if c.has(needsSort) && p.ordersByTime(c) {
-		c.byTime, c.skip = true, len(c.Equal)
+	if c.byTime {
+		c.skip = len(c.Equal)
 	}
 	if c.Used == 0 && p.Index == "" && !slices.Contains(alwaysPresent, paths[0]) {
 		c.flags |= lacksMissing

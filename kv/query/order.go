@@ -50,8 +50,8 @@ func cutDirection(term string) (subject string, descending bool) {
 }
 
 // parseOrder parses the terms of Query.OrderBy, and sets s.Reverse to the direction of the resulting order.
-// It omits paths that the request restricts to a single value, and sorts a path with a time bound by time. It
-// returns nil if no order needs to be sent.
+// It omits paths that the request restricts to a single value, and sorts a path by time if the filter
+// compares it with a timestamp. It returns nil if no order needs to be sent.
 func parseOrder(terms []string, s *kv.Select) (*order, error) {
 	if len(terms) > MaxOrderPaths {
 		return nil, fmt.Errorf("an order can have at most %d paths", MaxOrderPaths)
@@ -70,14 +70,14 @@ func parseOrder(terms []string, s *kv.Select) (*order, error) {
 			return nil, fmt.Errorf("order by %.80q: %w", term, err)
 		case expr.Multivalued(path) > 0:
 			return nil, fmt.Errorf("order by %.80q: a path with [*] has no single value", term)
-		case slices.Equal(s.Where.Narrow(path, s.HashKey).Equal, []int{1}):
+		case !s.Where.BoundsTime(path, 0) && slices.Equal(s.Where.Narrow(path, s.HashKey).Equal, []int{1}):
 			continue
 		case texts == nil:
 			firstDescends = descending
 		case descending != firstDescends:
 			o.opposed |= 1 << len(texts)
 		}
-		if s.Where.BoundsTime(path, 0) {
+		if s.Where.ComparesTime(path, 0) {
 			o.instants |= 1 << len(texts)
 		}
 		texts = append(texts, path.Strings()[0])

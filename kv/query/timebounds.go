@@ -16,7 +16,7 @@ func timeOf(path string) string { return "time(" + path + ")" }
 // narrowToSeconds replaces the wide spans of a candidate if the shard's index allows it. The rest of the candidate
 // stays as it is, because all shards and pages must agree on the order.
 func (p *Plan) narrowToSeconds(c *candidate, shard Shard) {
-	if c.Times == nil || shard == nil {
+	if (c.Times == nil && !c.byTime) || shard == nil {
 		return
 	}
 	forms := shard.TimeForms(c.id())
@@ -24,20 +24,27 @@ func (p *Plan) narrowToSeconds(c *candidate, shard Shard) {
 	if c.formsPending {
 		return
 	}
+	if c.byTime && c.Used == len(c.Equal) { // the filter does not bound the ordered path, so the spans stay
+		c.Times, c.forms = p.Where.KeyTest(c.index.Fields.Paths, c.Used, forms), forms
+		return
+	}
 	narrow := p.Where.NarrowWith(c.index.Fields.Paths, p.onlyHashKey(), forms)
 	same := func(a, b expr.Span) bool { return a.Within(b) && b.Within(a) }
-	if narrow.Used == c.Used && slices.Equal(narrow.Equal, c.Equal) && !slices.EqualFunc(narrow.Spans, c.Spans, same) {
+	helps := c.byTime || !slices.EqualFunc(narrow.Spans, c.Spans, same)
+	if helps && narrow.Used == c.Used && slices.Equal(narrow.Equal, c.Equal) {
 		c.Spans, c.Times = narrow.Spans, narrow.Times
 		c.forms = forms
 	}
 }
 
-// ordersByTime reports whether the order begins with the instants of the candidate's ranged path. If the path is clean,
-// the index then has the records in the order of their seconds.
+// ordersByTime reports whether the order begins with the instants of the path that follows the candidate's equalities.
+// If the path is clean, the index then has the records in the order of their seconds.
 func (p *Plan) ordersByTime(c *candidate) bool {
-	ranged := c.Used - 1
-	return c.Times != nil && p.order.instants&1 != 0 && len(c.Equal) == ranged &&
-		p.order.paths.Strings()[0] == c.paths()[ranged]
+	if p.order == nil || p.order.instants&1 == 0 || (c.Used == 0 && p.Index == "") {
+		return false
+	}
+	paths, next := c.paths(), len(c.Equal)
+	return next < len(paths) && paths[next] == p.order.paths.Strings()[0] && p.Where.ComparesTime(p.order.paths, 0)
 }
 
 // indexAdvice describes the index that would provide an order.
@@ -50,7 +57,9 @@ func (o *order) indexAdvice() string {
 }
 
 // inTimeOrder reports whether a shard reads the candidate's records in the order of their seconds.
-func (c *candidate) inTimeOrder() bool { return c.byTime && c.Times.InTimeOrder() }
+func (c *candidate) inTimeOrder() bool {
+	return c.byTime && c.forms != expr.AnyTimeForms && c.Times.InTimeOrder()
+}
 
 // spansOfRanks restricts the spans of a candidate that is inTimeOrder to the seconds of a range of ranks.
 func (c *candidate) spansOfRanks(ranks expr.Span) (spans []expr.Span) {

@@ -88,13 +88,19 @@ func (m modelRecord) time() string {
 	return canonical
 }
 
-// boundedRank returns the text by which a string sorts under a time bound.
+// boundedRank returns the text by which a value sorts if the filter compares it with a timestamp.
 func (m modelRecord) boundedRank() string {
-	text, _ := m.at.(string)
-	if _, isTimestamp := timemodel.Parse(text); isTimestamp {
-		return m.time()
+	text, isText := m.at.(string)
+	_, isTimestamp := timemodel.Parse(text)
+	switch {
+	case m.at == nil:
+		return ""
+	case !isText:
+		return "number"
+	case isTimestamp:
+		text = m.time()
 	}
-	return text
+	return "text " + text
 }
 
 func sortedBy(records []modelRecord, rank func(modelRecord) string) []modelRecord {
@@ -134,15 +140,22 @@ func TestGeneratedTimeQueriesAgreeWithModel(t *testing.T) {
 				q.Limit = 0
 				require.Equal(t, len(want), tb.count(q), "%+v", q)
 			}
+			if comparesTime(test) {
+				checkTimeOrders(tb, records, test, 2+random.IntN(20))
+			}
 			one := g.Comparison()
 			want = sortKeysOf(records, func(m modelRecord) bool { return one.Holds(m.at, true) })
 			require.ElementsMatch(t, want, tb.pages(query.Query{Where: one.Text("all[*]"), Limit: 9}, nil).keys, one)
-			if _, bounded := timemodel.Parse(one.Constants[0]); bounded {
-				checkTimeOrders(tb, records, one, 2+random.IntN(20))
-			}
 		}
 		checkTimeFunction(tb, sortedBy(records, modelRecord.time), g.Comparison().Constants[0])
 	}
+}
+
+func comparesTime(test timemodel.Test) bool {
+	return slices.ContainsFunc(test.Parts, comparesTime) || slices.ContainsFunc(test.Constants, func(c string) bool {
+		_, isTimestamp := timemodel.Parse(c)
+		return isTimestamp
+	})
 }
 
 func checkTimeOrders(tb *table, records []modelRecord, test timemodel.Test, limit int) {
@@ -152,7 +165,7 @@ func checkTimeOrders(tb *table, records []modelRecord, test timemodel.Test, limi
 		"$hash_key = 'h1' and ": func(m modelRecord) bool { return m.hashKey == "h1" },
 	} {
 		want := sortKeysOf(records, func(m modelRecord) bool { return keep(m) && test.Holds(m.at, true) })
-		q := query.Query{Where: prefix + test.Text("at"), OrderBy: []string{"at"}, Limit: limit}
+		q := query.Query{Where: prefix + "(" + test.Text("at") + ")", OrderBy: []string{"at"}, Limit: limit, Scan: true}
 		require.Equal(tb.t, want, tb.pages(q, nil).keys, "%+v", q)
 		slices.Reverse(want)
 		q.OrderBy = []string{"at desc"}
@@ -325,6 +338,44 @@ func TestOtherStringsKeepTheirOrderUnderATimeBound(t *testing.T) {
 		slices.Reverse(values)
 		require.Equal(t, values, tb.pages(q, nil).keys)
 	}
+}
+
+func TestOrderFollowsInstantsUnderAnyComparisonWithATimestamp(t *testing.T) {
+	values := []string{"2032-05-01T09:00+02:00", "2032-05-01T08:00Z", "2032-05-01T04:00-05:00", "never"}
+	tb := newTimeTable(t, 2, "at", "g at")
+	for _, at := range values {
+		tb.store([]modelRecord{{at, at, 0, at}})
+	}
+	tb.scanForms(always)
+	for _, where := range []string{"at != ?", "not (at < ?)", "not (at in (?))", "g = 0 or at = ?", "g = 0 and at != ?"} {
+		for _, index := range []string{"", "at", "g at"} {
+			q := query.Query{Where: where, Args: []any{firstMeasurement}, OrderBy: []string{"at"}, Limit: 3}
+			q.Index, q.Scan = index, true
+			require.Equal(t, values, tb.pages(q, nil).keys, "%+v", q)
+		}
+	}
+}
+
+func TestCleanIndexGivesTheOrderWithoutABound(t *testing.T) {
+	tb := newTimeTable(t, 1, "at", "$hash_key at")
+	tb.measure(2000, time.RFC3339)
+	tb.scanForms(always)
+	for _, q := range []query.Query{
+		{Where: "at != ?", Index: "at"}, {Where: "exists(at) and at != ?"}, {Where: "at != ?", HashKey: []byte("d0")},
+	} {
+		q.Args, q.OrderBy, q.Limit = []any{firstMeasurement}, []string{"at"}, 5
+		page := tb.page(q)
+		require.Len(t, page.keys, 5)
+		require.Less(t, page.examined, 15, "%+v", q)
+	}
+}
+
+func TestQueryOfAnIdleClientSeesTheFinalization(t *testing.T) {
+	tb := newTimeTable(t, 1, "at")
+	tb.store([]modelRecord{{"h", "late", 0, "2032-03-01 10:00:00"}})
+	tb.description.Level = release.Times.Level() - 1
+	tb.Recheck = func(context.Context) { tb.description.Level = release.Times.Level() }
+	require.Equal(t, []string{"late"}, tb.page(query.Query{Where: `at > "2032-03-01T00:00Z"`}).keys)
 }
 
 func TestChangeOfAnIdleClientSeesTheFinalization(t *testing.T) {

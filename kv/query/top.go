@@ -58,11 +58,13 @@ func (t *topList) limit() {
 // trim sorts the rows, and keeps rows from the start of the list until maxRows or maxBytes is reached. It
 // discards the remaining rows.
 func (t *topList) trim() {
-	slices.SortFunc(t.rows, func(a, b kv.Row) int { return bytes.Compare(a.Key, b.Key) })
-	// A record that has moved in the index may have been read twice.
-	t.rows = slices.CompactFunc(t.rows, func(a, b kv.Row) bool { return bytes.Equal(a.Key, b.Key) })
-	if t.reverse {
-		slices.Reverse(t.rows)
+	if !t.inOrder() {
+		slices.SortFunc(t.rows, func(a, b kv.Row) int { return bytes.Compare(a.Key, b.Key) })
+		// A record that has moved in the index may have been read twice.
+		t.rows = slices.CompactFunc(t.rows, func(a, b kv.Row) bool { return bytes.Equal(a.Key, b.Key) })
+		if t.reverse {
+			slices.Reverse(t.rows)
+		}
 	}
 	kept := 0
 	for t.bytes = 0; kept < min(len(t.rows), t.maxRows) && t.bytes < t.maxBytes; kept++ {
@@ -72,6 +74,17 @@ func (t *topList) trim() {
 		t.rows, t.dropped = slices.Delete(t.rows, kept, len(t.rows)), true
 		t.ranks = t.ranks.And(startingAt(t.rows[kept-1].Key, !t.reverse))
 	}
+}
+
+// inOrder reports whether the rows are distinct and sorted, as they usually are if shards read by seconds.
+func (t *topList) inOrder() bool {
+	for i := 1; i < len(t.rows); i++ {
+		order := bytes.Compare(t.rows[i-1].Key, t.rows[i].Key)
+		if order == 0 || (order > 0) != t.reverse {
+			return false
+		}
+	}
+	return true
 }
 
 // topReducer builds a top list on a shard. It discards rows only to enforce the row limit. When the byte
