@@ -9,7 +9,7 @@ var (
 	AmbiguousHeader = DefineRefusal("ambiguous-header",
 		"The header looks like data, or another line could be the header.")
 	AmbiguousNumber = DefineRefusal("ambiguous-number",
-		"The cells of a column do not show how to read a number such as 1.200 or 1,250.")
+		"The cells of a column do not show how to read a number such as 1.200, or a date such as 04/02/2035.")
 	ColumnNotFound = DefineRefusal("column-not-found",
 		"A flag names a field that no row has.")
 	DuplicateKey = DefineRefusal("duplicate-key",
@@ -27,7 +27,7 @@ var (
 	TableFormat = DefineRefusal("table-format",
 		"The files belong to a Delta Lake, Iceberg or Hudi table, and may contain deleted or outdated rows.")
 	TypeConflict = DefineRefusal("type-conflict",
-		"An inferred type differs from the type of that field in the table's documents.")
+		"A column's inferred type, or the case of its name, differs from that in the table's documents.")
 	WholeDataFrame = DefineRefusal("whole-data-frame",
 		"The file is one JSON object that holds a whole data frame.")
 )

@@ -296,7 +296,7 @@ func (h *handles) resetRecords() {
 func (h *handles) dumpRecords() (dump string) {
 	for _, name := range []string{"h", "other"} {
 		for row, err := range h.records.Scan([]byte(name), client.Range{}, client.ScanOptions{Expiry: true}).Rows(h.ctx) {
-			dump += fmt.Sprintf("%s\n", granted(row, err))
+			dump += rowLines(granted(row, err))
 		}
 	}
 	return dump

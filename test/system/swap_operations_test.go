@@ -129,7 +129,7 @@ func scanPages(reverse bool, next func(*client.Scanner) (*client.Scanner, error)
 			if err != nil {
 				return output, err
 			}
-			output += fmt.Sprintf("%s", rows)
+			output += rowLines(rows...)
 			s, err = next(s)
 			require.NoError(tr.t, err)
 		}
@@ -353,4 +353,12 @@ func readRedisReply(replies *bufio.Reader) (output string, _ error) {
 		}
 	}
 	return output, nil
+}
+
+// rowLines formats each row as one line, with its keys and value as text.
+func rowLines(rows ...client.Row) (lines string) {
+	for _, r := range rows {
+		lines += fmt.Sprintf("{%s %s %s %s}\n", r.HashKey, r.SortKey, r.Value, r.Expires)
+	}
+	return lines
 }
