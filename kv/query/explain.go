@@ -30,7 +30,17 @@ func (r *Run) Explain(ctx context.Context) (Explanation, error) {
 	if err := r.drain(ctx, nil); err != nil {
 		return Explanation{}, err
 	}
-	return Explanation{Index: r.Index, Reason: r.reason, Order: r.describeOrder(), Shards: len(r.shards)}, nil
+	return Explanation{Index: r.Index, Reason: r.describeReason(), Order: r.describeOrder(), Shards: len(r.shards)}, nil
+}
+
+// noIndexFits begins the reason for a scan of the whole table.
+const noIndexFits = "no ready index fits the filter, so every record is read"
+
+func (r *Run) describeReason() string {
+	if r.firsts && strings.HasPrefix(r.reason, noIndexFits) {
+		return "each hash key is read only up to its first matching record"
+	}
+	return r.reason
 }
 
 func (r *Run) describeOrder() string {
@@ -60,7 +70,7 @@ func (p *Plan) reasonFor(c *candidate, declared []setting.Index) string {
 	case c.index == nil && p.hashKeys != nil:
 		return "only the records of the named hash keys are read"
 	case c.index == nil:
-		return strings.TrimSuffix("no ready index fits the filter, so every record is read; "+p.advice(declared), "; ")
+		return strings.TrimSuffix(noIndexFits+"; "+p.advice(declared), "; ")
 	case p.Index != "":
 		return "the query names the index; " + c.describe()
 	case c.displaced == nil:

@@ -65,6 +65,9 @@ func (s *Session) completeStatement(lead []string, text string) (candidates []st
 		return nil
 	}
 	kind, last := strings.ToLower(lead[len(lead)-1]), tokenAtEnd.FindString(text)
+	if kind == "rename" || kind == "remove" {
+		kind = "set"
+	}
 	before := strings.TrimSuffix(text, last)
 	tokens := sqlToken.FindAllString(kind+" "+strings.ToLower(MaskQuoted(before)), -1)
 	words, fields := expectedAfter(tokens)

@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -92,9 +94,41 @@ func (p *Parameters) checkShifts(u *expr.Update, err error) (*expr.Update, error
 // SyntaxAdvice is the advice for an expression that cannot be parsed.
 const SyntaxAdvice = "help query shows the syntax of filters, and help update the syntax of updates"
 
-// adviseOnSyntax returns the advice for a syntax error. It gives specific advice if the user escaped a quote
-// by doubling it, as in SQL.
-func adviseOnSyntax(err error) string {
+// NowAdvice begins the advice for a filter that calls now().
+const NowAdvice = "a filter cannot use now(), so write the time, or pass it with ? and --arg"
+
+var (
+	callOfNow    = regexp.MustCompile(`(?i)\bnow\s*\(`)
+	questionMark = regexp.MustCompile(`([-+]=?\s*)?\?`)
+	durationText = regexp.MustCompile(`^(\d+(\.\d+)?(ms|[smhdw]))+$`)
+)
+
+// inlineDurations replaces each ? that is added or subtracted with its argument, if that is a duration such as 7d. The
+// argument would otherwise be a string, which is never valid there. It also returns the remaining arguments.
+func inlineDurations(text string, args []any) (_ string, rest []any) {
+	places := questionMark.FindAllStringIndex(MaskQuoted(text), -1)
+	if len(places) != len(args) { // a quote is not closed
+		return text, args
+	}
+	var out strings.Builder
+	copied := 0
+	for i, at := range places {
+		if arg, _ := args[i].(string); at[1]-at[0] > 1 && durationText.MatchString(arg) {
+			out.WriteString(text[copied:at[1]-1] + arg + " ")
+			copied = at[1]
+		} else {
+			rest = append(rest, args[i])
+		}
+	}
+	return out.String() + text[copied:], rest
+}
+
+// adviseOnSyntax returns the advice for a syntax error. It gives specific advice for two habits from SQL: now() in a
+// filter, and a quote that is escaped by doubling it.
+func adviseOnSyntax(written writtenExpression, err error) string {
+	if written.isFilter && callOfNow.MatchString(MaskQuoted(written.text)) {
+		return fmt.Sprintf("%s; an hour ago was %q", NowAdvice, time.Now().Add(-time.Hour).UTC().Format(time.RFC3339))
+	}
 	e, ok := errors.AsType[*expr.SyntaxError](err)
 	if ok && e.Offset > 0 && strings.HasPrefix(e.Text[e.Offset-1:], "''") {
 		return `escape a quote inside a string as \', as in 'O\'Brien'`
@@ -115,9 +149,13 @@ func parseExpression[T any](
 	if n > len(p.left) {
 		return nil, Usagef(place + " has a ? placeholder without a value; pass one --arg per placeholder")
 	}
-	parsed, err := parser(text, p.left[:n]...)
+	args := p.left[:n]
+	if !written.isFilter {
+		text, args = inlineDurations(text, args)
+	}
+	parsed, err := parser(text, args...)
 	if p.left = p.left[n:]; err != nil {
-		return nil, &UsageError{Text: place + ": " + err.Error(), Try: adviseOnSyntax(err)}
+		return nil, &UsageError{Text: place + ": " + err.Error(), Try: adviseOnSyntax(written, err)}
 	}
 	return parsed, nil
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -130,6 +131,9 @@ func interrupted(err error, verb string) render.Failure {
 	return f
 }
 
+// retainedSince finds the earliest possible start in a shard's refusal to start a change feed at a time.
+var retainedSince = regexp.MustCompile(`retains its changes only since (\S+),`)
+
 // failureOfCall describes a failed record operation. An unknown outcome overrides every other exit status, so
 // that a script does not assume that the write is safe to retry.
 func failureOfCall(e *client.Error) render.Failure {
@@ -143,6 +147,9 @@ func failureOfCall(e *client.Error) render.Failure {
 	}
 	if e.Code == code.HandlerNotFound && e.Node == "" {
 		f.Try = NotMeta
+	}
+	if since := retainedSince.FindStringSubmatch(f.Cause); since != nil && errors.Is(e, client.ErrChangesLost) {
+		f.Try = "give a time from " + since[1] + " on, or the word oldest for all retained changes"
 	}
 	if e.Code == code.NotImplemented && isTransaction(e) {
 		f.Try = "cluster versions shows the release level, and the version of each server"

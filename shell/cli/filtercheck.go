@@ -51,8 +51,9 @@ type filterCheck struct {
 	query   client.Query
 	where   *expr.Filter
 	terms   []expr.Term
-	update  *expr.Update // nil for a delete
-	updated []string     // the paths that the update changes
+	update  *expr.Update   // nil for a delete
+	updated []string       // the paths that the update changes
+	actions []*expr.Update // each action of the update by itself
 	// brief limits each search to one short page. It is for reads, which must not become much slower.
 	brief bool
 	inUse map[string]bool // the results of isInUse
@@ -98,7 +99,7 @@ func (c *Run) CheckChange(ctx context.Context, q client.Query, update *expr.Upda
 	}
 	f := c.newFilterCheck(q)
 	if update != nil {
-		f.update, f.updated = update, update.Targets()
+		f.setUpdate(update)
 	}
 	f.checkNegations(ctx)
 	f.checkTimes(ctx)
@@ -121,7 +122,7 @@ func (c *Run) CheckChange(ctx context.Context, q client.Query, update *expr.Upda
 	return nil
 }
 
-// CheckUpdate returns a Refusal if an update of one record would add another spelling of one of its fields.
+// CheckUpdate returns a Refusal if an update of one record misspells one of its fields.
 func (c *Run) CheckUpdate(ctx context.Context, t *client.Table, hashKey, sortKey []byte, update *expr.Update) error {
 	if asWritten, err := c.isAsWritten(); asWritten || err != nil {
 		return err
@@ -134,7 +135,7 @@ func (c *Run) CheckUpdate(ctx context.Context, t *client.Table, hashKey, sortKey
 		return nil //nolint:nilerr // see above
 	}
 	f := c.newFilterCheck(client.Query{HashKey: hashKey})
-	f.updated = update.Targets()
+	f.setUpdate(update)
 	record := expr.Row{HashKey: hashKey, SortKey: sortKey, Value: value}
 	f.checkTargetsIn(ctx, record, slices.Concat(f.updated, update.Sources()))
 	return cmp.Or(f.err, c.refuse(f.found...))

@@ -170,7 +170,7 @@ func (f *filterCheck) checkTargetsIn(ctx context.Context, r expr.Row, paths []st
 			return true
 		}
 	}
-	return false
+	return f.checkSourcesIn(ctx, r, known)
 }
 
 // respelling looks for a known path that equals the given path except for letter case, word separators, or the table's

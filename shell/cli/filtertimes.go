@@ -22,7 +22,15 @@ var (
 	// roughBound matches bounds that are not full dates but are reasonable for a time field: a year, a month,
 	// or a string such as ~ that sorts before or after all times.
 	roughBound = regexp.MustCompile(`^(\d{4}(-[01]?$|-\d\d|[^-/.\d])|(\d{1,4}|0+|9+|\pL|[zZ]+|[^\pL\pN]*)$)`)
+	// endOfPeriod matches hour 24 and leap seconds. ISO 8601 allows both, and they sort correctly as text.
+	endOfPeriod = regexp.MustCompile(`[T ](24:00(:00)?|23:59:60)([^:]|$)`)
 )
+
+// isTimeless reports whether a bound makes no sense for stored times.
+func isTimeless(bound string) bool {
+	isInvalid := isoTime.MatchString(bound) && !IsTime(endOfPeriod.ReplaceAllString(bound, "T00:00:00$3"))
+	return isInvalid || !roughBound.MatchString(bound)
+}
 
 // spelledTime is a time together with the format in which it was written. A time without a zone is treated as
 // UTC.
@@ -54,6 +62,12 @@ func parseSpelledTime(text string) (t spelledTime, ok bool) {
 	var err error
 	t.Time, err = time.ParseInLocation(t.layout, text, time.UTC)
 	return t, err == nil
+}
+
+// ParseTime parses an ISO 8601 date or time. Without a zone, it is in UTC.
+func ParseTime(text string) (_ time.Time, ok bool) {
+	t, ok := parseSpelledTime(text)
+	return t.Time, ok
 }
 
 // IsTime reports whether text is an ISO 8601 date or time.
@@ -191,11 +205,12 @@ func (f *filterCheck) checkBound(ctx context.Context, position int, bound spelle
 	return true
 }
 
-// checkTimelessBounds looks for a stored time that is selected through a bound such as "now" or "3/2/2024".
+// checkTimelessBounds looks for a stored time that is selected through a bound such as "now", "3/2/2024" or
+// "2024-13-01".
 func (f *filterCheck) checkTimelessBounds(ctx context.Context) {
 	for i, term := range f.terms {
 		at := slices.IndexFunc(term.Comparisons, func(c expr.Comparison) bool {
-			return c.Operator != "=" && !roughBound.MatchString(c.Text)
+			return c.Operator != "=" && isTimeless(c.Text)
 		})
 		if at < 0 {
 			continue
@@ -210,8 +225,11 @@ func (f *filterCheck) checkTimelessBounds(ctx context.Context) {
 			// The field may hold words, such as "never", beside its times.
 			equal, err := expr.ParseFilter(term.Path+" = ?", bound)
 			if err != nil || !f.anyRecord(ctx, equal.String()) {
-				f.found = append(f.found, warn.TimeFormat.Newf(
-					"%q is not a time like the stored %q; write it in that format", bound, stored[first]))
+				w := warn.TimeFormat.Newf("%q is not a time like the stored %q; write it in that format", bound, stored[first])
+				if isoTime.MatchString(bound) {
+					w = warn.TimeFormat.Newf("%q is not a valid time, but is compared with the stored %q", bound, stored[first])
+				}
+				f.found = append(f.found, w)
 			}
 			break
 		}

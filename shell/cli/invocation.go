@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -281,6 +282,9 @@ func (c *Run) DecodeArgs(to ...*[]byte) (err error) {
 // Seconds parses a TTL; see duration.TTL.
 func Seconds(name, text string) (time.Duration, error) {
 	d, ok := duration.TTL(text)
+	if long, err := duration.Parse(text); !ok && err == nil && long > math.MaxInt32*time.Second {
+		return 0, Usagef(fmt.Sprintf("%s is %q; give at most %dd, which is 68 years", name, text, math.MaxInt32/86400))
+	}
 	if !ok {
 		return 0, Usagef(fmt.Sprintf("%s is %q; give seconds, or a duration such as 90s, 15m, 2h, 7d or 4w", name, text))
 	}

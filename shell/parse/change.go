@@ -16,22 +16,27 @@ import (
 // statement: "set" is then a sort key, and "from" is a table name.
 func ChangeLead(words []string) int {
 	is := func(n int, word string) bool { return n < len(words) && strings.EqualFold(words[n], word) }
+	isThird := func(word string) bool { return is(2, word) }
 	switch {
 	case is(0, "delete") && is(1, "from"):
 		return 2
-	case is(0, "update") && is(2, "set") && maybeTable.MatchString(words[1]):
+	case is(0, "update") && slices.ContainsFunc(updateKeywords, isThird) && maybeTable.MatchString(words[1]):
 		return 3
 	}
 	return 0
 }
+
+// updateKeywords lists the words that can follow the table in the lead of an update.
+var updateKeywords = []string{"set", "rename", "remove"}
 
 var (
 	maybeTable = regexp.MustCompile(`^[^-\s]\S*$`)
 	// leadGap matches the comments and line breaks that may separate the opening words of a statement.
 	leadGap = regexp.MustCompile(`^([ \t\r]*(` + comment + `|#[^\n]*)?(\n|$))+`)
 	// restOfUpdate matches a line that starts with the table name of an update statement.
-	restOfUpdate = regexp.MustCompile(`(?i)^[ \t]*[^-\s;][^\s;]*([ \t\r]*((?m:$)|#|--+\s)|[ \t]+set(\s|$))`)
-	leadKeyword  = regexp.MustCompile(`(?i)^[ \t]*(set|from)(\s|$)`)
+	restOfUpdate = regexp.MustCompile(`(?i)^[ \t]*[^-\s;][^\s;]*` +
+		`([ \t\r]*((?m:$)|#|--+\s)|[ \t]+(set|rename|remove)(\s|$))`)
+	leadKeyword = regexp.MustCompile(`(?i)^[ \t]*(set|rename|remove|from)(\s|$)`)
 
 	// fieldLine matches a line that starts with an assignment or a condition.
 	fieldLine = regexp.MustCompile(`(?i)^[ \t]*\w+[ \t]+` +
@@ -46,7 +51,9 @@ func (r *statementReader) follows(word string) bool {
 	return strings.EqualFold(r.lead[max(len(r.lead)-len(word), 0):], word)
 }
 
-func (r *statementReader) isChange() bool { return r.follows("set") || r.follows("from") }
+func (r *statementReader) isUpdate() bool { return slices.ContainsFunc(updateKeywords, r.follows) }
+
+func (r *statementReader) isChange() bool { return r.isUpdate() || r.follows("from") }
 
 // changeContinues reports whether the next line continues an update or delete statement, even though the line
 // may look like a command. A field can have the same name as a command, such as "count" or "version". If the
@@ -55,7 +62,7 @@ func (r *statementReader) changeContinues(next string) bool {
 	if r.last == "" || !r.isChange() {
 		return false
 	}
-	assigning := r.follows("set") && !slices.ContainsFunc(Texts(r.words), anyWhere.MatchString)
+	assigning := r.isUpdate() && !slices.ContainsFunc(Texts(r.words), anyWhere.MatchString)
 	return lastWhere.MatchString(r.last) || fieldLine.MatchString(next) || (assigning && furtherSet.MatchString(next))
 }
 

@@ -138,7 +138,7 @@ func (r *statementReader) abridge() string {
 	text := "select x"
 	if r.follows("from") {
 		text = "delete from x"
-	} else if r.follows("set") {
+	} else if r.isUpdate() {
 		text = "update x set x"
 	}
 	if slices.ContainsFunc(Texts(r.words), anyWhere.MatchString) {

@@ -11,7 +11,7 @@ var (
 	MissingField = DefineRefusal("missing-field",
 		"A change would select a record only because the record lacks a field.")
 	MisspeltField = DefineRefusal("misspelt-field",
-		"An update would add a field that is another spelling of an existing field.")
+		"An update would add or read a field that is another spelling of an existing field.")
 	PartialResult = DefineRefusal("partial-result",
 		"`--sort` or `--like` would apply only to the rows before the limit.")
 	ShiftedPositions = DefineRefusal("shifted-positions",

@@ -20,7 +20,7 @@ import (
 )
 
 const starts = "now, oldest (the oldest retained change), copy (all existing records), " +
-	"a time such as 2026-12-17T15:04:05Z, or an age such as 2h"
+	"a time such as 2026-12-17T15:04:05Z, a date in UTC, or an age such as 2h"
 
 func addStartFlag(f *pflag.FlagSet, name string, preset client.GroupStart, purpose string) {
 	f.String(name, string(preset), purpose+": "+starts)
@@ -107,6 +107,8 @@ var adviceByState = map[string]string{
 func startFlag(c *cli.Run, flag string) (client.GroupStart, error) {
 	start := client.GroupStart(c.FlagText(flag))
 	if at, err := c.Moment(flag); err == nil {
+		start = client.StartAt(at)
+	} else if at, ok := cli.ParseTime(c.FlagText(flag)); ok && at.Unix() >= 0 {
 		start = client.StartAt(at)
 	}
 	if start.Check() != nil {

@@ -24,7 +24,8 @@ const (
 )
 
 var (
-	updateClauses = regexp.MustCompile(`(?is)^\s*(?P<table>\S+)\s+set\b(?P<set>.*?)` + lastClauses)
+	updateClauses = regexp.MustCompile(`(?is)^\s*(?P<table>\S+)\s+` +
+		`(?:set\b(?P<set>.*?)|(?P<set>(?:rename|remove)\b.*?))` + lastClauses)
 	deleteClauses = regexp.MustCompile(`(?is)^\s*from\b(?P<table>.*?)` + lastClauses)
 )
 
@@ -36,10 +37,10 @@ var unsupportedInChanges = []sqlFeature{
 	{`\s(order\s+by|offset)\s`, "order by or offset in an update or delete", "select the records with a WHERE clause"},
 }
 
-// updatesAll reports whether an update statement has no where clause.
-func updatesAll(statement string) bool {
+// mayNeedConfirmation reports whether an update statement has no where clause, or may make records expire.
+func mayNeedConfirmation(statement string) bool {
 	clause, err := splitClauses(updateClauses, updateForm, statement)
-	return err == nil && clause["where"] == ""
+	return err == nil && (clause["where"] == "" || strings.Contains(cli.MaskQuoted(clause["set"]), expr.ExpiresPath))
 }
 
 func runChangeStatement(ctx context.Context, c *cli.Run, clauses *regexp.Regexp, form string) error {

@@ -133,7 +133,7 @@ func changeWhere(ctx context.Context, c *cli.Run, where string, ch change) error
 		return err
 	}
 	noteNamedIndex(c)
-	if allowed, err := ch.approve(c, t, q); !allowed {
+	if allowed, err := ch.approve(ctx, c, t, q); !allowed {
 		return c.BlameModel(ctx, cli.ModelRecords, err)
 	}
 	bar, pace := c.Progress("records"), c.Pace()
@@ -157,13 +157,20 @@ func changeWhere(ctx context.Context, c *cli.Run, where string, ch change) error
 }
 
 // approve reports whether the change may proceed. In a dry run, it prints the plan and returns false. A delete,
-// or an update without a filter, needs confirmation.
+// an update without a filter, and an update that makes records expire at once need confirmation.
 //
 // For the confirmation prompt, approve counts the matching records. This also binds the handle t to the table
 // that was counted. If another table takes over the name afterwards, the change cannot affect that other table.
-func (ch change) approve(c *cli.Run, t *client.Table, q client.Query) (bool, error) {
+func (ch change) approve(ctx context.Context, c *cli.Run, t *client.Table, q client.Query) (bool, error) {
 	dry := c.FlagOn("dry_run")
-	if !dry && !c.Deletes && !ch.unfiltered {
+	var expiring int
+	if isAgreed := c.Session.Allow == nil && (c.Session.Yes || c.FlagOn("yes")); ch.actions != nil && (dry || !isAgreed) {
+		var err error
+		if expiring, err = c.CountExpiring(ctx, q, ch.actions); err != nil {
+			return false, err
+		}
+	}
+	if !dry && !c.Deletes && !ch.unfiltered && expiring == 0 {
 		return true, nil
 	}
 	plan := cli.Plan{
@@ -172,6 +179,9 @@ func (ch change) approve(c *cli.Run, t *client.Table, q client.Query) (bool, err
 	}
 	if ch.unfiltered && !slices.ContainsFunc([]string{"hash_key", "prefix", "index", "limit", "cursor"}, c.Flags.Changed) {
 		plan.Act = fmt.Sprintf("%s all records of table %s", ch.verb, cli.Quoted(t.Name()))
+	}
+	if expiring > 0 {
+		plan.Act += ", and delete " + plural.Count(expiring, "record") + " whose new expiry has passed"
 	}
 	if dry || c.Session.Interactive && c.Session.Enabled && !c.FlagOn("yes") {
 		result, err := ch.run(t, q, client.BulkOptions{DryRun: true})

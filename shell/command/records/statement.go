@@ -2,6 +2,7 @@ package records
 
 import (
 	"cmp"
+	"errors"
 	"regexp"
 	"slices"
 	"strconv"
@@ -57,6 +58,9 @@ var unsupportedInSelect = []sqlFeature{
 // the given unsupported SQL features, it returns an error that names the feature. Otherwise it returns err. Call
 // it only after parsing has failed, because the keywords of these features are also valid field names.
 func explainUnsupportedSQL(features []sqlFeature, text string, err error) error {
+	if usage, ok := errors.AsType[*cli.UsageError](err); ok && strings.HasPrefix(usage.Try, cli.NowAdvice) {
+		return err
+	}
 	for _, feature := range features {
 		if regexp.MustCompile("(?i)" + feature.pattern).MatchString(cli.MaskQuoted(text)) {
 			return &cli.UsageError{Text: "Arion has no " + feature.what + " (" + err.Error() + ")", Try: feature.try}

@@ -17,6 +17,7 @@ import (
 
 const updateHelp = `update <hash_key> <sort_key> changes one record; update [table] --where changes all matches.
 SQL syntax: ` + updateForm + `. Without where, it asks for confirmation.
+A statement may begin with rename or remove instead of set.
 changes (applied atomically and in order; everything else is unchanged):
   --set 'status = "paid", address.city = ?, payments += 1, stock -= 2, seen = if_not_exists(seen, 0)'
   --set 'copy = $value.total, net = total / 1.2, peak = max(peak, load), $expires = time(at) + 30d'
@@ -35,7 +36,7 @@ func UpdateVerbs() []cli.Verb {
 			"update customer:17 profile --set 'visits += 1' --append '? to tags' --arg new --create --show\n" +
 			`update temp set assignee = "eve" where assignee = "bob" --dry-run`,
 		Max: 2, Flags: updateFlags, Writes: true, Run: runUpdate, Related: []string{"query", "transaction"},
-		Confirms:  updatesAll,
+		Confirms:  mayNeedConfirmation,
 		ShowsRows: func(c *cli.Run) bool { return c.FlagOn("show") },
 	}}
 }
@@ -51,7 +52,7 @@ func updateFlags(f *pflag.FlagSet) {
 	changeWhereFlags(f)
 	f.String("cursor", "", "resume an interrupted --where update from the cursor that it printed")
 	cli.DryRunFlag(f)
-	f.Bool("yes", false, "skip the confirmation, which is needed only for a statement without a where clause")
+	f.Bool("yes", false, "skip the confirmation of a statement without where, or of an expiry that has passed")
 	f.Bool("create", false, "if the record does not exist, create it, starting from {}")
 	createTTLFlag(f)
 	f.Bool("show", false, "show the new value")
