@@ -5,6 +5,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/test/fakekv"
 )
 
 func TestImportInfersTypesOfWholeColumns(t *testing.T) {
@@ -36,7 +39,8 @@ func TestGeneratedKeysKeepEveryRowOnce(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.write("x.csv", "id,n\n"+strings.Repeat("1,2\n", 100))
 		const line = "import x.csv --document --generate_keys --types text -b 7"
-		require.Contains(t, s.ok(line+s.interrupt(line)), "the keys are generated")
+		resume := s.interruptAt(fakekv.Match{RPC: frame.RPCPut, Table: "temp", Partition: 4}, line)
+		require.Contains(t, s.ok(line+resume), "the keys are generated")
 		s.ok(line)
 		require.Equal(t, 100, s.kv.Len("temp"))
 

@@ -23,9 +23,16 @@ import (
 // interrupt lets a command fail at the last partition of temp, and gives the flag with which it goes on.
 func (s *testShell) interrupt(line string) (resume string) {
 	s.t.Helper()
-	defer s.kv.Script(fakekv.Match{Table: "temp", Partition: 4}, 0, fakekv.Action{Error: "ERR_DISK_INSUFFICIENT"}).Remove()
-	resume = regexp.MustCompile(` --resume \S+`).FindString(s.ends(ExitBusy, line))
-	require.NotEmpty(s.t, resume)
+	return s.interruptAt(fakekv.Match{Table: "temp", Partition: 4}, line)
+}
+
+// interruptAt is like interrupt, but only the requests that match fail.
+func (s *testShell) interruptAt(match fakekv.Match, line string) (resume string) {
+	s.t.Helper()
+	defer s.kv.Script(match, 0, fakekv.Action{Error: "ERR_DISK_INSUFFICIENT"}).Remove()
+	output := s.ends(ExitBusy, line)
+	resume = regexp.MustCompile(` --resume \S+`).FindString(output)
+	require.NotEmpty(s.t, resume, output)
 	return resume
 }
 
