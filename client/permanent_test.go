@@ -143,7 +143,8 @@ func TestFiltersInTheClientReadTheExpiry(t *testing.T) {
 			}
 			require.Equal(t, []string{"brief"}, found)
 		}
-		_, err := s.tab.BatchDelIf(ctx, []client.Key{{HashKey: h, SortKey: b("brief")}}, client.Matches(nil, "$expires is null"))
+		keys := []client.Key{{HashKey: h, SortKey: b("brief")}}
+		_, err := s.tab.BatchDelIf(ctx, keys, client.Matches(nil, "$expires is null"))
 		require.ErrorIs(t, err, client.ErrNotSupported)
 		require.Equal(t, 2, s.Len("temp"))
 		_, err = s.tab.Changes(ctx, client.ChangesOptions{Filter: "$expires is null"})

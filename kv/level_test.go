@@ -58,7 +58,8 @@ func TestMeaninglessFlagsAreInvalid(t *testing.T) {
 		{Kind: KindPut, Permanent: true, Expire: 7}, {Kind: KindAdd, KeepExpiry: true},
 		{Kind: KindExpire, KeepExpiry: true, Expire: 7}, {Kind: KindRemove, Permanent: true},
 		{Kind: KindGet, KeepExpiry: true, Permanent: true},
-		{Kind: KindPatch, Value: []byte(removeA), Permanent: true}, {Kind: KindPatch, Value: []byte(removeA), KeepExpiry: true},
+		{Kind: KindPatch, Value: []byte(removeA), Permanent: true},
+		{Kind: KindPatch, Value: []byte(removeA), KeepExpiry: true},
 	} {
 		require.False(t, txnWith(m).Valid(), "%+v", m)
 		require.ErrorIs(t, Check(txnWith(m).AppendTo(nil)), ErrMalformed, "%+v", m)

@@ -36,14 +36,16 @@ func (r *run) continueSeries(bin string, q *request) (result value, code uint8) 
 	s := &r.series
 	if s.collection == nil {
 		v := r.rec.get(bin)
-		if s.collection, code = r.open(v, kindMap); code != OK {
+		s.collection, code = r.open(v, kindMap)
+		if code != OK {
 			return value{}, code
 		}
 		s.bin, s.size = bin, len(v.data)
 	} else if !r.left.spend(openingCost(s.size, 2*len(s.keys))) {
 		return value{}, Parameter
 	}
-	if result, code = cdtOps[q.number].run(s.collection, &q.args); code != OK {
+	result, code = cdtOps[q.number].run(s.collection, &q.args)
+	if code != OK {
 		return value{}, code
 	}
 	var head [maxHead]byte

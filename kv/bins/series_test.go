@@ -17,7 +17,8 @@ func runGroups(t *testing.T, stored []byte, env Env, groups iter.Seq[[]Op]) (nex
 	r := run{scope: scope{env: env, left: maxWork}}
 	require.True(t, r.rec.decode(stored))
 	for ops := range groups {
-		if code = r.all(ops, false); code != OK {
+		code = r.all(ops, false)
+		if code != OK {
 			return nil, code, []any{r.left, r.cause}
 		}
 	}
@@ -65,7 +66,8 @@ func TestSeriesEqualsSingleOperations(t *testing.T) {
 		want, wantCode, wantEffects := runGroups(t, stored, env, slices.Chunk(ops, 1))
 		next, code, effects := runGroups(t, stored, env, slices.Values([][]Op{ops}))
 		require.Equal(t, []any{want, wantCode, wantEffects}, []any{next, code, effects})
-		if codes[code]++; code == OK || d.IntN(10) == 0 {
+		codes[code]++
+		if code == OK || d.IntN(10) == 0 {
 			stored = next
 		}
 	}

@@ -120,7 +120,8 @@ func TestInvalidTermsNameTheirPlace(t *testing.T) {
 		`a = 1, ^b = a + 1`: "earlier action", `a.x = 1, ^b = size(a)`: "earlier", `remove l[0] set ^b = l[1] * 2`: "earlier",
 		`rename a to b, ^b to c`: "earlier", `rename ^a to a.b`: "contain", `rename ^a[0] to b`: "positions",
 		`rename ^$expires to b`: "members", `rename a ^b`: `"to"`,
-		`$expires = ^3600`: "expected a time", `$expires = ^never`: "remove $expires", `$expires = ^"soon"`: "expected a time",
+		`$expires = ^3600`: "expected a time", `$expires = ^never`: "remove $expires",
+		`$expires = ^"soon"`:    "expected a time",
 		`append ^1 to $expires`: "set or removed", `^$expires.a = 1`: "cannot be followed", `a = ^size($expires)`: "is time",
 	} {
 		_, err := ParseUpdate(strings.Replace(text, "^", "", 1))
@@ -133,7 +134,8 @@ func TestInvalidTermsNameTheirPlace(t *testing.T) {
 
 func TestUpdatesOfEarlierReleasesKeepTheirVerbs(t *testing.T) {
 	for _, text := range []string{
-		`a = 1`, `a = "2031-03-02"`, `a += 1e2`, `a -= -1`, `a=a-1`, `a = $value.a + 1`, `a = if_not_exists(a, [])`, `remove a`,
+		`a = 1`, `a = "2031-03-02"`, `a += 1e2`, `a -= -1`, `a=a-1`, `a = $value.a + 1`,
+		`a = if_not_exists(a, [])`, `remove a`,
 	} {
 		require.LessOrEqual(t, EncodedLevel(updateOf(t, text).Encoded()), release.Arrays.Level(), text)
 	}
@@ -214,7 +216,9 @@ func TestDoublingCopiesEndAtTheLimits(t *testing.T) {
 	}
 	u, err := DecodeUpdate(encodeUpdate(actions))
 	require.NoError(t, err)
-	r, env, spent := Row{Value: []byte(`{"a":{}}`)}, testEnv(), 0
+	r := Row{Value: []byte(`{"a":{}}`)}
+	env := testEnv()
+	spent := 0
 	_, fault := u.Run(r, env)
 	require.Equal(t, TooLarge, fault)
 	env.Spend = func(work int) bool {
@@ -228,14 +232,18 @@ func TestDoublingCopiesEndAtTheLimits(t *testing.T) {
 func TestRenameOfAFieldThatFillsTheValue(t *testing.T) {
 	r, env := Row{Value: []byte(`{"a":"` + strings.Repeat("x", 1000) + `"}`)}, testEnv()
 	env.MaxValue = len(r.Value)
-	for text, want := range map[string]Fault{`rename a to b`: NoFault, `rename a to bb`: TooLarge, `b = $value.a`: TooLarge} {
+	for text, want := range map[string]Fault{
+		`rename a to b`: NoFault, `rename a to bb`: TooLarge, `b = $value.a`: TooLarge,
+	} {
 		_, fault := updateOf(t, text).Run(r, env)
 		require.Equal(t, want, fault, text)
 	}
 }
 
 func TestWorkOfAComputedUpdate(t *testing.T) {
-	u, env, spent := updateOf(t, `x = size(a) + 1 remove b`), testEnv(), []int{}
+	u := updateOf(t, `x = size(a) + 1 remove b`)
+	env := testEnv()
+	spent := []int{}
 	env.Spend = func(work int) bool {
 		spent = append(spent, work)
 		return true

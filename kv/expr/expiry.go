@@ -45,7 +45,9 @@ func (r *Result) setExpiry(json []byte, now instant) Fault {
 	case seconds > math.MaxUint32:
 		return OutOfRange
 	}
-	r.SetsExpiry, r.Expire, r.Absent = true, clampedExpire(seconds), t.compare(now) <= 0
+	r.SetsExpiry = true
+	r.Expire = clampedExpire(seconds)
+	r.Absent = t.compare(now) <= 0
 	return NoFault
 }
 

@@ -37,7 +37,9 @@ func (u *Update) Run(r Row, env Env) (Result, Fault) {
 	case r.Absent && !changesValue:
 		return Result{Absent: true}, NoFault
 	case r.Absent:
-		r.Value, r.Expire, r.Absent = []byte("{}"), 0, false
+		r.Value = []byte("{}")
+		r.Expire = 0
+		r.Absent = false
 	}
 	valid := isJSON(r.Value, MaxNesting)
 	if changesValue && !valid {
@@ -99,7 +101,9 @@ func (a *action) run(c *computation, out *Result) (fault Fault) {
 	case a.verb == verbCompute:
 		return a.compute(c, out)
 	case a.path.isExpiry():
-		out.SetsExpiry, out.Expire, out.Absent = true, 0, false
+		out.SetsExpiry = true
+		out.Expire = 0
+		out.Absent = false
 	default:
 		out.Value, fault = a.apply(out.Value)
 	}

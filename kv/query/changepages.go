@@ -28,7 +28,8 @@ func (p *pageReader) read(ctx context.Context, cursor string) (run *Run, keys []
 	}
 	p.reading.Wait()
 	p.stop()
-	run, keys, next, err = p.run, p.keys, p.next, p.err
+	run, keys = p.run, p.keys
+	next, err = p.next, p.err
 	inKeyOrder := err == nil && run.Index == "" && len(p.query.OrderBy) == 0
 	// With a limit, the size of a page depends on the writes before it. With a small Batch, the caller limits the rate.
 	if inKeyOrder && next != "" && p.batches(run) && p.query.Limit == 0 && p.batchSize(run) == defaultPage {
@@ -56,7 +57,8 @@ func (p *pageReader) queryAt(cursor string) Query {
 }
 
 func (p *pageReader) fetch(ctx context.Context, q Query) {
-	if p.run, p.err = NewWith(p.table, q, p.Options); p.err != nil {
+	p.run, p.err = NewWith(p.table, q, p.Options)
+	if p.err != nil {
 		return
 	}
 	var records []Record

@@ -363,7 +363,9 @@ func TestCleanIndexGivesTheOrderWithoutABound(t *testing.T) {
 	for _, q := range []query.Query{
 		{Where: "at != ?", Index: "at"}, {Where: "exists(at) and at != ?"}, {Where: "at != ?", HashKey: []byte("d0")},
 	} {
-		q.Args, q.OrderBy, q.Limit = []any{firstMeasurement}, []string{"at"}, 5
+		q.Args = []any{firstMeasurement}
+		q.OrderBy = []string{"at"}
+		q.Limit = 5
 		page := tb.page(q)
 		require.Len(t, page.keys, 5)
 		require.Less(t, page.examined, 15, "%+v", q)

@@ -178,7 +178,8 @@ func (h *history) withLifetime(m kv.Mutation) kv.Mutation {
 		return m
 	}
 	m.KeepExpiry = m.Kind == kv.KindPatch || (m.Kind != kv.KindExpire && h.coin())
-	if m.Permanent = h.coin(); !m.Permanent {
+	m.Permanent = h.coin()
+	if !m.Permanent {
 		m.Expire = h.sec() + 3
 	}
 	return m

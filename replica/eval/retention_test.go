@@ -115,7 +115,9 @@ func TestFieldKeepsTheExpiryOfItsKey(t *testing.T) {
 func TestConditionReadsTheExpiry(t *testing.T) {
 	base := new(counted)
 	base.Add([]byte("s"), object.Record{Expiry: object.Expiry{KeyMS: record.StartMS(keyExpire) - 500}})
-	for text, want := range map[string]kv.Status{`$expires = "2016-01-01T00:16:55Z"`: kv.OK, `$expires is null`: kv.Unmet} {
+	for text, want := range map[string]kv.Status{
+		`$expires = "2016-01-01T00:16:55Z"`: kv.OK, `$expires is null`: kv.Unmet,
+	} {
 		f, err := expr.ParseFilter(text)
 		require.NoError(t, err)
 		v, err := evaluatorOn(base, 0).Test([]kv.Condition{{Test: kv.IfMatch, SortKey: []byte("s"), Operand: f.Encoded()}})

@@ -116,7 +116,8 @@ func (f *filterCheck) checkTargets(ctx context.Context) {
 	checked, size := map[string]bool{}, 0
 	var outline []byte
 	for r := range f.records(ctx, f.within(f.query.Where)) {
-		if outline = appendOutline(outline[:0], r.Value); checked[string(outline)] {
+		outline = appendOutline(outline[:0], r.Value)
+		if checked[string(outline)] {
 			continue
 		}
 		if f.checkTargetsIn(ctx, r, fresh) {

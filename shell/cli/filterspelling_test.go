@@ -22,7 +22,8 @@ func TestDocumentsWithEqualOutlinesHaveTheSameFields(t *testing.T) {
 		}
 		form, items := pick("[%s]", "[ %s ]", "{%s}", "{%s}"), make([]string, rnd.IntN(3))
 		for i := range items {
-			if items[i] = generate(depth - 1); form == "{%s}" {
+			items[i] = generate(depth - 1)
+			if form == "{%s}" {
 				items[i] = texts[2*i+rnd.IntN(2+i)] + pick(":", " : ") + items[i]
 			}
 		}

@@ -88,7 +88,8 @@ func (c *Run) CountExpiring(ctx context.Context, q client.Query, update *expr.Up
 	for r := range f.records(ctx, f.within(q.Where)) {
 		env.NowMS = uint64(time.Now().UnixMilli())
 		if result, _ := update.Run(r, env); result.Absent { // after a fault the record is unchanged
-			if n++; n == q.Limit {
+			n++
+			if n == q.Limit {
 				break
 			}
 		}

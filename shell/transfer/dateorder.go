@@ -30,7 +30,8 @@ func (m *mapper) forDate(c *cell, text string) *Options {
 	if m.Survey == nil {
 		return &o
 	}
-	switch d, first, second := m.Survey.datesOf(c.name), atoi(found[1]), atoi(found[2]); {
+	d := m.Survey.datesOf(c.name)
+	switch first, second := atoi(found[1]), atoi(found[2]); {
 	case first == second || min(first, second) == 0 || min(first, second) > 12: // says nothing about the order
 	case first > 12:
 		d.dayFirst = found[0]

@@ -32,7 +32,9 @@ func TestTimeSeriesGuide(t *testing.T) {
 		s.Printer.Screen = func() (int, int) { return 200, 50 } // the page shows a terminal
 		defer s.Close()
 		for _, example := range examples {
-			table, line, shown := example[1], example[2], example[3]
+			table := example[1]
+			line := example[2]
+			shown := example[3]
 			require.Equal(t, table, s.Table, line)
 			out.Reset()
 			status := repl.Script(t.Context(), s, repl.Options{Name: "guide"}, strings.NewReader(line))

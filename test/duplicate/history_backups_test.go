@@ -158,7 +158,8 @@ func (h *history) restoreAs(s *historySite, b plan.Held, name string) {
 	require.NoError(h.t, err)
 	i := slices.IndexFunc(all, func(other admin.Backup) bool { return other.ID == b.Backup })
 	if i < 0 {
-		if h.checkBackups(s); slices.Contains(s.held, b) {
+		h.checkBackups(s)
+		if slices.Contains(s.held, b) {
 			h.violated("restore", "%+v does not exist, but is reported to protect %v", b, saved)
 		}
 		return // a newer backup has replaced it since the report
@@ -175,7 +176,9 @@ func (h *history) restoreAs(s *historySite, b plan.Held, name string) {
 
 // restoreArchive sets up an archive, and restores the writes that follow the next backup.
 func (h *history) restoreArchive(t *watchedTable) {
-	s, name, location := t.site, t.site.freeName(), h.location(t.site)
+	s := t.site
+	name := t.site.freeName()
+	location := h.location(t.site)
 	if name == "" || !h.command(s, "envs set %s file:%s --table %s", setting.ArchiveChanges, location, t.name) {
 		return
 	}

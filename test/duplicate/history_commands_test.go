@@ -166,7 +166,8 @@ func (h *history) outage(t *watchedTable) {
 	for range 3 {
 		h.writeRecord(h.pickTable(s.other))
 	}
-	if h.pass(d); d > 0 {
+	h.pass(d)
+	if d > 0 {
 		time.Sleep(requestTime) // skipped time ends no request, which would otherwise arrive a day late
 	}
 	s.Restart(s.Replicas()[0])
@@ -199,7 +200,9 @@ func (h *history) reinstall(t *watchedTable) {
 	}
 	require.NoError(h.t, s.client.Close())
 	s.client = s.Connect()
-	s.admin, s.tables, s.backups = admin.New(s.client), nil, backups{}
+	s.admin = admin.New(s.client)
+	s.tables = nil
+	s.backups = backups{}
 	s.installs++
 	h.createTable(s, t.sends.to.Table)
 }
@@ -208,7 +211,9 @@ func (h *history) reinstall(t *watchedTable) {
 func (h *history) confirmReceiver(t *watchedTable) {
 	d, there := t.sends, t.site.other
 	if d != nil && d.installs != there.installs && h.command(t.site, "dup move %s %s", t.name, there.MetaList()) {
-		d.installs, d.added, d.followed = there.installs, h.stepBegan, 0
+		d.installs = there.installs
+		d.added = h.stepBegan
+		d.followed = 0
 		d.delivered, d.stored = map[value]bool{}, nil
 	}
 }

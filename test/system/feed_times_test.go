@@ -106,7 +106,8 @@ func TestStartTimeNeedsItsReleaseLevel(t *testing.T) {
 		inbox, start := c.Connect().Table("inbox"), client.StartAt(time.Now())
 		_, err := inbox.Changes(t.Context(), client.ChangesOptions{Start: start})
 		require.ErrorIs(t, err, client.ErrNotSupported)
-		require.Contains(t, shellFailure(t, c, fmt.Sprint("group create g --table inbox --start ", start)), "cluster finalize")
+		create := fmt.Sprint("group create g --table inbox --start ", start)
+		require.Contains(t, shellFailure(t, c, create), "cluster finalize")
 		web := &poller{t: t, c: c}
 		for _, path := range []string{"changes?start=", "groups/g/poll?worker=w&start=", "groups/g/reset?to="} {
 			require.Equal(t, "not_supported", web.post(path+string(start)))

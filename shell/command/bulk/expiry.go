@@ -37,7 +37,9 @@ type expiryRules struct {
 // latestExpiry instead.
 func (e *expiryRules) apply(r *transfer.Record) {
 	if r.Expires.After(latestExpiry) {
-		if e.far, r.Expires, r.Hash = e.far+1, (time.Time{}), nil; e.impliesExpiry() {
+		e.far++
+		r.Expires, r.Hash = time.Time{}, nil
+		if e.impliesExpiry() {
 			r.Expires = latestExpiry
 		}
 	}

@@ -157,7 +157,9 @@ func (s *Selection) Narrow(scanner *client.Scanner, err error) (*client.Scanner,
 // NextPage returns the next page of at most limit rows from scanner, under the session's timeout. With an
 // expression, the scanner may need many requests to find a match, so only the client's per-request timeout
 // applies.
-func (s *Selection) NextPage(ctx context.Context, c *cli.Run, scanner *client.Scanner, limit int) ([]client.Row, error) {
+func (s *Selection) NextPage(
+	ctx context.Context, c *cli.Run, scanner *client.Scanner, limit int,
+) ([]client.Row, error) {
 	if s.where != nil {
 		return toolapi.OfScanner(scanner).NextPageOf(ctx, limit)
 	}
