@@ -57,7 +57,11 @@ func TestPlanBacksUpANameThatChangedHands(t *testing.T) {
 
 		time.Sleep(15 * time.Minute)
 		require.Equal(t, []string{first[0], n.plan(t, "nightly").Last.ID}, n.ids(), "the former table still exists")
-		n.must(&catalog.DropTable{Name: "broken"})
+		dropped := n.State().TableNamed("broken").ID
+		n.must(&catalog.DropTable{Name: "broken", ReserveSec: 60})
+		time.Sleep(20 * time.Minute)
+		require.Contains(t, n.ids(), first[0], "the former table can still be recalled")
+		n.must(&catalog.PurgeTables{Passed: []catalog.Passed{{TableID: dropped, Sec: 60}}})
 		time.Sleep(20 * time.Minute)
 		require.Len(t, n.ids(), 1)
 		require.NotContains(t, ids, n.ids()[0])
