@@ -111,13 +111,18 @@ func (c *Core) tickFollower() {
 // standBackTicks returns the number of ticks for which an unfit replica waits before it starts an election. A
 // replica is unfit if it should become the leader only as a last resort. Peers may have longer timeouts, and so
 // may be slower to vote or to campaign. The wait is therefore extended if a peer has reported a longer lease
-// duration than this replica's.
+// duration than this replica's. A replica that cannot apply entries could not even serve reads, so it waits twice
+// as long.
 func (c *Core) standBackTicks() int {
 	var longer time.Duration
 	for i := range c.peers {
 		longer = max(longer, c.peers[i].lease-c.ownLease())
 	}
-	return standBack*c.minTimeout + int(2*min(longer, maxHeartbeatInterval)/c.cfg.Tick)
+	ticks := standBack*c.minTimeout + int(2*min(longer, maxHeartbeatInterval)/c.cfg.Tick)
+	if c.applyStuck() {
+		return 2 * ticks
+	}
+	return ticks
 }
 
 // admits reports whether the replica should process m. It returns false for election messages that the

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -70,14 +71,21 @@ func (c *Core) stallTicks() int { return max(int(minStall/c.cfg.Tick), 2*c.cfg.E
 
 // unfit reports whether the replica should become leader only if no other replica can.
 func (c *Core) unfit() bool {
-	return c.now.Unfit || c.now.Time.Before(c.abstainUntil) || c.applyStall.ticksAt(c.applied.Index) >= c.stallTicks()
+	return c.now.Unfit || c.now.Time.Before(c.abstainUntil) || c.applyStuck()
 }
+
+// applyStuck reports whether the state machine has stopped applying committed entries.
+func (c *Core) applyStuck() bool { return c.applyStall.ticksAt(c.applied.Index) >= c.stallTicks() }
 
 // resignIfStalled gives up leadership if committing or applying has stalled and another replica would do
 // better. It runs at each tick of a leader that is awake.
 func (c *Core) resignIfStalled() {
 	c.led++
-	successor := c.overtaker()
+	// A follower that is unfit because its disk is full can still serve reads, unlike a leader that cannot apply.
+	successor := cmp.Or(
+		c.overtaker(func(p *peer) bool { return !p.unfit }),
+		c.overtaker(func(p *peer) bool { return p.space >= proto.SpaceFull }),
+	)
 	c.unreached = countIf(c.unreached, c.commitStall.ticks > 0 && c.othersCouldCommit())
 	c.overtaken = countIf(c.overtaken, successor != 0)
 	// The evidence must persist, because it comes from replies that may be up to one heartbeat interval old.
@@ -91,7 +99,9 @@ func (c *Core) resignIfStalled() {
 		c.resign()
 	case lasted(&c.applyStall, c.overtaken):
 		c.abstain("it does not apply committed entries")
-		_ = c.Transfer(successor) // cannot fail: the successor is a healthy voter
+		if c.Transfer(successor) != nil { // an unfit replica rejects transfers, but can win an election
+			c.resign()
+		}
 	}
 }
 
@@ -118,16 +128,16 @@ func (c *Core) othersCouldCommit() bool {
 	return 2*alive > len(c.members.Voting) && 2*reached <= len(c.members.Voting)
 }
 
-// overtaker returns a voter that has already applied the entries on which this leader's state machine is
-// stalled, or 0 if there is none.
-func (c *Core) overtaker() (best uint64) {
+// overtaker returns an eligible voter that has already applied the entries on which this leader's state machine
+// is stalled, or 0 if there is none.
+func (c *Core) overtaker(eligible func(*peer) bool) (best uint64) {
 	if c.applyStall.ticks == 0 {
 		return 0
 	}
 	furthest := c.applyStall.goal - 1
 	for i := range c.peers {
 		p := &c.peers[i]
-		if _, votes := c.members.Voting[p.id]; votes && !p.unfit && p.applied > furthest && c.heardLately(p) {
+		if _, votes := c.members.Voting[p.id]; votes && eligible(p) && p.applied > furthest && c.heardLately(p) {
 			best, furthest = p.id, p.applied
 		}
 	}
