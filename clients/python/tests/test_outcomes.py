@@ -41,7 +41,7 @@ WRITES = {
     "Query.delete": lambda t: t.query("n >= 0", hash_key="h", limit=5).delete(),
 }
 READS = "aggregate changes consume count explain get get_record groups indexes multi_get page split transaction_done"
-READS += " to_pandas to_polars"
+READS += " consume_batches to_pandas to_polars"
 # These take the paths of delete_group and execute, or have a test below.
 LIKE_OTHERS = "create_index drop_index reset_group retry"
 
