@@ -54,14 +54,41 @@ func (d *Document) Value(p *Paths, i int) Value {
 	if len(one.steps) == 0 {
 		return Value{one.read(&d.row, nil, d.buf[:0]).as(kindNumber)}
 	}
+	start := d.locate(p, i)
+	return Value{one.function.applyAt(d.doc, start, d.buf[:0])}
+}
+
+// locate returns the offset in d.doc of the field at the ith path of p, or -1 if there is none.
+func (d *Document) locate(p *Paths, i int) (start int) {
 	if field := d.fieldOf(p, i); field != 0 && d.json() != nil {
-		return Value{one.function.applyAt(d.doc, d.compiled.start(field), d.buf[:0])}
+		return d.compiled.start(field)
 	}
-	start := d.find(one.steps[0])
-	for _, s := range one.steps[1:] {
+	steps := p.list[i].steps
+	start = d.find(steps[0])
+	for _, s := range steps[1:] {
 		_, start = s.find(d.doc, start)
 	}
-	return Value{one.function.applyAt(d.doc, start, d.buf[:0])}
+	return start
+}
+
+// IsBucket reports whether p is a single path that rounds the time in one field, or in the sort key, to a unit.
+func IsBucket(p *Paths) bool {
+	if p.Len() != 1 || Multivalued(p) > 0 {
+		return false
+	}
+	one := &p.list[0]
+	return one.function >= functionSecond && (len(one.steps) > 0 || one.root == rootSortKey)
+}
+
+// Bucket returns a number that determines the Value of p for a stored record, without formatting that time. It requires
+// IsBucket.
+func (d *Document) Bucket(p *Paths) int64 {
+	one, source := &p.list[0], textOf(d.row.SortKey)
+	if len(one.steps) > 0 {
+		start := d.locate(p, 0)
+		source = valueAt(d.doc, start, d.buf[:0])
+	}
+	return one.function.instantOf(source).seconds
 }
 
 // find returns the offset of the value that the first step of a path selects, or -1 if there is none. If the

@@ -49,17 +49,23 @@ func (f function) apply(v value, buf []byte) value {
 // timeOf returns the canonical text of a timestamp or date, rounded down to the function's unit. For any other value,
 // the result is missing.
 func (f function) timeOf(v value, buf []byte) value {
-	if v.kind != kindText && v.kind != kindWhole {
-		return value{}
-	}
-	t, ok := parseTime(v.data)
-	if ok {
-		t = t.roundedDown(f)
-	}
-	if !ok || !t.valid() {
+	t := f.instantOf(v)
+	if !t.valid() {
 		return value{}
 	}
 	return textOf(t.appendText(buf))
+}
+
+// instantOf is like timeOf, but returns an instant, which is invalid if the result is missing.
+func (f function) instantOf(v value) instant {
+	if v.kind != kindText && v.kind != kindWhole {
+		return noInstant
+	}
+	t, ok := parseTime(v.data)
+	if !ok {
+		return noInstant
+	}
+	return t.roundedDown(f)
 }
 
 // applyAt applies the function to the value at offset i of doc. Half of buf is used to parse the value, and the

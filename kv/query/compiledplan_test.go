@@ -32,6 +32,12 @@ func sampleTicket(r *rand.Rand) []byte {
 		r.IntN(500), r.IntN(100), strings.Repeat("It does not work. ", 2+r.IntN(6)))
 }
 
+// sampleReading has a time within one week.
+func sampleReading(r *rand.Rand) []byte {
+	return fmt.Appendf(nil, `{"device":"device-%d","at":"2031-03-%02dT%02d:%02d:%02dZ","temp":%.2f,"ok":true}`,
+		r.IntN(10), 1+r.IntN(7), r.IntN(24), r.IntN(60), r.IntN(60), 40*r.Float64())
+}
+
 var sampleScans = []struct {
 	name     string
 	document func(*rand.Rand) []byte
@@ -55,6 +61,8 @@ var sampleScans = []struct {
 		GroupBy: []string{"customer.address.city"}, Aggregates: []string{"count(*)", "avg(price)"},
 	}},
 	{"tickets/top", sampleTicket, Query{OrderBy: []string{"price desc"}, Limit: 10}},
+	{"readings/hours", sampleReading, Query{GroupBy: []string{`time(at, "hour")`}, Aggregates: []string{"avg(temp)"}}},
+	{"readings/seconds", sampleReading, Query{GroupBy: []string{`time(at, "second")`}}},
 }
 
 func sampleRows(r *rand.Rand, document func(*rand.Rand) []byte) []kv.Row {
@@ -114,6 +122,9 @@ func TestCompiledPlansAnswerAndCountLikePlainOnes(t *testing.T) {
 			damaged[r.IntN(len(damaged))] = `"\e.-0 }`[r.IntN(8)]
 		}
 		plain, compiled := planOfScan(t, scan.query, false), planOfScan(t, scan.query, true)
+		if groups, ok := plain.Reducer.(*grouping); ok {
+			groups.byBucket = nil
+		}
 		want := answerOfScan(t, plain, rows)
 		require.NotEmpty(t, want, scan.name)
 		require.Equal(t, want, answerOfScan(t, compiled, rows), scan.name)

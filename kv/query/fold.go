@@ -165,6 +165,8 @@ type grouping struct {
 	// The most recent result of groupOf. The records of a time series arrive in order, so it is often needed again.
 	lastKey   []byte
 	lastGroup []accumulator
+	// byBucket caches the groups if groupBy is a time bucket, so that each bucket's key is formatted only once.
+	byBucket map[int64][]accumulator
 
 	spread       int // index of the groupBy path that has [*], or -1
 	scopes       []scope
@@ -174,9 +176,13 @@ type grouping struct {
 }
 
 func newGrouping(f *fold) *grouping {
-	return &grouping{
+	g := &grouping{
 		fold: f, groups: map[string][]accumulator{}, spread: expr.FirstMultivalued(f.groupBy), scopes: f.findScopes(),
 	}
+	if expr.IsBucket(f.groupBy) {
+		g.byBucket = map[int64][]accumulator{}
+	}
+	return g
 }
 
 func (g *grouping) newGroup() []accumulator {
@@ -199,6 +205,23 @@ func (g *grouping) groupOf(key []byte) []accumulator {
 		g.bytes += len(key)
 	}
 	g.lastKey, g.lastGroup = append(g.lastKey[:0], key...), group
+	return group
+}
+
+// groupOfRecord returns the group of the current record.
+func (g *grouping) groupOfRecord() []accumulator {
+	g.key = g.appendKey(g.key[:0], 0, g.groupBy.Len())
+	return g.groupOf(g.key)
+}
+
+// groupOfBucket is like groupOfRecord, but uses byBucket.
+func (g *grouping) groupOfBucket() []accumulator {
+	bucket := g.document.Bucket(g.groupBy)
+	group, ok := g.byBucket[bucket]
+	if !ok {
+		group = g.groupOfRecord()
+		g.byBucket[bucket] = group
+	}
 	return group
 }
 
@@ -262,9 +285,10 @@ func (g *grouping) Add(stored []byte, r *kv.Record) {
 	case g.spread >= 0:
 		g.addToElements()
 	case g.exceeded():
+	case g.byBucket != nil:
+		g.accumulate(g.groupOfBucket())
 	case g.groupBy != nil:
-		g.key = g.appendKey(g.key[:0], 0, g.groupBy.Len())
-		g.accumulate(g.groupOf(g.key))
+		g.accumulate(g.groupOfRecord())
 	default:
 		if g.only == nil {
 			g.only = g.groupOf(nil)
