@@ -24,7 +24,7 @@ func (r *Run) Page(ctx context.Context) (records []Record, cursor string, err er
 		return nil, "", err
 	}
 	size := 0
-	records = make([]Record, 0, min(r.limit, 32))
+	records = make([]Record, 0, min(r.limit, r.buffered()))
 	more, err := r.inOrder(ctx, func(rec Record) bool {
 		records = append(records, rec)
 		size += len(rec.HashKey) + len(rec.SortKey) + len(rec.Value)
@@ -34,6 +34,15 @@ func (r *Run) Page(ctx context.Context) (records []Record, cursor string, err er
 		return records, "", err
 	}
 	return records, r.cursor(ctx, r.wanted > 0), nil
+}
+
+// buffered returns the number of rows that have been fetched but not delivered.
+func (r *Run) buffered() int {
+	rows := len(r.top.rows)
+	for _, s := range r.streams {
+		rows += len(s.rows)
+	}
+	return rows
 }
 
 // Each calls visit for each record, until visit returns false. A scan without a limit or a sort order reads

@@ -49,7 +49,7 @@ type Reducer interface {
 	Add(stored []byte, r *kv.Record)
 	// Full reports whether the page should end.
 	Full() bool
-	// Rows calls emit for each row of the reply.
+	// Rows calls emit for each row of the reply, and ends the use of the Reducer. emit must copy what it retains.
 	Rows(emit func(key []byte, r *kv.Record)) error
 }
 

@@ -3,6 +3,7 @@ package query
 import (
 	"bytes"
 	"slices"
+	"sync"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
@@ -19,13 +20,21 @@ type secondsReducer struct {
 	second []byte // of the last row added
 	// exhausted is true once a second has ended with enough rows in the list.
 	exhausted bool
-	// chunk is the unused memory for copies of rows. Few rows are discarded, so they can share their allocations.
-	chunk []byte
+	memory    *secondsMemory
 }
 
+// secondsMemory holds the list of a secondsReducer, and the copies of its keys and values. Few rows are discarded, so
+// they can share one buffer, which the next page reuses.
+type secondsMemory struct {
+	rows   []kv.Row
+	copies []byte
+}
+
+var secondsMemories = sync.Pool{New: func() any { return new(secondsMemory) }}
+
 func newSecondsReducer(p *Plan) *secondsReducer {
-	t := &secondsReducer{topReducer: *newTopReducer(p)}
-	t.list.rows = make([]kv.Row, 0, min(t.expected(), defaultPage+2))
+	t := &secondsReducer{topReducer: *newTopReducer(p), memory: secondsMemories.Get().(*secondsMemory)}
+	t.list.rows = t.memory.rows
 	return t
 }
 
@@ -47,16 +56,23 @@ func (t *secondsReducer) Add(stored []byte, r *kv.Record) {
 }
 
 func (t *secondsReducer) clone(b []byte) []byte {
-	const chunkBytes = 4 << 10
-	if len(b) == 0 || len(b) > chunkBytes/4 || t.added > t.list.maxRows { // rows may be discarded from now on
+	if len(b) == 0 || t.added > t.list.maxRows { // rows may be discarded from now on
 		return bytes.Clone(b)
 	}
-	if len(b) > len(t.chunk) {
-		t.chunk = make([]byte, chunkBytes)
+	m := t.memory
+	m.copies = append(m.copies, b...)
+	return slices.Clip(m.copies[len(m.copies)-len(b):])
+}
+
+func (t *secondsReducer) Rows(emit func(key []byte, r *kv.Record)) error {
+	err := t.topReducer.Rows(emit)
+	clear(t.list.rows)
+	if m := t.memory; cap(m.copies) <= reducedPageBytes {
+		m.rows, m.copies = t.list.rows[:0], m.copies[:0]
+		secondsMemories.Put(m)
 	}
-	copied := t.chunk[:copy(t.chunk, b)]
-	t.chunk = t.chunk[len(b):]
-	return slices.Clip(copied)
+	t.list.rows, t.memory = nil, nil
+	return err
 }
 
 // hasShare reports whether the request asks for only some of the records, because other servers have the rest.
