@@ -1,11 +1,13 @@
 package render
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"encoding/csv"
 	"encoding/json"
 	"slices"
+	"sync"
 
 	"github.com/arionkv/arion/shell/cells"
 )
@@ -92,8 +94,14 @@ func appendCSV(buf []byte, texts []string) []byte {
 		row[i] = cells.Defuse(text)
 	}
 	out := bytes.NewBuffer(buf)
-	w := csv.NewWriter(out)
+	buffer := csvBuffers.Get().(*bufio.Writer)
+	defer csvBuffers.Put(buffer)
+	buffer.Reset(out)
+	w := csv.NewWriter(buffer)
 	_ = w.Write(row) // a bytes.Buffer takes everything
 	w.Flush()
 	return out.Bytes()
 }
+
+// csvBuffers saves an allocation of 4 KiB for each row, because a csv.Writer adopts the bufio.Writer that it is given.
+var csvBuffers = sync.Pool{New: func() any { return bufio.NewWriter(nil) }}
