@@ -20,6 +20,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -33,6 +34,7 @@ func main() { os.Exit(execute(os.Args[1:])) }
 // execute runs a command line and gives the exit status.
 func execute(args []string) int {
 	root, explain := newRoot()
+	cli.AddTreeFlags(root, func(word string) bool { return slices.Contains(args, word) })
 	if err := checkMissingValues(root, args); err != nil {
 		return exitCode(usageError{err})
 	}

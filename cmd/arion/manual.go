@@ -29,6 +29,7 @@ func newManual() *cobra.Command {
 			}
 			root := cmd.Root()
 			root.DisableAutoGenTag = true // the same source gives the same pages
+			addAllFlags(root)
 			escape(root)
 			return doc.GenManTree(root, &doc.GenManHeader{Title: "ARION", Section: "1", Source: "Arion " + version.Release, Manual: "Arion"}, args[0])
 		},

@@ -23,3 +23,16 @@ func TestManualPagesKeepTheNamesOfArguments(t *testing.T) {
 	require.NotContains(t, string(page), "Auto generated", "that line has the day of the build")
 	require.NoFileExists(t, "share/man1/arion-manual.1")
 }
+
+func TestManualAndCompletionListTheFlagsOfShellCommands(t *testing.T) {
+	isolate(t)
+	expect(t, "__complete table create t --par", 0, "--partitions")
+
+	status, output := runLine(t, "manual table") // the directory is also the name of a command
+	require.Zero(t, status, output)
+	for file, flag := range map[string]string{"arion-table-create.1": "partitions", "arion-query.1": "group_by"} {
+		page, err := os.ReadFile("table/" + file)
+		require.NoError(t, err)
+		require.Contains(t, string(page), "--"+flag)
+	}
+}

@@ -33,12 +33,21 @@ func checkMissingValues(root *cobra.Command, args []string) error {
 		trial.AddFlagSet(owner.Flags())
 		if taker := cli.AwaitsValue(trial, args[i]); taker != nil {
 			i++
-			if hasFlag(root, args[i]) {
+			if isFlag(root, args[i]) {
 				return cli.MissingValue(taker, args[i])
 			}
 		}
 	}
 	return nil
+}
+
+// isFlag reports whether word is a flag of any command.
+func isFlag(root *cobra.Command, word string) bool {
+	if !strings.HasPrefix(word, "-") {
+		return false
+	}
+	addAllFlags(root)
+	return hasFlag(root, word)
 }
 
 // hasFlag reports whether word is a flag of cmd or of any of its subcommands.

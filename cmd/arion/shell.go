@@ -317,6 +317,9 @@ func addVerbs(root *cobra.Command, s *shellFlags) (run func(words []string) erro
 	return run
 }
 
+// addAllFlags declares the flags of all shell commands. execute declares only those that the command line can reach.
+func addAllFlags(root *cobra.Command) { cli.AddTreeFlags(root, func(string) bool { return true }) }
+
 // take removes cli.ClusterFlags from words and applies them, so that they may also follow
 // the command. It stops at "--" or shell.Literal, after which words are data.
 func (s *shellFlags) take(words []string) []string {

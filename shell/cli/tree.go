@@ -208,6 +208,26 @@ func attach(cmd *cobra.Command, path string, v *Verb, hidden bool, run func([]st
 	if v != nil { // used only for the manual page; help and run do not go through cobra
 		cmd.Use += strings.TrimPrefix(v.Use, v.Name())
 		cmd.Example = v.Example
+	}
+}
+
+// AddTreeFlags adds the verbs' flags to the commands of a Tree, which are the subcommands of root. Declaring all flags
+// takes milliseconds, so it adds only those of the verbs whose first word is wanted. It can be called repeatedly.
+func AddTreeFlags(root *cobra.Command, wanted func(word string) bool) {
+	for _, g := range Groups() {
+		for _, v := range g.Verbs {
+			for _, name := range append([]string{v.Name()}, v.Aliases...) {
+				if words := strings.Fields(name); wanted(words[0]) {
+					addFlagsAt(root, words, v)
+				}
+			}
+		}
+	}
+}
+
+func addFlagsAt(root *cobra.Command, words []string, v *Verb) {
+	cmd, _, _ := root.Find(words) // an error yields root, which parses its own flags
+	if cmd.DisableFlagParsing && !cmd.Flags().HasFlags() {
 		v.AddFlags(cmd.Flags())
 	}
 }
