@@ -134,7 +134,7 @@ def ttl_seconds(ttl: TTL) -> int | str:
 
 
 def ttl_members(ttl: TTL | None, create_ttl: TTL | None = None) -> Object:
-    given = {"ttl": ttl, "create_ttl": create_ttl}
+    given: dict[str, TTL | None] = {"ttl": ttl, "create_ttl": create_ttl}
     return {name: ttl_seconds(value) for name, value in given.items() if value is not None}
 
 

@@ -68,8 +68,10 @@ class _CheckedTransaction(Transaction):
         super().__init__(table)
         self._claims: list[Coroutine[Any, Any, None]] = []
 
-    def claim(self, value: Key, owner: str) -> Coroutine[Any, Any, None]:  # pyright: ignore[reportIncompatibleVariableOverride]
-        self._claims.append(super().claim(value, owner))
+    def claim(  # pyright: ignore[reportIncompatibleVariableOverride]
+        self, value: Key, owner: str, *, permanent: bool = False
+    ) -> Coroutine[Any, Any, None]:
+        self._claims.append(super().claim(value, owner, permanent=permanent))
         return self._claims[-1]
 
     def release(self, value: Key, owner: str) -> Coroutine[Any, Any, None]:  # pyright: ignore[reportIncompatibleVariableOverride]

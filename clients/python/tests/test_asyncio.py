@@ -120,3 +120,14 @@ def test_a_claim_must_be_awaited(
     with pytest.raises(TypeError, match="must be awaited"):
         asyncio.run(arion.aio.connect(arion_servers).table(arion_table.name).transact(sign_up))
     assert arion_table.get("user", "1") is None
+
+
+def test_a_claim_can_be_permanent(arion_table: Table, arion_servers: list[str]) -> None:
+    async def main() -> None:
+        async with arion.aio.connect(arion_servers) as db:
+            await db.table(arion_table.name).transact(lambda tx: tx.claim("name:Ada", "1", permanent=True))
+
+    arion_table.set("name:Ada", "owner", 1, ttl=3600)
+    asyncio.run(main())
+    record = arion_table.get_record("name:Ada", "owner")
+    assert record is not None and record.ttl is None
