@@ -36,7 +36,7 @@ const notInterrupted = `Aggregate All BatchGet Bins Changes Count Dial Drain Exi
 // harmlessToRepeat may be retryable half-way: their results name what is done, and doing it again changes nothing.
 var harmlessToRepeat = []string{
 	"Table.BatchSet", "Table.BatchDel", "Table.SetRows", "Table.BatchDelIf", "Table.DeleteWhere",
-	"typed.Table.DeleteWhere", "admin.CreateIndex",
+	"typed.Table.BatchSet", "typed.Table.DeleteWhere", "admin.CreateIndex",
 }
 
 type clientWrite struct {
@@ -95,6 +95,9 @@ func clientWrites() (all []clientWrite) {
 	})
 	add("typed.Table.Set", "h", "doc1", tallied{7})
 	add("typed.Table.SetTTL", "h", "doc1", tallied{7}, time.Hour)
+	add("typed.Table.MultiSet", "h", map[string]tallied{"doc1": {7}, "doc2": {7}})
+	add("typed.Table.MultiSetTTL", "h", map[string]tallied{"doc1": {7}, "doc2": {7}}, time.Hour)
+	add("typed.Table.BatchSet", []typed.Entry[tallied]{{HashKey: "h", SortKey: "n"}, {HashKey: "other", SortKey: "n"}})
 	add("typed.Table.Del", "h", "doc1")
 	add("typed.Table.Incr", "h", "count", int64(1))
 	add("typed.Table.IncrTTL", "h", "count", int64(1), time.Hour)
