@@ -17,7 +17,8 @@ func (c *Client) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return c.dialVerified(ctx, addr, false)
 }
 
-// dialIdentified is like Dial, but also rejects a server that does not respond to the check of its cluster.
+// dialIdentified is like Dial, but also rejects a server that does not respond to the check of its cluster, or
+// that has none yet and could join another one while the connection is open.
 func (c *Client) dialIdentified(ctx context.Context, addr string) (net.Conn, error) {
 	return c.dialVerified(ctx, addr, true)
 }
@@ -46,6 +47,9 @@ func (c *Client) dialAndVerify(ctx context.Context, addr string, mustAnswer bool
 	check, cancel := c.metaContext(ctx)
 	defer cancel()
 	err = c.pool.Verify(check, target)
+	if errors.Is(err, mux.ErrUnjoined) && !mustAnswer {
+		err = nil
+	}
 	lenient := !mustAnswer && !c.cfg.pinned && ctx.Err() == nil && errors.Is(err, mux.ErrNoAnswer)
 	if err == nil || (lenient && target.AwaitConfirmation(check)) {
 		return nc, target, nil

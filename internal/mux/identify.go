@@ -98,6 +98,16 @@ func (c *Conn) checkCluster(server *arion.MetasResponse) error {
 	return err
 }
 
+// checkJoined returns ErrUnjoined if the server's last answer was that it has not joined a cluster.
+func (c *Conn) checkJoined() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.identity == unjoined || c.identity == askingAgain {
+		return ErrUnjoined
+	}
+	return nil
+}
+
 // Unconfirmed is Target.Unconfirmed for a connection on which the server has replied.
 func (c *Conn) Unconfirmed() bool { return c.dialled.Load().Unconfirmed() }
 

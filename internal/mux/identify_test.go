@@ -102,3 +102,15 @@ func TestSilenceAboutTheClusterEndsTheConnection(t *testing.T) {
 	require.ErrorIs(t, err, ErrSilent)
 	require.ErrorIs(t, err, ErrNotSent)
 }
+
+func TestVerifyReportsAServerWithoutACluster(t *testing.T) {
+	for refusal, want := range map[code.Code]error{code.OK: ErrUnjoined, code.HandlerNotFound: nil, code.ACLDeny: nil} {
+		addr, p := server(t, (&member{refusal: refusal}).serve), testPool(t, admitFirstCluster)
+		nc, target, err := p.Dial(t.Context(), addr)
+		require.NoError(t, err)
+		for range 2 { // the second check uses the connection of the first
+			require.Equal(t, want, p.Verify(t.Context(), target), refusal)
+		}
+		require.NoError(t, nc.Close())
+	}
+}

@@ -52,6 +52,9 @@ func (p *Pool) Dial(ctx context.Context, addr string) (net.Conn, Target, error) 
 // the connection.
 var ErrNoAnswer = errors.New("the server did not report its cluster")
 
+// ErrUnjoined is the error of Verify for an admitted server that has not joined a cluster yet.
+var ErrUnjoined = errors.New("the server has not joined a cluster")
+
 // Verify returns nil if the server at a target that Dial has returned is admitted. It asks over a connection of the
 // pool, because other protocols cannot query the cluster id. If the server has been replaced since Dial, Verify judges
 // the new server, but the dialled connection is then broken anyway.
@@ -61,7 +64,7 @@ func (p *Pool) Verify(ctx context.Context, t Target) error {
 	if c := n.lanes[0].Load(); c != nil && !p.opts.VerifyAnew {
 		dialled := c.dialled.Load()
 		if dialled != nil && dialled.sameEndpoint(t) && c.ping(ctx) == nil {
-			return nil
+			return c.checkJoined()
 		}
 	}
 	c, pooled := n.connectTo(t)
@@ -73,11 +76,13 @@ func (p *Pool) Verify(ctx context.Context, t Target) error {
 		c.fail(errIdle, 0)
 	}
 	switch {
+	case err == nil:
+		return c.checkJoined()
 	case errors.Is(err, ErrOtherCluster):
 		n.mu.Lock()
 		n.noteForeignLocked(c, err)
 		n.mu.Unlock()
-	case err != nil && c.dialled.Load() != nil:
+	case c.dialled.Load() != nil:
 		return fmt.Errorf("%w: %w", ErrNoAnswer, err)
 	}
 	return err
