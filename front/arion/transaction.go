@@ -68,6 +68,10 @@ func decodeTransaction(b []byte) (kv.Transaction, error) {
 // the request's deadline, or after maxTransactionWait if that is sooner.
 func coordinate(req *rpc.Request, table string, writes bool, run func(context.Context, route.Client) (kv.Verdict, error)) {
 	defer req.Rescue()
+	if req.Unjoined() { // the router would wait for the server to join, and then look for the table in that cluster
+		req.Fail(code.ServiceNotActive)
+		return
+	}
 	patience := maxTransactionWait
 	if deadline := req.Deadline(); !deadline.IsZero() {
 		patience = min(patience, time.Until(deadline))

@@ -33,10 +33,11 @@ type conn struct {
 	remote string
 	who    *auth.Caller
 	slot   auth.Slot
-	lapsed bool          // the caller's token is no longer valid, or its ticket was refused
+	lapsed bool          // the caller's token is no longer valid, or see Request.HangUp
 	room   chan struct{} // wakes the reading goroutine when it waits
 
-	negotiation Handler // see Options.Negotiate; owned by the reading goroutine
+	negotiation Handler  // see Options.Negotiate; owned by the reading goroutine
+	identity    identity // owned by the reading goroutine
 
 	in           inbuf
 	kind         frame.Kind
@@ -175,7 +176,7 @@ func (c *conn) nextFrame() (int, closeReason) {
 // counted it. paid tells whether the memory budget covered it; if not, the answer is ERR_BUSY. A
 // non-empty result closes the connection.
 func (c *conn) dispatch(n int, paid bool, now int64) closeReason {
-	r := &Request{Remote: c.remote, conn: c, buf: c.takeFrame(n), start: now}
+	r := &Request{Remote: c.remote, conn: c, buf: c.takeFrame(n), start: now, unjoined: c.identity.unjoined()}
 	if paid {
 		r.cost = int64(n + requestCost)
 	}
@@ -198,6 +199,9 @@ func (c *conn) dispatch(n int, paid bool, now int64) closeReason {
 		r.Fail(code.Busy)
 	case r.route.handler == nil && r.route.batch == nil:
 		r.Fail(code.HandlerNotFound)
+	case c.identity.outdated() && r.Name != frame.RPCArionMetas:
+		r.HangUp()
+		r.Fail(code.ServiceNotActive)
 	case c.srv.opts.Guard.Restricts(c.who) && c.refuses(r):
 	case err != nil:
 		r.Fail(code.InvalidParameters)

@@ -49,6 +49,7 @@
 //	mux.go      handlers by name, with their metrics
 //	server.go   the front, and the port of a meta or replica server around it
 //	conn.go     a connection: protocol, frames, admission, dispatch, end
+//	identity.go the cluster that a connection is bound to
 //	fill.go     reading: memory and time for frames that are on their way
 //	writer.go   replies: output buffer, flush, writing goroutine
 //	queue.go    large replies that are made as the peer reads

@@ -65,7 +65,7 @@ type PoolOptions struct {
 	// Cluster, if set, returns the id of this server's cluster, or 0. Servers of other clusters count as unreachable.
 	Cluster func() int64
 	// RequireID also makes a server count as unreachable if its cluster id or this server's is unknown. A replica server
-	// reports none until it gets its first replica, which may be one of another cluster.
+	// of release 1.3 reports none until it gets its first replica, which may be one of another cluster.
 	RequireID bool
 }
 

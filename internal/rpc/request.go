@@ -37,6 +37,7 @@ type Request struct {
 	wrote bool // see ReplyWritten
 
 	hashless bool // see SupplyHash
+	unjoined bool // see Unjoined
 
 	deadline int64 // by the server's clock; 0 for none
 }

@@ -24,7 +24,9 @@ const maxServers = 16
 // Serve handles RPC_ARION_METAS, using the given callback to build the reply. As with routing requests, the
 // sender must have at least one permission on at least one table. A request may also contain table ids, to ask
 // for the names of those tables. The ids are passed to the callback only if the sender is a server.
-func Serve(req *rpc.Request, guard *auth.Guard, known func(tables []int32) *arion.MetasResponse) {
+// The connection is bound to the server's cluster; see rpc.Request.BindToCluster.
+func Serve(req *rpc.Request, guard *auth.Guard, cluster func() int64, known func(tables []int32) *arion.MetasResponse) {
+	req.BindToCluster(cluster)
 	q := arion.NewMetasRequest()
 	if !req.DecodeOrFail(q) {
 		return

@@ -85,7 +85,7 @@ func (s *Server) accept(req *rpc.Request) {
 	origin := s.OriginOf(req)
 	if !s.Go(func(ctx context.Context) {
 		defer req.Rescue()
-		answer := s.call(dispatch.WithPatience(origin.In(ctx), &req.Header), q, f)
+		answer := s.call(dispatch.WithSender(origin.In(ctx), req), q, f)
 		e.Err = auditedOutcome(answer)
 		s.Guard.Audit(req.Who(), e)
 		req.Reply(&base.String{V: answer})

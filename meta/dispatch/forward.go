@@ -45,7 +45,7 @@ type Call struct {
 }
 
 // OnLeader executes call c locally if this server is the leader, and otherwise forwards the call to the leader.
-// It retries until a leader has replied, ctx is done, or the sender's timeout expires (see WithPatience).
+// It retries until a leader has replied, ctx is done, or the sender's timeout expires (see WithSender).
 //
 // The returned error is one of the following: the error from c.Serve, ErrUnanswered, or an error with the code
 // fault.Unavailable. The boolean result is true if the call is repeatable and an earlier attempt got no reply.
@@ -58,6 +58,8 @@ func (d *Dispatcher) OnLeader(ctx context.Context, c Call) (lost bool, err error
 		switch addr, self := d.LeaderAddress(); {
 		case d.Group.Removed(): // this server will never learn the leader; the client should try another
 			return lost, fault.Errorf(fault.Unavailable, "this meta server no longer takes part in the group: see its log")
+		case (self || addr != "") && ctx.Value(unjoinedKey{}) != nil: // the client reconnects, and checks the cluster
+			return lost, fault.Errorf(fault.Unavailable, "this meta server had no cluster when the client connected")
 		case self:
 			if err := d.Here(ctx, c.Serve); !errors.Is(err, api.ErrNotLeader) {
 				return lost, err

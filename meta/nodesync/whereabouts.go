@@ -19,7 +19,8 @@ const inviteEvery = 2 * time.Second
 
 // serveMetaAddresses serves RPC_ARION_METAS from the local catalog, so that it works without a leader.
 func (s *Server) serveMetaAddresses(req *rpc.Request) {
-	whereabouts.Serve(req, s.Guard, func([]int32) *arion.MetasResponse {
+	cluster := func() int64 { return s.Group.State().Settings.ClusterID }
+	whereabouts.Serve(req, s.Guard, cluster, func([]int32) *arion.MetasResponse {
 		if s.Group.Removed() { // its catalog is no longer updated
 			return &arion.MetasResponse{}
 		}

@@ -161,6 +161,7 @@ type Host struct {
 	rules   atomic.Pointer[acl.Rules]
 	modules atomic.Pointer[map[string]string]
 	audited atomic.Pointer[auditedTables]
+	cluster atomic.Int64 // see ClusterID
 
 	// mu guards the fields from slots to lastSplit, and those of every slot. "This life" below
 	// means since the process started.
@@ -170,7 +171,6 @@ type Host struct {
 	demanded []int32 // tables that clients ask for, sorted
 	tables   map[int32]*table.Table
 	obeyed   arion.CatalogPosition // newest that is on the disk
-	joined   int64                 // cluster id in the latest accepted sync response
 	version  int64                 // of the desired state applied in this life
 	synced   bool                  // a meta leader has answered in this life
 	refused  string                // why the last one was not obeyed, or did not want to be; "" = it was
@@ -280,6 +280,7 @@ func Open(o Options) (*Host, error) {
 		level:     releaseLevel{asked: make(chan struct{})},
 	}
 	h.serving.Store(&serving{})
+	h.cluster.Store(before.Position.ClusterID)
 	h.Set = storage.Set{Dir: o.Dir, Layout: o.Layout, LogDisk: o.Disk, RemoveLog: o.RemoveLog, Changed: h.rescan, Active: h.activeOn, Log: o.Log}
 	h.TrashTask = o.Tasks.Task(tasks.Trash, "")
 	h.OpenDisks(ctx)
@@ -527,7 +528,8 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 	if resp.Version != h.version {
 		h.Poke() // whoever made the change waits to hear that it is known here
 	}
-	h.version, h.joined = resp.Version, resp.Position.ClusterID
+	h.version = resp.Version
+	h.cluster.Store(resp.Position.ClusterID)
 	h.level.set(resp.ReleaseLevel)
 	h.acceptRules(resp.Rules)
 	h.modules.Store(new(resp.Modules))

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -76,20 +75,16 @@ func (h *Host) Invited(clusterID int64, metas []string) {
 	}
 }
 
-// ClusterID returns the id of this node's cluster, or 0 if it is unknown. Unlike Whereabouts, it also covers a node
-// that has never held a replica, and so has stored no id.
-func (h *Host) ClusterID() int64 {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return cmp.Or(h.obeyed.ClusterID, h.joined)
-}
+// ClusterID returns the id of this node's cluster, or 0 if it is unknown. A node that has never held a replica has
+// stored no id, and belongs to the cluster whose meta servers have last answered it.
+func (h *Host) ClusterID() int64 { return h.cluster.Load() }
 
 // Whereabouts returns the addresses of the meta servers, and the current names of the tables with the given IDs.
 // Tables that this node does not know are omitted.
 func (h *Host) Whereabouts(tables []int32) *arion.MetasResponse {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	r := &arion.MetasResponse{ClusterID: h.obeyed.ClusterID, Metas: h.link.metas.Members(), Servers: h.link.hearsay.peers}
+	r := &arion.MetasResponse{ClusterID: h.ClusterID(), Metas: h.link.metas.Members(), Servers: h.link.hearsay.peers}
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(tables))) {
 		if t := h.tables[id]; t != nil {
 			version := max(t.Version, h.link.hearsay.named[id])
@@ -136,7 +131,7 @@ func (h *Host) askPeers() {
 func (h *Host) hear(r *arion.MetasResponse) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if r.ClusterID != h.obeyed.ClusterID || time.Since(h.lastSync) <= askPeersAfter {
+	if r.ClusterID != h.ClusterID() || time.Since(h.lastSync) <= askPeersAfter {
 		return
 	}
 	h.link.metas.Hint(r.Metas)

@@ -29,6 +29,7 @@ func told(t *testing.T, ago time.Duration, meta string, c arion.TableConfig) *Ho
 	o := Options{Dir: t.TempDir(), Metas: []string{"configured:1"}}
 	h := &Host{o: o, ctx: t.Context(), log: obs.Discard(), link: newMetaLink(o), tables: map[int32]*table.Table{1: known}, lastSync: time.Now().Add(-ago)}
 	h.obeyed.ClusterID = 5
+	h.cluster.Store(5)
 	h.serving.Store(&serving{})
 	h.learnMetas(&arion.SyncResponse{Metas: []string{meta}, Nodes: []*arion.NodeEndpoint{{RPCAddress: "peer:1"}}})
 	return h
@@ -52,7 +53,8 @@ func TestANodeWithoutMetasLearnsFromOthers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			h, other := told(t, tc.ago, "old:1", arion.TableConfig{Name: "users", Version: 7}), told(t, tc.peerAgo, "new:1", tc.peerHas)
-			other.obeyed.ClusterID, h.o.Pool = tc.cluster, peer{other}
+			other.cluster.Store(tc.cluster)
+			h.o.Pool = peer{other}
 			h.askPeers()
 			require.Equal(t, tc.name, h.Tables()[1].Name)
 			require.Equal(t, frame.TagOf(tc.name), h.Tables()[1].NameTag)

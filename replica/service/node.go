@@ -27,7 +27,9 @@ const memberTimeout = 10 * time.Second
 func (s *Service) Register(m *rpc.Mux) {
 	m.Handle(frame.RPCArionPoke, rpc.Decoding(arion.NewPokeRequest, s.poke))
 	m.Handle(frame.RPCArionStatus, rpc.Decoding(arion.NewStatusRequest, s.status))
-	m.Handle(frame.RPCArionMetas, func(req *rpc.Request) { whereabouts.Serve(req, s.o.Guard, s.o.Host.Whereabouts) })
+	m.Handle(frame.RPCArionMetas, func(req *rpc.Request) {
+		whereabouts.Serve(req, s.o.Guard, s.o.Host.ClusterID, s.o.Host.Whereabouts)
+	})
 	m.Handle(frame.RPCArionHoldings, s.holdings)
 	m.Handle(frame.RPCArionChangeMember, rpc.Decoding(arion.NewChangeMemberRequest, s.changeMember))
 	m.Handle(frame.RPCArionBackup, rpc.Decoding(arion.NewBackupRequest, s.backup))

@@ -129,3 +129,26 @@ func TestForgottenWipeOfTheStandbySparesTheLiveTable(t *testing.T) {
 		live.awaitRecords(table, "a")
 	})
 }
+
+// The sender reconnects before the new replica server has joined a cluster, and the new table has the old one's id.
+func TestReinstalledReceiverGetsNothing(t *testing.T) {
+	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
+		sites := startSites(t, w, "records", 1, 1)
+		a, b := sites[0], sites[1]
+		a.duplicateTo(b, "")
+		a.awaitDelivery()
+		for _, name := range b.Names() {
+			b.Stop(name)
+			b.Wipe(name)
+		}
+		b.Restart(b.Replicas()[0])
+		a.put(table, "private")
+		time.Sleep(2 * time.Second)
+		b.Restart(b.Names()[0])
+		b.WaitReady()
+		b.client = b.Connect()
+		b.create(table, "records", 1)
+		a.awaitOutput("dup ls -o json", "now points to cluster")
+		b.awaitRecords(table)
+	})
+}

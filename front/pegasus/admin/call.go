@@ -103,7 +103,7 @@ func (s *front) accept(m *method, req *rpc.Request) {
 		defer req.Rescue()
 		ctx, cancel := context.WithTimeout(origin.In(ctx), m.timeout)
 		defer cancel()
-		send(s.answer(dispatch.WithPatience(ctx, &req.Header), m, q))
+		send(s.answer(dispatch.WithSender(ctx, req), m, q))
 	}) {
 		send(s.finish(m, m.newReply(), fault.Errorf(fault.Busy, "the meta server is overloaded")))
 	}
