@@ -166,6 +166,9 @@ func (h *history) outage(t *watchedTable) {
 	for range 3 {
 		h.writeRecord(h.pickTable(s.other))
 	}
+	for _, t := range s.other.live() {
+		h.readTable(t) // a backup may see a delete that a full copy undoes after the outage
+	}
 	h.pass(d)
 	if d > 0 {
 		time.Sleep(requestTime) // skipped time ends no request, which would otherwise arrive a day late

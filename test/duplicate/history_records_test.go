@@ -249,19 +249,23 @@ func (h *history) readTables() {
 	defer func(began time.Time) { h.readAt = began }(h.now())
 	for _, s := range h.sites {
 		for _, t := range s.live() {
-			found := h.read(t)
-			if !maps.Equal(found, t.records) {
-				h.note("    %v has %v", t, found)
-			}
-			for _, key := range recordKeys {
-				if before, now := t.records[key], found[key]; before != now {
-					h.checkChange(t, key, before, now)
-					h.change(t, key, now)
-				}
-			}
+			h.readTable(t)
 		}
 	}
 	maps.DeleteFunc(h.duplications, func(_ uint64, d *duplication) bool { return d.removed })
+}
+
+func (h *history) readTable(t *watchedTable) {
+	found := h.read(t)
+	if !maps.Equal(found, t.records) {
+		h.note("    %v has %v", t, found)
+	}
+	for _, key := range recordKeys {
+		if before, now := t.records[key], found[key]; before != now {
+			h.checkChange(t, key, before, now)
+			h.change(t, key, now)
+		}
+	}
 }
 
 func (h *history) checkChange(t *watchedTable, key string, before, now value) {
