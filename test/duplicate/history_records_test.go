@@ -52,6 +52,8 @@ type watchedTable struct {
 	lost    map[value]int  // the moment at which each former value was seen to go
 	// permitted are the values that may have reached the table.
 	permitted map[value]bool
+	// senders are the tables that have ever been duplicated to it.
+	senders map[*watchedTable]bool
 	// removals are those that may have reached the table, with the latest moment at which they may have arrived.
 	removals  map[*removal]int
 	protected bool
@@ -118,7 +120,7 @@ func (h *history) listTables() {
 			unused = unused && h.mayBeGone(t, v, 0)
 		}
 		if unused || d.added == h.stepBegan || (d.to.Into == 0 && d.followed == 0) {
-			d.receivers = append(d.receivers, t)
+			d.receivers, t.senders[d.from] = append(d.receivers, t), true
 		}
 	}
 }
@@ -129,6 +131,7 @@ func (h *history) watch(s *historySite, l admin.Table) *watchedTable {
 	return &watchedTable{
 		site: s, id: l.ID, number: uint64(*routing.TableNumber), records: contents{}, changed: map[string]int{},
 		lost: map[value]int{}, permitted: map[value]bool{}, removals: map[*removal]int{},
+		senders: map[*watchedTable]bool{},
 	}
 }
 
@@ -312,7 +315,20 @@ func (h *history) mustStayDeleted(t *watchedTable, v value) bool {
 			return false
 		}
 	}
-	return true
+	return !h.mayComeFromThirdTable(t, back.receivers[0], v)
+}
+
+// mayComeFromThirdTable reports whether the deletion of v has reached the other table, and a third table that kept v
+// may have sent it there afterwards. The other table has then changed the record later, and sends that change to t.
+func (h *history) mayComeFromThirdTable(t, other *watchedTable, v value) bool {
+	for third := range other.senders {
+		kept := third.records[h.writes[v].key] == v || third.lost[v] > other.lost[v]
+		if third != t && other.lost[v] > 0 && kept {
+			h.counts["from a third table"]++
+			return true
+		}
+	}
+	return false
 }
 
 // noteStoredProgress is called after hours have passed, when the running senders have stored their cursors.
