@@ -523,6 +523,10 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 		}
 	}
 	if resp.Unchanged {
+		if resp.Position != nil && resp.Position.ClusterID != h.ClusterID() { // another catalog has the same version
+			h.version = 0
+			h.Poke()
+		}
 		return
 	}
 	if resp.Version != h.version {

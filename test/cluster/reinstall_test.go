@@ -118,3 +118,16 @@ func TestFirstMetaLeaderExecutesNothingForAnotherCluster(t *testing.T) {
 		require.ErrorIs(t, listNodes(old)(t.Context()), client.ErrOtherCluster)
 	})
 }
+
+// The new catalog reaches the version of the lost one, so the meta server takes the node for up to date.
+func TestServerWithoutReplicasJoinsAReinstalledCluster(t *testing.T) {
+	Virtual(t, Options{Metas: 1, Replicas: 1, Log: io.Discard}, func(t *testing.T, c *Cluster) {
+		time.Sleep(10 * time.Second)
+		c.Stop("meta1")
+		c.Wipe("meta1")
+		c.Restart("meta1")
+		time.Sleep(10 * time.Second)
+		_, err := admin.New(c.Connect()).Command(t.Context(), c.Addr("replica1"), "server-info")
+		require.NoError(t, err)
+	})
+}
