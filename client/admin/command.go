@@ -158,7 +158,11 @@ func (a *Admin) knownMetas() []string {
 func (a *Admin) metasByUse(ctx context.Context) ([]string, error) {
 	known := a.knownMetas()
 	if len(known) == 1 && strings.HasPrefix(known[0], client.Local) {
-		return known, nil // a caller on the local socket has no credentials for other servers
+		var err error
+		if a.c.ClusterID() == 0 { // wait for the first leader, which executes no call that came before the cluster began
+			_, err = a.ClusterInfo(ctx)
+		}
+		return known, err // a caller on the local socket has no credentials for other servers
 	}
 	facts, err := a.ClusterInfo(ctx)
 	if errors.Is(err, client.ErrNotSupported) {

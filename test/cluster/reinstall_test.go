@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"io"
+	"net"
 	"sync"
 	"testing"
 	"time"
@@ -129,5 +130,22 @@ func TestServerWithoutReplicasJoinsAReinstalledCluster(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		_, err := admin.New(c.Connect()).Command(t.Context(), c.Addr("replica1"), "server-info")
 		require.NoError(t, err)
+	})
+}
+
+func TestCommandOnTheLocalSocketWaitsForTheFirstMetaLeader(t *testing.T) {
+	withLostCluster(t, 3, func(t *testing.T, c *Cluster, _ *client.Client) {
+		c.Restart("meta1")
+		dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return c.Dial(ctx, c.Addr("meta1")) }
+		local := admin.New(Connect(t, []string{client.Local + "admin.sock"}, client.WithDialer(dial)))
+		done := make(chan error, 1)
+		go func() {
+			_, err := local.MetaCommand(t.Context(), "node.list")
+			done <- err
+		}()
+		time.Sleep(time.Second)
+		c.Restart("meta2")
+		c.Restart("meta3")
+		require.NoError(t, <-done)
 	})
 }
