@@ -88,7 +88,7 @@ func (r *changeRun) beganAsText(ctx context.Context, asText Options) (bool, erro
 	}
 	err = run.describeAfresh(ctx)
 	if err == nil && !release.Times.In(run.description.Level) && r.table.Refresh != nil {
-		r.table.Refresh(ctx) // a client that was idle has not seen the finalization, and would change other records
+		r.table.Refresh(ctx) // a client that was idle has not seen the finalisation, and would change other records
 		err = run.describe(ctx)
 	}
 	return !release.Times.In(run.description.Level), err

@@ -242,7 +242,7 @@ func TestLevel14ComparesTextAndRefusesNewSyntax(t *testing.T) {
 			}
 			tb.description.Level = release.Times.Level()
 		})
-		require.Equal(t, []string{"a", "b", "c"}, all.keys, "a query keeps its reading across the finalization")
+		require.Equal(t, []string{"a", "b", "c"}, all.keys, "a query keeps its reading across the finalisation")
 		require.ElementsMatch(t, []string{"a", "d"}, tb.pages(q, nil).keys)
 	}
 }

@@ -99,7 +99,7 @@ func TestABatchHasTheEffectsOfItsGuardedWrites(t *testing.T) {
 		for _, k := range b.Keys {
 			var terms kv.Terms
 			if round%2 == 1 { // about half of the IDs have a receipt from an earlier round
-				terms.ID = kv.NamedID(fmt.Sprint(k, rnd.IntN(8)), 1)
+				terms.ID = kv.NamedID(fmt.Sprintf("%v %d", k, rnd.IntN(8)), 1)
 				b.IDs = append(b.IDs, terms.ID)
 			}
 			_, hashKey, sortKey, _ := key.DecodeStored(k)

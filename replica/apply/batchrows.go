@@ -49,10 +49,13 @@ func (b *batchRows) prefetch(storage Storage, keys [][]byte, i int) (err error) 
 			break
 		}
 		b.row, err = 0, b.iter.Next(batchPageRows, aheadBytes*batchPageRows, b.page)
-		if err != nil && !errors.Is(err, engine.ErrTooMuch) {
+		if errors.Is(err, engine.ErrTooMuch) {
+			break
+		}
+		if err != nil {
 			return fmt.Errorf("read a batch's rows: %w", err)
 		}
-		if err != nil || b.page.Len() == 0 {
+		if b.page.Len() == 0 {
 			break
 		}
 	}

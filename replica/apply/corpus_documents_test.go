@@ -158,7 +158,8 @@ func (h *history) ofComputed() kv.Write {
 	batch.LimitValues(maxValue)
 	if h.coin() {
 		for _, k := range batch.Keys {
-			batch.IDs = append(batch.IDs, kv.NamedID(fmt.Sprint(k, h.index/20), oneOf[uint64](h, 2, 2, 2, 4)))
+			name := fmt.Sprintf("%v %d", k, h.index/20)
+			batch.IDs = append(batch.IDs, kv.NamedID(name, oneOf[uint64](h, 2, 2, 2, 4)))
 		}
 	}
 

@@ -68,7 +68,7 @@ func levelError(resp *arion.SyncResponse) error {
 }
 
 // awaitLevel reports why the node is waiting for a higher release level. Only an upgraded meta leader can raise the
-// level to the minimum: finalization aims at the highest level that any server supports.
+// level to the minimum: finalisation aims at the highest level that any server supports.
 func (h *Host) awaitLevel(why belowMinimum) {
 	h.mu.Lock()
 	news := h.failure == nil || h.failure.Error() != why.Error()

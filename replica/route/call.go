@@ -445,7 +445,7 @@ func (c *Call) answered(reply []byte) {
 	}
 }
 
-// errLeaderBehind makes a call wait for its leader. Servers hear of a finalization at different times, and a front
+// errLeaderBehind makes a call wait for its leader. Servers hear of a finalisation at different times, and a front
 // uses the new formats as soon as its own server has heard of it.
 var errLeaderBehind = &leaderError{"the leader has not heard of the cluster's new release level yet", kv.ErrNotLeader}
 

@@ -14,7 +14,7 @@ func (x *crossing) plantGenerations() func(fate) {
 	create := []kvbins.Op{client.BinAdd("n", 1)}
 	conn, err := x.from.bins.table().Bins(x.briefly())
 	x.succeeds(err)
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	for _, r := range records {
 		_, err := conn.Operate(x.briefly(), r, create, client.BinWrite{})
 		x.succeeds(err)
@@ -28,7 +28,7 @@ func (x *crossing) plantGenerations() func(fate) {
 		records = records[1:]
 		conn, err := x.to.bins.table().Bins(x.briefly())
 		x.succeeds(err)
-		defer conn.Close()
+		defer func() { _ = conn.Close() }()
 		_, err = conn.Operate(x.briefly(), r, create, client.BinWrite{})
 		x.succeeds(err)
 		created, err := conn.Get(x.briefly(), set, r.Digest)
