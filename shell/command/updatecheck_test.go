@@ -11,15 +11,15 @@ func TestMistakesInComputedUpdates(t *testing.T) {
 	scenario(t, "a misspelt source is refused", func(t *testing.T, s *testShell) {
 		s.ok(`set k a '{"celsius":20,"temp":1,"old":1}'`)
 		for _, line := range []string{
-			`update temp set f = celsuis * 9 / 5 + 32 remove celsius where $hash_key = "k"`,
+			`update temp set f = celsiux * 9 / 5 + 32 remove celsius where $hash_key = "k"`,
 			`update temp set f = degrees * 2 remove celsius where $hash_key = "k"`,
-			`update temp set celsius = celsuis * 2 where temp = 1`,
+			`update temp set celsius = celsiux * 2 where temp = 1`,
 			`update temp --rename 'tmep to c' --where 'celsius > 0'`,
 			`update temp rename old to new, tmep to c where celsius > 0`,
 		} {
 			s.refuses(line, "misspelt-field")
 		}
-		require.Contains(t, s.ends(ExitRefused, `update k a --set 'f = celsuis * 2' --remove celsius`), "misspelt-field")
+		require.Contains(t, s.ends(ExitRefused, `update k a --set 'f = celsiux * 2' --remove celsius`), "misspelt-field")
 		s.ok(`set k new '{"c":1}'`)
 		s.refuses(`update temp rename tmep to c where exists(temp)`, "misspelt-field")
 	})
