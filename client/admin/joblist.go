@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/metacmd"
@@ -276,10 +277,12 @@ func afterJobStart(kind, object string, err error) error {
 // the job was never seen running. A nil error means that the job has finished, not that it succeeded.
 func (a *Admin) follow(ctx context.Context, kind, object string) (ran bool, err error) {
 	var run jobRun
+	var saidAt time.Time
+	began := time.Now()
 	// said is the last progress message that was reported, and moved is the last time that the job was not
 	// stuck. Only a drain can recover from being stuck without intervention, so only a drain gets a grace
 	// period.
-	for said, moved := "", time.Now(); ; ran = true {
+	for said, moved := "", began; ; ran = true {
 		var j *Job
 		err := a.step(ctx, func(ctx context.Context) (err error) {
 			j, err = a.pollJob(ctx, kind, object, &run)
@@ -297,11 +300,12 @@ func (a *Admin) follow(ctx context.Context, kind, object string) (ran bool, err 
 		default:
 			moved = time.Now()
 		}
-		if j.Object, j.State = object, DescribeState(j.State); j.String() != said {
-			said = j.String()
+		j.Object, j.State = object, DescribeState(j.State)
+		if j.String() != said && time.Since(saidAt) >= pollInterval {
+			said, saidAt = j.String(), time.Now()
 			a.say("%s", said)
 		}
-		if err := sleep(ctx, pollInterval); err != nil {
+		if err := sleep(ctx, wait.PollDelay(began, pollInterval)); err != nil {
 			return true, err
 		}
 	}

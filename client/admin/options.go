@@ -24,7 +24,7 @@ type Options struct {
 
 const (
 	defaultTimeout = 5 * time.Second
-	// pollInterval is the interval at which the status of a job is polled.
+	// pollInterval is the longest interval at which the status of a job is polled.
 	pollInterval = 500 * time.Millisecond
 	// conditionWait is the maximum time to wait for an action by an operator or another cluster.
 	conditionWait = 30 * time.Minute

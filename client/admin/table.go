@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/internal/duration"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/internal/toolapi"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
@@ -411,7 +412,7 @@ func (a *Admin) WaitServing(ctx context.Context, name string) error {
 // query; only ctx bounds the whole.
 func (a *Admin) waitFor(ctx context.Context, name string, done func(Routing) bool) error {
 	const every = 100 * time.Millisecond
-	for {
+	for began := time.Now(); ; {
 		r, err := a.QueryServing(ctx, name)
 		if err == nil && done(r) {
 			return nil
@@ -419,7 +420,7 @@ func (a *Admin) waitFor(ctx context.Context, name string, done func(Routing) boo
 		if err != nil && !errors.Is(err, ErrBusy) && !errors.Is(err, ErrNotReady) {
 			return err
 		}
-		if err := sleep(ctx, every); err != nil {
+		if err := sleep(ctx, wait.PollDelay(began, every)); err != nil {
 			return operation{op: "wait-ready", target: name, repeatable: true}.wrap(err)
 		}
 	}

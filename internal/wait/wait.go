@@ -15,6 +15,15 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
+// minPoll is the shortest pause of a polling loop.
+const minPoll = 5 * time.Millisecond
+
+// PollDelay returns the next pause of a loop that has polled since began. The pause is an eighth of that time, up to
+// most, so that a short job is noticed at once, and a long one is not polled often.
+func PollDelay(began time.Time, most time.Duration) time.Duration {
+	return min(max(time.Since(began)/8, minPoll), most)
+}
+
 // IsClosed reports whether a channel on which nothing is sent has been closed. It does not block.
 func IsClosed(c <-chan struct{}) bool {
 	select {

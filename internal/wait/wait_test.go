@@ -30,3 +30,13 @@ func TestCallback(t *testing.T) {
 	require.Equal(t, context.Canceled, Callback(ctx, func(done func(error)) { late = done }))
 	late(nil) // must not block
 }
+
+func TestPollDelayGrowsWithTheWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for waited, want := range map[time.Duration]time.Duration{
+			0: minPoll, 800 * time.Millisecond: 100 * time.Millisecond, time.Hour: time.Second,
+		} {
+			require.Equal(t, want, PollDelay(time.Now().Add(-waited), time.Second))
+		}
+	})
+}

@@ -66,7 +66,7 @@ func (s *Service) EnterPlan(ctx context.Context, state *catalog.State, p plan.Pl
 		p.Last = old.Last
 	}
 	if p.Run != "" {
-		p = p.Begin(s.unusedSecond(p.Last.ID))
+		p = p.Begin(s.unusedSecond(state.Plans()))
 	}
 	if _, err := s.Backups.Check(ctx, p.To); err != nil {
 		return "", storeError(err)
@@ -103,17 +103,25 @@ func MillisOf(id string) int64 {
 // maxIDLead is how far the time in a backup's id may be ahead of the clock.
 const maxIDLead = time.Minute
 
-// unusedSecond returns the timestamp to use in the id of a backup that starts now. Ids must be unique, because
-// the scheduler and the replica servers identify a backup only by its id, but they have a resolution of only one
-// second. If necessary, the timestamp is therefore advanced past the ids of two earlier backups: the plan's last
-// backup (lastID), and the most recently cancelled backup, whose plan no longer exists.
-func (s *Service) unusedSecond(lastID string) time.Time {
-	now := s.Now()
-	next := time.UnixMilli(max(MillisOf(lastID), s.cancelledMS.Load())).Add(time.Second)
-	if next.After(now) && next.Sub(now) <= maxIDLead {
-		return next
+// unusedSecond returns the timestamp to use in the id of a backup that starts now. The servers identify a backup only
+// by its id, and a restore takes the greatest id for the newest backup, but ids have a resolution of only one second.
+// If necessary, the timestamp is therefore advanced past the id of each plan's last backup, and past that of the most
+// recently cancelled backup, whose plan no longer exists.
+func (s *Service) unusedSecond(plans map[string]string) time.Time {
+	used := []int64{s.cancelledMS.Load()}
+	for _, text := range plans {
+		if p, err := plan.Parse(text); err == nil {
+			used = append(used, MillisOf(p.Last.ID))
+		}
 	}
-	return now
+	now := s.Now()
+	unused := now
+	for _, ms := range used {
+		if next := time.UnixMilli(ms).Add(time.Second); next.After(unused) && next.Sub(now) <= maxIDLead {
+			unused = next
+		}
+	}
+	return unused
 }
 
 // oldPlan is how long a finished one-off plan is kept so that operators can see its result.
@@ -169,7 +177,7 @@ func (s *Service) CancelPlan(ctx context.Context, state *catalog.State, name str
 		return fault.Errorf(fault.NotFound, "there is no plan %q", name)
 	}
 	p, _ := plan.Parse(was) // an unreadable plan can be cancelled too
-	if began := MillisOf(cmp.Or(p.Run, p.Last.ID)); began >= s.unusedSecond("").Unix()*1000 && !isDryRun(ctx) {
+	if began := MillisOf(cmp.Or(p.Run, p.Last.ID)); began >= s.unusedSecond(nil).Unix()*1000 && !isDryRun(ctx) {
 		s.cancelledMS.Store(began)
 	}
 	return s.apply(ctx, &catalog.ChangePlan{Name: name, Was: was})

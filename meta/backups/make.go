@@ -309,7 +309,8 @@ func (k *Scheduler) serving(state *catalog.State, t *catalog.Table, shard int32)
 func (k *Scheduler) copied(ctx context.Context, r *run, node string, q *arion.BackupRequest) (*backup.Shard, error) {
 	told := arion.BackupResponse{}
 	failures := 0
-	for {
+	for began := time.Now(); ; {
+		pause := askEvery
 		resp, err := k.ask(ctx, node, q)
 		switch {
 		case err != nil:
@@ -325,10 +326,10 @@ func (k *Scheduler) copied(ctx context.Context, r *run, node string, q *arion.Ba
 			k.told(r, &told, resp)
 			return s, nil
 		default:
-			failures = 0
+			failures, pause = 0, wait.PollDelay(began, askEvery)
 			k.told(r, &told, resp)
 		}
-		if wait.Sleep(ctx, askEvery); ctx.Err() != nil {
+		if wait.Sleep(ctx, pause); ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -32,6 +33,7 @@ import (
 // Group is the catalog's raft group as the scheduler needs it.
 type Group interface {
 	State() *catalog.State
+	Changed() <-chan struct{} // closed at the next change of the state
 	IsLeader() bool
 	Propose(ctx context.Context, c catalog.Command) (catalog.Result, error)
 }
@@ -102,12 +104,7 @@ func (k *Scheduler) Run(ctx context.Context) {
 	placeTasks := tasks.NewSet(k.o.Tasks)
 	chores := newChores(k)
 	schedule := k.o.Tasks.Task(tasks.BackupSchedule, "")
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for k.awaitRound(ctx, tick.C) {
 		plans := map[string]string{}
 		if k.o.Group.IsLeader() {
 			plans = k.o.Group.State().Plans()
@@ -133,6 +130,33 @@ func (k *Scheduler) Run(ctx context.Context) {
 		}
 		schedule.Report(failure)
 	}
+}
+
+// awaitRound waits for the next tick, or until a backup can start. It returns false once ctx has ended.
+func (k *Scheduler) awaitRound(ctx context.Context, tick <-chan time.Time) bool {
+	for {
+		changed := k.o.Group.Changed()
+		if k.o.Group.IsLeader() && slices.ContainsFunc(plansOf(k.o.Group.State()), k.canStart) {
+			return ctx.Err() == nil
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-tick:
+			return true
+		case <-changed:
+		}
+	}
+}
+
+// canStart reports whether p names a backup that has not been started, and whose second has come. A backup whose id is
+// ahead of the clock waits for the next tick, or the ids of many small backups would run further and further ahead.
+func (k *Scheduler) canStart(p plan.Plan) bool {
+	began, err := plan.Began(p.Run)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	r := k.runs[p.Name]
+	return err == nil && !began.After(k.o.Now()) && (r == nil || r.id != p.Run)
 }
 
 // endOthers cancels the runs that plans no longer asks for. On a follower plans is empty, which

@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/notify"
 	"github.com/arionkv/arion/meta/track"
 )
 
@@ -28,7 +29,11 @@ type group struct {
 	state *catalog.State
 	index uint64
 	fail  int // proposals that are lost
+
+	changed notify.Signal
 }
+
+func (g *group) Changed() <-chan struct{} { return g.changed.Wait() }
 
 func (g *group) IsLeader() bool { return true }
 
@@ -47,6 +52,7 @@ func (g *group) Propose(_ context.Context, c catalog.Command) (r catalog.Result,
 	}
 	g.index++
 	g.state, r = g.state.Apply(g.index, c)
+	g.changed.Fire()
 	return r, nil
 }
 
@@ -103,6 +109,21 @@ func TestSameSecond(t *testing.T) {
 		ids, err := backup.IDs(t.Context(), g.at)
 		require.NoError(t, err)
 		require.Equal(t, []string{"20261217-120000-a", "20261217-120000-b"}, ids)
+	})
+}
+
+func TestBackupStartsAtOnceUnlessItsIDIsAhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := start(t, func() time.Time { return noon })
+		for name, began := range map[string]time.Time{"now": noon, "ahead": noon.Add(time.Second)} {
+			synctest.Wait()
+			p := plan.Plan{Name: name, To: "file:x"}.Begin(began)
+			_, err := g.Propose(t.Context(), &catalog.ChangePlan{Name: name, Now: p.Text()})
+			require.NoError(t, err)
+			synctest.Wait()
+			require.Equal(t, name == "now", g.plan(t, name).Run == "", name)
+			require.Empty(t, g.ended(t, name).Last.Error)
+		}
 	})
 }
 
