@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"sync/atomic"
 	"time"
+
+	"github.com/arionkv/arion/internal/standby"
 )
 
 // A goroutine that waits for a socket lets its processor sleep, and waking one takes
@@ -43,6 +45,7 @@ func (all *Spinners) New(nc net.Conn) *Spinner {
 // polled for up to spinFor before the goroutine parks, unless another connection was read in
 // between, the machine has one processor, TLS is in use, or recent polls were in vain.
 func (s *Spinner) Read(b []byte, hope bool) (int, error) {
+	standby.Served()
 	alone := s.all.last.Load() == s
 	if !alone {
 		s.all.last.Store(s)

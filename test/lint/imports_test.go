@@ -96,6 +96,7 @@ var rules = []rule{
 			"auth/acl", "auth/cert", "auth/secrets", "client", "idl", "kv",
 			"internal/env/fsys", "internal/toolapi",
 			"internal/cursor", "internal/halving", "internal/mux", "internal/retry", "internal/socket", "internal/wait",
+			"internal/standby",
 		},
 		instead: "client may use only the packages of this rule, so that users can import it without the servers",
 	}, {
@@ -200,7 +201,11 @@ var rules = []rule{
 		except: []string{"config"}, forbids: []string{"github.com/spf13/viper"}, tests: true,
 		instead: "take a config section; viper stays inside config.Load",
 	}, {
-		except: []string{"client/embedded", "idl/oxia", "internal/lua", "internal/socket", "replica/engine/rocks", "replica/engine/rowcache"}, forbids: []string{"unsafe"},
+		except: []string{
+			"client/embedded", "idl/oxia", "internal/lua", "internal/socket", "internal/standby", "replica/engine/rocks",
+			"replica/engine/rowcache",
+		},
+		forbids: []string{"unsafe"},
 		instead: "reach into no library, and leave memory to Go",
 	},
 }
