@@ -154,6 +154,51 @@ func TestHeavyTablesGetEqualTime(t *testing.T) {
 	})
 }
 
+func TestWidthLimitsOnlyABacklogOfLongTasks(t *testing.T) {
+	for name, c := range map[string]struct {
+		cost               time.Duration
+		width, tasks, want int
+	}{
+		"long tasks":       {cost: ms, width: 2, tasks: 200, want: 2},
+		"no width":         {cost: ms, tasks: 200, want: perTable},
+		"short tasks":      {cost: longTask / 2, width: 2, tasks: 200, want: perTable},
+		"no backlog":       {cost: ms, width: 2, tasks: perTable, want: perTable},
+		"a greater width":  {cost: ms, width: 2 * perTable, tasks: 200, want: perTable},
+		"the width is one": {cost: ms, width: 1, tasks: 200, want: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var running, width atomic.Int64
+				var stopped atomic.Bool
+				var w *Workers[int]
+				add := func() { _ = w.Add(1, 0, Ticket{Width: int(width.Load())}, time.Now()) } // fails after Close
+				w = NewWorkers(perTable, func(int, time.Time) {
+					running.Add(1)
+					time.Sleep(c.cost)
+					running.Add(-1)
+					if !stopped.Load() {
+						add()
+					}
+				})
+				defer w.Close()
+				defer stopped.Store(true)
+				runningLater := func() int {
+					time.Sleep(100*c.cost + c.cost/2)
+					synctest.Wait()
+					return int(running.Load())
+				}
+				width.Store(int64(c.width))
+				for range c.tasks {
+					add()
+				}
+				require.Equal(t, c.want, runningLater())
+				width.Store(0)
+				require.Equal(t, perTable, runningLater(), "the idle workers must return to a backlog that never drains")
+			})
+		})
+	}
+}
+
 func TestClosedWorkersFinishWhatTheyTook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var done atomic.Int64

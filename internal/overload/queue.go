@@ -54,6 +54,8 @@ type Ticket struct {
 	Line any
 	// Window, if set, limits the bytes in flight for all writes to the request's table.
 	Window *Window
+	// Width, if not 0, is the number of workers to which a backlog of the table's long tasks is limited.
+	Width int
 }
 
 // Late reports whether a queued request is too close to its deadline to be worth running. The since argument is

@@ -1,6 +1,9 @@
 package overload
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // maxSpareQueues is the maximum number of empty queues that are kept for reuse.
 const maxSpareQueues = 16
@@ -20,6 +23,10 @@ type tableQueue[T any] struct {
 	used int64
 	// running is the number of items that have been dequeued but have not finished.
 	running int
+	// For Workers, width is the number of tasks that may run at once, and typical is a moving average of their running
+	// time.
+	width   int
+	typical time.Duration
 }
 
 // open returns the queue of a table, creating it if necessary.
@@ -36,7 +43,7 @@ func (t *tables[T]) open(id uint64) *tableQueue[T] {
 	if t.byID == nil {
 		t.byID = map[uint64]*tableQueue[T]{}
 	}
-	q.id, q.used = id, 0
+	q.id, q.used, q.width, q.typical = id, 0, 0, 0
 	t.byID[id], t.active = q, append(t.active, q)
 	return q
 }

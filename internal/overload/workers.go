@@ -16,6 +16,8 @@ const (
 	// yieldEvery is how long a worker runs tasks before it yields to other goroutines. Go would otherwise let
 	// each worker run for 10 ms, during which no requests are read or rejected and no replies are sent.
 	yieldEvery = 500 * time.Microsecond
+	// longTask is the typical running time above which a table's tasks count as long; see Ticket.Width.
+	longTask = 100 * time.Microsecond
 )
 
 // Workers runs tasks on a fixed number of goroutines. Each table has its own Queue, so an overloaded table
@@ -60,7 +62,15 @@ func (w *Workers[T]) Add(table int32, task T, ticket Ticket, now time.Time) erro
 		t.used = max(t.used, w.clock) // an idle table does not accumulate credit
 	}
 	t.Push(task, 1, now)
-	if t.running+t.Len() <= w.perTable {
+	before := t.width
+	t.width = w.perTable
+	if ticket.Width > 0 && t.Len() > w.perTable && t.typical > longTask {
+		t.width = min(ticket.Width, w.perTable)
+	}
+	switch {
+	case before > 0 && t.width > before:
+		w.queued.Broadcast()
+	case t.running+t.Len() <= w.perTable:
 		w.queued.Signal()
 	}
 	return nil
@@ -69,7 +79,7 @@ func (w *Workers[T]) Add(table int32, task T, ticket Ticket, now time.Time) erro
 // nextLocked returns the queue to serve next, or nil if no table may start a task.
 func (w *Workers[T]) nextLocked() (next *tableQueue[T]) {
 	for _, t := range w.tables.active {
-		if t.Len() > 0 && t.running < w.perTable && (next == nil || t.used < next.used) {
+		if t.Len() > 0 && t.running < t.width && (next == nil || t.used < next.used) {
 			next = t
 		}
 	}
@@ -109,7 +119,9 @@ func (w *Workers[T]) runAndRelock(t *tableQueue[T], began time.Time) (ended time
 	w.run(task, began)
 	ended = time.Now()
 	w.mu.Lock()
-	t.used += int64(ended.Sub(began))
+	took := ended.Sub(began)
+	t.used += int64(took)
+	t.typical += (min(took, 4*longTask) - t.typical) / 16 // a rare preemption must not count for much
 	if t.running--; t.running == 0 && t.Len() == 0 {
 		w.tables.close(slices.Index(w.tables.active, t))
 	}

@@ -45,6 +45,9 @@ func (r *Read) Release() {
 // Enqueue queues the read for a worker, or rejects it if it would wait too long.
 func (r *Read) Enqueue() {
 	table, ticket, since := r.owner.Terms()
+	if !r.cold && r.owner.HasNeighbour() {
+		ticket.Width = r.scheduler.sharedWidth
+	}
 	if err := r.workers().Add(table, r, ticket, since); err != nil {
 		r.owner.Reject(err)
 	}

@@ -35,6 +35,8 @@ type Owner interface {
 	// Terms returns the parameters for queueing: the table, for fair scheduling; a ticket with the deadline;
 	// and the time at which the request started waiting.
 	Terms() (table int32, ticket overload.Ticket, since time.Time)
+	// HasNeighbour reports whether another table is active on this server.
+	HasNeighbour() bool
 	// Start is called when the read is dequeued. It returns false if it rejected the request for having waited
 	// too long.
 	Start(now time.Time) bool
@@ -72,12 +74,14 @@ type Scheduler struct {
 	fetches   fetchQueue
 	coldBytes atomic.Int64 // see maxColdBytes
 	diskReads prometheus.Counter
+
+	sharedWidth int
 }
 
 // New returns a Scheduler and starts its workers. Call Close to stop them.
 func New(reg prometheus.Registerer) *Scheduler {
 	return &Scheduler{
-		lookups: newLane(diskLookups), scans: newLane(diskScans),
+		lookups: newLane(diskLookups), scans: newLane(diskScans), sharedWidth: sharedWidth(),
 		diskReads: obs.Counter(reg, "arion_replica_disk_reads_total",
 			"Read requests that waited for the disk because their records were not in memory."),
 	}

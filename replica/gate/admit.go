@@ -90,7 +90,7 @@ func (p *Pass) countBusy(err error) {
 }
 
 const (
-	// surveyEvery is the interval at which a server that is handling writes checks which of its tables are
+	// surveyEvery is the interval at which a server that is queueing requests checks which of its tables are
 	// active.
 	surveyEvery = 100 * time.Millisecond
 	// activeFor is how long a table counts as active after its last request.

@@ -44,6 +44,10 @@ func (s *scheduled) Terms() (int32, overload.Ticket, time.Time) {
 	return p.table.ID, p.ticket(), p.queuedAt()
 }
 
+func (s *scheduled) HasNeighbour() bool {
+	return s.gate.windows.of(s.gate.host, s.table.ID, s.begin) != nil
+}
+
 func (s *scheduled) LookUp(fetched bool) (found bool, miss error) {
 	p := (*Pass)(s)
 	defer panics.Contain("read", p.abort)
