@@ -71,6 +71,10 @@ func (t *Table) Query(ctx context.Context, q Query) (QueryPage, error) {
 	return queryCall(t, q, readPage)(ctx)
 }
 
+func (t toolTable) QueryWith(ctx context.Context, q Query, o query.Options) (QueryPage, error) {
+	return queryCallWith(t.Table, q, o, readPage)(ctx)
+}
+
 // QueryAsync is the asynchronous version of Query.
 func (t *Table) QueryAsync(ctx context.Context, q Query) *Deferred[QueryPage] {
 	return inBackground(ctx, t, queryCall(t, q, readPage))
@@ -124,7 +128,13 @@ func matchOf(run *query.Run, r *query.Record) Match {
 
 // queryCall copies q immediately, and returns a function that runs the query.
 func queryCall[T any](t *Table, q Query, read func(context.Context, *query.Run) (T, error)) func(context.Context) (T, error) {
-	r, err := query.New(t.forQuery(&q).queryTable(), q)
+	return queryCallWith(t, q, query.Options{}, read)
+}
+
+func queryCallWith[T any](
+	t *Table, q Query, o query.Options, read func(context.Context, *query.Run) (T, error),
+) func(context.Context) (T, error) {
+	r, err := query.NewWith(t.forQuery(&q).queryTable(), q, o)
 	return func(ctx context.Context) (none T, _ error) {
 		defer t.c.work.begin().end()
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/query"
 )
 
 // Extend returns the implementation of this package's interface for a handle of package client, which sets the variable
@@ -89,6 +90,19 @@ func OfOrdered[R any](o interface {
 	Get(context.Context, string) (R, error)
 }) Ordered[R] {
 	return Extend(o).(Ordered[R])
+}
+
+// Querier reads long results. P is client.QueryPage.
+type Querier[P any] interface {
+	// QueryWith is like Query, but takes options.
+	QueryWith(ctx context.Context, q query.Query, o query.Options) (P, error)
+}
+
+// OfQuerier returns the calls of a *client.Table.
+func OfQuerier[P any](t interface {
+	Query(context.Context, query.Query) (P, error)
+}) Querier[P] {
+	return Extend(t).(Querier[P])
 }
 
 // Scanner reads short pages. R is client.Row.

@@ -28,6 +28,8 @@ type Options struct {
 	// Positions is the range of stored keys that remains to be read. It is for a NoIndex read that resumes from
 	// a cursor in a different format.
 	Positions expr.Span
+	// Backlog, if not nil, holds the rest of a sorted result between the calls to Run.Page.
+	Backlog *Backlog
 
 	asText bool // compare timestamps as text, whatever the cluster's level; see reading.go
 }

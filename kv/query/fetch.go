@@ -94,6 +94,10 @@ func (r *Run) fetch(ctx context.Context, streams []*shardStream, due *shardStrea
 		if !r.planned {
 			r.settle(a)
 		}
+		if r.fillsBacklog() && len(a.Rows) >= r.keep { // the shard may have discarded rows, so ask for a shorter page
+			r.maxReply = max(min(requests[i].MaxBytes, reducedPageBytes)/2, 1)
+			continue
+		}
 		if err := r.take(s, a); err != nil {
 			return err
 		}
@@ -133,7 +137,10 @@ func (r *Run) requestsFor(streams []*shardStream, due *shardStream) []kv.Select 
 	if r.order != nil {
 		o := *r.order
 		o.keep, o.ranks = r.top.maxRows+1, r.top.ranks // the extra row shows whether a cursor is needed
-		r.request.Order = o.encode()
+		if r.fillsBacklog() {
+			o.keep, o.ranks = MaxSorted+1, r.options.Backlog.ranks
+		}
+		r.request.Order, r.keep = o.encode(), o.keep
 	}
 	requests := make([]kv.Select, len(streams))
 	for i, s := range streams {
@@ -151,6 +158,9 @@ func (r *Run) requestsFor(streams []*shardStream, due *shardStream) []kv.Select 
 		}
 		if r.sortsByTime() && !r.perShard {
 			q.MaxRows = s.shareOf(r.top.maxRows, float64(s.width())/float64(width))
+		}
+		if r.fillsBacklog() {
+			q.MaxBytes = min(q.MaxBytes, r.maxReply)
 		}
 		if q.MaxRows > math.MaxInt32/2 {
 			q.MaxRows = 0
@@ -241,6 +251,9 @@ func (r *Run) take(s *shardStream, a *Answer) error {
 	if !r.reduces() {
 		s.rows = a.Rows
 		return nil
+	}
+	if r.fillsBacklog() {
+		return r.options.Backlog.add(a.Rows)
 	}
 	reply := decodeOrdering(a.Ordering)
 	r.sortsAll = r.sortsAll || !reply.has(resumesSort)

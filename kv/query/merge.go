@@ -36,8 +36,11 @@ func (r *Run) Page(ctx context.Context) (records []Record, cursor string, err er
 	return records, r.cursor(ctx, r.wanted > 0), nil
 }
 
-// buffered returns the number of rows that have been fetched but not delivered.
+// buffered estimates the number of rows that have been fetched but not delivered.
 func (r *Run) buffered() int {
+	if r.options.Backlog.isComplete() {
+		return MaxSorted
+	}
 	rows := len(r.top.rows)
 	for _, s := range r.streams {
 		rows += len(s.rows)

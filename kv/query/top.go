@@ -128,15 +128,25 @@ func (t *topReducer) Rows(emit func(key []byte, r *kv.Record)) error {
 }
 
 // sorted implements Run.inOrder for a sort order that no index provides. It makes repeated passes over all
-// matching records. Each pass finds the next N records in the sort order.
+// matching records. Each pass finds the next N records in the sort order, or all of them if it fills a Backlog.
 func (r *Run) sorted(ctx context.Context, visit func(Record) bool) (more bool, err error) {
 	r.order.mustSort = true // even if the query switches to another index
 	for r.wanted > 0 {
+		if r.options.Backlog.isComplete() {
+			return r.deliverBacklog(visit)
+		}
 		if err := r.open(ctx); err != nil {
 			return false, err
 		}
 		if err := r.drain(ctx, nil); err != nil {
 			return false, err
+		}
+		if r.fillsBacklog() {
+			r.options.Backlog.complete(r.Index)
+			continue
+		}
+		if b := r.options.Backlog; b != nil {
+			b.needed = r.sortsAll
 		}
 		if more, err = r.deliverSorted(visit); err != nil || !more {
 			return false, err
@@ -144,6 +154,28 @@ func (r *Run) sorted(ctx context.Context, visit func(Record) bool) (more bool, e
 		r.sortRest(r.order.ranks)
 	}
 	return true, nil
+}
+
+// fillsBacklog reports whether the shards' replies go to the backlog instead of the top list. A sort that the shards
+// can resume is cheaper in many passes, because its first pages need not wait for the last records.
+func (r *Run) fillsBacklog() bool {
+	sorts := r.planned && r.ordering.has(needsSort) && r.order.paths != nil
+	b := r.options.Backlog
+	return sorts && b != nil && (b.needed || !r.ordering.has(resumesSort))
+}
+
+// deliverBacklog calls visit for the next records of a complete backlog.
+func (r *Run) deliverBacklog(visit func(Record) bool) (more bool, err error) {
+	b := r.options.Backlog
+	r.Index = b.index
+	var row kv.Row
+	for err == nil && r.wanted > 0 && b.merge.Len() > 0 {
+		if row, err = b.merge.next(); err == nil {
+			err = r.deliver(&row, visit)
+		}
+	}
+	r.order.ranks = startingAfter(row.Key, r.request.Reverse)
+	return b.merge.Len() > 0, err
 }
 
 // deliverSorted calls visit for the records of the top list, once all shards have contributed to it.
