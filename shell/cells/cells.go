@@ -6,8 +6,8 @@
 package cells
 
 import (
-	"bytes"
 	"encoding/base64"
+	"encoding/binary"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,8 +36,19 @@ func HasEscapes(header []string) bool {
 
 // IsText reports whether b is valid UTF-8 without ASCII control characters other than tabs and line breaks.
 func IsText(b []byte) bool {
-	isControl := func(r rune) bool { return r < ' ' && r != '\t' && r != '\n' && r != '\r' }
-	return utf8.Valid(b) && !bytes.ContainsFunc(b, isControl)
+	rest := b
+	for ; len(rest) >= 8; rest = rest[8:] { // skip eight bytes at a time while none is below a space
+		const ones = 0x0101010101010101
+		if word := binary.LittleEndian.Uint64(rest); (word-' '*ones)&^word&(0x80*ones) != 0 {
+			break
+		}
+	}
+	for _, c := range rest {
+		if c < ' ' && c != '\t' && c != '\n' && c != '\r' {
+			return false
+		}
+	}
+	return utf8.Valid(b)
 }
 
 // Base64List builds the Base64Column cell of one row.

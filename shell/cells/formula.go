@@ -1,8 +1,11 @@
 package cells
 
 import (
+	"bytes"
 	"regexp"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // formulaSigns are the characters that start a formula in a spreadsheet. East Asian versions also accept the
@@ -23,6 +26,52 @@ var (
 	// matches an equals sign with an operand, or another sign followed by a function call or a DDE link.
 	innerFormula = regexp.MustCompile(`^` + padding + `([=＝]+[^=＝;\r\n]|[+\-@＋－＠].*(\w\(|\|))`)
 )
+
+// mayHaveFormula is a quick test that is true of every cell that Defuse or Restore changes.
+func mayHaveFormula(cell []byte) bool {
+	if startsWithSign(trimPadding(cell)) {
+		return cell[0] != '-' || !isDecimal(cell[1:])
+	}
+	for _, separator := range []byte(separators) {
+		for rest := cell; ; {
+			i := bytes.IndexByte(rest, separator)
+			if i < 0 {
+				break
+			}
+			if rest = trimPadding(rest[i+1:]); startsWithSign(rest) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isDecimal reports whether text consists of digits and points, and ends with a digit.
+func isDecimal(text []byte) bool {
+	for _, c := range text {
+		if c != '.' && (c < '0' || c > '9') {
+			return false
+		}
+	}
+	return len(text) > 0 && text[len(text)-1] != '.'
+}
+
+// trimPadding removes at least the leading apostrophes and whatever padding matches.
+func trimPadding(text []byte) []byte {
+	for len(text) > 0 {
+		r, size := utf8.DecodeRune(text)
+		if r > ' ' && r != '"' && r != '\'' && (r < utf8.RuneSelf || !unicode.In(r, unicode.Z, unicode.Cf)) {
+			break
+		}
+		text = text[size:]
+	}
+	return text
+}
+
+func startsWithSign(text []byte) bool {
+	r, _ := utf8.DecodeRune(text)
+	return r != utf8.RuneError && strings.ContainsRune(formulaSigns, r)
+}
 
 // Defuse inserts an apostrophe before each formula in a CSV cell, so that a spreadsheet shows it as text. A formula
 // that already follows apostrophes gets another one, so that Restore is exact.

@@ -21,7 +21,12 @@ func (s Style) Prints(b []byte) bool {
 
 // Keeps reports whether b can be written as text, and import reads it back unchanged under an export's header.
 func (s Style) Keeps(b []byte) bool {
-	return s.Prints(b) && (!s.KeepFormulas || Restore(string(b)) == string(b))
+	return s.IsPlain(b) || (s.Prints(b) && (!s.KeepFormulas || !mayHaveFormula(b) || Restore(string(b)) == string(b)))
+}
+
+// Defuses reports whether the cell for text has additional apostrophes.
+func (s Style) Defuses(text []byte) bool {
+	return !s.KeepFormulas && mayHaveFormula(text) && len(Defuse(string(text))) > len(text)
 }
 
 // Cell returns the content of the cell for text.

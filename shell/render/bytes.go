@@ -12,6 +12,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -50,35 +51,34 @@ func (f ByteForm) Append(dst, b []byte) []byte {
 // other byte as an escape. The result holds no control character, and nothing
 // that changes how a terminal orders or shows text.
 func AppendQuoted(dst, b []byte) []byte {
-	dst = append(dst, '"')
-	symbol := false // the character before may be a part of an emoji
-	for len(b) > 0 {
-		r, size := utf8.DecodeRune(b)
-		joins := r == joiner && symbol && beginsSymbol(b[size:])
-		symbol = unicode.In(r, unicode.So, unicode.Sk, unicode.Mn)
-		switch {
-		case joins:
-			dst = append(dst, b[:size]...)
-		case r == '"' || r == '\\':
-			dst = append(dst, '\\', byte(r))
-		case r == '\n':
-			dst = append(dst, `\n`...)
-		case r == '\t':
-			dst = append(dst, `\t`...)
-		case r == '\r':
-			dst = append(dst, `\r`...)
-		case r == utf8.RuneError && size == 1, !unicode.IsPrint(r):
-			dst = appendHexEscapes(dst, b[:size])
-		default:
-			dst = append(dst, b[:size]...)
+	dst = append(slices.Grow(dst, 2*len(b)+len(`""`)), '"')
+	for rest := b; ; {
+		if len(rest) > 0 && rest[0] < utf8.RuneSelf {
+			dst, rest = quotedClasses.appendPlain(dst, rest)
 		}
-		b = b[size:]
+		r, size := utf8.DecodeRune(rest)
+		switch {
+		case size == 0:
+			return append(dst, '"')
+		case r == '\n' || r == '\t' || r == '\r':
+			dst = append(dst, '\\', shortEscapes[r])
+		case size > 1 && printable().has(r), r == joiner && endsSymbol(b[:len(b)-len(rest)]) && beginsSymbol(rest[size:]):
+			dst = append(dst, rest[:size]...)
+		default:
+			dst = appendHexEscapes(dst, rest[:size])
+		}
+		rest = rest[size:]
 	}
-	return append(dst, '"')
 }
 
 // joiner makes one emoji of two. Anywhere else it would hide in the text.
 const joiner = '\u200d'
+
+// endsSymbol reports whether the last character of b may be a part of an emoji.
+func endsSymbol(b []byte) bool {
+	r, size := utf8.DecodeLastRune(b)
+	return size > 0 && unicode.In(r, unicode.So, unicode.Sk, unicode.Mn)
+}
 
 func beginsSymbol(b []byte) bool {
 	r, size := utf8.DecodeRune(b)
@@ -136,6 +136,9 @@ func HumanBytes(n int64) string {
 // terminal: control characters become escapes.
 func SafeText(text string) string {
 	quoted := AppendQuoted(nil, []byte(text))
+	if len(quoted) == len(text)+len(`""`) { // nothing was escaped
+		return text
+	}
 	return unquoter.Replace(string(quoted[1 : len(quoted)-1]))
 }
 

@@ -1,13 +1,9 @@
 package render
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
-	"encoding/csv"
 	"encoding/json"
 	"slices"
-	"sync"
 
 	"github.com/arionkv/arion/shell/cells"
 )
@@ -28,32 +24,67 @@ func (p *Printer) csvHeader(columns []Column) []string {
 	return names
 }
 
-// appendCSVRow writes text as it is. Other bytes are in base64, and are marked by the row's last cell if the header
-// has a column for that, and otherwise by the prefix b64:.
-func appendCSVRow(p *Printer, buf []byte, columns []Column, row []any, first bool) []byte {
+// csvRows writes the rows of one result.
+type csvRows struct {
+	p       *Printer
+	style   cells.Style
+	header  []string
+	hasList bool // the header ends with cells.Base64Column
+}
+
+func newCSVRows(p *Printer, columns []Column) *csvRows {
 	header := p.csvHeader(columns)
-	if first {
-		buf = appendCSV(buf, header)
+	return &csvRows{p, cells.Style{Terminal: p.obeysControls()}, header, len(header) > len(columns)}
+}
+
+func (c *csvRows) appendHeader(buf []byte) []byte {
+	start := len(buf)
+	for i, name := range c.header {
+		buf = c.appendCell(buf, i, []byte(name))
 	}
-	style, hasList := cells.Style{Terminal: p.obeysControls()}, len(header) > len(columns)
-	texts := make([]string, len(row), len(header))
+	return endCSVRow(buf, start)
+}
+
+// appendRow writes text as it is. Other bytes are in base64, and are marked by the row's last cell if the header
+// has a column for that, and otherwise by the prefix b64:.
+func (c *csvRows) appendRow(buf []byte, row []any, first bool) []byte {
+	if first {
+		buf = c.appendHeader(buf)
+	}
+	start := len(buf)
 	var encoded cells.Base64List
 	for i, value := range row {
-		switch b, isText := p.csvText(value); {
+		b, isText := c.p.csvText(value)
+		switch {
 		case !isText:
-			texts[i] = p.cell(value)
-		case style.Prints(b) && (!hasList || header[i] != "hash_key" || !isKeyless(header, row)):
-			texts[i] = string(b)
-		case hasList:
-			texts[i] = encoded.Encode(header[i], b)
+			b = []byte(c.p.cell(value))
+		case c.style.Prints(b) && (len(b) > 0 || !c.hasList || c.header[i] != "hash_key" || !isKeyless(c.header, row)):
+		case c.hasList:
+			b = []byte(encoded.Encode(c.header[i], b))
 		default:
-			texts[i] = string(Base64.Append(nil, b))
+			b = Base64.Append(nil, b)
 		}
+		buf = c.appendCell(buf, i, b)
 	}
-	if hasList {
-		texts = append(texts, encoded.String())
+	if c.hasList {
+		buf = c.appendCell(buf, len(row), []byte(encoded.String()))
 	}
-	return appendCSV(buf, texts)
+	return endCSVRow(buf, start)
+}
+
+func (c *csvRows) appendCell(buf []byte, column int, text []byte) []byte {
+	if column > 0 {
+		buf = append(buf, ',')
+	}
+	return c.style.AppendCell(buf, text, ',')
+}
+
+// endCSVRow ends the row that begins at buf[start]. A single empty cell is quoted, because readers skip blank lines.
+func endCSVRow(buf []byte, start int) []byte {
+	if len(buf) == start {
+		buf = append(buf, `""`...)
+	}
+	return append(buf, '\n')
 }
 
 // isKeyless reports whether both keys of a record are empty. Its hash key is then listed as base64, because import
@@ -83,25 +114,3 @@ func (p *Printer) csvText(value any) ([]byte, bool) {
 	}
 	return nil, false
 }
-
-// appendCSV appends one row. A single empty cell is quoted, because readers skip blank lines.
-func appendCSV(buf []byte, texts []string) []byte {
-	if len(texts) == 1 && texts[0] == "" {
-		return append(buf, `""`+"\n"...)
-	}
-	row := make([]string, len(texts))
-	for i, text := range texts {
-		row[i] = cells.Defuse(text)
-	}
-	out := bytes.NewBuffer(buf)
-	buffer := csvBuffers.Get().(*bufio.Writer)
-	defer csvBuffers.Put(buffer)
-	buffer.Reset(out)
-	w := csv.NewWriter(buffer)
-	_ = w.Write(row) // a bytes.Buffer takes everything
-	w.Flush()
-	return out.Bytes()
-}
-
-// csvBuffers saves an allocation of 4 KiB for each row, because a csv.Writer adopts the bufio.Writer that it is given.
-var csvBuffers = sync.Pool{New: func() any { return bufio.NewWriter(nil) }}

@@ -140,12 +140,16 @@ type storedText string
 // JSONCell converts valid JSON to a cell of a result row. Numbers keep their exact text, and empty input
 // yields nil.
 func JSONCell(encoded []byte) any {
-	var text storedText
 	switch {
 	case len(encoded) == 0:
 		return nil
-	case encoded[0] == '"' && json.Unmarshal(encoded, &text) == nil:
-		return text
+	case encoded[0] == '"' && bytes.IndexByte(encoded, '\\') < 0 && utf8.Valid(encoded):
+		return storedText(encoded[1 : len(encoded)-1])
+	case encoded[0] == '"':
+		var text storedText
+		if json.Unmarshal(encoded, &text) == nil {
+			return text
+		}
 	case encoded[0] == '-' || '0' <= encoded[0] && encoded[0] <= '9':
 		return json.Number(encoded)
 	}

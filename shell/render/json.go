@@ -5,11 +5,9 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
-	"fmt"
 	"math"
+	"strings"
 	"time"
-	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
 )
 
@@ -23,26 +21,28 @@ type jsonResult struct {
 	p     *Printer
 	shape Shape
 	count int
-	begun bool
 }
 
 func (r *jsonResult) Row(values ...any) error {
-	buf := r.open(nil)
-	if r.count > 0 {
-		buf = append(buf, ',')
-	}
 	r.count++
-	_, err := r.p.Out.Write(appendObject(buf, r.shape.Columns, values))
+	_, err := r.p.Out.Write(r.appendRow(nil, values, r.count == 1))
 	return err
 }
 
-// open appends the start of the object, once. It is deferred until there is something to print, so
+func (r *jsonResult) stream() (rowFormat, *int) { return rowFormat{r.p.Out, r.appendRow}, &r.count }
+
+func (r *jsonResult) appendRow(buf []byte, row []any, first bool) []byte {
+	if first {
+		buf = r.open(buf)
+	} else {
+		buf = append(buf, ',')
+	}
+	return appendObject(buf, r.shape.Columns, row)
+}
+
+// open appends the start of the object. It is deferred until there is something to print, so
 // that beginning a result writes nothing.
 func (r *jsonResult) open(buf []byte) []byte {
-	if r.begun {
-		return buf
-	}
-	r.begun = true
 	buf = appendMember(append(buf, '{'), "verb", r.shape.Verb)
 	return append(buf, `,"rows":[`...)
 }
@@ -96,8 +96,11 @@ func (r *jsonResult) failure(buf []byte, f Failure, took time.Duration) error {
 }
 
 func (r *jsonResult) closeRows() []byte {
-	buf := append(r.open(nil), ']')
-	return appendMember(buf, "row_count", r.count)
+	var buf []byte
+	if r.count == 0 {
+		buf = r.open(nil)
+	}
+	return appendMember(append(buf, ']'), "row_count", r.count)
 }
 
 func (r *jsonResult) end(buf []byte) error {
@@ -127,37 +130,35 @@ func appendMember(buf []byte, name string, value any) []byte {
 	if last := buf[len(buf)-1]; last != '{' {
 		buf = append(buf, ',')
 	}
-	buf = appendJSON(buf, name)
-	return appendJSON(append(buf, ':'), jsonValue(value))
+	return appendJSON(append(appendText(buf, name), ':'), value)
+}
+
+func appendText(buf []byte, text string) []byte {
+	if !utf8.ValidString(text) {
+		return AppendSafeJSON(buf, encodeJSON(text))
+	}
+	return AppendJSONString(buf, []byte(text), false)
 }
 
 // appendJSON appends the encoding of value, or null if it has none, such as NaN. Earlier rows have
 // been written by then, so failing would leave an unfinished object.
-func appendJSON(buf []byte, value any) []byte { return AppendSafeJSON(buf, encodeJSON(value)) }
-
-// AppendSafeJSON appends encoded JSON with escapes for the characters that a terminal would obey or
-// hide. JSON itself requires them only below U+0020.
-func AppendSafeJSON(buf, text []byte) []byte {
-	for i := 0; i < len(text); i++ {
-		if text[i] < unicode.MaxASCII {
-			continue
+func appendJSON(buf []byte, value any) []byte {
+	switch v := value.(type) { // reflection is too slow for the types of long results
+	case nil:
+		return append(buf, "null"...)
+	case storedText:
+		return appendText(buf, string(v))
+	case json.Number:
+		if len(v) > 0 && strings.Trim(string(v), "-+.eE0123456789") == "" && json.Valid([]byte(v)) {
+			return append(buf, v...)
 		}
-		r, size := utf8.DecodeRune(text[i:])
-		if !isHidden(r) {
-			i += size - 1
-			continue
+	case Bytes:
+		if utf8.Valid(v) {
+			return append(AppendJSONString(append(buf, `{"utf8":`...), v, false), '}')
 		}
-		buf = append(buf, text[:i]...)
-		for _, unit := range utf16.AppendRune(nil, r) {
-			buf = fmt.Appendf(buf, `\u%04x`, unit)
-		}
-		text, i = text[i+size:], -1
 	}
-	return append(buf, text...)
+	return AppendSafeJSON(buf, encodeJSON(jsonValue(value)))
 }
-
-// isHidden is true of controls, and of format characters such as those that reverse the text.
-func isHidden(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp) }
 
 func encodeJSON(value any) []byte {
 	var text bytes.Buffer

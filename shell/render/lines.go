@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
-	"strings"
 	"time"
 	"unicode/utf8"
 )
@@ -20,18 +19,36 @@ type lineResult struct {
 }
 
 // lineWriter appends one row; first is set for the first of a result.
-type lineWriter func(p *Printer, buf []byte, columns []Column, row []any, first bool) []byte
+type lineWriter func(buf []byte, row []any, first bool) []byte
 
-var lineWriters = map[Format]lineWriter{JSONL: appendJSONRow, CSV: appendCSVRow, Plain: appendPlainRow}
+func (p *Printer) newLineResult(shape Shape) *lineResult {
+	r := &lineResult{p: p, shape: shape, write: p.appendPlainRow}
+	switch p.Format {
+	case CSV:
+		r.write = newCSVRows(p, shape.Columns).appendRow
+	case YAML:
+		r.write = newYAMLRows(shape.Columns).appendRow
+	case JSONL:
+		r.write = func(buf []byte, row []any, _ bool) []byte {
+			return append(appendObject(buf, shape.Columns, row), '\n')
+		}
+	}
+	return r
+}
 
 func (r *lineResult) Row(values ...any) error {
-	buf, alone := r.alone(values)
-	if !alone {
-		buf = r.write(r.p, nil, r.shape.Columns, values, r.count == 0)
-	}
 	r.count++
-	_, err := r.p.Out.Write(buf)
+	_, err := r.p.Out.Write(r.appendRow(nil, values, r.count == 1))
 	return err
+}
+
+func (r *lineResult) stream() (rowFormat, *int) { return rowFormat{r.p.Out, r.appendRow}, &r.count }
+
+func (r *lineResult) appendRow(buf []byte, row []any, first bool) []byte {
+	if value, alone := r.alone(row); alone {
+		return append(buf, value...)
+	}
+	return r.write(buf, row, first)
 }
 
 // obeysControls reports whether the output is a terminal, with colours or without.
@@ -58,11 +75,12 @@ func (r *lineResult) Done(s Summary) error {
 			columns[i], values[i] = Column{Name: f.Name}, f.Value
 		}
 		r.shape.Columns = columns
+		r.write = r.p.newLineResult(r.shape).write
 		if err := r.Row(values...); err != nil {
 			return err
 		}
 	case r.count == 0 && len(r.shape.Columns) > 0 && r.p.Format == CSV:
-		if _, err := r.p.Out.Write(appendCSV(nil, r.p.csvHeader(r.shape.Columns))); err != nil {
+		if _, err := r.p.Out.Write(newCSVRows(r.p, r.shape.Columns).appendHeader(nil)); err != nil {
 			return err
 		}
 	case s.Code != "" && r.p.Format != JSONL:
@@ -83,10 +101,6 @@ func (r *lineResult) Fail(f Failure, took time.Duration) error {
 	}
 	closing := &jsonResult{p: &Printer{Out: r.p.Err}, shape: r.shape}
 	return closing.failure(appendMember([]byte{'{'}, "verb", r.shape.Verb), f, took)
-}
-
-func appendJSONRow(_ *Printer, buf []byte, columns []Column, row []any, _ bool) []byte {
-	return append(appendObject(buf, columns, row), '\n')
 }
 
 func appendObject(buf []byte, columns []Column, row []any) []byte {
@@ -121,12 +135,15 @@ type yamlRows struct {
 	names [][]byte // of the columns, quoted where necessary
 }
 
-func (y *yamlRows) appendRow(_ *Printer, buf []byte, columns []Column, row []any, _ bool) []byte {
-	if y.names == nil {
-		for _, c := range columns {
-			y.names = append(y.names, appendYAMLName(nil, c.Name))
-		}
+func newYAMLRows(columns []Column) *yamlRows {
+	y := new(yamlRows)
+	for _, c := range columns {
+		y.names = append(y.names, appendYAMLName(nil, c.Name))
 	}
+	return y
+}
+
+func (y *yamlRows) appendRow(buf []byte, row []any, _ bool) []byte {
 	lead := "- "
 	for i, value := range row {
 		buf = fmt.Appendf(buf, "%s%s: ", lead, y.names[i])
@@ -153,7 +170,7 @@ func appendYAMLName(buf []byte, name string) []byte {
 func appendYAML(buf []byte, value any) []byte {
 	for _, r := range string(encodeJSON(jsonValue(value))) {
 		switch {
-		case !isHidden(r) && r != 0xfffe && r != 0xffff:
+		case !hidden.has(r) && r != 0xfffe && r != 0xffff:
 			buf = utf8.AppendRune(buf, r)
 		case r > 0xffff: // YAML has no surrogate pairs
 			buf = fmt.Appendf(buf, `\U%08x`, r)
@@ -166,14 +183,16 @@ func appendYAML(buf []byte, value any) []byte {
 
 // appendPlainRow writes keys and values as the bytes they are. A terminal gets
 // them escaped: it would obey control bytes.
-func appendPlainRow(p *Printer, buf []byte, _ []Column, row []any, _ bool) []byte {
-	cells := make([]string, len(row))
+func (p *Printer) appendPlainRow(buf []byte, row []any, _ bool) []byte {
 	for i, value := range row {
-		if b, ok := value.(Bytes); ok && !p.obeysControls() {
-			cells[i] = string(b)
-			continue
+		if i > 0 {
+			buf = append(buf, '\t')
 		}
-		cells[i] = p.cell(value)
+		if b, ok := value.(Bytes); ok && !p.obeysControls() {
+			buf = append(buf, b...)
+		} else {
+			buf = append(buf, p.cell(value)...)
+		}
 	}
-	return append(append(buf, strings.Join(cells, "\t")...), '\n')
+	return append(buf, '\n')
 }

@@ -208,10 +208,8 @@ func (p *Printer) begin(shape Shape) Result {
 	switch p.Format {
 	case JSON:
 		return &jsonResult{p: p, shape: shape}
-	case YAML:
-		return &lineResult{p: p, shape: shape, write: new(yamlRows).appendRow}
-	case JSONL, CSV, Plain:
-		return &lineResult{p: p, shape: shape, write: lineWriters[p.Format]}
+	case JSONL, CSV, YAML, Plain:
+		return p.newLineResult(shape)
 	case Vertical:
 		shape.Line = nil
 	}
@@ -242,6 +240,8 @@ func (p *Printer) Text(value any) string {
 		return SafeText(v)
 	case storedText:
 		return safeProse([]byte(v))
+	case json.Number:
+		return string(v)
 	case json.RawMessage:
 		return safeProse(v)
 	case []string:

@@ -21,5 +21,8 @@ var scriptMarksRestorer = func() *strings.Replacer {
 // of documents.
 func safeProse(text []byte) string {
 	quoted := AppendQuoted(nil, text)
+	if len(quoted) == len(text)+len(`""`) { // nothing was escaped
+		return string(text)
+	}
 	return unquoter.Replace(scriptMarksRestorer.Replace(string(quoted[1 : len(quoted)-1])))
 }

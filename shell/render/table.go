@@ -1,6 +1,7 @@
 package render
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -33,6 +34,16 @@ func (r *tableResult) Row(values ...any) error {
 	}
 	_, err := fmt.Fprintln(r.p.rowsOut(), r.shape.Line(r.p, values))
 	return err
+}
+
+// stream returns no format for aligned tables, which need all rows first.
+func (r *tableResult) stream() (rowFormat, *int) {
+	if r.shape.Line == nil {
+		return rowFormat{}, nil
+	}
+	return rowFormat{r.p.rowsOut(), func(buf []byte, row []any, _ bool) []byte {
+		return append(append(buf, r.shape.Line(r.p, row)...), '\n')
+	}}, &r.count
 }
 
 func (r *tableResult) Done(s Summary) error {
@@ -86,26 +97,27 @@ func (r *tableResult) flush() error {
 }
 
 func (r *tableResult) upright(columns []int, cells [][]string, widths []int) error {
-	for n, row := range cells {
-		var line strings.Builder
+	numeric := make([]bool, len(columns))
+	for i, column := range columns {
+		numeric[i] = r.numeric(column)
+	}
+	var line []byte
+	return r.writeEach(cells, func(buf []byte, n int, row []string) []byte {
+		line = line[:0]
 		for i, cell := range row {
 			pad := strings.Repeat(" ", widths[i]-r.width(cell))
-			if r.numeric(columns[i]) {
-				line.WriteString(pad + cell)
+			if numeric[i] {
+				line = append(append(line, pad...), cell...)
 			} else {
-				line.WriteString(cell + pad)
+				line = append(append(line, cell...), pad...)
 			}
-			line.WriteString("  ")
+			line = append(line, "  "...)
 		}
-		text := strings.TrimRight(line.String(), " ")
-		if n == 0 {
-			text = r.p.styled(bold, text)
+		if line = bytes.TrimRight(line, " "); n == 0 {
+			line = []byte(r.p.styled(bold, string(line)))
 		}
-		if _, err := fmt.Fprintln(r.p.rowsOut(), text); err != nil {
-			return err
-		}
-	}
-	return nil
+		return append(append(buf, line...), '\n')
+	})
 }
 
 // onSide prints a line per value, and a rule above each row.
@@ -114,16 +126,28 @@ func (r *tableResult) onSide(cells [][]string) error {
 	for _, name := range cells[0] {
 		width = max(width, r.width(name))
 	}
-	for n, row := range cells[1:] {
-		if _, err := fmt.Fprintf(r.p.rowsOut(), "--- row %d\n", r.count-len(r.rows)+n+1); err != nil {
-			return err
-		}
+	return r.writeEach(cells[1:], func(buf []byte, n int, row []string) []byte {
+		buf = fmt.Appendf(buf, "--- row %d\n", r.count-len(r.rows)+n+1)
 		for i, cell := range row {
 			pad := strings.Repeat(" ", width-r.width(cells[0][i]))
-			if _, err := fmt.Fprintf(r.p.rowsOut(), "%s%s : %s\n", cells[0][i], pad, cell); err != nil {
-				return err
-			}
+			buf = fmt.Appendf(buf, "%s%s : %s\n", cells[0][i], pad, cell)
 		}
+		return buf
+	})
+}
+
+// writeEach prints the lines that appendRow gives for each row, many at a time.
+func (r *tableResult) writeEach(rows [][]string, appendRow func(buf []byte, n int, row []string) []byte) error {
+	const bytesPerWrite = 32 << 10
+	var buf []byte
+	for n, row := range rows {
+		if buf = appendRow(buf, n, row); len(buf) < bytesPerWrite && n+1 < len(rows) {
+			continue
+		}
+		if _, err := r.p.rowsOut().Write(buf); err != nil {
+			return err
+		}
+		buf = buf[:0]
 	}
 	return nil
 }
