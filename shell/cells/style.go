@@ -28,11 +28,3 @@ func (s Style) Keeps(b []byte) bool {
 func (s Style) Defuses(text []byte) bool {
 	return !s.KeepFormulas && mayHaveFormula(text) && len(Defuse(string(text))) > len(text)
 }
-
-// Cell returns the content of the cell for text.
-func (s Style) Cell(text string) string {
-	if s.KeepFormulas {
-		return text
-	}
-	return Defuse(text)
-}

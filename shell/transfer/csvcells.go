@@ -2,23 +2,24 @@ package transfer
 
 import (
 	"bufio"
-	"encoding/csv"
 	"io"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/shell/cells"
 )
 
 // csvWriter is the RowWriter for CSV and TSV. It writes no header of its own.
 type csvWriter struct {
 	cells.Style
-	out *csv.Writer
+	comma byte
+	out   *bufio.Writer
+	line  []byte
 }
 
 func newCSVWriter(f Format, w io.Writer) *csvWriter {
-	// csv.NewWriter uses this bufio.Writer directly, so its Flush also flushes the buffer.
-	c := &csvWriter{out: csv.NewWriter(bufio.NewWriterSize(w, writeBuffer))}
+	c := &csvWriter{comma: ',', out: bufio.NewWriterSize(w, writeBuffer)}
 	if f == TSV {
-		c.out.Comma = '\t'
+		c.comma = '\t'
 	}
 	return c
 }
@@ -27,7 +28,7 @@ func newCSVWriter(f Format, w io.Writer) *csvWriter {
 func SetCSVStyle(w Writer, style cells.Style) {
 	var rows RowWriter
 	switch w := w.(type) {
-	case *tabularWriter:
+	case *csvRecordWriter:
 		rows = w.RowWriter
 	case *FieldWriter:
 		rows = w.probe
@@ -37,20 +38,47 @@ func SetCSVStyle(w Writer, style cells.Style) {
 	}
 }
 
-func (w *csvWriter) Write(texts []string) error {
-	row := make([]string, len(texts))
-	for i, text := range texts {
-		if text != NullCell {
-			row[i] = w.Cell(text)
+func (w *csvWriter) Write(row [][]byte) error {
+	w.line = w.appendRow(w.line[:0], row)
+	_, err := w.out.Write(w.line)
+	return err
+}
+
+func (w *csvWriter) appendRow(dst []byte, row [][]byte) []byte {
+	for i, text := range row {
+		if i > 0 {
+			dst = append(dst, w.comma)
+		}
+		if len(text) > 0 && string(text) != NullCell {
+			dst = w.AppendCell(dst, text, w.comma)
 		}
 	}
-	return w.out.Write(row)
+	return append(dst, '\n')
 }
 
 // End flushes the rows. CSV has no footer, so more rows may follow.
-func (w *csvWriter) End() error {
-	w.out.Flush()
-	return w.out.Error()
-}
+func (w *csvWriter) End() error { return w.out.Flush() }
 
 func (*csvWriter) Close() error { return nil }
+
+// csvRecordWriter is the PageWriter for whole records in CSV and TSV.
+type csvRecordWriter struct {
+	*tabularWriter
+	csv *csvWriter
+}
+
+func (w *csvRecordWriter) Encode(dst []byte, rows []client.Row) (_ []byte, err error) {
+	var row [][]byte
+	for i := 0; i < len(rows) && err == nil; i++ {
+		row, err = w.rowOf(row, RecordOf(&rows[i]))
+		dst = w.csv.appendRow(dst, row)
+	}
+	return dst, err
+}
+
+func (w *csvRecordWriter) WriteEncoded(page []byte) error {
+	_, err := w.csv.out.Write(page)
+	return err
+}
+
+func (w *csvRecordWriter) Flush() error { return w.End() }

@@ -1,7 +1,7 @@
 package transfer
 
 import (
-	"encoding/json"
+	"bufio"
 	"errors"
 	"slices"
 	"unicode/utf8"
@@ -15,45 +15,48 @@ import (
 // This file writes the rows of a FieldWriter in each format.
 
 func (w *FieldWriter) writeJSON(columns []Column, places []int) error {
-	out := newJSONLWriter(w.out)
-	encoder := jsontext.NewEncoder(&out.line, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-	err := w.eachRow(func() error {
-		out.line.Reset()
-		err := encoder.WriteToken(jsontext.BeginObject)
+	names := make([][]byte, len(columns))
+	for i, c := range columns {
+		quoted, _ := jsontext.AppendQuote(nil, c.Name) // invalid UTF-8 is replaced
+		names[i] = append(render.AppendSafeJSON(nil, quoted), ':')
+	}
+	out := bufio.NewWriterSize(w.out, writeBuffer)
+	var line []byte
+	err := w.eachRow(func(row []spooledCell) error {
+		line = append(line[:0], '{')
 		for i, at := range places {
-			err = errors.Join(err, w.cells[at].encode(encoder, columns[i].Name))
+			if row[at].present {
+				line = append(render.AppendSafeJSON(append(line, names[i]...), row[at].content), ',')
+			}
 		}
-		if err := errors.Join(err, encoder.WriteToken(jsontext.EndObject)); err != nil {
-			return err
-		}
-		_, err = out.out.Write(render.AppendSafeJSON(nil, out.line.Bytes()))
+		line = append(line[:len(line)-1], "}\n"...) // the keys are always present
+		_, err := out.Write(line)
 		return err
 	})
-	return errors.Join(err, out.End())
+	return errors.Join(err, out.Flush())
 }
 
-// encode writes the cell as a member of a JSON object. It writes nothing for a missing field.
-func (c fieldCell) encode(to *jsontext.Encoder, name string) (err error) {
-	value := c.json
-	switch {
-	case len(value) > 0:
-	case !c.set:
-		return nil
+// asJSON returns the cell as compact JSON, or nil for a missing field.
+func (c *fieldCell) asJSON() ([]byte, error) {
+	switch isString := len(c.json) > 0 && c.json[0] == '"'; {
+	case isString && len(c.text) == len(c.json)-len(`""`), !c.set: // it has no escapes, or is null or missing
+		return c.json, nil
+	case len(c.json) > 0:
+		return jsontext.AppendFormat(nil, c.json, lenient...)
 	case utf8.Valid(c.text):
-		value, err = jsontext.AppendQuote(nil, c.text)
-	default:
-		value, err = json.Marshal(jsonBytes(c.text))
+		return render.AppendJSONString(nil, c.text, false), nil
 	}
-	return errors.Join(err, to.WriteToken(jsontext.String(name)), to.WriteValue(value))
+	return appendJSONBytes(nil, c.text), nil
 }
 
 // needsList reports whether the file needs the column cells.Base64Column, which makes import decode its cells. That is
 // also the case if import would otherwise misinterpret the header.
 func (w *FieldWriter) needsList(names []string) bool {
-	if w.encoded || slices.ContainsFunc(names, cells.IsBase64Column) {
+	isDecoded := func(c fieldColumn) bool { return c.seen&needsDecoding != 0 }
+	if slices.ContainsFunc(w.columns, isDecoded) || slices.ContainsFunc(names, cells.IsBase64Column) {
 		return true
 	}
-	changes := func(name string) bool { return w.changes([]byte(name)) }
+	changes := func(name string) bool { return textFactsOf(w.probe, []byte(name))&needsDecoding != 0 }
 	return !w.format.HasFooter() && (cells.HasEscapes(names) || slices.ContainsFunc(names, changes))
 }
 
@@ -78,25 +81,25 @@ func (w *FieldWriter) writeTable(columns []Column, places []int) error {
 				names[i] = render.SafeText(name)
 			}
 		}
-		if err := c.Write(names); err != nil {
+		if err := c.Write(CellsOf(names...)); err != nil {
 			return err
 		}
 	}
-	texts := make([]string, len(columns))
-	err = w.eachRow(func() error {
+	texts, null := make([][]byte, len(columns)), []byte(NullCell)
+	err = w.eachRow(func(row []spooledCell) error {
 		var encoded cells.Base64List
 		for i, at := range places {
-			switch c := w.cells[at]; {
-			case !c.set:
-				texts[i] = NullCell
-			case hasList && needsBase64(out, c.text):
-				texts[i] = encoded.Encode(names[i], c.text)
+			switch c := &row[at]; {
+			case !c.present:
+				texts[i] = null
+			case hasList && c.asB64:
+				texts[i] = []byte(encoded.Encode(names[i], c.content))
 			default:
-				texts[i] = string(c.text)
+				texts[i] = c.content
 			}
 		}
 		if hasList {
-			texts[len(places)] = encoded.String()
+			texts[len(places)] = []byte(encoded.String())
 		}
 		return out.Write(texts)
 	})

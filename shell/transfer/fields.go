@@ -1,17 +1,18 @@
 package transfer
 
 import (
+	"bufio"
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
+	"sync"
 
-	"github.com/go-json-experiment/json/jsontext"
-
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cells"
 )
@@ -23,9 +24,6 @@ const AllFields = "*"
 // that use data as member names. docs/reference/limits.md documents this limit.
 const maxFieldColumns = 2000
 
-// fewFields is the number of fields up to which searching a document for each is faster than decoding all its members.
-const fewFields = 8
-
 // fieldPath is a field that the user has named.
 type fieldPath struct {
 	*expr.Paths
@@ -33,7 +31,7 @@ type fieldPath struct {
 }
 
 // FieldWriter exports the fields of JSON documents as columns. The header needs the names and types of all
-// fields, so the records are spooled to a temporary file until End is called.
+// fields, so the cells are spooled to a temporary file until End is called.
 type FieldWriter struct {
 	format Format
 	out    io.Writer
@@ -41,15 +39,13 @@ type FieldWriter struct {
 	listed int         // the number of columns that do not depend on the documents
 	all    bool
 	spool  Spool
-	held   Writer // writes to spool
 	// probe is used to test whether the format can store a string unchanged. It is nil for JSON Lines.
-	probe RowWriter
+	probe     RowWriter
+	splitters sync.Pool
 
+	mu      sync.Mutex    // guards the fields below during calls to Encode
 	columns []fieldColumn // the record's own columns, followed by the fields
 	places  map[string]int
-	encoded bool // import would have to decode some cell
-	members memberReader
-	cells   []fieldCell
 }
 
 // The indexes of the columns that come from the record itself, which precede the columns for document fields.
@@ -63,17 +59,8 @@ const (
 
 type fieldColumn struct {
 	Column
-	given  string // the name of the type that the user has chosen, if any
-	filled bool
-	// inexact is true if a float64 cannot represent one of the column's numbers exactly.
-	inexact bool
-}
-
-// fieldCell is the value of one column in the current row. set is false if the field is missing or null.
-type fieldCell struct {
-	json []byte // nil in the record's own columns
-	text []byte // the decoded content for a string, and the JSON text otherwise
-	set  bool
+	given string // the name of the type that the user has chosen, if any
+	seen  cellFacts
 }
 
 // NewFieldWriter returns a writer that exports the given field paths to out. One of the paths may be
@@ -95,7 +82,8 @@ func NewFieldWriter(f Format, out io.Writer, fields []string) (_ *FieldWriter, e
 		}
 	}
 	w.listed = len(w.columns)
-	if w.held, err = newBinaryWriter(&w.spool, false); err == nil && f != JSONL {
+	w.splitters.New = w.newSplitter
+	if f != JSONL {
 		w.probe, err = newRowWriter(f, io.Discard, []Column{{Name: "probe"}})
 	}
 	return w, err
@@ -154,105 +142,45 @@ func (w *FieldWriter) placeOf(name string) int {
 	return w.places[name]
 }
 
-// split fills w.cells from record r, and adds a column for each new field.
-func (w *FieldWriter) split(r Record) error {
-	w.cells = append(w.cells[:0], make([]fieldCell, len(w.columns))...)
-	w.cells[hashKeyPlace] = fieldCell{text: r.HashKey, set: true}
-	w.cells[sortKeyPlace] = fieldCell{text: r.SortKey, set: true}
-	value := jsontext.Value(r.Value)
-	decodes := (w.all || len(w.paths) > fewFields) && value.Kind() == '{' && value.IsValid()
-	row := expr.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expire: expr.ExpireOf(r.Expires)}
-	for i, path := range w.paths {
-		if !decodes || !path.isMember {
-			w.cells[firstFieldPlace+i] = cellOfJSON(expr.Extract(path.Paths, 0, row))
-		}
+// placeOfMember is like placeOf for a member of a document. It is safe for concurrent use.
+func (w *FieldWriter) placeOfMember(name string) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if _, known := w.places[name]; !known && len(w.columns)-w.listed == maxFieldColumns {
+		return 0, fmt.Errorf("the documents have more than %d different fields; list the fields to export", maxFieldColumns)
 	}
-	if w.all && !r.Expires.IsZero() {
-		w.cells[expiresPlace] = fieldCell{text: r.Expires.UTC().AppendFormat(nil, time.RFC3339), set: true}
-	}
-	if w.all && !decodes {
-		w.cells[valuePlace] = fieldCell{text: r.Value, set: true}
-	}
-	if decodes {
-		if err := w.members.each(bytes.TrimSpace(r.Value), w.setMember); err != nil {
-			return err
-		}
-	}
-	return w.convertCells()
-}
-
-func (w *FieldWriter) setMember(name string, value []byte) error {
-	at, exists := w.places[name]
-	switch {
-	case !w.all && (!exists || !w.paths[at-firstFieldPlace].isMember):
-		return nil
-	case !exists && len(w.columns)-w.listed == maxFieldColumns:
-		return fmt.Errorf("the documents have more than %d different fields; list the fields to export", maxFieldColumns)
-	case !exists:
-		at, w.cells = w.placeOf(name), append(w.cells, fieldCell{})
-	}
-	w.cells[at] = cellOfJSON(value)
-	return nil
-}
-
-// convertCells applies the types that the user has chosen to w.cells.
-func (w *FieldWriter) convertCells() (err error) {
-	for i := 0; i < w.listed && err == nil; i++ {
-		if w.columns[i].given != "" && w.cells[i].set {
-			w.cells[i].text, err = w.columns[i].convert(w.cells[i].text)
-		}
-	}
-	return err
-}
-
-func cellOfJSON(value []byte) fieldCell {
-	if len(value) == 0 || value[0] == 'n' {
-		return fieldCell{json: value}
-	}
-	text, err := decodeJSON(value, false)
-	if err != nil { // a string with an unpaired surrogate is exported with its escapes
-		text = value
-	}
-	return fieldCell{json: value, text: text, set: true}
+	return w.placeOf(name), nil
 }
 
 // Write implements Writer.
 func (w *FieldWriter) Write(r Record) error {
-	if err := w.split(r); err != nil {
-		return fmt.Errorf("a record with the key %.60q: %w", r.HashKey, err)
+	row, err := w.Encode(nil, []client.Row{{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expires: r.Expires}})
+	if err != nil {
+		return err
 	}
-	for i, c := range w.cells {
-		if !c.set {
-			continue
-		}
-		if w.columns[i].given == "" {
-			w.columns[i].widen(c)
-		}
-		w.columns[i].filled = true
-		w.encoded = w.encoded || w.changes(c.text)
-	}
-	return w.held.Write(r)
+	return w.WriteEncoded(row)
 }
 
-// changes reports whether text must be written in base64 or with an apostrophe.
-func (w *FieldWriter) changes(text []byte) bool {
-	if c, ok := w.probe.(*csvWriter); ok {
-		return !c.Prints(text) || c.Cell(string(text)) != string(text)
-	}
-	return w.probe != nil && needsBase64(w.probe, text)
+// WriteEncoded implements PageWriter.
+func (w *FieldWriter) WriteEncoded(page []byte) error {
+	_, err := w.spool.Write(page)
+	return err
 }
 
 // Flush does nothing, because no output is written until End.
 func (w *FieldWriter) Flush() error { return nil }
 
-// header returns the columns of the file and their indexes in w.cells.
+// header returns the columns of the file and their places.
 func (w *FieldWriter) header() (columns []Column, places []int) {
 	for i, c := range w.columns {
-		if (i == valuePlace || i == expiresPlace) && !c.filled {
+		if (i == valuePlace || i == expiresPlace) && c.seen == 0 {
 			continue
 		}
 		if i < firstFieldPlace {
 			c.Name = w.unusedName(c.Name)
+		}
+		if c.given == "" {
+			c.Type = c.seen.columnType()
 		}
 		if i == expiresPlace {
 			c.Type = TimeColumn
@@ -274,9 +202,6 @@ func (w *FieldWriter) unusedName(name string) string {
 
 // End writes the header and all spooled records to the output.
 func (w *FieldWriter) End() error {
-	if err := w.held.End(); err != nil {
-		return err
-	}
 	columns, places := w.header()
 	if w.format == JSONL {
 		return w.writeJSON(columns, places)
@@ -284,25 +209,27 @@ func (w *FieldWriter) End() error {
 	return w.writeTable(columns, places)
 }
 
-// eachRow reads the spooled records. For each one, it fills w.cells and calls write.
-func (w *FieldWriter) eachRow(write func() error) error {
-	in, err := newBinaryReader(w.spool.Reader())
-	if err != nil {
-		return err
-	}
+// eachRow calls write with the cells of each spooled row, indexed by place. They are valid only during the call.
+func (w *FieldWriter) eachRow(write func([]spooledCell) error) error {
+	in := bufio.NewReaderSize(w.spool.Reader(), writeBuffer)
+	row, length := []byte(nil), make([]byte, 4)
+	spooled := make([]spooledCell, len(w.columns))
 	for {
-		r, err := in.Next()
-		if errors.Is(err, io.EOF) {
+		_, err := io.ReadFull(in, length)
+		if err == io.EOF {
 			return nil
 		}
 		if err == nil {
-			err = w.split(r)
-		}
-		if err == nil {
-			err = write()
+			size := int(binary.BigEndian.Uint32(length))
+			row = slices.Grow(row[:0], size)[:size]
+			_, err = io.ReadFull(in, row)
 		}
 		if err != nil {
-			return fmt.Errorf("a record with the key %.60q: %w", r.HashKey, err)
+			return err
+		}
+		decodeRow(spooled, row)
+		if err := write(spooled); err != nil {
+			return fmt.Errorf("a record with the key %.60q: %w", spooled[hashKeyPlace].content, err)
 		}
 	}
 }
@@ -310,7 +237,7 @@ func (w *FieldWriter) eachRow(write func() error) error {
 // EmptyFields returns the names of the requested fields for which no record had a value.
 func (w *FieldWriter) EmptyFields() (names []string) {
 	for _, c := range w.columns[firstFieldPlace:w.listed] {
-		if !c.filled {
+		if c.seen == 0 {
 			names = append(names, c.Name)
 		}
 	}

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math"
@@ -56,31 +57,80 @@ func (w *FieldWriter) SetTypes(items []string) error {
 	return nil
 }
 
-// widen changes the column's type, if necessary, so that it can represent cell and all earlier cells without
-// loss.
-func (c *fieldColumn) widen(cell fieldCell) {
-	kind := TextColumn
-	switch jsontext.Value(cell.json).Kind() {
+// cellFacts is a set of facts, each of which is true of some cell of a column. It is 0 for a column without values.
+type cellFacts uint8
+
+const (
+	someText cellFacts = 1 << iota
+	someBool
+	someInteger
+	someFloat
+	someInexact   // a float64 cannot represent the number exactly
+	needsEncoding // the file cannot hold the cell as text
+	needsDecoding // import would have to decode the cell: it is in base64, or has an apostrophe
+)
+
+// factsOf returns the facts about a cell that is set. It is safe for concurrent use.
+func (w *FieldWriter) factsOf(c *fieldCell) cellFacts {
+	facts := someText
+	if w.format.HasFooter() { // the other formats have no types
+		facts = typeFactsOf(c)
+	}
+	if w.probe == nil {
+		return facts
+	}
+	return facts | textFactsOf(w.probe, c.text)
+}
+
+func textFactsOf(w RowWriter, text []byte) cellFacts {
+	c, isCSV := w.(*csvWriter)
+	if isCSV && c.IsPlain(text) {
+		return 0
+	}
+	switch encodes := needsBase64(w, text); {
+	case encodes && isCSV && c.Prints(text): // only a file with cells.Base64Column would lose its apostrophes
+		return needsEncoding
+	case encodes:
+		return needsEncoding | needsDecoding
+	case isCSV && c.Defuses(text):
+		return needsDecoding
+	}
+	return 0
+}
+
+func typeFactsOf(c *fieldCell) cellFacts {
+	const exactDigits = 15 // a float64 preserves that many
+	switch jsontext.Value(c.json).Kind() {
 	case 't', 'f':
-		kind = BoolColumn
+		return someBool
 	case '0':
-		kind = FloatColumn
-		if _, err := strconv.ParseInt(string(cell.text), 10, 64); err == nil {
-			kind = IntegerColumn
-		}
-		c.inexact = c.inexact || !fitsFloat(string(cell.text))
-	}
-	switch {
-	case !c.filled || c.Type == kind:
-		c.Type = kind
-	case c.Type.IsNumber() && kind.IsNumber():
-		c.Type = FloatColumn
 	default:
-		c.Type = TextColumn
+		return someText
 	}
-	if c.Type == FloatColumn && c.inexact {
-		c.Type = TextColumn
+	facts, fraction := someFloat, bytes.IndexByte(c.text, '.') >= 0
+	if !fraction {
+		if _, err := strconv.ParseInt(string(c.text), 10, 64); err == nil {
+			facts = someInteger
+		}
 	}
+	isShort := len(c.text) <= exactDigits && bytes.IndexByte(c.text, 'e') < 0 && bytes.IndexByte(c.text, 'E') < 0
+	if !isShort && !fitsFloat(string(c.text)) {
+		facts |= someInexact
+	}
+	return facts
+}
+
+// columnType returns the type that can represent all cells without loss.
+func (f cellFacts) columnType() ColumnType {
+	switch f &^ (needsEncoding | needsDecoding) {
+	case someBool:
+		return BoolColumn
+	case someInteger, someInteger | someInexact:
+		return IntegerColumn
+	case someFloat, someFloat | someInteger:
+		return FloatColumn
+	}
+	return TextColumn
 }
 
 // convert returns a cell's text in the syntax of the column's given type, or an error if it is not of that type.

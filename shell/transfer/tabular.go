@@ -43,16 +43,26 @@ type RowWriter interface {
 	io.Closer
 	// Keeps reports whether text can be written and read back unchanged.
 	Keeps(text []byte) bool
-	// Write adds a row. It must have one cell per column.
-	Write(cells []string) error
+	// Write adds a row. It must have one cell per column. It does not retain the cells.
+	Write(cells [][]byte) error
 	// End completes the file.
 	End() error
+}
+
+// CellsOf converts texts to the cells of a row.
+func CellsOf(texts ...string) [][]byte {
+	row := make([][]byte, len(texts))
+	for i, text := range texts {
+		row[i] = []byte(text)
+	}
+	return row
 }
 
 // tabularWriter writes whole records as rows.
 type tabularWriter struct {
 	RowWriter
 	header []string
+	row    [][]byte
 }
 
 // newRowWriter returns a writer for a file with the given columns. Only a workbook and a Parquet file get their
@@ -83,40 +93,44 @@ func newTabularWriter(f Format, out io.Writer, names []string, resume bool) (Wri
 	}
 	rows, err := newRowWriter(f, out, columns)
 	if err == nil && !f.HasFooter() && !resume {
-		err = rows.Write(header)
+		err = rows.Write(CellsOf(header...))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &tabularWriter{rows, header}, nil
+	w := &tabularWriter{RowWriter: rows, header: header}
+	if c, ok := rows.(*csvWriter); ok {
+		return &csvRecordWriter{w, c}, nil
+	}
+	return w, nil
 }
 
-func (w *tabularWriter) Write(r Record) error {
-	values, err := r.cells()
-	if err != nil {
+func (w *tabularWriter) Write(r Record) (err error) {
+	if w.row, err = w.rowOf(w.row, r); err != nil {
 		return err
 	}
-	texts := make([]string, 0, len(w.header))
-	var encoded cells.Base64List
-	for i, b := range values {
-		if needsBase64(w.RowWriter, b) || (i == 0 && r.isKeyless()) {
-			texts = append(texts, encoded.Encode(w.header[i], b))
-		} else {
-			texts = append(texts, string(b))
-		}
-	}
-	if err := w.RowWriter.Write(append(texts, encoded.String())); err != nil {
+	if err := w.RowWriter.Write(w.row); err != nil {
 		return fmt.Errorf("a record with the key %.60q: %w", r.HashKey, err)
 	}
 	return nil
 }
 
-// Flush does nothing for a format with a footer, which cannot be resumed.
-func (w *tabularWriter) Flush() error {
-	if c, ok := w.RowWriter.(*csvWriter); ok {
-		return c.End()
+// rowOf returns the cells of a record, using buf as storage. It is safe for concurrent use.
+func (w *tabularWriter) rowOf(buf [][]byte, r Record) ([][]byte, error) {
+	row, err := r.appendCells(buf[:0])
+	var encoded cells.Base64List
+	for i, b := range row {
+		if (len(b) > 0 && needsBase64(w.RowWriter, b)) || (i == 0 && r.isKeyless()) {
+			row[i] = []byte(encoded.Encode(w.header[i], b))
+		}
 	}
-	return nil
+	return append(row, []byte(encoded.String())), err
 }
 
-func needsBase64(w RowWriter, b []byte) bool { return !cells.IsText(b) || !w.Keeps(b) }
+// Flush does nothing, because a format with a footer cannot be resumed.
+func (*tabularWriter) Flush() error { return nil }
+
+func needsBase64(w RowWriter, b []byte) bool {
+	_, checksText := w.(*csvWriter)
+	return !w.Keeps(b) || (!checksText && !cells.IsText(b))
+}

@@ -3,12 +3,14 @@ package transfer
 import (
 	"bufio"
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
 	"io"
 	"strconv"
 	"time"
 	"unicode/utf8"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/shell/cells"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -24,7 +26,22 @@ type Writer interface {
 	End() error
 }
 
-const writeBuffer = 1 << 20
+// PageWriter is a Writer for a table with the records model that can encode pages of records on several cores.
+type PageWriter interface {
+	Writer
+	// Encode appends the encoding of rows to dst. It may be called concurrently with itself, WriteEncoded and Flush.
+	Encode(dst []byte, rows []client.Row) ([]byte, error)
+	// WriteEncoded writes the records that one call to Encode has encoded. It does not retain page.
+	WriteEncoded(page []byte) error
+}
+
+// writeBuffer is less than the size of a full page, which is then written without a copy.
+const writeBuffer = 64 << 10
+
+// RecordOf returns the record of a scanner's row.
+func RecordOf(r *client.Row) Record {
+	return Record{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expires: r.Expires}
+}
 
 // NewWriter returns a Writer for a table with the records model. If resume is true, it continues an existing
 // file and writes no header.
@@ -77,12 +94,13 @@ type orderedLine struct {
 type jsonBytes []byte
 
 // MarshalJSON implements json.Marshaler.
-func (b jsonBytes) MarshalJSON() ([]byte, error) {
+func (b jsonBytes) MarshalJSON() ([]byte, error) { return appendJSONBytes(nil, b), nil }
+
+func appendJSONBytes(dst, b []byte) []byte {
 	if !utf8.Valid(b) {
-		return json.Marshal(map[string][]byte{"b64": b})
+		return append(base64.StdEncoding.AppendEncode(append(dst, `{"b64":"`...), b), `"}`...)
 	}
-	text, err := json.Marshal(map[string]string{"utf8": string(b)})
-	return render.AppendSafeJSON(nil, text), err
+	return append(render.AppendJSONString(append(dst, `{"utf8":`...), b, true), '}')
 }
 
 type jsonlWriter struct {
@@ -107,6 +125,26 @@ func (w *jsonlWriter) Write(r Record) error {
 	return err
 }
 
+// Encode gives the same bytes as Write, without reflection.
+func (*jsonlWriter) Encode(dst []byte, rows []client.Row) ([]byte, error) {
+	for i := range rows {
+		r := &rows[i]
+		dst = appendJSONBytes(append(dst, `{"hash_key":`...), r.HashKey)
+		dst = appendJSONBytes(append(dst, `,"sort_key":`...), r.SortKey)
+		dst = appendJSONBytes(append(dst, `,"value":`...), r.Value)
+		if !r.Expires.IsZero() {
+			dst = append(r.Expires.UTC().AppendFormat(append(dst, `,"expires":"`...), time.RFC3339), '"')
+		}
+		dst = append(dst, "}\n"...)
+	}
+	return dst, nil
+}
+
+func (w *jsonlWriter) WriteEncoded(page []byte) error {
+	_, err := w.out.Write(page)
+	return err
+}
+
 func (w *jsonlWriter) Flush() error { return w.out.Flush() }
 func (w *jsonlWriter) End() error   { return w.out.Flush() }
 
@@ -114,14 +152,14 @@ func (w *jsonlWriter) End() error   { return w.out.Flush() }
 // reject it.
 func (r Record) isKeyless() bool { return len(r.HashKey)+len(r.SortKey) == 0 }
 
-// cells returns the record's cells, in the column order of cells.RecordColumns or cells.OrderedColumns.
-func (r Record) cells() (_ [][]byte, err error) {
+// appendCells appends the record's cells, in the column order of cells.RecordColumns or cells.OrderedColumns.
+func (r Record) appendCells(dst [][]byte) (_ [][]byte, err error) {
 	var expires, indexes, partitions []byte
 	if r.Ordered == nil {
 		if !r.Expires.IsZero() {
 			expires = r.Expires.UTC().AppendFormat(nil, time.RFC3339)
 		}
-		return [][]byte{r.HashKey, r.SortKey, r.Value, expires}, nil
+		return append(dst, r.HashKey, r.SortKey, r.Value, expires), nil
 	}
 	if len(r.Ordered.Indexes) > 0 {
 		indexes, err = json.Marshal(r.Ordered.Indexes)
@@ -129,5 +167,5 @@ func (r Record) cells() (_ [][]byte, err error) {
 	if r.Ordered.Partitions > 0 {
 		partitions = strconv.AppendInt(nil, int64(r.Ordered.Partitions), 10)
 	}
-	return [][]byte{r.HashKey, r.Value, indexes, []byte(r.Ordered.PartitionKey), partitions}, err
+	return append(dst, r.HashKey, r.Value, indexes, []byte(r.Ordered.PartitionKey), partitions), err
 }

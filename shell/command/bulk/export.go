@@ -244,16 +244,37 @@ func (e *exporter) run(ctx context.Context, w *walk.Walk, format transfer.Format
 	return e.out.End()
 }
 
+// encodedPages holds the buffers in which the lanes encode their pages.
+var encodedPages = sync.Pool{New: func() any { return new([]byte) }}
+
+// encode does as much of the work on a page as the format allows without holding e.mu. It returns a function that
+// writes the page, and must be called with e.mu held.
+func (e *exporter) encode(buf *[]byte, rows []client.Row) (write func() error, err error) {
+	if w, ok := e.out.Writer.(transfer.PageWriter); ok {
+		*buf, err = w.Encode((*buf)[:0], rows)
+		return func() error { return w.WriteEncoded(*buf) }, err
+	}
+	return func() (err error) {
+		for i := 0; i < len(rows) && err == nil; i++ {
+			err = e.out.Write(transfer.RecordOf(&rows[i]))
+		}
+		return err
+	}, nil
+}
+
 // page appends rows to the output. It flushes before it returns, so that the walk's cursor never
 // advances past records that are only in the buffer.
 func (e *exporter) page(_ context.Context, rows []client.Row) error {
+	buf := encodedPages.Get().(*[]byte)
+	defer encodedPages.Put(buf)
+	write, err := e.encode(buf, rows)
+	if err != nil {
+		return err
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, row := range rows {
-		err := e.out.Write(transfer.Record{HashKey: row.HashKey, SortKey: row.SortKey, Value: row.Value, Expires: row.Expires})
-		if err != nil {
-			return err
-		}
+	if err := write(); err != nil {
+		return err
 	}
 	if err := e.out.Flush(); err != nil || e.file == nil {
 		return err

@@ -15,6 +15,9 @@ const (
 	// groupBytes is the size at which a row group is flushed. The library holds the current row group in
 	// memory.
 	groupBytes = 32 << 20
+	// batchRows and batchBytes limit the rows that are passed to the library at once, which saves its overhead for
+	// each call and column.
+	batchRows, batchBytes = 64, 64 << 10
 	// longestText is the maximum length of a text cell. It keeps a row within maxRowBytes on import, even if
 	// JSON escapes every character.
 	longestText = maxRowBytes/2 - 1<<20
@@ -24,6 +27,11 @@ type writer struct {
 	out     *parquetgo.GenericWriter[any]
 	columns []transfer.Column
 	bytes   int // size of the current row group
+
+	// The rows that the library has not received yet, and the memory of their values.
+	rows   []parquetgo.Row
+	values []parquetgo.Value
+	texts  []byte
 }
 
 // orderedGroup is a Group that preserves the order of its fields. A plain Group sorts them by name.
@@ -67,12 +75,12 @@ func Create(out io.Writer, columns []transfer.Column) (transfer.RowWriter, error
 
 func (*writer) Keeps(text []byte) bool { return len(text) <= longestText }
 
-func (w *writer) Write(cells []string) error {
+func (w *writer) Write(cells [][]byte) error {
 	const lengthBytes = 4
-	row := make(parquetgo.Row, len(cells))
+	start := len(w.values)
 	for i, text := range cells {
 		w.bytes += lengthBytes + len(text)
-		value, err := valueOfCell(w.columns[i].Type, text)
+		value, err := w.valueOf(w.columns[i].Type, text)
 		if err != nil {
 			return err
 		}
@@ -80,19 +88,34 @@ func (w *writer) Write(cells []string) error {
 		if w.columns[i].Optional && !value.IsNull() {
 			definition = 1
 		}
-		row[i] = value.Level(0, definition, i)
+		w.values = append(w.values, value.Level(0, definition, i))
 	}
-	if _, err := w.out.WriteRows([]parquetgo.Row{row}); err != nil || w.bytes < groupBytes {
+	w.rows = append(w.rows, w.values[start:])
+	if len(w.rows) < batchRows && len(w.texts) < batchBytes && w.bytes < groupBytes {
+		return nil
+	}
+	if err := w.writeBatch(); err != nil || w.bytes < groupBytes {
 		return err
 	}
 	w.bytes = 0
 	return w.out.Flush()
 }
 
-func valueOfCell(kind transfer.ColumnType, text string) (parquetgo.Value, error) {
-	if text == transfer.NullCell || text == "" && kind != transfer.TextColumn {
+func (w *writer) writeBatch() error {
+	_, err := w.out.WriteRows(w.rows)
+	w.rows, w.values, w.texts = w.rows[:0], w.values[:0], w.texts[:0]
+	return err
+}
+
+func (w *writer) valueOf(kind transfer.ColumnType, cell []byte) (parquetgo.Value, error) {
+	switch {
+	case string(cell) == transfer.NullCell || (len(cell) == 0 && kind != transfer.TextColumn):
 		return parquetgo.NullValue(), nil
+	case kind == transfer.TextColumn:
+		w.texts = append(w.texts, cell...)
+		return parquetgo.ByteArrayValue(w.texts[len(w.texts)-len(cell):]), nil
 	}
+	text := string(cell)
 	switch kind {
 	case transfer.TimeColumn:
 		t, err := time.Parse(time.RFC3339, text)
@@ -109,12 +132,15 @@ func valueOfCell(kind transfer.ColumnType, text string) (parquetgo.Value, error)
 	case transfer.FloatColumn:
 		f, err := strconv.ParseFloat(text, 64)
 		return parquetgo.DoubleValue(f), err
-	case transfer.BoolColumn:
-		return parquetgo.BooleanValue(text == "true"), nil
 	}
-	return parquetgo.ByteArrayValue([]byte(text)), nil
+	return parquetgo.BooleanValue(text == "true"), nil
 }
 
-func (w *writer) End() error { return w.out.Close() }
+func (w *writer) End() error {
+	if err := w.writeBatch(); err != nil {
+		return err
+	}
+	return w.out.Close()
+}
 
 func (*writer) Close() error { return nil }

@@ -14,8 +14,8 @@ func TestWrittenTextIsPlainAndHasNoBounds(t *testing.T) {
 	var file bytes.Buffer
 	w, err := Create(&file, []transfer.Column{{Name: "id"}, {Name: "at", Type: transfer.TimeColumn, Optional: true}})
 	require.NoError(t, err)
-	require.NoError(t, w.Write([]string{"007", "2035-03-05T10:00:00Z"}))
-	require.NoError(t, w.Write([]string{"1E5", ""}))
+	require.NoError(t, w.Write(transfer.CellsOf("007", "2035-03-05T10:00:00Z")))
+	require.NoError(t, w.Write(transfer.CellsOf("1E5", "")))
 	require.NoError(t, w.End())
 	require.Equal(t, []string{`{"id":"007","at":"2035-03-05T10:00:00.000Z"}`, `{"id":"1E5","at":null}`}, read(file.Bytes(), documents))
 

@@ -68,7 +68,7 @@ func (w *writer) begin(columns []transfer.Column) (err error) {
 	for _, c := range columns {
 		header = append(header, c.Name)
 	}
-	return w.Write(header)
+	return w.Write(transfer.CellsOf(header...))
 }
 
 func (*writer) Keeps(text []byte) bool {
@@ -77,12 +77,13 @@ func (*writer) Keeps(text []byte) bool {
 	return !blank && !escapeRun.Match(text) && !bytes.ContainsAny(text, "\ufffe\uffff")
 }
 
-func (w *writer) Write(texts []string) error {
+func (w *writer) Write(texts [][]byte) error {
 	if w.rows == excelize.TotalRows {
 		return fmt.Errorf("a sheet holds only %d records; %s", excelize.TotalRows-1, adviceOnSize)
 	}
 	cells := make([]any, len(texts))
-	for i, text := range texts {
+	for i := range texts {
+		text := string(texts[i])
 		if isTooLong(text) { // the library would truncate it
 			return fmt.Errorf("a cell of a workbook holds only %d characters; %s", excelize.TotalCellChars, adviceOnSize)
 		}

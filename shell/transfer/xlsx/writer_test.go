@@ -16,10 +16,10 @@ import (
 func TestWhatASheetCannotHoldIsRefused(t *testing.T) {
 	w, err := Create(io.Discard, []transfer.Column{{Name: "a"}})
 	require.NoError(t, err)
-	require.ErrorContains(t, w.Write([]string{strings.Repeat("😀", 16384)}), "only 32767 characters")
+	require.ErrorContains(t, w.Write(transfer.CellsOf(strings.Repeat("😀", 16384))), "only 32767 characters")
 	w.(*writer).rows = excelize.TotalRows - 1
-	require.NoError(t, w.Write([]string{"last"}))
-	require.ErrorContains(t, w.Write([]string{"more"}), "only 1048575 records")
+	require.NoError(t, w.Write(transfer.CellsOf("last")))
+	require.ErrorContains(t, w.Write(transfer.CellsOf("more")), "only 1048575 records")
 	require.NoError(t, w.Close())
 }
 
