@@ -235,7 +235,9 @@ func fetched(c *cli.Run, n int, noun, pegasusNoun string, complete bool) render.
 
 // openRecords starts a result whose human-readable rows have the form `"hash" : "sort" => "value"`, and
 // returns a function that adds a record to it.
-func openRecords(c *cli.Run, noValue bool) func(client.Row) error {
+func openRecords(c *cli.Run, noValue bool) func(client.Row) error { return openPlain(c, noValue).add }
+
+func openPlain(c *cli.Run, noValue bool) *recordResult {
 	columns := render.Columns("hash_key", "sort_key", "value")
 	line := func(p *render.Printer, row []any) string {
 		return p.Text(row[0]) + " : " + p.Text(row[1]) + " => " + p.Text(row[2])
@@ -244,9 +246,8 @@ func openRecords(c *cli.Run, noValue bool) func(client.Row) error {
 		columns = columns[:2]
 		line = func(p *render.Printer, row []any) string { return p.Text(row[0]) + " : " + p.Text(row[1]) }
 	}
-	result := c.Open(columns, line)
-	return func(r client.Row) error {
-		row := []any{render.Bytes(r.HashKey), render.Bytes(r.SortKey), render.Bytes(r.Value)}
-		return result.Row(row[:len(columns)]...)
+	cells := func(dst []any, r client.Row) []any {
+		return append(dst, render.Bytes(r.HashKey), render.Bytes(r.SortKey), render.Bytes(r.Value))[:len(columns)]
 	}
+	return &recordResult{c.Open(columns, line), func() cellsFunc { return cells }}
 }

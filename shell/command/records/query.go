@@ -190,64 +190,37 @@ func countQuery(ctx context.Context, c *cli.Run, t *client.Table, q client.Query
 	return p.Done()
 }
 
-// queryPage is the maximum number of records per request. A sorted query uses sortedPage, because without an index the
-// servers read every match again for each page. They also limit the size of a page.
-const queryPage, sortedPage = 1000, 100_000
-
 // showQuery prints pages of results until the results end, --limit is reached or the screen is full. Cursors
 // exist only at page boundaries, so it never requests more records than it will show.
 func showQuery(ctx context.Context, c *cli.Run, t *client.Table, r *request) error {
-	q := r.Query
-	show, err := r.openRows(ctx, c)
+	out, err := r.openRows(ctx, c)
 	if err != nil {
 		return err
 	}
-	limit, size := q.Limit, queryPage
-	if len(q.OrderBy) > 0 {
-		size = sortedPage
-	}
-	if pager := c.Session.Printer.Pager; pager != nil && c.Session.Printer.View.Sort == "" {
-		size = min(size, pager.Lines()-1)
-	}
-	q.Patience = c.Session.Timeout / 10 // a selective filter then returns short pages instead of timing out
-	var page client.QueryPage
+	pages := newQueryPages(ctx, c, t, r.Query)
+	defer pages.close()
 	absent := r.checkablePaths()
-	for shown, examined := 0, int64(0); ; q.Cursor = page.Cursor {
-		if q.Limit = size; limit > 0 {
-			q.Limit = min(size, limit-c.Shown(shown))
+	for shown, examined, cursor := 0, int64(0), r.Cursor; ; {
+		page, err := pages.next(c.Shown(shown))
+		if err == nil {
+			err = out.addPage(page.Records)
 		}
-		page, err = readPage(ctx, c, t, q)
-		for i := 0; i < len(page.Records) && err == nil; i++ {
-			r := &page.Records[i]
-			err = show(client.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expires: r.Expires})
-		}
-		if err != nil && q.Cursor != "" {
-			return &cli.StoppedScan{Err: err, Cursor: client.Cursor(q.Cursor), Verb: c.Verb, NoFiles: c.Session.Allow != nil}
+		if err != nil && cursor != "" {
+			return &cli.StoppedScan{Err: err, Cursor: client.Cursor(cursor), Verb: c.Verb, NoFiles: c.Session.Allow != nil}
 		} else if err != nil {
 			return err
 		}
-		shown, examined = shown+len(page.Records), examined+page.Examined
+		shown, examined, cursor = shown+len(page.Records), examined+page.Examined, page.Cursor
 		absent = absentFrom(&page, absent)
-		if page.Cursor == "" || (limit > 0 && c.Shown(shown) == limit) || c.PageFull(shown) {
+		if cursor == "" || (r.Limit > 0 && c.Shown(shown) == r.Limit) || c.PageFull(shown) {
 			if shown > 0 {
 				warnOfAbsent(c, absent)
 			} else {
-				c.ExplainNoMatch(ctx, q)
+				c.ExplainNoMatch(ctx, r.Query)
 			}
 			return endQuery(c, &page, shown, examined)
 		}
 	}
-}
-
-// readPage reads one page of results under the command timeout. For a sorted query the servers may have to
-// read every match, so only the client's per-request timeout applies.
-func readPage(ctx context.Context, c *cli.Run, t *client.Table, q client.Query) (client.QueryPage, error) {
-	if len(q.OrderBy) > 0 {
-		return t.Query(ctx, q)
-	}
-	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
-	defer cancel()
-	return t.Query(ctx, q)
 }
 
 // endQuery prints the summary of a query: which index was used, and the cursor for the next page if there is

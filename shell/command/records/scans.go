@@ -126,7 +126,7 @@ func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.
 		if !selected.Passes(row) {
 			return nil
 		}
-		if err := rows(row); err != nil {
+		if err := rows.add(row); err != nil {
 			return err
 		}
 		shown++
@@ -172,11 +172,11 @@ func offerPosition(c *cli.Run, position, token string) {
 	c.Say("cursor: %s", token)
 }
 
-// scanRows starts the result and returns a function that prints one record. With --detailed, the partition is
+// scanRows starts a result of whole records. With --detailed, the partition is
 // computed from the key and from the table's partition count at the start of the scan.
-func scanRows(ctx context.Context, c *cli.Run, noValue bool) (func(client.Row) error, error) {
+func scanRows(ctx context.Context, c *cli.Run, noValue bool) (*recordResult, error) {
 	if !c.FlagOn("detailed") {
-		return openRecords(c, noValue), nil
+		return openPlain(c, noValue), nil
 	}
 	_, count, err := c.Session.ExistingTable(ctx)
 	if err != nil {
@@ -185,14 +185,15 @@ func scanRows(ctx context.Context, c *cli.Run, noValue bool) (func(client.Row) e
 	out := c.Open(render.Columns("partition", "hash_key", "sort_key", "value", "expires"), func(p *render.Printer, row []any) string {
 		return fmt.Sprintf("[%s] %s : %s => %s (expires %s)", p.Text(row[0]), p.Text(row[1]), p.Text(row[2]), p.Text(row[3]), p.Text(row[4]))
 	})
-	return func(row client.Row) error {
+	cells := func(dst []any, row client.Row) []any {
 		value := any(render.Bytes(row.Value))
 		if noValue {
 			value = nil
 		}
 		index := key.PartitionIndex(key.Hash(row.HashKey, row.SortKey), int32(count))
-		return out.Row(index, render.Bytes(row.HashKey), render.Bytes(row.SortKey), value, cli.OptionalTime(row.Expires))
-	}, nil
+		return append(dst, index, render.Bytes(row.HashKey), render.Bytes(row.SortKey), value, cli.OptionalTime(row.Expires))
+	}
+	return &recordResult{out, func() cellsFunc { return cells }}, nil
 }
 
 // eachRow calls f for each row of the scanner until f returns an error, and then closes the scanner.

@@ -90,8 +90,8 @@ func (r *request) openColumns(c *cli.Run) render.Result {
 	return c.Open(columns, nil)
 }
 
-// openRows starts the result and returns a function that prints one record.
-func (r *request) openRows(ctx context.Context, c *cli.Run) (func(client.Row) error, error) {
+// openRows starts the result of a query for records.
+func (r *request) openRows(ctx context.Context, c *cli.Run) (*recordResult, error) {
 	if len(r.columns) == 0 {
 		return scanRows(ctx, c, r.NoValue)
 	}
@@ -99,20 +99,31 @@ func (r *request) openRows(ctx context.Context, c *cli.Run) (func(client.Row) er
 	if err != nil {
 		return nil, cli.Usagef(err.Error())
 	}
-	out := r.openColumns(c)
-	return func(row client.Row) error {
-		record := expr.Row{HashKey: row.HashKey, SortKey: row.SortKey, Value: row.Value, Expire: expr.ExpireOf(row.Expires)}
-		whole := map[string]render.Bytes{"$hash_key": row.HashKey, "$sort_key": row.SortKey, "$value": row.Value}
-		cells := make([]any, len(r.columns))
+	return &recordResult{r.openColumns(c), func() cellsFunc { return r.cellsOf(paths) }}, nil
+}
+
+// cellsOf returns a function that extracts the columns, whose sources are the given paths.
+func (r *request) cellsOf(paths *expr.Paths) cellsFunc {
+	var document expr.Document
+	expr.CompilePaths(&document, paths)
+	return func(dst []any, row client.Row) []any {
+		expire := expr.ExpireOf(row.Expires)
+		document.Reset(expr.Row{HashKey: row.HashKey, SortKey: row.SortKey, Value: row.Value, Expire: expire})
+		dst = slices.Grow(dst, len(r.columns))
 		for i, col := range r.columns {
-			if b, ok := whole[col.source]; ok { // keep the raw bytes, which may not be text
-				cells[i] = b
-			} else {
-				cells[i] = render.JSONCell(expr.Extract(paths, i, record))
+			switch col.source { // keep the raw bytes of these, which may not be text
+			case "$hash_key":
+				dst = append(dst, render.Bytes(row.HashKey))
+			case "$sort_key":
+				dst = append(dst, render.Bytes(row.SortKey))
+			case "$value":
+				dst = append(dst, render.Bytes(row.Value))
+			default:
+				dst = append(dst, render.JSONCell(document.Extract(paths, i)))
 			}
 		}
-		return out.Row(cells...)
-	}, nil
+		return dst
+	}
 }
 
 // showGroups prints one row per group, and warns about values that an aggregate had to skip.

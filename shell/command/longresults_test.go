@@ -1,0 +1,34 @@
+package command
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/query"
+)
+
+func TestLongResultsKeepTheirOrderLimitAndCursor(t *testing.T) {
+	const records, limit = query.MaxSorted + 2000, query.MaxSorted + 1000
+	simulate(t, func(t *testing.T, s *testShell) {
+		var numbers []string
+		for i := range records {
+			s.kv.Put("temp", fmt.Append(nil, i), nil, fmt.Appendf(nil, `{"n":%d,"text":"%0100d"}`, i, 0))
+			numbers = append(numbers, fmt.Sprint(i))
+		}
+		const sorted = "query --scan --order_by n --columns value.n"
+		require.Equal(t, "value.n "+strings.Join(numbers, " "), s.csv(sorted))
+		require.EqualValues(t, records, s.object(sorted)["examined"])
+
+		first := s.object(fmt.Sprint(sorted, " --limit ", limit))
+		require.EqualValues(t, limit, first["row_count"])
+		require.Equal(t, "value.n "+strings.Join(numbers[limit:], " "), s.csv(sorted+" --cursor "+first["cursor"].(string)))
+		require.Equal(t, "value.n 777 1777", s.csv(sorted+" --like 777, --limit 2"))
+
+		first = s.object(fmt.Sprint("select n limit ", limit))
+		require.EqualValues(t, limit, first["row_count"])
+		require.EqualValues(t, records-limit, s.object("select n --cursor " + first["cursor"].(string))["row_count"])
+	})
+}
