@@ -21,13 +21,10 @@ func (s Style) Prints(b []byte) bool {
 
 // Keeps reports whether b can be written as text, and import reads it back unchanged under an export's header.
 func (s Style) Keeps(b []byte) bool {
-	return s.Prints(b) && (!s.KeepFormulas || Restore(string(b)) == string(b))
+	return s.IsPlain(b) || (s.Prints(b) && (!s.KeepFormulas || !mayHaveFormula(b) || Restore(string(b)) == string(b)))
 }
 
-// Cell returns the content of the cell for text.
-func (s Style) Cell(text string) string {
-	if s.KeepFormulas {
-		return text
-	}
-	return Defuse(text)
+// Defuses reports whether the cell for text has additional apostrophes.
+func (s Style) Defuses(text []byte) bool {
+	return !s.KeepFormulas && mayHaveFormula(text) && len(Defuse(string(text))) > len(text)
 }
