@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"strconv"
@@ -9,37 +10,6 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/key"
 )
-
-// jsonChange is a line about a change.
-type jsonChange struct {
-	Change   string     `json:"change"`
-	HashKey  jsonBytes  `json:"hash_key"`
-	SortKey  jsonBytes  `json:"sort_key"`
-	Value    *jsonBytes `json:"value,omitempty"`
-	OldValue *jsonBytes `json:"old_value,omitempty"`
-	Set      string     `json:"set,omitempty"`
-	UserKey  jsonBytes  `json:"user_key,omitempty"`
-	Bins     []jsonBin  `json:"bins,omitempty"`
-	Omitted  bool       `json:"omitted,omitempty"` // the value was too large to be sent
-	Expires  time.Time  `json:"expires,omitzero"`
-	Existed  bool       `json:"existed"`
-	Departed bool       `json:"departed,omitempty"`
-	Group    string     `json:"group"` // more digits than some readers of JSON keep
-	Version  uint64     `json:"version"`
-	Place    int        `json:"place"`
-	Written  time.Time  `json:"written"`
-	// Stamp is the shard's own time, if it is not Written; Origin the table that it was duplicated from.
-	Stamp  time.Time `json:"stamp,omitzero"`
-	Origin string    `json:"origin,omitempty"`
-	// Transaction is the id of a transaction over several records, in hex.
-	Transaction string `json:"transaction,omitempty"`
-	// Ends says that an atomic step ends with this change.
-	Ends bool `json:"ends"`
-	// Slot is that of the record. A drop or a wipe is about those in Slots.
-	Slot  *uint16    `json:"slot,omitempty"`
-	Slots *key.Slots `json:"slots,omitempty"`
-	Wipe  *jsonWipe  `json:"wipe,omitempty"`
-}
 
 // jsonWipe says which records are gone: all, or those with a sort key, or one that begins so.
 type jsonWipe struct {
@@ -59,48 +29,119 @@ type jsonBin struct {
 
 // ChangeLine encodes a change as one line of JSON, without a newline; see docs/reference/changes.md. Times
 // are in UTC. Only a put without bins has the member "value", and has it even if it is empty.
-func ChangeLine(c *client.Change) ([]byte, error) { return json.Marshal(changeOf(c)) }
+func ChangeLine(c *client.Change) ([]byte, error) { return changeLine(c, true) }
 
 // ChangeLineWithoutValue is ChangeLine with the member "omitted" in place of the value or the bins.
-func ChangeLineWithoutValue(c *client.Change) ([]byte, error) {
-	line := changeOf(c)
-	line.Value, line.OldValue, line.Bins = nil, nil, nil
-	line.Omitted = c.Kind == client.ChangePut || c.OldValue != nil
-	return json.Marshal(line)
+func ChangeLineWithoutValue(c *client.Change) ([]byte, error) { return changeLine(c, false) }
+
+// usualChangeBytes is room for a line's members other than its keys and values.
+const usualChangeBytes = 256
+
+func changeLine(c *client.Change, withValue bool) ([]byte, error) {
+	size := usualChangeBytes + (len(c.Key)+len(c.Value)+len(c.OldValue))*5/4
+	l := jsonLine{b: make([]byte, 0, size)}
+	l.b = append(append(append(l.b, `{"change":"`...), c.Kind.String()...), '"')
+	l.bytes("hash_key", c.HashKey)
+	l.bytes("sort_key", c.SortKey)
+	l.record(c, withValue)
+	l.position(c)
+	l.scope(c)
+	return append(l.b, '}'), l.err
 }
 
-func changeOf(c *client.Change) jsonChange {
-	line := jsonChange{Change: c.Kind.String(), HashKey: c.HashKey, SortKey: c.SortKey, Set: string(c.Set), UserKey: c.UserKey, Existed: c.Existed,
-		Group: strconv.FormatUint(c.Group, 16), Version: c.Version, Place: c.Place, Written: c.Written.UTC(), Expires: c.Expires.UTC(), Ends: c.Ends}
-	line.Departed = c.Departed
-	if !c.Stamp.Equal(c.Written) {
-		line.Stamp = c.Stamp.UTC()
+// A jsonLine appends further members to a JSON object. Only rare members use reflection, which would take most of the
+// time of a feed's first copy.
+type jsonLine struct {
+	b   []byte
+	err error
+}
+
+// record appends what a change says about its record.
+func (l *jsonLine) record(c *client.Change, withValue bool) {
+	if withValue && c.Kind == client.ChangePut && c.Bins == nil {
+		l.bytes("value", c.Value)
 	}
-	if c.OldValue != nil {
-		line.OldValue = (*jsonBytes)(&c.OldValue)
+	if withValue && c.OldValue != nil {
+		l.bytes("old_value", c.OldValue)
+	}
+	set := c.Set
+	if c.Kind == client.ChangeDrop {
+		set = c.Key
+	}
+	if len(set) > 0 {
+		l.marshal("set", string(set))
+	}
+	if len(c.UserKey) > 0 {
+		l.bytes("user_key", c.UserKey)
+	}
+	if withValue && len(c.Bins) > 0 {
+		bins := make([]jsonBin, len(c.Bins))
+		for i, b := range c.Bins {
+			bins[i] = jsonBin{b.Name, b.Type, b.Value}
+		}
+		l.marshal("bins", bins)
+	}
+	if !withValue && (c.Kind == client.ChangePut || c.OldValue != nil) {
+		l.boolean("omitted", true)
+	}
+	if !c.Expires.IsZero() {
+		l.time("expires", c.Expires)
+	}
+	l.boolean("existed", c.Existed)
+	if c.Departed {
+		l.boolean("departed", true)
+	}
+}
+
+// position appends where and when a change was made.
+func (l *jsonLine) position(c *client.Change) {
+	l.hex("group", c.Group)
+	l.b = strconv.AppendUint(l.named("version"), c.Version, 10)
+	l.b = strconv.AppendInt(l.named("place"), int64(c.Place), 10)
+	l.time("written", c.Written)
+	if !c.Stamp.IsZero() && !c.Stamp.Equal(c.Written) {
+		l.time("stamp", c.Stamp)
 	}
 	if c.Origin != 0 {
-		line.Origin = strconv.FormatUint(c.Origin, 16)
+		l.hex("origin", c.Origin)
 	}
 	if c.Transaction != 0 {
-		line.Transaction = strconv.FormatUint(c.Transaction, 16)
+		l.hex("transaction", c.Transaction)
 	}
+	l.boolean("ends", c.Ends)
+}
+
+// scope appends the slot of a record, or the slots and records that a drop or a wipe covers.
+func (l *jsonLine) scope(c *client.Change) {
 	if c.Slots.Valid() {
-		line.Slots = &c.Slots
+		l.marshal("slots", c.Slots)
 	} else if len(c.Key) >= key.SlotLen {
-		slot := binary.BigEndian.Uint16(c.Key)
-		line.Slot = &slot
+		l.b = strconv.AppendUint(l.named("slot"), uint64(binary.BigEndian.Uint16(c.Key)), 10)
 	}
-	switch {
-	case c.Kind == client.ChangeWipe:
-		line.Wipe = &jsonWipe{All: c.Wipe.All, SortKey: c.Wipe.SortKey, Prefix: c.Wipe.Prefix, Spare: c.Wipe.Spare, Before: c.Wipe.Before.UTC()}
-	case c.Kind == client.ChangeDrop:
-		line.Set = string(c.Key)
-	case c.Kind == client.ChangePut && c.Bins == nil:
-		line.Value = (*jsonBytes)(&c.Value)
+	if w := &c.Wipe; c.Kind == client.ChangeWipe {
+		l.marshal("wipe", jsonWipe{All: w.All, SortKey: w.SortKey, Prefix: w.Prefix, Spare: w.Spare, Before: w.Before.UTC()})
 	}
-	for _, b := range c.Bins {
-		line.Bins = append(line.Bins, jsonBin{b.Name, b.Type, b.Value})
-	}
-	return line
+}
+
+// named returns the line with the start of a member, to which the caller appends the value.
+func (l *jsonLine) named(name string) []byte {
+	return append(append(append(l.b, `,"`...), name...), `":`...)
+}
+
+func (l *jsonLine) bytes(name string, b []byte) { l.b = appendJSONBytes(l.named(name), b) }
+func (l *jsonLine) boolean(name string, b bool) { l.b = strconv.AppendBool(l.named(name), b) }
+
+// hex appends a string, because the number has more digits than some readers of JSON keep.
+func (l *jsonLine) hex(name string, n uint64) {
+	l.b = append(strconv.AppendUint(append(l.named(name), '"'), n, 16), '"')
+}
+
+func (l *jsonLine) time(name string, t time.Time) {
+	b, err := t.UTC().AppendText(append(l.named(name), '"'))
+	l.b, l.err = append(b, '"'), cmp.Or(l.err, err)
+}
+
+func (l *jsonLine) marshal(name string, value any) {
+	b, err := json.Marshal(value)
+	l.b, l.err = append(l.named(name), b...), cmp.Or(l.err, err)
 }

@@ -205,7 +205,7 @@ func openSink(c *cli.Run, to string, from checkpoint) (sink, error) {
 		return nil, err
 	}
 	if to == cli.StdStream {
-		return &fileSink{out: bufio.NewWriter(c.Session.Printer.Out)}, nil
+		return &fileSink{out: bufio.NewWriterSize(c.Session.Printer.Out, sinkBuffer)}, nil
 	}
 	if info, err := os.Stat(to); err == nil && info.Size() > 0 && from.File != filepath.Base(to) {
 		return nil, fmt.Errorf("%s exists, but there is no matching cursor file", to)
@@ -214,8 +214,10 @@ func openSink(c *cli.Run, to string, from checkpoint) (sink, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &fileSink{out: bufio.NewWriter(f), file: f, size: from.Bytes}, nil
+	return &fileSink{out: bufio.NewWriterSize(f, sinkBuffer), file: f, size: from.Bytes}, nil
 }
+
+const sinkBuffer = 64 << 10
 
 // fileSink writes lines to a file, or to standard output.
 type fileSink struct {
