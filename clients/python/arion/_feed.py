@@ -29,6 +29,8 @@ POLL_SECONDS = 1
 # long to process.
 PAGE_SECONDS = 5.0
 FIRST_LIMIT, DEFAULT_LIMIT = 10, 100
+# The default limit during the first copy, whose speed would otherwise be that of the commits.
+COPY_LIMIT = 1000
 # The timeout for leaving the group after cancellation. It is short because the caller is waiting.
 CANCELLED_LEAVE_SECONDS = 1.0
 
@@ -152,6 +154,7 @@ class Worker(OnTable):
         self._name = urlencode({"worker": f"{socket.gethostname()[:60]}-{secrets.token_hex(6)}"})
         limit = options.get("limit")
         self._max_limit = DEFAULT_LIMIT if limit is None else limit
+        self._copy_limit = COPY_LIMIT if limit is None and not whole_pages else self._max_limit
         self._options = options.copy()
         self._options["limit"] = min(self._max_limit, FIRST_LIMIT)
         self._cursor: str | None = None  # the position after the last fully processed page
@@ -197,7 +200,7 @@ class Worker(OnTable):
             handled += size
         else:
             self._cursor = page.cursor
-        self._adjust_limit(handled, time.monotonic() - began)
+        self._adjust_limit(page, handled, time.monotonic() - began)
         self._page = None
 
     @contextmanager
@@ -211,10 +214,11 @@ class Worker(OnTable):
             self._failure = f"handling the {change.kind} of {record} ({change.id}){more} failed: {error!a:.250}"
             raise
 
-    def _adjust_limit(self, handled: int, seconds: float) -> None:
+    def _adjust_limit(self, page: ChangePage, handled: int, seconds: float) -> None:
         if handled:
             fitting = math.ceil(handled * PAGE_SECONDS / max(seconds, 0.001))
-            self._options["limit"] = min(self._max_limit, fitting)
+            copying = page.changes[-1].details.get("place") == 0
+            self._options["limit"] = min(self._copy_limit if copying else self._max_limit, fitting)
 
     def renew(self, ended: Callable[[], bool]) -> Steps[None]:
         page = self._page

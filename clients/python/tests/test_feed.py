@@ -1,4 +1,5 @@
 import asyncio
+import re
 import threading
 from datetime import UTC, datetime, timedelta, timezone
 
@@ -80,3 +81,34 @@ def test_the_feed_starts_at_a_past_time(arion_table: Table) -> None:
     arion_table.set("h", "s", "earlier")
     past = datetime.now(UTC) - timedelta(hours=1)
     assert [change.value for change in arion_table.changes(start=past).changes] == ["earlier"]
+
+
+@pytest.mark.parametrize(("options", "during_copy", "afterwards"), [({}, 1000, 100), ({"limit": 50}, 50, 50)])
+def test_a_copy_has_larger_pages_unless_a_limit_is_given(
+    arion_table: Table,
+    proxy: Proxy,
+    monkeypatch: pytest.MonkeyPatch,
+    options: dict[str, int],
+    during_copy: int,
+    afterwards: int,
+) -> None:
+    monkeypatch.setattr("arion._feed.PAGE_SECONDS", 1e9)  # the handler's speed must not matter
+    for number in range(30):
+        arion_table.set("h", str(number), number)
+    limits: list[int] = []
+    stop = threading.Event()
+
+    def record(request: bytes, reply: bytes) -> bytes:
+        limits.extend(int(limit) for limit in re.findall(rb"/poll\?\S*limit=(\d+)", request))
+        return reply
+
+    def handle(change: Change) -> None:
+        if change.value == 31:
+            stop.set()
+        elif change.sort_key == "9" or change.value == 30:  # "9" is the last key of the copy
+            value = max(change.value + 1, 30)
+            arion_table.set("h", str(value), value)
+
+    proxy.meddle = record
+    proxy.connect().table(arion_table.name).consume("g", handle, start="copy", stop=stop, **options)
+    assert (max(limits), limits[-1]) == (during_copy, afterwards)
