@@ -28,7 +28,7 @@ type BulkOptions struct {
 	// is a retryable error when a second run would make further changes: it is wrapped so that IsRetryable is
 	// false.
 	Progress func(BulkResult) error
-	// Batch, if positive, is the maximum number of records between two calls of Progress.
+	// Batch, if positive, replaces 1,000 as the maximum number of records between two calls of Progress.
 	Batch int
 	// Checkpoint, if not nil, is called with a cursor after each batch of an UpdateWhere that has no limit. If
 	// the run stops early, pass the last cursor as Query.Cursor to continue with the records that were not

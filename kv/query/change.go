@@ -48,7 +48,7 @@ type Change struct {
 	WriteBatch func(context.Context, *kv.Batch) ([]Result, Outcome, error)
 	// Progress, if not nil, is called with the totals after each batch. If it returns an error, the run stops.
 	Progress func(Tally) error
-	// Batch, if positive, reduces the number of records per batch.
+	// Batch, if positive, is the maximum number of records per batch. With Progress, the default is 1,000.
 	Batch int
 	// Checkpoint, if not nil, is called after each batch of an update that has no limit, even if the batch was
 	// interrupted. Its argument is the Query.Cursor for the records that have not been attempted yet, or "" if
@@ -209,14 +209,20 @@ func (r *changeRun) step(full int) int {
 
 // batchSize returns the number of records between two progress reports.
 func (r *changeRun) batchSize(run *Run) int {
-	size := changeBatch
 	if r.batches(run) {
-		size = defaultPage
+		return r.largestBatch()
 	}
-	if r.Batch > 0 {
-		return min(size, r.Batch)
+	return min(changeBatch, r.largestBatch())
+}
+
+func (c *Change) largestBatch() int {
+	switch {
+	case c.Batch > 0:
+		return min(c.Batch, batchedPage)
+	case c.Progress != nil:
+		return defaultPage
 	}
-	return size
+	return batchedPage
 }
 
 // change writes the given records, which run has found, in batches. cursorAfter must return the cursor that resumes

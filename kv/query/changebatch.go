@@ -24,6 +24,15 @@ const (
 	groupKeyBytes = 64 << 10
 )
 
+const (
+	// batchedPage is the maximum number of records that a run reads and writes at a time. It amounts to many batches,
+	// so that a shard applies one while its log syncs the next.
+	batchedPage = 16 * groupKeys
+	// leastBatches is the number of batches in flight, unless a page spans more shards. It bounds the wait of other
+	// writes to a shard.
+	leastBatches = 8
+)
+
 // Result is the result of writing one record of a kv.Batch.
 type Result struct {
 	Outcome Outcome
@@ -66,11 +75,11 @@ func (r *changeRun) writeBatches(ctx context.Context, keys []Key) (rejected []Ke
 	for i, k := range keys {
 		stored[i] = key.AppendStored(nil, k.HashKey, k.SortKey)
 	}
-	groups := groupByShard(r.table.Layout, slices.SortedFunc(slices.Values(stored), bytes.Compare))
+	groups, shards := groupByShard(r.table.Layout, slices.SortedFunc(slices.Values(stored), bytes.Compare))
 	w := &writeQueue{tally: &r.tally}
 	var taken atomic.Int64
 	var workers panics.WaitGroup
-	for range min(len(groups), maxWrites) {
+	for range min(len(groups), max(shards, leastBatches), maxWrites) {
 		workers.Go(func() {
 			for i := taken.Add(1) - 1; i < int64(len(groups)); i = taken.Add(1) - 1 {
 				groups[i] = r.writeGroup(writing, groups[i], w)
@@ -87,10 +96,13 @@ func (r *changeRun) writeBatches(ctx context.Context, keys []Key) (rejected []Ke
 	return rejected, w.err
 }
 
-// groupByShard divides sorted stored keys into the groups for one kv.Batch each. A group is cut at a repeated key too,
-// which a page can contain if a writer has moved the record within an index.
-func groupByShard(layout *Layout, keys [][]byte) (groups [][][]byte) {
+// groupByShard divides sorted stored keys into the groups for one kv.Batch each, and counts their shards. A group is cut
+// at a repeated key too, which a page can contain if a writer has moved the record within an index.
+func groupByShard(layout *Layout, keys [][]byte) (groups [][][]byte, shards int) {
 	for _, shard := range layout.cut([]key.Slots{key.AllSlots}) {
+		if len(keys) > 0 && shard.Owns(keys[0]) {
+			shards++
+		}
 		for len(keys) > 0 && shard.Owns(keys[0]) {
 			n, size := 1, len(keys[0])
 			for n < min(len(keys), groupKeys) && shard.Owns(keys[n]) && !bytes.Equal(keys[n-1], keys[n]) {
@@ -104,7 +116,7 @@ func groupByShard(layout *Layout, keys [][]byte) (groups [][][]byte) {
 			keys = keys[n:]
 		}
 	}
-	return groups
+	return groups, shards
 }
 
 // writeGroup sends batches until a shard has processed each of the stored keys, a batch is rejected, or the run has

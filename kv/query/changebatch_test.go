@@ -174,3 +174,19 @@ func TestAnUpdateThatPausesWhileItReadsAheadResumesAtItsCursor(t *testing.T) {
 	}
 	b.requireEachWrittenOnce()
 }
+
+func TestProgressIsReportedAfterAtMostAThousandRecordsOrOneBatch(t *testing.T) {
+	for batch, want := range map[int][]int64{
+		0: {1000, batchedRecords}, 700: {700, 1000, batchedRecords}, 1 << 30: {batchedRecords},
+	} {
+		b := newBatchedTable(t, "other")
+		var reported []int64
+		_, err := b.run(t.Context(), query.Change{Batch: batch, Progress: func(now query.Tally) error {
+			reported = append(reported, now.Matched)
+			return nil
+		}}, query.Query{})
+		require.NoError(t, err)
+		require.Equal(t, want, reported)
+		b.requireEachWrittenOnce()
+	}
+}

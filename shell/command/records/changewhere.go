@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/spf13/pflag"
@@ -138,7 +139,8 @@ func changeWhere(ctx context.Context, c *cli.Run, where string, ch change) error
 	}
 	bar, pace := c.Progress("records"), c.Pace()
 	var before client.BulkResult
-	o := client.BulkOptions{Batch: pace.Batch(), Checkpoint: func(cursor string) { ch.cursor = cursor }}
+	o := client.BulkOptions{Batch: cmp.Or(pace.Batch(), math.MaxInt32)}
+	o.Checkpoint = func(cursor string) { ch.cursor = cursor }
 	o.Progress = func(now client.BulkResult) error {
 		bar.Add(now.Matched-before.Matched, now.Failed-before.Failed)
 		pace.Wait(int(now.Matched - before.Matched))
