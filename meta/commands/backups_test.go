@@ -82,6 +82,14 @@ func TestBackupsWithinOneSecondHaveDifferentIDs(t *testing.T) {
 	require.Greater(t, l.Says("backup.create p file:./ every=- keep=-"), first)
 }
 
+// A restore takes the greatest id for the newest backup.
+func TestLaterBackupOfAnotherPlanHasAGreaterID(t *testing.T) {
+	l := newLeader(t, 0)
+	first := l.Says("backup.create z file:./ every=- keep=-")
+	l.SetPlan(l.Plan("z").End(plan.Result{ID: first, UnixSec: l.Time.Unix()}))
+	require.Greater(t, l.Says("backup.create a file:./ every=- keep=-"), first)
+}
+
 // The scheduler and the replica servers tell backups apart by their ids alone.
 func TestPlanThatIsMadeAgainAtOnceHasANewID(t *testing.T) {
 	l, last := newLeader(t, 0), ""
