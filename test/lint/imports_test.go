@@ -88,6 +88,7 @@ var rules = []rule{
 		allows: []string{
 			"auth/acl", "auth/secrets", "backup/plan", "client", "idl", "kv", "ops",
 			"internal/duration", "internal/halving", "internal/mux", "internal/patience", "internal/plural", "internal/toolapi",
+			"internal/wait",
 		},
 		instead: "client/admin may use what client does, and the plain data of reports and backups",
 	}, {
