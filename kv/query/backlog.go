@@ -65,7 +65,8 @@ func (b *Backlog) isComplete() bool { return b != nil && b.merge != nil }
 // reset prepares b for a pass that finds the given ranks.
 func (b *Backlog) reset(ranks expr.Span, reverse bool) {
 	b.ranks, b.reverse = ranks, reverse
-	b.levels, b.rows, b.bytes = make([][]*sortedRun, 1), 0, 0
+	b.levels = make([][]*sortedRun, 1)
+	b.rows, b.bytes = 0, 0
 }
 
 // add retains the sorted rows of a reply.
@@ -172,7 +173,8 @@ func (m *runMerge) next() (kv.Row, error) {
 	row := m.runs[0].rows[0]
 	for len(m.runs) > 0 && bytes.Equal(m.runs[0].rows[0].Key, row.Key) {
 		r := m.runs[0]
-		if r.rows = r.rows[1:]; len(r.rows) == 0 && r.blocks != nil {
+		r.rows = r.rows[1:]
+		if len(r.rows) == 0 && r.blocks != nil {
 			if err := r.readBlock(); err != nil {
 				return row, err
 			}

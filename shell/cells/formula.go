@@ -38,7 +38,8 @@ func mayHaveFormula(cell []byte) bool {
 			if i < 0 {
 				break
 			}
-			if rest = trimPadding(rest[i+1:]); startsWithSign(rest) {
+			rest = trimPadding(rest[i+1:])
+			if startsWithSign(rest) {
 				return true
 			}
 		}

@@ -110,7 +110,8 @@ func AppendJSONString(dst, text []byte, html bool) []byte {
 	}
 	dst = append(dst, '"')
 	for {
-		if dst, text = classes.appendPlain(dst, text); len(text) == 0 {
+		dst, text = classes.appendPlain(dst, text)
+		if len(text) == 0 {
 			return append(dst, '"')
 		}
 		r, size := utf8.DecodeRune(text)

@@ -113,7 +113,8 @@ func (r *tableResult) upright(columns []int, cells [][]string, widths []int) err
 			}
 			line = append(line, "  "...)
 		}
-		if line = bytes.TrimRight(line, " "); n == 0 {
+		line = bytes.TrimRight(line, " ")
+		if n == 0 {
 			line = []byte(r.p.styled(bold, string(line)))
 		}
 		return append(append(buf, line...), '\n')
@@ -141,7 +142,8 @@ func (r *tableResult) writeEach(rows [][]string, appendRow func(buf []byte, n in
 	const bytesPerWrite = 32 << 10
 	var buf []byte
 	for n, row := range rows {
-		if buf = appendRow(buf, n, row); len(buf) < bytesPerWrite && n+1 < len(rows) {
+		buf = appendRow(buf, n, row)
+		if len(buf) < bytesPerWrite && n+1 < len(rows) {
 			continue
 		}
 		if _, err := r.p.rowsOut().Write(buf); err != nil {

@@ -154,7 +154,8 @@ func (s *fieldSplitter) appendRow(dst []byte) (_ []byte, err error) {
 		c, place := &s.cells[i], uint64(2*i)
 		if c.set {
 			facts := s.w.factsOf(c)
-			if s.seen[i] |= facts; facts&needsEncoding != 0 {
+			s.seen[i] |= facts
+			if facts&needsEncoding != 0 {
 				place++
 			}
 		}

@@ -66,7 +66,8 @@ func oddDocument(r *rand.Rand) []byte {
 func plainFieldsCSV(t *testing.T, rows []client.Row, fields []string) string {
 	paths, err := expr.ParsePaths(fields...)
 	require.NoError(t, err)
-	table, hasList := [][]string{slices.Concat([]string{"hash_key", "sort_key"}, fields, []string{cells.Base64Column})}, false
+	table := [][]string{slices.Concat([]string{"hash_key", "sort_key"}, fields, []string{cells.Base64Column})}
+	hasList := false
 	for _, r := range rows {
 		row := []string{string(r.HashKey), string(r.SortKey)}
 		for i := range fields {

@@ -200,7 +200,8 @@ func showQuery(ctx context.Context, c *cli.Run, t *client.Table, r *request) err
 	pages := newQueryPages(ctx, c, t, r.Query)
 	defer pages.close()
 	absent := r.checkablePaths()
-	for shown, examined, cursor := 0, int64(0), r.Cursor; ; {
+	cursor := r.Cursor // of the page at hand
+	for shown, examined := 0, int64(0); ; {
 		page, err := pages.next(c.Shown(shown))
 		if err == nil {
 			err = out.addPage(page.Records)
@@ -210,7 +211,8 @@ func showQuery(ctx context.Context, c *cli.Run, t *client.Table, r *request) err
 		} else if err != nil {
 			return err
 		}
-		shown, examined, cursor = shown+len(page.Records), examined+page.Examined, page.Cursor
+		shown, examined = shown+len(page.Records), examined+page.Examined
+		cursor = page.Cursor
 		absent = absentFrom(&page, absent)
 		if cursor == "" || (r.Limit > 0 && c.Shown(shown) == r.Limit) || c.PageFull(shown) {
 			if shown > 0 {

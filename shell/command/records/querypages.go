@@ -79,7 +79,8 @@ func (p *queryPages) next(shown int) (client.QueryPage, error) {
 	p.reading.Wait()
 	page, err := p.page, p.err
 	shown += len(page.Records)
-	if p.started = p.readsAhead && err == nil && page.Cursor != "" && (p.limit == 0 || shown < p.limit); p.started {
+	p.started = p.readsAhead && err == nil && page.Cursor != "" && (p.limit == 0 || shown < p.limit)
+	if p.started {
 		p.reading.Go(func() { p.read(shown) })
 	}
 	return page, err
@@ -88,8 +89,10 @@ func (p *queryPages) next(shown int) (client.QueryPage, error) {
 // read reads one page under the command timeout. For a sorted query the servers may have to read every match, so only
 // the client's per-request timeout applies.
 func (p *queryPages) read(shown int) {
-	ctx, q, began := p.ctx, &p.query, time.Now()
-	if p.page, p.err = (client.QueryPage{}), ctx.Err(); p.err != nil { // a backlog sends no request that would fail
+	ctx, q := p.ctx, &p.query
+	began := time.Now()
+	p.page, p.err = client.QueryPage{}, ctx.Err()
+	if p.err != nil { // a backlog sends no request that would fail
 		return
 	}
 	if len(q.OrderBy) == 0 {
@@ -97,7 +100,8 @@ func (p *queryPages) read(shown int) {
 		ctx, cancel = context.WithTimeout(ctx, p.timeout)
 		defer cancel()
 	}
-	if q.Limit = p.size; p.limit > 0 {
+	q.Limit = p.size
+	if p.limit > 0 {
 		q.Limit = min(p.size, p.limit-shown)
 	}
 	p.page, p.err = toolapi.OfQuerier(p.table).QueryWith(ctx, *q, p.options)

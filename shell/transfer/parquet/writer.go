@@ -103,7 +103,8 @@ func (w *writer) Write(cells [][]byte) error {
 
 func (w *writer) writeBatch() error {
 	_, err := w.out.WriteRows(w.rows)
-	w.rows, w.values, w.texts = w.rows[:0], w.values[:0], w.texts[:0]
+	w.rows, w.values = w.rows[:0], w.values[:0]
+	w.texts = w.texts[:0]
 	return err
 }
 
