@@ -240,6 +240,7 @@ unknown, 130 interrupted.`,
 			if o.Variables, err = parseVariables(variables); err != nil {
 				return err
 			}
+			addBallast()
 			// The shell minds Ctrl-C itself: at the prompt it stops a command only.
 			return status(shell.Run(context.Background(), o))
 		},
@@ -296,6 +297,7 @@ func addVerbs(root *cobra.Command, s *shellFlags) (run func(words []string) erro
 		if err != nil {
 			return err
 		}
+		addBallast()
 		return status(shell.RunWords(context.Background(), o, words))
 	}
 	// Completion has nowhere to show an error, so bad settings only lead to no suggestions.
