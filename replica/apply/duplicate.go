@@ -314,6 +314,8 @@ func (o *op) takeRule(c *feed.Change, next *kv.Drops, fits bool) error {
 //
 // After maxCleared records, many index entries or many bytes of keys, it stops and sets out.Next to the key at which to
 // continue.
+//
+// Only entries that earlier releases have proposed get here. Package inbound now writes these deletes explicitly.
 func (o *op) clear(w *kv.Duplicate, out *kv.Outcome) error {
 	var copied [][]byte // in order
 	if err := w.Each(func(_ uint64, c *feed.Change) error {

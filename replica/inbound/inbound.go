@@ -102,7 +102,7 @@ func (in *Receiver) duplicate(who *auth.Caller, table int32, slot uint16, sender
 		return
 	}
 	r.Load.Count(load.MultiPut, len(w.Page))
-	writeInSteps(r, tracked(w, &out), func(o kv.Outcome, err error) {
+	writePage(r, tracked(w, &out), func(o kv.Outcome, err error) {
 		if err == nil && o.Status != kv.OK {
 			err = kv.ErrTooManyRules
 		}

@@ -38,14 +38,14 @@ func (in *Receiver) DuplicateChecked(
 		done(Duplicated{}, fmt.Errorf("%w: malformed check for leftovers: %w", kv.ErrInvalid, err))
 		return
 	}
-	mayHaveHad := func(h record.Header) bool {
+	mayHaveHad := func(_ []byte, h record.Header) bool {
 		if h.Origin == (record.Origin{}) {
 			return h.Index <= l.Known
 		}
 		return (l.Relayed || h.Origin.Table == w.Table) && h.WriteTimeMS < l.BeforeMS
 	}
 	find := func(r *host.Replica, out *Duplicated) (err error) {
-		out.Hidden, out.Next, err = r.HasLeftover(w, l.From, l.To, mayHaveHad)
+		out.Hidden, out.Next, err = r.FindLeftover(w, l.From, l.To, mayHaveHad)
 		return err
 	}
 	in.Duplicate(who, table, slot, w.Table, w, func(out Duplicated, err error) {

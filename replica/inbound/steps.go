@@ -19,9 +19,8 @@ func writeInSteps(r *host.Replica, w *kv.Duplicate, done shard.Done) {
 }
 
 // writeRest writes the remaining changes of w, skipping the given number of changes that have already been
-// written. Transaction marks, and the deletes implied by a full copy, can only be applied with the whole page.
-// If w has either, the whole page is therefore written once more at the end. This does not apply any change
-// twice.
+// written. Transaction marks can only be applied with the whole page. If w may have any, the whole page is therefore
+// written once more at the end. This does not apply any change twice.
 func writeRest(r *host.Replica, w *kv.Duplicate, written int64, done shard.Done) {
 	rest := &kv.Duplicate{Sender: w.Sender, Table: w.Table, Slots: w.Slots}
 	err := w.Each(func(version uint64, c *feed.Change) error {
@@ -35,7 +34,7 @@ func writeRest(r *host.Replica, w *kv.Duplicate, written int64, done shard.Done)
 	switch {
 	case err != nil:
 		done(kv.Outcome{}, err)
-	case !w.Track.On && len(w.Copied.To) == 0:
+	case !w.Track.On:
 		writeInSteps(r, rest, done)
 	default:
 		writeInSteps(r, rest, func(out kv.Outcome, err error) {

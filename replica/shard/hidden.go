@@ -56,10 +56,11 @@ func (p *Shard) HiddenBy(page, from []byte) (hidden bool, next []byte, _ error) 
 	})
 }
 
-// HasLeftover reports whether a live record in [from, to) satisfies counts, and is missing from a part of a full copy.
-// If it has neither found such a record nor finished, next is the key at which to continue.
-func (p *Shard) HasLeftover(
-	part *kv.Duplicate, from, to []byte, counts func(record.Header) bool,
+// FindLeftover calls match for the live records in [from, to) that are missing from a part of a full copy, until match
+// returns true. The key is valid only during the call. If FindLeftover has neither found a match nor finished, next is
+// the key at which to continue.
+func (p *Shard) FindLeftover(
+	part *kv.Duplicate, from, to []byte, match func(stored []byte, h record.Header) bool,
 ) (found bool, next []byte, _ error) {
 	copied := map[string]bool{}
 	err := part.Each(func(_ uint64, c *feed.Change) error {
@@ -70,7 +71,7 @@ func (p *Shard) HasLeftover(
 		return false, nil, err
 	}
 	found, next, err = p.findLive(from, to, 0, func(k, _ []byte, h record.Header) bool {
-		return counts(h) && !copied[string(k)]
+		return !copied[string(k)] && match(k, h)
 	})
 	if !p.Slots().Holds(part.Slots) { // a split may have taken records away during the search
 		return false, nil, kv.ErrForeign
