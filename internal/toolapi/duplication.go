@@ -18,6 +18,16 @@ type Leftovers struct {
 	Known uint64
 	// Relayed includes the records that came from a third table. Those from the sender always count.
 	Relayed bool
+	// Progress, if set, replaces the search: it prepares for later copies, which must know what has been delivered.
+	Progress *Progress `json:",omitempty"`
+}
+
+// Progress says that a page of the change feed completes the delivery of a sending shard's changes up to Version. The
+// receiving shard stores it. If Version is 0, the receiving shard instead returns the highest version that it has
+// stored for that history and those slots, as a big-endian number in Duplicated.Notes. Release 1.3 does neither.
+type Progress struct {
+	Slots            key.Slots
+	History, Version uint64
 }
 
 // Rules is Table.DuplicateRules.

@@ -113,19 +113,14 @@ func (c *cursor) meet(places []toolapi.Duplicated) {
 	}
 }
 
-func remoteShards(places []toolapi.Duplicated) (all []remoteShard) {
-	for _, d := range places {
-		all = append(all, remoteShard{d.Slots, d.History, d.Known})
-	}
-	return all
-}
-
 // remoteShard describes a shard of the destination as it was when the duplication began. Its children
 // keep its history, so a split there does not invalidate the cursor.
 type remoteShard struct {
 	Slots   key.Slots
 	History uint64
 	Known   uint64 // see toolapi.Duplicated; when the copy began
+	// Received is the version up to which that shard had this shard's changes then, by its own account; see progress.go.
+	Received uint64 `json:",omitempty"`
 }
 
 func (c *cursor) encode() []byte {

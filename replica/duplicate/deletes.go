@@ -2,6 +2,7 @@ package duplicate
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"math"
 	"time"
@@ -115,7 +116,11 @@ func (s *sending) nextPart(ctx context.Context) (shard.Part, error) {
 			return shard.Part{}, errRecovered
 		}
 	}
-	s.cursor.Places = remoteShards(s.places)
+	places, err := s.remoteShards(ctx)
+	if err != nil {
+		return shard.Part{}, err
+	}
+	s.cursor.Places = places
 	part, err := s.Source.CopyPart(s.cursor.From, pageBytes)
 	if err != nil {
 		return part, err
@@ -126,14 +131,20 @@ func (s *sending) nextPart(ctx context.Context) (shard.Part, error) {
 }
 
 // If two tables duplicate to each other, a later copy must not bring back a record that the receiver has deleted more
-// than a day ago. A record that was delivered before is therefore sent as a placeholder: a delete that is older than
-// any write. It changes nothing, but shows that the sender still has the record.
+// than a day ago. A record that was delivered before, or was written in the receiver, is therefore sent as a
+// placeholder: a delete that is older than any write. It changes nothing, but shows that the sender still has the
+// record.
 const placeholderMS = 1
 
 // needsOnlyKey reports whether a copy sends a placeholder for the record c, which has the given version.
 func (s *sending) needsOnlyKey(version uint64, c *feed.Change) bool {
-	delivered := ofRecord(c) && version <= s.cursor.Had && placeholderMS < c.TimeMS && c.TimeMS < s.cursor.OwedMS
-	return delivered && s.cursor.Returns && !s.cursor.Filtered
+	at := &s.cursor
+	if at.Had == 0 || !at.Returns || at.Filtered || !ofRecord(c) || c.TimeMS <= placeholderMS {
+		return false
+	}
+	p := at.placeOf(uint32(binary.BigEndian.Uint16(c.Key)))
+	received := p != nil && version <= p.Received
+	return received || c.Origin.Table == at.Table || (version <= at.Had && c.TimeMS < at.OwedMS)
 }
 
 // isPlaceholder reports whether c is the tombstone that a placeholder has left. In a copy, it would keep the receiver

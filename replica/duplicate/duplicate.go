@@ -57,6 +57,7 @@ type Source interface {
 	HiddenBy(rules, from []byte) (hidden bool, next []byte, _ error)
 	Sent(duplication uint64) ([]byte, error)
 	NoteSent(duplication uint64, cursor []byte, done func(error))
+	Received(sender, history uint64, slots key.Slots) (version uint64, _ error)
 	Restamp(r command.Restamp, done func(error))
 	Applied() <-chan struct{}
 	PushClock(done func(error))

@@ -170,6 +170,8 @@ func (w *world) NoteSent(_ uint64, cursor []byte, done func(error)) {
 	done(nil)
 }
 
+func (*world) Received(_, _ uint64, _ key.Slots) (uint64, error) { return 0, nil }
+
 func (w *world) Restamp(r command.Restamp, done func(error)) {
 	defer w.lock()()
 	for _, k := range r.Keys {

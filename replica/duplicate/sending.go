@@ -262,7 +262,10 @@ func (s *sending) begin(ctx context.Context) error {
 				return err
 			}
 		}
-		next.Table, next.Places = s.places[0].Table, remoteShards(s.places)
+		next.Table = s.places[0].Table
+		if next.Places, err = s.remoteShards(ctx); err != nil {
+			return err
+		}
 	}
 	next.Filtered, next.OwedMS = s.cursor.Filtered, s.cursor.OwedMS
 	next.First = s.cursor.First
@@ -343,6 +346,7 @@ func (s *sending) follow(ctx context.Context) error {
 			return err
 		}
 	}
+	tracked.completes = completed(out.At, tracked.unfinished)
 	if err := s.send(ctx, out.Page, nil, tracked); err != nil {
 		return err
 	}
@@ -422,7 +426,7 @@ func (s *sending) watch(ctx context.Context) error {
 type request struct {
 	to toolapi.Duplicated
 	kv.Duplicate
-	check toolapi.Leftovers // To is empty if there is nothing to check
+	check toolapi.Leftovers // To is empty if there is nothing to search
 }
 
 // send gives the changes of a page to the shards that take them over. part says that it is that of a
@@ -471,6 +475,7 @@ func (s *sending) send(ctx context.Context, page []byte, part *shard.Part, track
 	if err != nil {
 		return err
 	}
+	s.addProgress(requests, own, tracked.completes)
 	return s.deliver(ctx, requests)
 }
 
@@ -489,10 +494,7 @@ func (s *sending) requests(part *shard.Part) []request {
 	all := make([]request, len(s.places))
 	for i, d := range s.places {
 		r := &all[i]
-		r.to, r.Table, r.Slots = d, s.Number, d.Slots
-		if s.Model == setting.ModelBins {
-			r.Sender = kv.SenderBins
-		}
+		r.to, r.Duplicate = d, s.emptyPage(d.Slots)
 		r.Track = kv.Track{On: s.tracks(), UnmarkedMS: s.cursor.MarkedMS}
 		if part == nil || s.cursor.Recovered || s.cursor.Filtered {
 			continue
@@ -509,6 +511,14 @@ func (s *sending) requests(part *shard.Part) []request {
 		}
 	}
 	return all
+}
+
+func (s *sending) emptyPage(slots key.Slots) kv.Duplicate {
+	d := kv.Duplicate{Table: s.Number, Slots: slots}
+	if s.Model == setting.ModelBins {
+		d.Sender = kv.SenderBins
+	}
+	return d
 }
 
 // route adds a change to the requests of the shards that it affects, and delivers them early if one
@@ -595,11 +605,12 @@ func (s *sending) deliver(ctx context.Context, requests []request) error {
 //
 // Calls run concurrently, and only read the cursor.
 func (s *sending) request(ctx context.Context, r *request) error {
-	if len(r.Copied.To) > 0 || len(r.check.To) == 0 {
+	checks := len(r.check.To) > 0 || r.check.Progress != nil
+	if len(r.Copied.To) > 0 || !checks {
 		err := s.repeat(&r.Copied.From, func() (toolapi.Duplicated, error) {
 			return s.to.Duplicate(ctx, uint16(r.Slots.From), s.Number, &r.Duplicate)
 		})
-		if err != nil || len(r.check.To) == 0 {
+		if err != nil || !checks {
 			return err
 		}
 		r.Copied = kv.Copied{}

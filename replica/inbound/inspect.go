@@ -29,13 +29,17 @@ func (in *Receiver) DuplicateRules(
 }
 
 // DuplicateChecked applies a part of a full copy as Duplicate does, and then sets Hidden if the shard has one of the
-// toolapi.Leftovers that check encodes.
+// toolapi.Leftovers that check encodes. For a check that has a toolapi.Progress, see there.
 func (in *Receiver) DuplicateChecked(
 	who *auth.Caller, table int32, slot uint16, w *kv.Duplicate, check []byte, done func(Duplicated, error),
 ) {
 	var l toolapi.Leftovers
 	if err := json.Unmarshal(check, &l); err != nil {
 		done(Duplicated{}, fmt.Errorf("%w: malformed check for leftovers: %w", kv.ErrInvalid, err))
+		return
+	}
+	if l.Progress != nil {
+		in.duplicateWithProgress(who, table, slot, w, *l.Progress, done)
 		return
 	}
 	mayHaveHad := func(_ []byte, h record.Header) bool {

@@ -168,7 +168,6 @@ func TestStandbyThatReturnsAfterDaysBringsNoDeletedRecordBack(t *testing.T) {
 		standby.duplicateTo(live, "")
 		standby.run("dup switch %s", table)
 		live.awaitDelivery()
-		time.Sleep(10 * time.Second) // for the senders to store their progress
 		server := standby.Replicas()[0]
 		standby.Stop(server)
 		live.remove("deleted")

@@ -154,7 +154,6 @@ func (h *history) wait(*watchedTable) {
 	d := pick(h, 8*time.Hour, 16*time.Hour, 32*time.Hour, 32*time.Hour)
 	h.note("%v pass", d)
 	h.pass(d)
-	h.noteStoredProgress()
 }
 
 // outage stops the replica server of t's cluster, while the writer continues in the other cluster.
@@ -217,7 +216,7 @@ func (h *history) confirmReceiver(t *watchedTable) {
 		d.installs = there.installs
 		d.added = h.stepBegan
 		d.followed = 0
-		d.delivered, d.stored = map[value]bool{}, nil
+		d.delivered = map[value]bool{}
 	}
 }
 

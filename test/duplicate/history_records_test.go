@@ -75,8 +75,8 @@ type duplication struct {
 	follows  bool
 	followed int // the moment at which it was first seen to have delivered everything
 	carried  map[*removal]*watchedTable
-	// delivered are the values that the receiver has had, and stored those that a restarted sender would not repeat.
-	delivered, stored map[value]bool
+	// delivered are the values that the receiver has had.
+	delivered map[value]bool
 }
 
 func (d *duplication) passes(v value) bool {
@@ -311,7 +311,7 @@ func (h *history) mustStayDeleted(t *watchedTable, v value) bool {
 		return false
 	}
 	for _, d := range h.duplications {
-		if slices.Contains(d.receivers, t) && (d.filtered || !d.stored[v] || d.from != back.receivers[0]) {
+		if slices.Contains(d.receivers, t) && (d.filtered || !d.delivered[v] || d.from != back.receivers[0]) {
 			return false
 		}
 	}
@@ -329,15 +329,6 @@ func (h *history) mayComeFromThirdTable(t, other *watchedTable, v value) bool {
 		}
 	}
 	return false
-}
-
-// noteStoredProgress is called after hours have passed, when the running senders have stored their cursors.
-func (h *history) noteStoredProgress() {
-	for _, d := range h.duplications {
-		if d.follows && len(d.receivers) == 1 && d.holder() == d.receivers[0] {
-			d.stored = maps.Clone(d.delivered)
-		}
-	}
 }
 
 // checkDeliveries returns an error if a duplication is still starting, or follows but has not delivered everything, or

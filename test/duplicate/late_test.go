@@ -1,6 +1,8 @@
 package duplicate
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -29,5 +31,109 @@ func TestLateCopyDoesNotHideAWriteThatIsRelayedAfterIt(t *testing.T) {
 
 		origin.duplicateTo(relay, "")
 		last.awaitRecords(table, "rewritten")
+	})
+}
+
+// withPair runs a test on two tables that duplicate to each other. Both senders have just stored their cursors, and
+// will not do so again for some seconds.
+func withPair(t *testing.T, test func(t *testing.T, a, b *site)) {
+	for _, shards := range [][]int{{1, 2}, {2, 1}} {
+		t.Run(fmt.Sprint(shards), func(t *testing.T) {
+			cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
+				sites := startSites(t, w, "records", shards...)
+				for i, s := range sites {
+					s.duplicateTo(sites[1-i], "")
+					s.awaitDelivery()
+				}
+				time.Sleep(10 * time.Second) // for each sender to notice the other
+				pass(time.Hour, sites...)
+				test(t, sites[0], sites[1])
+			})
+		})
+	}
+}
+
+// spreadKeys returns enough keys to reach every shard, in ascending order.
+func spreadKeys(prefix string) (keys []string) {
+	for i := range 6 {
+		keys = append(keys, fmt.Sprint(prefix, i))
+	}
+	return keys
+}
+
+func (s *site) putAll(keys []string) {
+	for _, k := range keys {
+		s.put(table, k)
+	}
+}
+
+func (s *site) removeAll(keys []string) {
+	for _, k := range keys {
+		s.remove(k)
+	}
+}
+
+// awaitAgreement waits until both duplications follow, and both tables have the given records.
+func awaitAgreement(a, b *site, keys ...string) {
+	a.awaitDelivery()
+	b.awaitDelivery()
+	a.awaitRecords(table, keys...)
+	b.awaitRecords(table, keys...)
+}
+
+func TestWritesOfTheLastSecondsBeforeALongOutageStayDeleted(t *testing.T) {
+	withPair(t, func(t *testing.T, a, b *site) {
+		kept, sent := spreadKeys("kept"), spreadKeys("sent")
+		taken := spreadKeys("taken")
+		a.putAll(slices.Concat(kept, sent))
+		b.awaitRecords(table, slices.Concat(kept, sent)...)
+		b.putAll(taken)
+		a.awaitRecords(table, slices.Concat(kept, sent, taken)...)
+		a.Stop(a.Replicas()[0])
+		b.removeAll(slices.Concat(sent, taken))
+		pass(2*day, a, b)
+		time.Sleep(requestTime) // skipped time ends no request
+		a.Restart(a.Replicas()[0])
+		awaitAgreement(a, b, kept...)
+	})
+}
+
+func TestLateCopiesTellDeletedRecordsFromUndeliveredOnes(t *testing.T) {
+	withPair(t, func(t *testing.T, a, b *site) {
+		sent, waiting := spreadKeys("sent"), spreadKeys("waiting")
+		a.putAll(sent)
+		b.awaitRecords(table, sent...)
+		a.pause()
+		b.pause()
+		a.putAll(waiting)
+		b.removeAll(sent)
+		for _, s := range []*site{a, b} {
+			s.run("shard split %s.0", table)
+			s.run("job wait split:%s.0", table)
+		}
+		forgetDeletes(a, b)
+
+		b.run("dup resume %s", table)
+		b.awaitDelivery()
+		a.awaitRecords(table, waiting...)
+		a.run("dup resume %s", table)
+		awaitAgreement(a, b, waiting...)
+	})
+}
+
+// The receiver's stored progress is left from the first duplication, and must not shorten the copy of the second.
+func TestNewDuplicationSendsWhatAnEarlierOneHadDelivered(t *testing.T) {
+	withPair(t, func(t *testing.T, a, b *site) {
+		sent := spreadKeys("sent")
+		a.putAll(sent)
+		b.awaitRecords(table, sent...)
+		a.run("dup rm %s", table)
+		b.run("dup rm %s", table)
+		time.Sleep(3 * time.Second) // for the senders to stop
+		b.removeAll(sent)
+		forgetDeletes(a, b)
+		a.duplicateTo(b, "")
+		b.duplicateTo(a, "")
+		awaitAgreement(a, b, sent...)
 	})
 }

@@ -1,0 +1,48 @@
+package inbound
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/internal/toolapi"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/shard"
+)
+
+// duplicateWithProgress applies w as Duplicate does, and then stores the sender's progress. If p has no version, it
+// only returns the stored one.
+func (in *Receiver) duplicateWithProgress(
+	who *auth.Caller, table int32, slot uint16, w *kv.Duplicate, p toolapi.Progress, done func(Duplicated, error),
+) {
+	if !p.Slots.Valid() {
+		done(Duplicated{}, fmt.Errorf("%w: the sender's progress has no valid slot range", kv.ErrInvalid))
+		return
+	}
+	if p.Version == 0 {
+		in.inspect(who, acl.Write, table, slot, done, func(r *host.Replica, out *Duplicated) error {
+			version, err := r.Received(w.Table, p.History, p.Slots)
+			out.Notes = binary.BigEndian.AppendUint64(nil, version)
+			return err
+		})
+		return
+	}
+	store := func(out Duplicated) {
+		r, err := in.gate.AdmitToWholeShard(who, acl.Write, table, slot)
+		if err != nil {
+			done(out, err)
+			return
+		}
+		received := shard.Received{Sender: w.Table, Slots: p.Slots, History: p.History, Version: p.Version}
+		r.NoteReceived(received, func(err error) { done(out, err) })
+	}
+	in.Duplicate(who, table, slot, w.Table, w, func(out Duplicated, err error) {
+		if err != nil {
+			done(out, err)
+			return
+		}
+		go store(out) // this may be the shard's goroutine, which must not wait
+	})
+}
