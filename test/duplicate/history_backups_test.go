@@ -210,7 +210,9 @@ func (h *history) checkRestored(saved *watchedTable, name string, from, to time.
 		v := found[key]
 		had := saved.valuesBetween(key, from, to)
 		changing := len(had) > 1 && (v == 0 || saved.permitted[v]) // a duplication may have brought values that were not seen
-		if expired := v == 0 && had[0] != 0 && h.hasExpired(had[0]); v != had[0] && !changing && !expired {
+		expired := v == 0 && had[0] != 0 && h.hasExpired(had[0])
+		unseen := v.moment() > had[0].moment() && h.mayHaveComeAndGone(saved, key, v, from, to)
+		if v != had[0] && !changing && !expired && !unseen {
 			h.violated("restore", "the backup of %v has %s = %d instead of %v", saved, key, v, had)
 		}
 		if v != 0 {
@@ -218,6 +220,26 @@ func (h *history) checkRestored(saved *watchedTable, name string, from, to time.
 			h.change(restored, key, v)
 		}
 	}
+}
+
+// mayHaveComeAndGone reports whether t may have had v at some time in [from, to], although no reading found it there. A
+// duplication must then have delivered v, and its removal, between two readings around that time.
+func (h *history) mayHaveComeAndGone(t *watchedTable, key string, v value, from, to time.Time) bool {
+	if !t.permitted[v] || t.lost[v] > 0 || t.records[key] == v {
+		return false
+	}
+	upstream := []*watchedTable{t}
+	for i := 0; i < len(upstream); i++ {
+		for sender := range upstream[i].senders {
+			if slices.Contains(sender.valuesBetween(key, h.readingUpTo(from), to), v) {
+				return true
+			}
+			if !slices.Contains(upstream, sender) {
+				upstream = append(upstream, sender)
+			}
+		}
+	}
+	return false
 }
 
 const (

@@ -91,11 +91,16 @@ func (h *history) writeRecord(t *watchedTable) {
 	}
 	time.Sleep(10 * time.Millisecond) // so that the write times have the order of the moments
 	key := pick(h, recordKeys...)
-	ctx, at := h.t.Context(), t.site.client.Table(t.name)
 	v, ttl := value(h.next()*pick(h, 1, 1, -1)), pick(h, 0, 0, 0, 0, 0, 0, 0, 30*time.Hour)
 	if h.oneIn(3) {
 		v, ttl = 0, 0
 	}
+	h.setRecord(t, key, v, ttl)
+}
+
+// setRecord deletes the record if v is 0.
+func (h *history) setRecord(t *watchedTable, key string, v value, ttl time.Duration) {
+	ctx, at := h.t.Context(), t.site.client.Table(t.name)
 	h.note("  %v: %s = %d, ttl %v", t, key, v, ttl)
 	h.written(t, key, v, ttl)
 	var err error

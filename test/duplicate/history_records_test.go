@@ -110,6 +110,11 @@ func (h *history) listTables() {
 			h.listDuplication(s.tables[i])
 		}
 	}
+	h.noteReceivers()
+}
+
+// noteReceivers learns which tables the duplications may adopt now.
+func (h *history) noteReceivers() {
 	for _, d := range h.duplications {
 		t := d.holder()
 		if t == nil || d.removed || slices.Contains(d.receivers, t) {
@@ -164,7 +169,8 @@ func (h *history) listDuplication(t *watchedTable) {
 func (h *history) written(t *watchedTable, key string, v value, ttl time.Duration) {
 	if v == 0 {
 		t.removals[&removal{prefix: key, moment: h.moment}] = h.moment
-		return // the next reading shows its effect
+		h.noteReceivers() // the table may be empty until the next write
+		return            // the next reading shows the effect
 	}
 	h.writes[v] = &write{key: key}
 	if ttl > 0 {
@@ -182,7 +188,17 @@ func (h *history) change(t *watchedTable, key string, v value) {
 	if v == 0 {
 		delete(t.records, key)
 	}
-	t.past = append(t.past, pastContents{h.readAt, h.now(), maps.Clone(t.records)})
+	t.past = append(t.past, pastContents{h.readingUpTo(h.now()), h.now(), maps.Clone(t.records)})
+}
+
+// readingUpTo returns when the last reading of all tables up to a time began, or zero if there was none.
+func (h *history) readingUpTo(limit time.Time) time.Time {
+	for _, began := range slices.Backward(h.readings) {
+		if !began.After(limit) {
+			return began
+		}
+	}
+	return time.Time{}
 }
 
 func unlessAbsent(err error) error {
@@ -249,7 +265,7 @@ func (h *history) spread() {
 // readTables checks why records have appeared and disappeared.
 func (h *history) readTables() {
 	h.spread()
-	defer func(began time.Time) { h.readAt = began }(h.now())
+	defer func(began time.Time) { h.readings = append(h.readings, began) }(h.now())
 	for _, s := range h.sites {
 		for _, t := range s.live() {
 			h.readTable(t)

@@ -65,7 +65,8 @@ type history struct {
 	counts  map[string]int // of successful commands and of checks
 	skipped time.Duration  // by which the servers' clocks are ahead
 	wiped   bool           // whether any table has been wiped
-	readAt  time.Time      // when the last reading of all tables began
+
+	readings []time.Time // when each reading of all tables began
 
 	// moment orders the steps, writes and removals.
 	moment       int
@@ -102,12 +103,14 @@ func newHistory(t *testing.T, w *cluster.World, seed uint64, counts map[string]i
 	return h
 }
 
+func (h *history) logIfFailed() {
+	if h.t.Failed() {
+		h.t.Logf("the history, with the model %s:\n%s", h.model, &h.journal)
+	}
+}
+
 func (h *history) run() {
-	defer func() {
-		if h.t.Failed() {
-			h.t.Logf("the history, with the model %s:\n%s", h.model, &h.journal)
-		}
-	}()
+	defer h.logIfFailed()
 	h.step(func() { h.createTable(h.sites[0], table) })
 	operations := slices.Concat(tableOperations, backupOperations)
 	if !h.oneIn(4) {
