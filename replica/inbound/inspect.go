@@ -29,7 +29,7 @@ func (in *Receiver) DuplicateRules(
 }
 
 // DuplicateChecked applies a part of a full copy as Duplicate does, and then sets Hidden if the shard has one of the
-// toolapi.Leftovers that check encodes.
+// toolapi.Leftovers that check encodes. For a check that has a toolapi.Progress, see there.
 func (in *Receiver) DuplicateChecked(
 	who *auth.Caller, table int32, slot uint16, w *kv.Duplicate, check []byte, done func(Duplicated, error),
 ) {
@@ -38,14 +38,18 @@ func (in *Receiver) DuplicateChecked(
 		done(Duplicated{}, fmt.Errorf("%w: malformed check for leftovers: %w", kv.ErrInvalid, err))
 		return
 	}
-	mayHaveHad := func(h record.Header) bool {
+	if l.Progress != nil {
+		in.duplicateWithProgress(who, table, slot, w, *l.Progress, done)
+		return
+	}
+	mayHaveHad := func(_ []byte, h record.Header) bool {
 		if h.Origin == (record.Origin{}) {
 			return h.Index <= l.Known
 		}
 		return (l.Relayed || h.Origin.Table == w.Table) && h.WriteTimeMS < l.BeforeMS
 	}
 	find := func(r *host.Replica, out *Duplicated) (err error) {
-		out.Hidden, out.Next, err = r.HasLeftover(w, l.From, l.To, mayHaveHad)
+		out.Hidden, out.Next, err = r.FindLeftover(w, l.From, l.To, mayHaveHad)
 		return err
 	}
 	in.Duplicate(who, table, slot, w.Table, w, func(out Duplicated, err error) {

@@ -75,8 +75,8 @@ type duplication struct {
 	follows  bool
 	followed int // the moment at which it was first seen to have delivered everything
 	carried  map[*removal]*watchedTable
-	// delivered are the values that the receiver has had, and stored those that a restarted sender would not repeat.
-	delivered, stored map[value]bool
+	// delivered are the values that the receiver has had.
+	delivered map[value]bool
 }
 
 func (d *duplication) passes(v value) bool {
@@ -110,6 +110,11 @@ func (h *history) listTables() {
 			h.listDuplication(s.tables[i])
 		}
 	}
+	h.noteReceivers()
+}
+
+// noteReceivers learns which tables the duplications may adopt now.
+func (h *history) noteReceivers() {
 	for _, d := range h.duplications {
 		t := d.holder()
 		if t == nil || d.removed || slices.Contains(d.receivers, t) {
@@ -164,7 +169,8 @@ func (h *history) listDuplication(t *watchedTable) {
 func (h *history) written(t *watchedTable, key string, v value, ttl time.Duration) {
 	if v == 0 {
 		t.removals[&removal{prefix: key, moment: h.moment}] = h.moment
-		return // the next reading shows its effect
+		h.noteReceivers() // the table may be empty until the next write
+		return            // the next reading shows the effect
 	}
 	h.writes[v] = &write{key: key}
 	if ttl > 0 {
@@ -182,7 +188,17 @@ func (h *history) change(t *watchedTable, key string, v value) {
 	if v == 0 {
 		delete(t.records, key)
 	}
-	t.past = append(t.past, pastContents{h.readAt, h.now(), maps.Clone(t.records)})
+	t.past = append(t.past, pastContents{h.readingUpTo(h.now()), h.now(), maps.Clone(t.records)})
+}
+
+// readingUpTo returns when the last reading of all tables up to a time began, or zero if there was none.
+func (h *history) readingUpTo(limit time.Time) time.Time {
+	for _, began := range slices.Backward(h.readings) {
+		if !began.After(limit) {
+			return began
+		}
+	}
+	return time.Time{}
 }
 
 func unlessAbsent(err error) error {
@@ -249,7 +265,7 @@ func (h *history) spread() {
 // readTables checks why records have appeared and disappeared.
 func (h *history) readTables() {
 	h.spread()
-	defer func(began time.Time) { h.readAt = began }(h.now())
+	defer func(began time.Time) { h.readings = append(h.readings, began) }(h.now())
 	for _, s := range h.sites {
 		for _, t := range s.live() {
 			h.readTable(t)
@@ -311,7 +327,7 @@ func (h *history) mustStayDeleted(t *watchedTable, v value) bool {
 		return false
 	}
 	for _, d := range h.duplications {
-		if slices.Contains(d.receivers, t) && (d.filtered || !d.stored[v] || d.from != back.receivers[0]) {
+		if slices.Contains(d.receivers, t) && (d.filtered || !d.delivered[v] || d.from != back.receivers[0]) {
 			return false
 		}
 	}
@@ -329,15 +345,6 @@ func (h *history) mayComeFromThirdTable(t, other *watchedTable, v value) bool {
 		}
 	}
 	return false
-}
-
-// noteStoredProgress is called after hours have passed, when the running senders have stored their cursors.
-func (h *history) noteStoredProgress() {
-	for _, d := range h.duplications {
-		if d.follows && len(d.receivers) == 1 && d.holder() == d.receivers[0] {
-			d.stored = maps.Clone(d.delivered)
-		}
-	}
 }
 
 // checkDeliveries returns an error if a duplication is still starting, or follows but has not delivered everything, or
