@@ -330,8 +330,8 @@ const writeGroup = 500
 // that grow too large. Those that must not be together with others (records under
 // an empty hash key, which belong to different partitions) stay alone.
 func groupBy[K comparable](n int, of func(int) (k K, together bool)) [][]int {
-	open := map[K]int{}
-	var groups [][]int
+	open, groups := make(map[K]int, n), make([][]int, 0, n)
+	firsts := make([]int, n) // holds the groups until they get a second member
 	for i := range n {
 		k, together := of(i)
 		at, ok := open[k]
@@ -342,7 +342,8 @@ func groupBy[K comparable](n int, of func(int) (k K, together bool)) [][]int {
 		if together {
 			open[k] = len(groups)
 		}
-		groups = append(groups, []int{i})
+		firsts[i] = i
+		groups = append(groups, firsts[i:i+1:i+1])
 	}
 	return groups
 }
