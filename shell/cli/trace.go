@@ -24,6 +24,12 @@ func (t *trace) to(out *render.Printer) {
 	t.out, t.begin = out, time.Now()
 }
 
+func (t *trace) isOn() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.out != nil
+}
+
 func (t *trace) say(format string, args ...any) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -59,6 +65,9 @@ func (t *trace) OnRetry(e client.RetryEvent) {
 
 // OnCall logs a completed call.
 func (t *trace) OnCall(e client.CallEvent) {
+	if !t.isOn() { // formatting would slow down bulk commands
+		return
+	}
 	index := ""
 	if e.Index > 0 {
 		index = fmt.Sprintf(", log index %d", e.Index)
