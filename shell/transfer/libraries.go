@@ -150,11 +150,11 @@ func openWithLibrary(f Format, r io.Reader, in *bufio.Reader, o Options) (_ Read
 			_ = l.Close() // the original error is more useful
 		}
 	}()
-	file, err := l.randomAccess(r, in)
-	if err != nil {
-		return nil, err
-	}
 	if f == Parquet {
+		file, err := l.randomAccess(r, in)
+		if err != nil {
+			return nil, err
+		}
 		rows, err := libraries.Parquet(file, func(name string) bool { return l.ignores(newColumn(name)) })
 		if err != nil {
 			return nil, err
@@ -162,7 +162,7 @@ func openWithLibrary(f Format, r io.Reader, in *bufio.Reader, o Options) (_ Read
 		l.source, l.rows = rows, &fieldRows{source: rows, m: l.mapper, folders: folderFields(o.FileName)}
 		return l, o.refuseCellFlags("Parquet")
 	}
-	sheet, err := libraries.Workbook(file, o.Sheet)
+	sheet, err := l.openSheet(r, in)
 	if err != nil {
 		return nil, err
 	}
@@ -170,6 +170,21 @@ func openWithLibrary(f Format, r io.Reader, in *bufio.Reader, o Options) (_ Read
 	l.addSheetToPrefix(sheet)
 	l.rows, err = newSheetRows(sheet, l.mapper)
 	return l, err
+}
+
+func (l *libraryReader) openSheet(r io.Reader, in *bufio.Reader) (Sheet, error) {
+	if sheet := l.Sheets.find(l.FileName); sheet != nil {
+		return sheet, nil
+	}
+	file, err := l.randomAccess(r, in)
+	if err != nil {
+		return nil, err
+	}
+	sheet, err := libraries.Workbook(file, l.Sheet)
+	if err != nil || l.Sheets == nil || l.Survey == nil {
+		return sheet, err
+	}
+	return l.Sheets.record(l.FileName, sheet), nil
 }
 
 // randomAccess returns a seekable view of the input: the input itself if it is an uncompressed regular file,

@@ -67,6 +67,8 @@ type Options struct {
 	Database *int
 	// ItemTimes is shared by all the files of one import. If it is nil, the file is treated on its own.
 	ItemTimes *ItemTimes
+	// Sheets, if not nil, keeps the rows of a workbook that a Survey has read, for later readers of that file.
+	Sheets *SheetCache
 
 	// The names of the columns, or JSON members, that make up a record. An empty name selects the name that
 	// export uses. HashKey also names the key column for the other data models.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 )
 
 // Limits on the XML of each part. A "unit" is what is held in memory at once: a row, a shared string, or the whole of a
@@ -77,21 +78,36 @@ func (d *partDecoder) limitedToken() (xml.Token, error) {
 }
 
 // nextElement returns the next start tag, at any depth. It returns io.EOF at the end of the part.
-func (d *partDecoder) nextElement() (*xml.StartElement, error) {
+func (d *partDecoder) nextElement() (xml.StartElement, error) {
 	for {
 		token, err := d.Token()
 		if errors.Is(err, io.EOF) {
-			return nil, err
+			return xml.StartElement{}, err
 		}
 		if start, ok := token.(xml.StartElement); ok || err != nil {
-			return &start, d.describe(err)
+			return start, d.describe(err)
 		}
 	}
 }
 
-// decode decodes the element that start has opened, or the whole part if start is nil.
-func (d *partDecoder) decode(to any, start *xml.StartElement) error {
-	return d.describe(d.DecodeElement(to, start))
+// readElement reads the rest of the element that has just been opened, and returns its own text. It calls visit, which
+// may be nil, at the start of each child, and skips the child unless visit reads it. The large parts are read this way
+// because decoding by reflection is slow.
+func (d *partDecoder) readElement(visit func(child xml.StartElement) error) (string, error) {
+	var text strings.Builder
+	for depth := d.depth; d.depth >= depth; {
+		token, err := d.Token()
+		err = d.describe(err)
+		if child, ok := token.(xml.StartElement); ok && visit != nil && d.depth == depth+1 {
+			err = visit(child)
+		} else if data, ok := token.(xml.CharData); ok && d.depth == depth {
+			text.Write(data)
+		}
+		if err != nil {
+			return "", err
+		}
+	}
+	return text.String(), nil
 }
 
 func (d *partDecoder) describe(err error) error {
@@ -110,7 +126,7 @@ func decodePart(part *zip.File, to any) error {
 	if err != nil {
 		return err
 	}
-	return d.decode(to, nil)
+	return d.describe(d.Decode(to))
 }
 
 // corrupt returns an error for a corrupt workbook. It does not wrap cause, which may be io.EOF and would be

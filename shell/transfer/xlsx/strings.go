@@ -2,6 +2,7 @@ package xlsx
 
 import (
 	"archive/zip"
+	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
@@ -16,13 +17,24 @@ import (
 // maxStrings is the maximum number of shared strings, each of which needs 8 bytes of memory.
 const maxStrings = 2_000_000
 
-// richText is a shared or inline string. Its phonetic hints are not part of the text.
-type richText struct {
-	Plain string   `xml:"t"`
-	Runs  []string `xml:"r>t"`
+// readRichText reads a shared or inline string. Its phonetic hints are not part of the text.
+func (d *partDecoder) readRichText() (string, error) {
+	var text strings.Builder
+	var visit func(child xml.StartElement) error
+	visit = func(child xml.StartElement) (err error) {
+		var part string
+		switch child.Name.Local {
+		case "t":
+			part, err = d.readElement(nil)
+		case "r":
+			_, err = d.readElement(visit)
+		}
+		text.WriteString(part)
+		return err
+	}
+	_, err := d.readElement(visit)
+	return unescape(text.String()), err
 }
-
-func (t *richText) String() string { return unescape(t.Plain + strings.Join(t.Runs, "")) }
 
 // escapeRun matches escapes such as _x000D_. Each is a unit of UTF-16, so an emoji takes two.
 var escapeRun = regexp.MustCompile(`(_x[[:xdigit:]]{4}_)+`)
@@ -41,53 +53,58 @@ func unescape(text string) string {
 	})
 }
 
-// sharedStrings holds the strings to which cells refer by their index.
+// sharedStrings holds the strings to which cells refer by their index. It parses them only when they are needed,
+// because the search for a key column reads just the first rows.
 type sharedStrings struct {
 	transfer.Spool
-	offsets []int64 // the start of each string, and the end of the last
+	rest    *partDecoder // nil once all strings have been read
+	offsets []int64      // the start of each string, and the end of the last
 }
 
-// load reads the strings from a part, which may be nil.
-func (s *sharedStrings) load(part *zip.File) error {
-	if part == nil {
-		return nil
-	}
-	d, err := openPart(part, stringDepth)
+// open prepares to read the strings from a part, which may be nil.
+func (s *sharedStrings) open(part *zip.File) (err error) {
 	s.offsets = []int64{0}
-	for err == nil {
-		err = s.addNext(d)
-	}
-	if errors.Is(err, io.EOF) {
-		return nil
+	if part != nil {
+		s.rest, err = openPart(part, stringDepth)
 	}
 	return err
 }
 
-func (s *sharedStrings) addNext(d *partDecoder) error {
-	start, err := d.nextElement()
+// load reads strings until it has the one with index last, or all of them.
+func (s *sharedStrings) load(last int) (err error) {
+	for err == nil && s.rest != nil && len(s.offsets)-1 <= last {
+		err = s.addNext()
+	}
+	if errors.Is(err, io.EOF) {
+		s.rest, err = nil, nil
+	}
+	return err
+}
+
+func (s *sharedStrings) addNext() error {
+	start, err := s.rest.nextElement()
 	if err != nil || start.Name.Local != "si" {
 		return err
 	}
 	if len(s.offsets) > maxStrings {
 		return fmt.Errorf("the workbook exceeds the limit of %d distinct strings; save the sheet as CSV", maxStrings)
 	}
-	var text richText
-	if err := d.decode(&text, start); err != nil {
+	text, err := s.rest.readRichText()
+	if err != nil {
 		return err
 	}
-	n, err := io.WriteString(&s.Spool, text.String())
+	n, err := io.WriteString(&s.Spool, text)
 	s.offsets = append(s.offsets, s.offsets[len(s.offsets)-1]+int64(n))
 	return err
 }
 
 // at returns the string with the given index, or false if there is none.
 func (s *sharedStrings) at(index string) (_ string, exists bool, _ error) {
-	i, err := strconv.Atoi(index)
-	exists = err == nil && 0 <= i && i < len(s.offsets)-1
-	if !exists {
-		return "", false, nil
+	i, invalid := strconv.Atoi(index)
+	if err := s.load(i); err != nil || invalid != nil || i < 0 || i >= len(s.offsets)-1 {
+		return "", false, err
 	}
 	text := make([]byte, s.offsets[i+1]-s.offsets[i])
-	_, err = io.ReadFull(io.NewSectionReader(s.Reader(), s.offsets[i], int64(len(text))), text)
+	_, err := s.ReadAt(text, s.offsets[i])
 	return string(text), true, err
 }

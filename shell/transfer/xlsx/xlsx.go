@@ -31,12 +31,28 @@ type sheet struct {
 
 // storedCell is a cell as the sheet stores it.
 type storedCell struct {
-	Name    string    `xml:"r,attr"`
-	Kind    string    `xml:"t,attr"`
-	Style   string    `xml:"s,attr"`
-	Formula *struct{} `xml:"f"`
-	Value   *string   `xml:"v"`
-	Inline  *richText `xml:"is"`
+	name, kind, style   string
+	value, inline       string
+	hasValue, hasInline bool
+	hasFormula          bool
+}
+
+func (d *partDecoder) readStoredCell(start xml.StartElement) (storedCell, error) {
+	c := storedCell{name: attribute(start, "r"), kind: attribute(start, "t"), style: attribute(start, "s")}
+	_, err := d.readElement(func(child xml.StartElement) (err error) {
+		switch child.Name.Local {
+		case "f":
+			c.hasFormula = true
+		case "v":
+			c.hasValue = true
+			c.value, err = d.readElement(nil)
+		case "is":
+			c.hasInline = true
+			c.inline, err = d.readRichText()
+		}
+		return err
+	})
+	return c, err
 }
 
 // Open opens the named sheet, or the first visible sheet if name is empty.
@@ -51,8 +67,8 @@ func Open(file *io.SectionReader, name string) (_ transfer.Sheet, err error) {
 	if s.in, err = openPart(s.sheet, rowDepth); err != nil {
 		return nil, err
 	}
-	if err := s.texts.load(s.sharedStrings); err != nil {
-		return nil, errors.Join(err, s.Close())
+	if err := s.texts.open(s.sharedStrings); err != nil {
+		return nil, err
 	}
 	return s, nil
 }
@@ -71,6 +87,8 @@ func (s *sheet) Next() (transfer.SheetRow, error) {
 	for {
 		start, err := s.in.nextElement()
 		switch {
+		case errors.Is(err, io.EOF): // the checksum of the strings is verified at their end
+			return transfer.SheetRow{}, cmp.Or(s.texts.load(maxStrings), err)
 		case err != nil:
 			return transfer.SheetRow{}, err
 		case start.Name.Local == "mergeCell" && spansRows(attribute(start, "ref")):
@@ -86,7 +104,7 @@ func (s *sheet) Next() (transfer.SheetRow, error) {
 	}
 }
 
-func attribute(e *xml.StartElement, name string) (value string) {
+func attribute(e xml.StartElement, name string) (value string) {
 	for _, a := range e.Attr {
 		if a.Name.Local == name {
 			value = a.Value
@@ -103,7 +121,7 @@ func spansRows(cells string) bool {
 	return bottom > top
 }
 
-func (s *sheet) readRow(start *xml.StartElement) (next transfer.SheetRow, _ error) {
+func (s *sheet) readRow(start xml.StartElement) (next transfer.SheetRow, _ error) {
 	number := s.row + 1
 	if given := attribute(start, "r"); given != "" {
 		number, _ = strconv.Atoi(given) // an invalid number yields 0, which is rejected below
@@ -113,37 +131,36 @@ func (s *sheet) readRow(start *xml.StartElement) (next transfer.SheetRow, _ erro
 	}
 	s.row, s.column = number, 0
 	next.Number = int64(number)
-	var stored struct {
-		Cells []storedCell `xml:"c"`
-	}
-	if err := s.in.decode(&stored, start); err != nil {
-		return next, err
-	}
 	size := 0
-	for _, c := range stored.Cells {
-		text, numeric, err := s.readCell(&c)
-		if err != nil {
-			return next, err
+	_, err := s.in.readElement(func(child xml.StartElement) error {
+		if child.Name.Local != "c" {
+			return nil
 		}
+		c, err := s.in.readStoredCell(child)
+		if err != nil {
+			return err
+		}
+		text, numeric, err := s.readCell(&c)
 		size += len(text)
 		if size > maxUnitBytes {
-			return next, fmt.Errorf("it is larger than the limit of %d MiB", maxUnitBytes>>20)
+			return fmt.Errorf("it is larger than the limit of %d MiB", maxUnitBytes>>20)
 		}
 		if text != "" {
 			gap := s.column - 1 - len(next.Cells)
 			next.Cells = append(append(next.Cells, make([]string, gap)...), text)
 			next.Numeric = append(append(next.Numeric, make([]bool, gap)...), numeric)
 		}
-	}
-	return next, nil
+		return err
+	})
+	return next, err
 }
 
 // readCell advances to the cell's column, and returns its text. numeric is true if that text is a JSON number, which
 // is not the case if the cell's format makes it a date or a code such as 01067.
 func (s *sheet) readCell(c *storedCell) (text string, numeric bool, err error) {
 	column := s.column + 1
-	if c.Name != "" {
-		column, _, err = excelize.CellNameToCoordinates(c.Name)
+	if c.name != "" {
+		column, _, err = excelize.CellNameToCoordinates(c.name)
 	}
 	if err != nil || column <= s.column || column > excelize.MaxColumns {
 		return "", false, corrupt("a cell is out of order")
@@ -153,37 +170,34 @@ func (s *sheet) readCell(c *storedCell) (text string, numeric bool, err error) {
 	if err != nil {
 		return "", false, err
 	}
-	if c.Value != nil {
-		text = *c.Value
-	}
-	value := strings.TrimSpace(text)
-	if c.Formula != nil && s.lacksResult(c, value) {
+	value := strings.TrimSpace(c.value)
+	if c.hasFormula && s.lacksResult(c, value) {
 		s.note(warn.FormulaNotComputed.New(
 			"a formula has no saved result; open the workbook in a spreadsheet, recalculate it and save it"))
 	}
 	switch {
-	case c.Inline != nil && (c.Kind == "inlineStr" || value == ""):
-		return c.Inline.String(), false, nil
-	case c.Kind == "str" || c.Kind == "inlineStr":
-		return unescape(text), false, nil
+	case c.hasInline && (c.kind == "inlineStr" || value == ""):
+		return c.inline, false, nil
+	case c.kind == "str" || c.kind == "inlineStr":
+		return unescape(c.value), false, nil
 	case value == "":
 		return "", false, nil
-	case c.Kind == "s":
+	case c.kind == "s":
 		shared, exists, err := s.texts.at(value)
-		if !exists {
+		if !exists && err == nil {
 			err = corrupt("the text of the " + s.cellName() + " is missing")
 		}
 		return shared, false, err
-	case c.Kind == "b":
-		return cmp.Or(map[string]string{"0": "FALSE", "1": "TRUE"}[value], value), false, nil
-	case c.Kind == "d":
+	case c.kind == "b":
+		return cmp.Or(booleans[value], value), false, nil
+	case c.kind == "d":
 		return format.writeISOTime(value), false, nil
-	case c.Kind == "e":
+	case c.kind == "e":
 		s.note(warn.ContentChanged.New("an error such as #N/A is read as an empty cell"))
 		return "", false, nil
-	case c.Kind != "" && c.Kind != "n":
+	case c.kind != "" && c.kind != "n":
 		s.note(warn.UnsupportedType.Newf(
-			"the type %.20q is not supported, so the content would be read as a number or as text", c.Kind))
+			"the type %.20q is not supported, so the content would be read as a number or as text", c.kind))
 	}
 	if !format.warning.IsZero() {
 		s.note(format.warning)
@@ -193,12 +207,14 @@ func (s *sheet) readCell(c *storedCell) (text string, numeric bool, err error) {
 	return text, strings.IndexAny(text, "-0123456789") == 0 && json.Valid([]byte(text)), nil
 }
 
+var booleans = map[string]string{"0": "FALSE", "1": "TRUE"}
+
 // formatOf returns a cell's number format. An invalid style cannot be ignored, because it may mark a date.
 func (s *sheet) formatOf(c *storedCell) (*numberFormat, error) {
-	style, err := strconv.Atoi(cmp.Or(strings.TrimSpace(c.Style), "0"))
+	style, err := strconv.Atoi(cmp.Or(strings.TrimSpace(c.style), "0"))
 	switch {
 	case err != nil:
-		return nil, corrupt(fmt.Sprintf("the %s has an invalid style %.20q", s.cellName(), c.Style))
+		return nil, corrupt(fmt.Sprintf("the %s has an invalid style %.20q", s.cellName(), c.style))
 	case style < 0 || style >= len(s.formats):
 		return &numberFormat{}, nil
 	}
@@ -207,8 +223,8 @@ func (s *sheet) formatOf(c *storedCell) (*numberFormat, error) {
 
 // lacksResult reports whether a cell with a formula and the given value has no saved result.
 func (s *sheet) lacksResult(c *storedCell, value string) bool {
-	if c.Kind == "str" || c.Kind == "inlineStr" { // the result may be empty text
-		return c.Value == nil && c.Inline == nil
+	if c.kind == "str" || c.kind == "inlineStr" { // the result may be empty text
+		return !c.hasValue && !c.hasInline
 	}
 	return value == "" || (value == "0" && s.neverComputed)
 }
