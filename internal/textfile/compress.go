@@ -43,7 +43,7 @@ func Decompress(r io.Reader) (*bufio.Reader, error) {
 
 // Unpack is like Decompress, but also accepts known binary file types.
 func Unpack(r io.Reader) (*bufio.Reader, error) {
-	in := bufio.NewReader(&stickyErrorReader{r: r})
+	in := bufio.NewReaderSize(&stickyErrorReader{r: r}, pieceSize)
 	switch {
 	case HasPrefix(in, "\x1f\x8b"):
 		z, err := gzip.NewReader(in)

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/arionkv/arion/shell/warn"
 )
@@ -18,7 +19,7 @@ type surveyedDates struct{ dayFirst, monthFirst, open string }
 
 // forDate returns the options with which to read text, which is the time in the cell c.
 func (m *mapper) forDate(c *cell, text string) *Options {
-	if m.DateOrder != "" {
+	if m.DateOrder != "" || !strings.ContainsAny(text[:min(len(text), len("31/"))], "/-") {
 		return &m.Options
 	}
 	found := dayAndMonth.FindStringSubmatch(text)

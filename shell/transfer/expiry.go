@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"math"
@@ -86,6 +87,45 @@ type unixReader func(n float64, text string) (time.Time, error)
 
 // parseTimeWith is like parseTime, but uses unix to interpret Unix timestamps.
 func parseTimeWith(unix unixReader, text string, zone *time.Location, order string) (time.Time, bool, error) {
+	if t, ok := parseLocalISOTime(text, zone); ok {
+		return t, false, nil
+	}
+	return parseAnyTime(unix, text, zone, order)
+}
+
+// parseLocalISOTime is a shortcut for the times that databases and spreadsheets write, such as 2031-03-02 14:00:00.
+func parseLocalISOTime(text string, zone *time.Location) (time.Time, bool) {
+	layout := time.DateOnly
+	switch {
+	case !isLocalISOTime([]byte(text)) || strings.HasSuffix(text, "Z"):
+		return time.Time{}, false
+	case strings.Contains(text, "T"):
+		layout = "2006-01-02T15:04:05"
+	case strings.Contains(text, " "):
+		layout = time.DateTime
+	}
+	t, err := time.ParseInLocation(layout, text, zone)
+	return t.Add(-time.Duration(t.Nanosecond())), err == nil
+}
+
+// isLocalISOTime reports whether text has the form 2031-03-02, optionally followed by a time of day and a Z. Such times
+// sort correctly if they have the same length.
+func isLocalISOTime(text []byte) bool {
+	const date = len(time.DateOnly)
+	if len(text) < date || text[4] != '-' || text[7] != '-' {
+		return false
+	}
+	if countDigits(text) != 4 || countDigits(text[5:]) != 2 || countDigits(text[8:]) != 2 {
+		return false
+	}
+	if len(text) == date {
+		return true
+	}
+	ofDay := bytes.TrimSuffix(text[date+1:], []byte("Z"))
+	return (text[date] == 'T' || text[date] == ' ') && len(ofDay) > 0 && len(bytes.TrimLeft(ofDay, "0123456789:.")) == 0
+}
+
+func parseAnyTime(unix unixReader, text string, zone *time.Location, order string) (time.Time, bool, error) {
 	if t, err := time.Parse(time.RFC3339, text); err == nil || isNever(text) {
 		return t, true, nil
 	}

@@ -126,14 +126,11 @@ func (f *jsonFramer) advance() (err error) {
 // scan returns the number of bytes of text that belong to the current document, and whether the document ends
 // there.
 func (f *jsonFramer) scan(text []byte) (n int, done bool) {
-	for i, c := range text {
-		switch {
-		case f.escaped:
-			f.escaped = false
-		case f.inString:
-			f.inString, f.escaped = c != '"', c == '\\'
+	for i := f.skipString(text, 0); i < len(text); i++ {
+		switch c := text[i]; {
 		case c == '"':
 			f.inString = true
+			i = f.skipString(text, i+1) - 1
 		case c == '{' || c == '[':
 			if f.depth++; f.depth > maxDepth {
 				f.fault = errDepth
@@ -147,6 +144,22 @@ func (f *jsonFramer) scan(text []byte) (n int, done bool) {
 		}
 	}
 	return len(text), false
+}
+
+// skipString returns the offset at which the open string ends, if there is one, or the length of text if the string
+// continues. It starts at the offset i.
+func (f *jsonFramer) skipString(text []byte, i int) int {
+	for ; f.inString && i < len(text); i++ {
+		if f.escaped {
+			f.escaped = false
+			continue
+		}
+		for i < len(text)-1 && text[i] != '"' && text[i] != '\\' {
+			i++
+		}
+		f.inString, f.escaped = text[i] != '"', text[i] == '\\'
+	}
+	return i
 }
 
 // skipToDocument skips white space, commas, comments and the brackets of an array of documents.

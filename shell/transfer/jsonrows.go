@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -21,6 +22,7 @@ type jsonRows struct {
 	typed   typedJSON
 	members memberReader
 	columns map[string]*column // cache by name; cleared when full, for files that use data as member names
+	order   []*column          // of the last row, which the next row usually repeats
 	row     row
 	// begun is true after the first document. isFrame is true if only one document has been read and it looks
 	// like a pandas data frame.
@@ -80,6 +82,15 @@ func (r *row) isExported(m *mapper) bool {
 }
 
 func (r *jsonRows) add(name string, text []byte) error {
+	i := len(r.row.cells)
+	if i == len(r.order) || r.order[i].name != name {
+		r.order = append(slices.Delete(r.order, i, len(r.order)), r.columnOf(name))
+	}
+	r.row.cells = append(r.row.cells, cell{column: r.order[i], text: text})
+	return nil
+}
+
+func (r *jsonRows) columnOf(name string) *column {
 	const kept, longest = 4096, 100
 	c := r.columns[name]
 	if c == nil {
@@ -90,15 +101,20 @@ func (r *jsonRows) add(name string, text []byte) error {
 			r.columns[name] = c
 		}
 	}
-	r.row.cells = append(r.row.cells, cell{column: c, text: text})
-	return nil
+	return c
 }
 
 // memberReader iterates over the members of JSON objects, reusing its memory from one object to the next.
 type memberReader struct {
 	decoder jsontext.Decoder
-	seen    map[string]bool
+	input   bytes.Buffer
+	// names holds the distinct names that the last object begins with, and seen is their set. Most objects of a file
+	// have the same names in the same order, which then need neither decoding nor a check for duplicates.
+	names []memberName
+	seen  map[string]bool
 }
+
+type memberName struct{ quoted, text string }
 
 // lenient disables the decoder's checks for invalid UTF-8 and duplicate names. Both checks are made later, and
 // only on the values that are used. The decoder cannot make them, because a "utf8" member may contain invalid
@@ -114,15 +130,16 @@ func (m *memberReader) each(object []byte, f func(name string, value []byte) err
 	if len(object) == 0 || object[0] != '{' {
 		return errors.New("it is not a JSON object; --format names another format")
 	}
-	if clear(m.seen); m.seen == nil {
+	if m.seen == nil {
 		m.seen = map[string]bool{}
 	}
 	d := &m.decoder
-	d.Reset(bytes.NewBuffer(object), lenient...)
+	m.input = *bytes.NewBuffer(object)
+	d.Reset(&m.input, lenient...)
 	_, err := d.ReadToken()
-	for err == nil && d.PeekKind() != '}' {
+	for i := 0; err == nil && d.PeekKind() != '}'; i++ {
 		var name string
-		if name, err = m.name(); err != nil {
+		if name, err = m.name(i); err != nil {
 			break
 		}
 		var value jsontext.Value
@@ -137,23 +154,45 @@ func (m *memberReader) each(object []byte, f func(name string, value []byte) err
 	return plainJSONError(err)
 }
 
-func (m *memberReader) name() (string, error) {
+// name reads the name of the member with index i.
+func (m *memberReader) name(i int) (string, error) {
 	quoted, err := m.decoder.ReadValue()
 	switch {
 	case err != nil:
 		return "", err
-	case len(m.seen) == maxColumns:
+	case i < len(m.names) && m.names[i].quoted == string(quoted):
+		return m.names[i].text, nil
+	case i == maxColumns:
 		return "", errColumns
 	case len(quoted) > maxName:
 		return "", fmt.Errorf("the name of a field is longer than the limit of %d KiB", maxName>>10)
 	}
-	text, err := decodeJSON(quoted, false)
-	name := string(text)
-	if err == nil && m.seen[name] {
-		err = fmt.Errorf("the field %.60q appears more than once", name)
+	for _, former := range m.names[i:] {
+		delete(m.seen, former.text)
 	}
-	m.seen[name] = true
-	return name, err
+	m.names = slices.Delete(m.names, i, len(m.names))
+	text, err := decodeJSON(quoted, false)
+	if err != nil {
+		return "", err
+	}
+	if m.seen[string(text)] {
+		return "", fmt.Errorf("the field %.60q appears more than once", text)
+	}
+	name := memberName{quoted: string(quoted)}
+	if name.text = name.quoted[1 : len(quoted)-1]; name.text != string(text) {
+		name.text = string(text)
+	}
+	m.names, m.seen[name.text] = append(m.names, name), true
+	return name.text, nil
+}
+
+// appendCompact appends a value whose syntax is valid, without its white space. It rejects duplicate names, unpaired
+// surrogates and, unless isUTF8 rules that out, invalid UTF-8.
+func appendCompact(out, value []byte, isUTF8 bool) ([]byte, error) {
+	if !isUTF8 || value[0] == '{' || value[0] == '[' || bytes.Contains(value, []byte(`\u`)) {
+		return jsontext.AppendFormat(out, value, jsontext.PreserveRawStrings(true))
+	}
+	return append(out, value...), nil
 }
 
 // plainJSONError rewrites an error from package jsontext into a message suitable for users.

@@ -75,9 +75,6 @@ func timeReading(o Options, date string) *reading {
 	}}
 }
 
-// localISOTime matches the times that sort correctly if they have the same length.
-var localISOTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d([T ][\d:.]+Z?)?$`)
-
 func (c *orderCheck) observe(lower, upper []byte) {
 	for i := range c.columns {
 		a, b := lower, upper
@@ -92,7 +89,7 @@ func (c *orderCheck) observe(lower, upper []byte) {
 			return
 		}
 		digits := countDigits(a) == len(a) && countDigits(b) == len(b)
-		inOrder := len(a) == len(b) && (digits || (localISOTime.Match(a) && localISOTime.Match(b)))
+		inOrder := len(a) == len(b) && (digits || (isLocalISOTime(a) && isLocalISOTime(b)))
 		if c.withStored && (isSortable(a) || isSortable(b)) {
 			c.compareForms(i, string(a), string(b))
 		} else if !inOrder {

@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/arionkv/arion/internal/textfile"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/warn"
 )
@@ -18,6 +20,8 @@ type mapper struct {
 	warnings Findings
 	// delimiter separates the cells of a CSV file. It is 0 for other formats.
 	delimiter byte
+	// rawBytes is true if the rows are not checked for invalid UTF-8.
+	rawBytes bool
 	// See Report.
 	ownKeys, wholeExport bool
 	// keylessAllowed permits one row whose key cells are both empty. Early releases exported the record with
@@ -35,7 +39,7 @@ type mapper struct {
 }
 
 func newMapper(o Options, f Format) *mapper {
-	m := &mapper{Options: o, format: f}
+	m := &mapper{Options: o, format: f, rawBytes: strings.EqualFold(o.Encoding, textfile.Raw)}
 	m.Header = o.Header || o.HeaderLine > 0
 	m.ItemTimes = cmp.Or(o.ItemTimes, &ItemTimes{})
 	for _, name := range o.Ignore {

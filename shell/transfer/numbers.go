@@ -52,7 +52,7 @@ func parseNumber(text []byte, decimal byte) (n number, ok bool) {
 
 // infinityOf returns "Infinity" or "-Infinity" if text is an infinity as programs print it, and otherwise "".
 func infinityOf(text []byte) string {
-	if len(text) > len("-infinity") {
+	if len(text) > len("-infinity") || countDigits(text) > 0 {
 		return ""
 	}
 	switch strings.ToLower(string(text)) {

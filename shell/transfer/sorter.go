@@ -3,6 +3,7 @@ package transfer
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"container/heap"
 	"encoding/binary"
 	"errors"
@@ -16,9 +17,16 @@ import (
 type sorter struct {
 	limit  int // size of the buffer in bytes
 	buffer []byte
-	starts []uint32
+	places []place
 	file   *os.File
 	ends   []int64 // offsets at which the runs end
+}
+
+// A place locates an entry in the buffer.
+type place struct {
+	start uint32
+	// lead holds the first bytes after those that all entries share. It decides most comparisons without a cache miss.
+	lead uint64
 }
 
 func (s *sorter) add(entry []byte) error {
@@ -27,17 +35,36 @@ func (s *sorter) add(entry []byte) error {
 			return err
 		}
 	}
-	s.starts = append(s.starts, uint32(len(s.buffer)))
+	s.places = append(s.places, place{start: uint32(len(s.buffer))})
 	s.buffer = append(binary.BigEndian.AppendUint16(s.buffer, uint16(len(entry))), entry...)
 	return nil
 }
 
-func (s *sorter) entryAt(start uint32) []byte {
-	return s.buffer[start+2:][:binary.BigEndian.Uint16(s.buffer[start:])]
+func (s *sorter) entryAt(p place) []byte {
+	return s.buffer[p.start+2:][:binary.BigEndian.Uint16(s.buffer[p.start:])]
 }
 
 func (s *sorter) sort() {
-	slices.SortFunc(s.starts, func(a, b uint32) int { return bytes.Compare(s.entryAt(a), s.entryAt(b)) })
+	if len(s.places) == 0 {
+		return
+	}
+	shared := s.entryAt(s.places[0])
+	for _, p := range s.places {
+		for !bytes.HasPrefix(s.entryAt(p), shared) {
+			shared = shared[:len(shared)-1]
+		}
+	}
+	for i, p := range s.places {
+		var lead [8]byte
+		copy(lead[:], s.entryAt(p)[len(shared):])
+		s.places[i].lead = binary.BigEndian.Uint64(lead[:])
+	}
+	slices.SortFunc(s.places, func(a, b place) int {
+		if a.lead != b.lead {
+			return cmp.Compare(a.lead, b.lead)
+		}
+		return bytes.Compare(s.entryAt(a), s.entryAt(b))
+	})
 }
 
 func (s *sorter) spill() (err error) {
@@ -49,11 +76,11 @@ func (s *sorter) spill() (err error) {
 	}
 	s.sort()
 	out := bufio.NewWriterSize(s.file, 1<<20)
-	for _, start := range s.starts {
-		_, _ = out.Write(s.buffer[start:][:2+len(s.entryAt(start))]) // Flush returns the error
+	for _, p := range s.places {
+		_, _ = out.Write(s.buffer[p.start:][:2+len(s.entryAt(p))]) // Flush returns the error
 	}
 	s.ends = append(s.ends, s.ends[len(s.ends)-1]+int64(len(s.buffer)))
-	s.buffer, s.starts = s.buffer[:0], s.starts[:0]
+	s.buffer, s.places = s.buffer[:0], s.places[:0]
 	return out.Flush()
 }
 
@@ -61,8 +88,8 @@ func (s *sorter) spill() (err error) {
 func (s *sorter) each(visit func(entry []byte)) error {
 	if s.file == nil {
 		s.sort()
-		for _, start := range s.starts {
-			visit(s.entryAt(start))
+		for _, p := range s.places {
+			visit(s.entryAt(p))
 		}
 		return nil
 	}

@@ -57,7 +57,7 @@ func (r *jsonRows) makePlain() error {
 			return t.convertItem(&r.row)
 		}
 	}
-	if !dollarName.Match(r.text) {
+	if bytes.IndexByte(r.text, '$') < 0 || !dollarName.Match(r.text) {
 		return nil
 	}
 	return t.convertDocument(&r.row)

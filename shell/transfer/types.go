@@ -164,7 +164,7 @@ func (m *mapper) appendField(out []byte, r *row, c *cell) (_ []byte, err error) 
 	case r.isNull(c):
 		return append(out, "null"...), nil
 	case t.kind == "":
-		return jsontext.AppendFormat(out, c.text, jsontext.PreserveRawStrings(true))
+		return appendCompact(out, c.text, !m.rawBytes)
 	case r.json:
 		if content, err = r.bytes(c); err != nil {
 			return nil, err
