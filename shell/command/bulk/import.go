@@ -1,14 +1,10 @@
 package bulk
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"maps"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/arionkv/arion/client"
@@ -20,9 +16,9 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// importer checks files (importcheck.go), and imports them into a table of any model, one batch at a time. It reads
-// the next batch only after every record of the previous batch has been written or rejected, so a single record count
-// describes its progress.
+// importer checks files (importcheck.go), and imports them into a table of any model, one batch at a time
+// (importloop.go). It writes the next batch only after every record of the previous batch has been written or rejected,
+// so a single record count describes its progress.
 //
 // A record that cannot be parsed, or that the table will never accept, is appended to the rejects file. The
 // import then continues, but exits with status 1. Any other error stops the import and saves a resume file. A
@@ -34,14 +30,15 @@ type importer struct {
 	target      importTarget
 	files       []string    // state.FilesDone is the index of the current file
 	in          *openedFile // reader of the current file
-	ended       bool        // the reader has no more records
 	unreadable  bool        // the reader has failed
 	options     transfer.Options
 	format      transfer.Format // if empty, detected for each file
 	expiry      expiryRules
 	clockAhead  time.Duration // see clusterAhead
 	rejects     *os.File
-	pace        *cli.Pace
+	maxErrors   int64 // 0 means no limit
+	batchSize   int
+	pace        cli.Pace
 	bar         *cli.Progress
 	state       importState
 	path        string // path of the resume file
@@ -49,8 +46,9 @@ type importer struct {
 	findings    findings
 	causes      []string // causes of the first few rejects
 
-	pipes map[string]*pipe // by name
-	dry   bool             // dry run: write neither records nor rejects
+	pipes  map[string]*pipe // by name
+	sheets transfer.SheetCache
+	dry    bool // dry run: write neither records nor rejects
 }
 
 // importState is the content of an import's resume file. The position is a record count, not a byte offset,
@@ -146,7 +144,7 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 		m.target = hashes.around(m.target)
 	}
 	m.setOldRejectsAside()
-	err = m.run(ctx)
+	err = m.run(ctx, m.writeInOrder)
 	if lost := m.commitRejects(); lost != nil {
 		m.path, err = "", errors.Join(err, lost) // not resumable: a resumed run would skip the lost rejects
 	}
@@ -178,135 +176,12 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 
 func newImporter(c *cli.Run, model setting.Model, table string) *importer {
 	m := &importer{c: c, model: model, bar: c.Progress("records"), path: walk.ResumeFile(c, table)}
-	m.pace = new(c.Pace())
 	m.pipes, m.dry = map[string]*pipe{}, isDryRun(c)
+	m.batchSize = max(1, c.FlagInt("max_batch_count"))
+	if !m.dry {
+		m.pace = c.Pace()
+		m.maxErrors, _ = c.Flags.GetInt64("max_errors") // pflag has already validated the flag
+	}
 	m.state = importState{Format: importFormat, File: c.Text(0), Table: table, Scope: walk.Scope(c)}
 	return m
-}
-
-// run imports batches until the end of the input. --max_errors is checked between batches, so the last batch
-// may exceed the limit.
-func (m *importer) run(ctx context.Context) error {
-	defer m.bar.End()
-	most, _ := m.c.Flags.GetInt64("max_errors") // pflag has already validated the flag
-	for {
-		before := m.state
-		if err := m.step(ctx); err != nil {
-			m.state = before // a resumed run reads and counts this batch again
-			return err
-		}
-		if more, err := m.advance(); !more {
-			return err
-		}
-		if most > 0 && m.state.Rejected >= most {
-			return fmt.Errorf("%s rejected, see %s; raise --max_errors to allow more",
-				plural.Count(m.state.Rejected, "record"), m.rejectsPath)
-		}
-	}
-}
-
-func (m *importer) batchSize() int { return max(1, m.c.FlagInt("max_batch_count")) }
-
-// step imports one batch. After an error the counters include part of the batch, and the caller must reset
-// them.
-func (m *importer) step(ctx context.Context) error {
-	// sleep before reading, because TTLs start when a record is read
-	if err := cli.Sleep(ctx, m.pace.Wait(0)); err != nil {
-		return err
-	}
-	batch, read, err := m.read(m.batchSize())
-	if err != nil {
-		return err
-	}
-	m.pace.Wait(read)
-	rounds := []*importBatch{batch}
-	if !m.options.Replaces() {
-		rounds = batch.rounds()
-	}
-	for _, round := range rounds {
-		if err := m.write(ctx, round); err != nil {
-			return err
-		}
-	}
-	m.state.Records += int64(read)
-	m.show(read)
-	return nil
-}
-
-// show advances the progress bar by the given number of records, and updates the fraction of the input that has
-// been read.
-func (m *importer) show(read int) {
-	m.bar.Add(int64(read), 0)
-	if part, known := m.partOfCurrent(); known {
-		m.bar.SetPart(min(0.99, (float64(m.state.FilesDone)+part)/float64(len(m.files))))
-	}
-}
-
-func (m *importer) partOfCurrent() (part float64, known bool) {
-	if rows, ok := m.in.Reader.(interface{ Part() float64 }); ok {
-		return min(1, rows.Part()), true
-	}
-	info, err := m.in.file.Stat() // fails for a pipe
-	at, seekErr := m.in.file.Seek(0, io.SeekCurrent)
-	if cmp.Or(err, seekErr) != nil || info.Size() == 0 {
-		return 0, false
-	}
-	return float64(at) / float64(info.Size()), true
-}
-
-// read consumes at most the given number of records from the input. It returns a batch of the records that are
-// well formed and have not expired. The returned count also includes the other consumed records, because a
-// resumed import must skip all of them.
-func (m *importer) read(size int) (batch *importBatch, read int, err error) {
-	batch = &importBatch{}
-	now := time.Now().Add(m.clockAhead) // take the time before reading, or a one-second TTL could appear expired
-	for ; read < size && batch.bytes < importBatchBytes; read++ {
-		r, err := m.in.Next()
-		if m.options.NoTTL {
-			r.Expires, r.Hash = time.Time{}, nil
-		}
-		switch bad, malformed := errors.AsType[*transfer.Malformed](err); {
-		case errors.Is(err, io.EOF):
-			m.ended = true
-			return batch, read, nil
-		case malformed:
-			err = m.reject(bad, map[string]any{"text": bad.Text})
-		case err != nil:
-			m.unreadable, err = true, fmt.Errorf("%s: %w", m.current(), err)
-		case m.cannotMerge(r):
-			err = m.rejectRecord(r, m.in.Line(), errNoObject)
-		case hasExpired(r.Expires, now):
-			m.state.Expired++
-		default:
-			m.expiry.apply(&r)
-			batch.add(r, m.in.Line())
-		}
-		if err != nil {
-			return nil, 0, err
-		}
-	}
-	return batch, read, nil
-}
-
-// write writes a batch to the table. Records that are invalid or too large go to the rejects file; any other
-// failure stops the import. If several records have the same key, the last one that the table accepts wins.
-func (m *importer) write(ctx context.Context, batch *importBatch) error {
-	last, replaced := batch.splitRepeats()
-	refused, err := m.target(ctx, last.records)
-	if err != nil {
-		return err
-	}
-	m.state.Written += int64(len(batch.records) - len(refused))
-	for _, i := range slices.Sorted(maps.Keys(refused)) {
-		if err := m.rejectRecord(last.records[i], last.lines[i], refused[i]); err != nil {
-			return err
-		}
-		if earlier := replaced[i]; earlier != nil {
-			m.state.Written -= int64(len(earlier.records))
-			if err := m.write(ctx, earlier); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }

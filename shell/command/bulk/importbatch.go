@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"encoding/binary"
+	"hash/maphash"
 
 	"github.com/arionkv/arion/shell/transfer"
 )
@@ -10,11 +11,41 @@ import (
 // records.
 const importBatchBytes = 4 << 20
 
+// usualBatchSize is the default of --max_batch_count.
+const usualBatchSize = 2000
+
+// An inputBatch is the result of reading a part of a file.
+type inputBatch struct {
+	importBatch // the records that are well formed and have not expired
+	rejects     []rejectedRow
+	expired     int64
+	read        int     // counts all of these, because a resumed import must skip them all
+	part        float64 // see openedFile.part
+	last        bool    // the file has ended
+	err         error
+	unreadable  bool // err is the file's fault
+}
+
+func newInputBatch(size int) *inputBatch {
+	b, room := &inputBatch{}, min(size, usualBatchSize)
+	b.records, b.lines = make([]transfer.Record, 0, room), make([]int64, 0, room)
+	return b
+}
+
+func (b *inputBatch) addReject(bad rejectedRow) {
+	b.rejects = append(b.rejects, bad)
+	b.bytes += len(bad.Text)
+	if bad.record != nil {
+		b.bytes += len(bad.record.Value)
+	}
+}
+
 // importBatch holds the records that one import step writes, in file order.
 type importBatch struct {
-	records []transfer.Record
-	lines   []int64
-	bytes   int
+	records  []transfer.Record
+	lines    []int64
+	bytes    int
+	distinct bool // the keys are known to be distinct
 }
 
 func (b *importBatch) add(r transfer.Record, line int64) {
@@ -35,12 +66,26 @@ func (b *importBatch) add(r transfer.Record, line int64) {
 	}
 }
 
+// hasDistinctKeys compares hashes, so it copies no keys, but may return false for distinct keys.
+func (b *importBatch) hasDistinctKeys() bool {
+	seed, hashes := maphash.MakeSeed(), make(map[uint64]struct{}, len(b.records))
+	var key []byte
+	for _, r := range b.records {
+		key = appendIdentity(key[:0], r)
+		hashes[maphash.Bytes(seed, key)] = struct{}{}
+	}
+	return len(hashes) == len(b.records)
+}
+
 // splitRepeats removes records with duplicate keys from the batch. The writes of a batch run concurrently, so an
 // earlier line of the file could otherwise overwrite a later line.
 //
 // The returned batch contains the last record for each key. The returned map is keyed by an index in that batch,
 // and holds the earlier records with the same key.
 func (b *importBatch) splitRepeats() (last *importBatch, replaced map[int]*importBatch) {
+	if b.distinct {
+		return b, nil
+	}
 	last, replaced = &importBatch{}, map[int]*importBatch{}
 	places := make(map[string]int, len(b.records))
 	var key []byte

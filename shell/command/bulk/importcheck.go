@@ -153,6 +153,9 @@ func (p *checkedRows) reject(cause string, lacksKey bool) {
 // skip the rest of the file.
 type rowVisitor func(in transfer.Reader, r transfer.Record, bad error) error
 
+// progressStep is the number of records between updates of the progress, each of which reads the clock.
+const progressStep = 100
+
 // readFile reads the file with the given index without consuming it, and adds the reader's warnings to found.
 func (m *importer) readFile(ctx context.Context, i int, o transfer.Options, found *findings, visit rowVisitor) error {
 	in, err := m.openReader(i, o, true)
@@ -162,7 +165,7 @@ func (m *importer) readFile(ctx context.Context, i int, o transfer.Options, foun
 	defer in.close()
 	bar := m.c.Progress("records checked")
 	defer bar.End()
-	for err == nil {
+	for read := int64(1); err == nil; read++ {
 		r, bad := in.Next()
 		switch {
 		case errors.Is(bad, io.EOF):
@@ -171,7 +174,9 @@ func (m *importer) readFile(ctx context.Context, i int, o transfer.Options, foun
 			err = cli.Usagef(m.files[i] + ": " + bad.Error())
 		default:
 			err = cmp.Or(visit(in.Reader, r, bad), ctx.Err())
-			bar.Add(1, 0)
+		}
+		if read%progressStep == 0 {
+			bar.Set(read)
 		}
 	}
 	m.keepWarnings(found, i, in)

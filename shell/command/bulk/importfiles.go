@@ -68,7 +68,7 @@ func (m *importer) open(ctx context.Context) (err error) {
 		m.path, m.rejectsPath = "", "stdin"+rejectsEnding
 	}
 	m.rejectsPath = cmp.Or(m.c.FlagText("rejects"), m.rejectsPath)
-	m.options.ItemTimes = &transfer.ItemTimes{}
+	m.options.ItemTimes, m.options.Sheets = &transfer.ItemTimes{}, &m.sheets
 	if m.model == setting.ModelRecords { // this model truncates expiry times to whole seconds
 		m.options.TTLOffset = m.clockAhead + time.Second
 	}
@@ -98,15 +98,15 @@ func (m *importer) openCurrent() (err error) {
 		}
 	}
 	o := m.state.Plan.applyTo(m.options)
-	o.KeyPrefix, m.ended = m.state.KeyPrefix, false
+	o.KeyPrefix = m.state.KeyPrefix
 	m.in, err = m.openReader(m.state.FilesDone, o, false)
 	return err
 }
 
-// advance opens the next file if the current file is exhausted, and reports whether there is more to read.
+// advance opens the next file, and reports whether there is one. The current file must be exhausted.
 func (m *importer) advance() (more bool, err error) {
-	if !m.ended || m.state.FilesDone == len(m.files)-1 {
-		return !m.ended, nil
+	if m.state.FilesDone == len(m.files)-1 {
+		return false, nil
 	}
 	m.keepWarnings(&m.findings, m.state.FilesDone, m.in)
 	m.countCurrent()
@@ -229,6 +229,7 @@ func (m *importer) closeCurrent() {
 func (m *importer) close() {
 	m.closeCurrent()
 	m.rejects.Close()
+	removeTemporary(&m.sheets)
 	for _, p := range m.pipes {
 		p.file.Close() // Close is safe on a nil file
 		removeTemporary(&p.kept)

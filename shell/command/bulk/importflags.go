@@ -109,7 +109,7 @@ func sharedImportFlags(f *pflag.FlagSet) {
 	f.Bool("escapes", false, "csv: decode escapes such as \\n, \\xHH and hex: in all cells")
 	f.Bool("dry_run", false, "check the file and show how its first records would be stored")
 	cli.StrictFlags(f)
-	f.IntP("max_batch_count", "b", 2000, "records per batch")
+	f.IntP("max_batch_count", "b", usualBatchSize, "records per batch")
 	f.Float64("rate", 0, "maximum records per second; 0 = no limit")
 	f.String("rejects", "", "file for records that cannot be parsed or that the table rejects; default: FILE.rejects")
 	f.Int64("max_errors", 0, "stop after this many rejected records; 0 = no limit")

@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
@@ -25,7 +26,21 @@ type pipe struct {
 // openedFile is a reader of records, with the file that it reads.
 type openedFile struct {
 	transfer.Reader
+	name string
 	file *os.File // nil for a pipe
+}
+
+// part returns the fraction of the file that has been read, or 0 if that is unknown.
+func (f *openedFile) part() float64 {
+	if rows, ok := f.Reader.(interface{ Part() float64 }); ok {
+		return min(1, rows.Part())
+	}
+	info, err := f.file.Stat() // fails for a pipe
+	at, seekErr := f.file.Seek(0, io.SeekCurrent)
+	if cmp.Or(err, seekErr) != nil || info.Size() == 0 {
+		return 0
+	}
+	return float64(at) / float64(info.Size())
 }
 
 func (f *openedFile) close() {
@@ -37,7 +52,8 @@ func (f *openedFile) close() {
 
 // openReader returns a reader of the file with the given index. again is true if a later pass will read it too.
 func (m *importer) openReader(i int, o transfer.Options, again bool) (*openedFile, error) {
-	opened, path := &openedFile{}, m.files[i]
+	path := m.files[i]
+	opened := &openedFile{name: path}
 	var in io.Reader
 	var err error
 	if isPipe(path) {

@@ -1,7 +1,6 @@
 package bulk
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -22,33 +21,22 @@ var previewColumns = map[setting.Model][]string{
 	setting.ModelBins:    {"line", "set", "key", "expires", "bins"},
 }
 
-// readDry reads all files as an import would, and prints the first records. It writes nothing to
-// the table or the rejects file, so it cannot detect records that the server would reject.
-func (m *importer) readDry(ctx context.Context) error {
-	defer m.bar.End()
-	for more := true; more; {
-		batch, read, err := m.read(m.batchSize())
-		if err != nil {
+// showBatch takes the place of the writes in a dry run, and prints the first records. A dry run therefore cannot detect
+// records that the server would reject.
+func (m *importer) showBatch(_ context.Context, batch *importBatch) error {
+	for i, r := range batch.records[:min(int64(len(batch.records)), max(0, previewRecords-m.state.Written))] {
+		if err := m.showRecord(r, batch.lines[i]); err != nil {
 			return err
 		}
-		for i, r := range batch.records[:min(int64(len(batch.records)), max(0, previewRecords-m.state.Written))] {
-			if err := m.showRecord(r, batch.lines[i]); err != nil {
-				return err
-			}
-		}
-		m.state.Written += int64(len(batch.records))
-		m.show(read)
-		if more, err = m.advance(); err != nil || ctx.Err() != nil {
-			return cmp.Or(err, ctx.Err())
-		}
 	}
+	m.state.Written += int64(len(batch.records))
 	return nil
 }
 
 // preview performs the dry run of an import and prints its summary.
 func (m *importer) preview(ctx context.Context) error {
 	m.c.Columns(previewColumns[m.model]...)
-	if err := m.readDry(ctx); err != nil {
+	if err := m.run(ctx, m.showBatch); err != nil {
 		return err
 	}
 	s := m.state

@@ -60,18 +60,19 @@ func (m *importer) setOldRejectsAside() {
 	}
 }
 
-// rejectRecord rejects a record that was parsed successfully.
-func (m *importer) rejectRecord(r transfer.Record, line int64, cause error) error {
-	members, err := membersOf(r)
-	if err != nil {
-		return err
-	}
-	return m.reject(&transfer.Malformed{Line: line, Cause: cause}, members)
+// A rejectedRow is an entry of the rejects file.
+type rejectedRow struct {
+	*transfer.Malformed
+	record *transfer.Record // nil if the row could not be parsed
 }
 
-// reject appends members to the rejects file as one JSON line, adding the line number and the cause. The file
+func rejectedRecord(r transfer.Record, line int64, cause error) rejectedRow {
+	return rejectedRow{&transfer.Malformed{Line: line, Cause: cause}, &r}
+}
+
+// reject appends a row to the rejects file as one JSON line, with the line number and the cause. The file
 // is created at the first reject and never truncated, so the rejects of a repeated batch appear twice.
-func (m *importer) reject(bad *transfer.Malformed, members map[string]any) (err error) {
+func (m *importer) reject(bad rejectedRow) (err error) {
 	m.state.Rejected++
 	m.bar.Add(0, 1)
 	if len(m.causes) == 0 || (m.dry && len(m.causes) < previewRecords) {
@@ -83,6 +84,12 @@ func (m *importer) reject(bad *transfer.Malformed, members map[string]any) (err 
 	if m.rejects == nil {
 		if m.rejects, err = os.OpenFile(m.rejectsPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600); err != nil {
 			return fmt.Errorf("rejects: %w", err)
+		}
+	}
+	members := map[string]any{"text": bad.Text}
+	if bad.record != nil {
+		if members, err = membersOf(*bad.record); err != nil {
+			return err
 		}
 	}
 	members["line"], members["error"] = bad.Line, m.inFile(m.state.FilesDone, bad.Error())
