@@ -179,7 +179,8 @@ func (m *memberReader) name(i int) (string, error) {
 		return "", fmt.Errorf("the field %.60q appears more than once", text)
 	}
 	name := memberName{quoted: string(quoted)}
-	if name.text = name.quoted[1 : len(quoted)-1]; name.text != string(text) {
+	name.text = name.quoted[1 : len(quoted)-1] // saves a copy, unless the name has escapes
+	if name.text != string(text) {
 		name.text = string(text)
 	}
 	m.names, m.seen[name.text] = append(m.names, name), true

@@ -66,9 +66,8 @@ func (s *Survey) column(c *column, declared cellType) *surveyedColumn {
 // isMissing reports whether text is a usual marker for a missing value. It means null only in a column whose other
 // cells are not text: NA is also the code of Namibia.
 func isMissing(text []byte) bool {
-	return len(text) <= len("#DIV/0!") && countDigits(text) == 0 && slices.ContainsFunc(missingMarkers, func(marker []byte) bool {
-		return bytes.EqualFold(text, marker)
-	})
+	matches := func(marker []byte) bool { return bytes.EqualFold(text, marker) }
+	return len(text) <= len("#DIV/0!") && countDigits(text) == 0 && slices.ContainsFunc(missingMarkers, matches)
 }
 
 var missingMarkers = bytes.Fields([]byte("NA N/A NULL NaN -NaN <NA> #N/A #DIV/0! #VALUE! #NUM! #REF! #NAME? #NULL!"))

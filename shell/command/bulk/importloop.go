@@ -84,11 +84,13 @@ func (m *importer) read(ctx context.Context) *inputBatch {
 	batch.err = cli.Sleep(ctx, m.pace.Wait(0))
 	now := time.Now().Add(m.clockAhead) // take the time before reading, or a one-second TTL could appear expired
 	for ; batch.read < m.batchSize && batch.bytes < importBatchBytes; batch.read++ {
-		if batch.err = cmp.Or(batch.err, ctx.Err()); batch.err != nil {
+		batch.err = cmp.Or(batch.err, ctx.Err())
+		if batch.err != nil {
 			return batch
 		}
 		r, err := m.in.Next()
-		if batch.last = errors.Is(err, io.EOF); batch.last {
+		if errors.Is(err, io.EOF) {
+			batch.last = true
 			break
 		}
 		if m.options.NoTTL {

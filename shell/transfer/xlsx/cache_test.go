@@ -45,7 +45,8 @@ func TestCachedSheetsAreReadLikeTheirFiles(t *testing.T) {
 		require.Len(t, readPass(t, files[name], o, 1000), 201)
 	}
 	for name, file := range files {
-		o.FileName, o.Survey, o.Sheets = name, nil, nil
+		o.FileName = name
+		o.Survey, o.Sheets = nil, nil
 		want := readPass(t, file, o, 1000)
 		o.Sheets = &cache
 		require.Equal(t, want, readPass(t, file[:len("PK\x03\x04")], o, 1000), "only the signature is read again")
