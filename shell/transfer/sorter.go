@@ -15,7 +15,7 @@ import (
 // sorter sorts any number of short byte strings in bounded memory. Whenever its buffer is full, it sorts the buffer
 // and appends it to a temporary file as a run. Each entry is stored after its length, which takes two bytes.
 type sorter struct {
-	limit  int // size of the buffer in bytes
+	limit  int // size of the buffer and the places in bytes
 	buffer []byte
 	places []place
 	file   *os.File
@@ -29,8 +29,10 @@ type place struct {
 	lead uint64
 }
 
+const placeSize = 16
+
 func (s *sorter) add(entry []byte) error {
-	if len(s.buffer) > 0 && len(s.buffer)+len(entry) > s.limit {
+	if len(s.buffer) > 0 && len(s.buffer)+len(entry)+placeSize*len(s.places) > s.limit {
 		if err := s.spill(); err != nil {
 			return err
 		}
