@@ -4,6 +4,9 @@ import (
 	"io"
 	"runtime"
 	"sync"
+	"sync/atomic"
+
+	"github.com/arionkv/arion/internal/panics"
 )
 
 // A rowFormat writes each row as it comes.
@@ -13,8 +16,13 @@ type rowFormat struct {
 	appendRow func(buf []byte, row []any, first bool) []byte
 }
 
-// rowsPerTask is the fewest rows that are worth a goroutine.
-const rowsPerTask = 500
+const (
+	// rowsPerTask is the fewest rows that are worth a goroutine.
+	rowsPerTask = 500
+	// chunkBytes is the size at which a goroutine passes its text on. The text of a page can be many times larger than
+	// its records.
+	chunkBytes = 2 << 20
+)
 
 var rowBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
@@ -38,27 +46,36 @@ func AddRows(r Result, n int, newCells func() func(dst []any, i int) []any) erro
 	parts := make([]chan *[]byte, min(runtime.GOMAXPROCS(0), (n+rowsPerTask-1)/rowsPerTask))
 	before := *count
 	*count += n
+	var workers panics.WaitGroup
+	var failed atomic.Bool
 	for p := range parts {
 		parts[p] = make(chan *[]byte, 1)
-		go func() {
-			buf, cells := rowBuffers.Get().(*[]byte), newCells()
+		workers.Go(func() {
+			defer close(parts[p])
+			cells := newCells()
 			var row []any
-			text := (*buf)[:0]
-			for i := p * n / len(parts); i < (p+1)*n/len(parts); i++ {
-				row = cells(row[:0], i)
-				text = format.appendRow(text, row, before+i == 0)
+			for i, end := p*n/len(parts), (p+1)*n/len(parts); i < end && !failed.Load(); {
+				buf := rowBuffers.Get().(*[]byte)
+				text := (*buf)[:0]
+				for ; i < end && len(text) < chunkBytes; i++ {
+					row = cells(row[:0], i)
+					text = format.appendRow(text, row, before+i == 0)
+				}
+				*buf = text
+				parts[p] <- buf
 			}
-			*buf = text
-			parts[p] <- buf
-		}()
+		})
 	}
 	var err error
 	for _, part := range parts {
-		buf := <-part
-		if err == nil {
-			_, err = format.out.Write(*buf)
+		for buf := range part {
+			if err == nil {
+				_, err = format.out.Write(*buf)
+				failed.Store(err != nil)
+			}
+			rowBuffers.Put(buf)
 		}
-		rowBuffers.Put(buf)
 	}
+	workers.Wait()
 	return err
 }

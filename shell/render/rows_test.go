@@ -2,9 +2,11 @@ package render
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -51,4 +53,40 @@ func TestFailedWriteOfAPageIsReported(t *testing.T) {
 	require.NoError(t, in.Close())
 	result := (&Printer{Out: out, Format: CSV}).Begin(Shape{Columns: Columns("n")})
 	require.ErrorIs(t, addRows(result, [][]any{{1}}), io.ErrClosedPipe)
+}
+
+// The web console limits its memory by refusing further output.
+func TestFailedWriteStopsTheFormattingOfAPage(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
+	const rows = 2 * rowsPerTask
+	in, out := io.Pipe()
+	require.NoError(t, in.Close())
+	result := (&Printer{Out: out, Format: Plain}).Begin(Shape{Columns: Columns("value")})
+	value := make(Bytes, 100<<10)
+	var formatted atomic.Int64
+	require.ErrorIs(t, AddRows(result, rows, func() func([]any, int) []any {
+		return func(dst []any, _ int) []any {
+			formatted.Add(1)
+			return append(dst, value)
+		}
+	}), io.ErrClosedPipe)
+	require.Less(t, formatted.Load(), int64(rows/4))
+}
+
+func TestLargeRowsOfAPageKeepTheirOrder(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
+	var want, got strings.Builder
+	rows := make([][]any, 2*rowsPerTask)
+	for i := range rows {
+		text := fmt.Sprintf("%010000d", i)
+		rows[i] = []any{Bytes(text)}
+		want.WriteString(text + "\n")
+	}
+	require.NoError(t, addRows((&Printer{Out: &got, Format: Plain}).Begin(Shape{Columns: Columns("n")}), rows))
+	require.Zero(t, strings.Compare(want.String(), got.String()))
+}
+
+func TestPanicInFormattingReachesTheCaller(t *testing.T) {
+	result := (&Printer{Out: io.Discard, Format: CSV}).Begin(Shape{Columns: Columns("n")})
+	require.Panics(t, func() { _ = AddRows(result, 1, func() func([]any, int) []any { panic("bug") }) })
 }
