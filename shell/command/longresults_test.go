@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -30,5 +31,20 @@ func TestLongResultsKeepTheirOrderLimitAndCursor(t *testing.T) {
 		first = s.object(fmt.Sprint("select n limit ", limit))
 		require.EqualValues(t, limit, first["row_count"])
 		require.EqualValues(t, records-limit, s.object("select n --cursor " + first["cursor"].(string))["row_count"])
+	})
+}
+
+func TestLongSortWorksWithoutATemporaryDirectory(t *testing.T) {
+	const records = 80 // exceed the memory of a backlog
+	simulate(t, func(t *testing.T, s *testShell) {
+		missing := filepath.Join(t.TempDir(), "missing")
+		t.Setenv("TMPDIR", missing)
+		t.Setenv("TMP", missing)
+		var numbers []string
+		for i := range records {
+			s.kv.Put("temp", fmt.Append(nil, i), nil, fmt.Appendf(nil, `{"n":%d,"text":"%0500000d"}`, i, 0))
+			numbers = append(numbers, fmt.Sprint(i))
+		}
+		require.Equal(t, "value.n "+strings.Join(numbers, " "), s.csv("query --scan --order_by n --columns value.n"))
 	})
 }

@@ -2,10 +2,11 @@ package records
 
 import (
 	"context"
-	"sync"
+	"errors"
 	"time"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/shell/cli"
@@ -36,7 +37,7 @@ type queryPages struct {
 	spool      transfer.Spool
 
 	// The fields below belong to the read in progress, if there is one.
-	reading       sync.WaitGroup
+	reading       panics.WaitGroup
 	query         client.Query // for the next page
 	size, maxSize int          // of the next page, and of any page
 	started       bool         // a read has been started whose page next has not returned
@@ -105,6 +106,12 @@ func (p *queryPages) read(shown int) {
 		q.Limit = min(p.size, p.limit-shown)
 	}
 	p.page, p.err = toolapi.OfQuerier(p.table).QueryWith(ctx, *q, p.options)
+	if p.options.Backlog != nil && errors.Is(p.err, client.ErrTooLarge) { // without a temporary file, sort in passes
+		p.options.Backlog = nil
+		_ = p.spool.Close() // frees the disk, which may be full
+		p.read(shown)
+		return
+	}
 	q.Cursor = p.page.Cursor
 	if time.Since(began) < quickPage {
 		p.size = min(2*p.size, p.maxSize)
