@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/arionkv/arion/client"
@@ -235,11 +236,14 @@ func (v *visitor) complete(w http.ResponseWriter, r *http.Request) {
 // output collects what a command writes, up to maxOutput. Once a write has been refused all later
 // ones fail too, so that a truncated result cannot pass for a whole one.
 type output struct {
+	mu      sync.Mutex // --trace writes from other goroutines
 	written []byte
 	full    bool
 }
 
 func (o *output) Write(b []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	if o.full = o.full || len(o.written)+len(b) > maxOutput; o.full {
 		return 0, errors.New("too much output")
 	}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -255,4 +256,20 @@ func TestAmbiguousWriteNeedsConfirmation(t *testing.T) {
 	require.Len(t, a.Warnings, 1)
 	require.Len(t, a.WarningCodes, 1)
 	require.Equal(t, 1, s.kv.Len("temp"))
+}
+
+// A query that reads ahead writes its trace while the previous page is printed.
+func TestOutputKeepsConcurrentWrites(t *testing.T) {
+	const writers, writes = 4, 200_000
+	var out output
+	var all sync.WaitGroup
+	for range writers {
+		all.Go(func() {
+			for range writes {
+				_, _ = out.Write([]byte{'x'})
+			}
+		})
+	}
+	all.Wait()
+	require.Equal(t, writers*writes, len(out.written))
 }
