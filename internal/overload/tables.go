@@ -43,7 +43,8 @@ func (t *tables[T]) open(id uint64) *tableQueue[T] {
 	if t.byID == nil {
 		t.byID = map[uint64]*tableQueue[T]{}
 	}
-	q.id, q.used, q.width, q.typical = id, 0, 0, 0
+	q.id, q.used = id, 0
+	q.width, q.typical = 0, 0
 	t.byID[id], t.active = q, append(t.active, q)
 	return q
 }

@@ -1,9 +1,9 @@
 // Package standby keeps Go's spare processor out of use while short requests saturate a server that has one CPU.
 //
 // A server has two Go processors for each CPU, so that a sync or a long scan does not stop it. If short requests keep
-// both busy, the kernel runs their threads in turns of several milliseconds, and the requests in the queue of the paused
-// thread wait as long. A standby goroutine therefore occupies the spare processor, and sleeps without telling Go's
-// scheduler. It leaves as soon as a sync begins, or the other processor stops finishing requests.
+// both busy, the kernel runs their threads in turns of several milliseconds, and the requests in the queue of the
+// paused thread wait as long. A standby goroutine therefore occupies the spare processor, and sleeps without telling
+// Go's scheduler. It leaves as soon as a sync begins, or the other processor stops finishing requests.
 //
 // No gain has been measured with several CPUs.
 package standby

@@ -215,14 +215,17 @@ func (r *changeRun) batchSize(run *Run) int {
 	return min(changeBatch, r.largestBatch())
 }
 
+// largestBatch is smaller for an update, which can resume after an interruption only if its batch ends within
+// writeGrace.
 func (c *Change) largestBatch() int {
-	switch {
-	case c.Batch > 0:
-		return min(c.Batch, batchedPage)
-	case c.Progress != nil:
-		return defaultPage
+	most := deletePage
+	if c.Update != nil || (c.Progress != nil && c.Batch <= 0) {
+		most = defaultPage
 	}
-	return batchedPage
+	if c.Batch > 0 {
+		return min(c.Batch, most)
+	}
+	return most
 }
 
 // change writes the given records, which run has found, in batches. cursorAfter must return the cursor that resumes

@@ -25,9 +25,9 @@ const (
 )
 
 const (
-	// batchedPage is the maximum number of records that a run reads and writes at a time. It amounts to many batches,
+	// deletePage is the maximum number of records that a delete reads and writes at a time. It amounts to many batches,
 	// so that a shard applies one while its log syncs the next.
-	batchedPage = 16 * groupKeys
+	deletePage = 16 * groupKeys
 	// leastBatches is the number of batches in flight, unless a page spans more shards. It bounds the wait of other
 	// writes to a shard.
 	leastBatches = 8
@@ -96,8 +96,8 @@ func (r *changeRun) writeBatches(ctx context.Context, keys []Key) (rejected []Ke
 	return rejected, w.err
 }
 
-// groupByShard divides sorted stored keys into the groups for one kv.Batch each, and counts their shards. A group is cut
-// at a repeated key too, which a page can contain if a writer has moved the record within an index.
+// groupByShard divides sorted stored keys into the groups for one kv.Batch each, and counts their shards. A group is
+// cut at a repeated key too, which a page can contain if a writer has moved the record within an index.
 func groupByShard(layout *Layout, keys [][]byte) (groups [][][]byte, shards int) {
 	for _, shard := range layout.cut([]key.Slots{key.AllSlots}) {
 		if len(keys) > 0 && shard.Owns(keys[0]) {

@@ -175,18 +175,28 @@ func TestAnUpdateThatPausesWhileItReadsAheadResumesAtItsCursor(t *testing.T) {
 	b.requireEachWrittenOnce()
 }
 
-func TestProgressIsReportedAfterAtMostAThousandRecordsOrOneBatch(t *testing.T) {
-	for batch, want := range map[int][]int64{
-		0: {1000, batchedRecords}, 700: {700, 1000, batchedRecords}, 1 << 30: {batchedRecords},
+func TestOnlyADeleteThatAsksForItReportsLessOftenThanEveryThousandRecords(t *testing.T) {
+	update, err := expr.ParseUpdate("n += 1")
+	require.NoError(t, err)
+	for _, c := range []struct {
+		query.Change
+		want []int64
+	}{
+		{query.Change{}, []int64{1000, batchedRecords}},
+		{query.Change{Batch: 700}, []int64{700, 1000, batchedRecords}},
+		{query.Change{Batch: 1 << 30}, []int64{batchedRecords}},
+		{query.Change{Batch: 1 << 30, Update: update}, []int64{1000, batchedRecords}},
 	} {
 		b := newBatchedTable(t, "other")
 		var reported []int64
-		_, err := b.run(t.Context(), query.Change{Batch: batch, Progress: func(now query.Tally) error {
+		c.Write, c.WriteBatch = b.write, b.writeBatch
+		c.Progress = func(now query.Tally) error {
 			reported = append(reported, now.Matched)
 			return nil
-		}}, query.Query{})
+		}
+		_, err := c.Run(t.Context(), b.Table, query.Query{Where: "n >= 0", Scan: true})
 		require.NoError(t, err)
-		require.Equal(t, want, reported)
+		require.Equal(t, c.want, reported)
 		b.requireEachWrittenOnce()
 	}
 }

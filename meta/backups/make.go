@@ -329,7 +329,7 @@ func (k *Scheduler) copied(ctx context.Context, r *run, node string, q *arion.Ba
 			failures, pause = 0, wait.PollDelay(began, askEvery)
 			k.told(r, &told, resp)
 		}
-		if wait.Sleep(ctx, pause); ctx.Err() != nil {
+		if !wait.Sleep(ctx, pause) {
 			return nil, ctx.Err()
 		}
 	}

@@ -27,7 +27,8 @@ func TestChangeLinesEqualThoseOfPackageJSON(t *testing.T) {
 			got, err := encode(&c)
 			require.NoError(t, err)
 			require.Equal(t, string(want), string(got))
-			plain.Value, plain.OldValue, plain.Bins = nil, nil, nil
+			plain.Value, plain.OldValue = nil, nil
+			plain.Bins = nil
 			plain.Omitted = c.Kind == client.ChangePut || c.OldValue != nil
 		}
 	}
