@@ -105,13 +105,13 @@ const maxIDLead = time.Minute
 
 // unusedSecond returns the timestamp to use in the id of a backup that starts now. The servers identify a backup only
 // by its id, and a restore takes the greatest id for the newest backup, but ids have a resolution of only one second.
-// If necessary, the timestamp is therefore advanced past the id of each plan's last backup, and past that of the most
-// recently cancelled backup, whose plan no longer exists.
+// If necessary, the timestamp is therefore advanced past the ids of each plan's last and running backups, and past that
+// of the most recently cancelled backup, whose plan no longer exists.
 func (s *Service) unusedSecond(plans map[string]string) time.Time {
 	used := []int64{s.cancelledMS.Load()}
 	for _, text := range plans {
 		if p, err := plan.Parse(text); err == nil {
-			used = append(used, MillisOf(p.Last.ID))
+			used = append(used, MillisOf(p.Last.ID), MillisOf(p.Run))
 		}
 	}
 	now := s.Now()

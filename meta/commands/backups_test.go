@@ -87,7 +87,9 @@ func TestLaterBackupOfAnotherPlanHasAGreaterID(t *testing.T) {
 	l := newLeader(t, 0)
 	first := l.Says("backup.create z file:./ every=- keep=-")
 	l.SetPlan(l.Plan("z").End(plan.Result{ID: first, UnixSec: l.Time.Unix()}))
-	require.Greater(t, l.Says("backup.create a file:./ every=- keep=-"), first)
+	running := l.Says("backup.create m file:./ every=- keep=-")
+	require.Greater(t, running, first)
+	require.Greater(t, l.Says("backup.create a file:./ every=- keep=-"), running)
 }
 
 // The scheduler and the replica servers tell backups apart by their ids alone.
