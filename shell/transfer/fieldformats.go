@@ -3,6 +3,7 @@ package transfer
 import (
 	"bufio"
 	"errors"
+	"fmt"
 	"slices"
 	"unicode/utf8"
 
@@ -101,7 +102,11 @@ func (w *FieldWriter) writeTable(columns []Column, places []int) error {
 		if hasList {
 			texts[len(places)] = []byte(encoded.String())
 		}
-		return out.Write(texts)
+		err := out.Write(texts)
+		if err != nil && w.format.HasFooter() { // only these formats can reject a row
+			return fmt.Errorf("a record with the key %.60q: %w", row[hashKeyPlace].content, err)
+		}
+		return err
 	})
 	if err == nil {
 		err = out.End()

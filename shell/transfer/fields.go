@@ -229,7 +229,7 @@ func (w *FieldWriter) eachRow(write func([]spooledCell) error) error {
 		}
 		decodeRow(spooled, row)
 		if err := write(spooled); err != nil {
-			return fmt.Errorf("a record with the key %.60q: %w", spooled[hashKeyPlace].content, err)
+			return err
 		}
 	}
 }

@@ -261,7 +261,7 @@ func (r *fieldRows) next() (*row, error) {
 	if r.export != nil {
 		list, _ := r.row.word(&r.row.cells[r.export.List]) // an unreadable list names no cell
 		for _, i := range r.export.Listed(list) {
-			r.row.cells[i].binary = true
+			r.row.cells[i].binary, r.row.cells[i].explicit = true, true
 		}
 		r.row.cells = slices.Delete(r.row.cells, r.export.List, r.export.List+1)
 	}

@@ -163,14 +163,14 @@ func (m *mapper) appendField(out []byte, r *row, c *cell) (_ []byte, err error) 
 	switch {
 	case r.isNull(c):
 		return append(out, "null"...), nil
-	case t.kind == "":
+	case t.kind == "" && !c.explicit: // otherwise, it is text that export has put into base64
 		return appendCompact(out, c.text, !m.rawBytes)
 	case r.json:
 		if content, err = r.bytes(c); err != nil {
 			return nil, err
 		}
 	}
-	if t.kind != typeText {
+	if t.kind != typeText && t.kind != "" {
 		return m.appendAs(out, r, c, bytes.TrimSpace(content))
 	}
 	if t.surveyed != nil {

@@ -44,3 +44,18 @@ func TestFieldsGetTypesThatLoseNothing(t *testing.T) {
 		`{"hash_key":"b","sort_key":"","id":2,"a,\"b":2.5,"ok":null,"zip":"8","big":null}`,
 	}, read(file.Bytes(), documents))
 }
+
+func TestFieldsWithControlCharactersSurviveARoundTrip(t *testing.T) {
+	transfer.Register(transfer.Libraries{NewParquet: Create, Parquet: Open})
+	var file bytes.Buffer
+	w, err := transfer.NewFieldWriter(transfer.Parquet, &file, []string{"s"})
+	require.NoError(t, err)
+	for i, value := range []string{`{"s":"a\u0001b"}`, `{"s":"YQFi"}`} { // the second is the base64 of the first
+		require.NoError(t, w.Write(transfer.Record{HashKey: []byte{'a' + byte(i)}, Value: []byte(value)}))
+	}
+	require.NoError(t, w.End())
+	require.NoError(t, w.Close())
+	require.Equal(t, []string{
+		`{"hash_key":"a","sort_key":"","s":"a\u0001b"}`, `{"hash_key":"b","sort_key":"","s":"YQFi"}`,
+	}, read(file.Bytes(), transfer.Options{HashKey: "hash_key", Document: true}))
+}
