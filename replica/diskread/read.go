@@ -46,7 +46,7 @@ func (r *Read) Release() {
 func (r *Read) Enqueue() {
 	table, ticket, since := r.owner.Terms()
 	if !r.cold && r.owner.HasNeighbour() {
-		ticket.Width = r.scheduler.sharedWidth
+		ticket.Width = sharedWidth()
 	}
 	if err := r.workers().Add(table, r, ticket, since); err != nil {
 		r.owner.Reject(err)

@@ -74,14 +74,12 @@ type Scheduler struct {
 	fetches   fetchQueue
 	coldBytes atomic.Int64 // see maxColdBytes
 	diskReads prometheus.Counter
-
-	sharedWidth int
 }
 
 // New returns a Scheduler and starts its workers. Call Close to stop them.
 func New(reg prometheus.Registerer) *Scheduler {
 	return &Scheduler{
-		lookups: newLane(diskLookups), scans: newLane(diskScans), sharedWidth: sharedWidth(),
+		lookups: newLane(diskLookups), scans: newLane(diskScans),
 		diskReads: obs.Counter(reg, "arion_replica_disk_reads_total",
 			"Read requests that waited for the disk because their records were not in memory."),
 	}

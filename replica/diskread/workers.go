@@ -24,8 +24,8 @@ const (
 
 // sharedWidth returns the number of workers that a backlog of long reads from memory gets while another table is
 // active. Such reads never wait. If they occupied all of Go's processors, Go would poll the sockets only every 10 ms,
-// and the other table's requests would wait before they are even read.
-func sharedWidth() int { return max(min(machine.Processors(), runtime.GOMAXPROCS(0)-1), 1) }
+// and if they occupied all CPUs, the other table's requests would wait for the kernel's scheduler.
+func sharedWidth() int { return max(machine.Processors()-1, 1) }
 
 // A lane holds the two worker pools for one class of reads: one restricted to memory, and one that may block
 // on the disk. See the package comment.
