@@ -305,7 +305,11 @@ func (a *Admin) follow(ctx context.Context, kind, object string) (ran bool, err 
 			said, saidAt = j.String(), time.Now()
 			a.say("%s", said)
 		}
-		if err := sleep(ctx, wait.PollDelay(began, pollInterval)); err != nil {
+		pause := pollInterval
+		if kind == JobIndex || kind == JobBackup || kind == JobRestore { // these end within milliseconds on a small table
+			pause = wait.PollDelay(began, pollInterval)
+		}
+		if err := sleep(ctx, pause); err != nil {
 			return true, err
 		}
 	}

@@ -105,6 +105,7 @@ var rules = []rule{
 		allows: []string{
 			"auth", "shell", "client", "config", "idl", "kv", "ops", "internal/duration", "internal/toolapi",
 			"internal/durable", "internal/halving", "internal/patience", "internal/plural", "internal/textfile",
+			"internal/panics",
 		},
 		instead: "shell speaks to servers through client only",
 	}, {
