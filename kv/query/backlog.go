@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"container/heap"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -142,7 +143,7 @@ type sortedRun struct {
 func (r *sortedRun) readBlock() error {
 	var length [4]byte
 	_, err := io.ReadFull(r.blocks, length[:])
-	if err == io.EOF {
+	if errors.Is(err, io.EOF) {
 		return nil
 	}
 	block := make([]byte, binary.BigEndian.Uint32(length[:]))

@@ -138,7 +138,8 @@ func (l *jsonLine) hex(name string, n uint64) {
 
 func (l *jsonLine) time(name string, t time.Time) {
 	b, err := t.UTC().AppendText(append(l.named(name), '"'))
-	l.b, l.err = append(b, '"'), cmp.Or(l.err, err)
+	b = append(b, '"')
+	l.b, l.err = b, cmp.Or(l.err, err)
 }
 
 func (l *jsonLine) marshal(name string, value any) {

@@ -118,7 +118,7 @@ func TestConcurrentPagesShareTheirNewColumns(t *testing.T) {
 	var file bytes.Buffer
 	w, err := NewFieldWriter(JSONL, &file, []string{AllFields})
 	require.NoError(t, err)
-	defer w.Close()
+	defer func() { require.NoError(t, w.Close()) }()
 	pages, errs := make([][]byte, 8), make([]error, 8)
 	var lanes sync.WaitGroup
 	for i := range pages {

@@ -62,7 +62,7 @@ func TestCompactValuesAreThoseOfTheLibrary(t *testing.T) {
 	for _, value := range append(someValues, "\"\xff\"") {
 		want, wantErr := jsontext.AppendFormat(nil, value, jsontext.PreserveRawStrings(true))
 		got, err := appendCompact(nil, []byte(value), !strings.Contains(value, "\xff"))
-		require.Equal(t, fmt.Sprint(want, wantErr), fmt.Sprint(got, err), value)
+		require.Equal(t, fmt.Sprintf("%q %v", want, wantErr), fmt.Sprintf("%q %v", got, err), value)
 	}
 }
 
