@@ -113,6 +113,7 @@ func TestGetManySparesTheOthersOfADamagedRecord(t *testing.T) {
 }
 
 func TestGetManyDoesNotAllocate(t *testing.T) {
+	tier.NeverRace(t, "the race detector makes pools drop items at random")
 	n := newNode(t, mem.Opener{}, 1000)
 	p := n.part(1, 0)
 	source := broken{value: record.Append(nil, record.Header{}, []byte("value"))}
@@ -124,7 +125,7 @@ func TestGetManyDoesNotAllocate(t *testing.T) {
 	var rec kv.Record
 	answer := func(int, kv.Status, error) {}
 	p.GetMany(v, keys, &rec, answer, nil)
-	if got := testing.AllocsPerRun(100, func() { p.GetMany(v, keys, &rec, answer, nil) }); got > 10 { // a pool under the race detector forgets
+	if got := testing.AllocsPerRun(100, func() { p.GetMany(v, keys, &rec, answer, nil) }); got > 0 {
 		t.Errorf("%d gets: %v allocations", len(keys), got)
 	}
 }
