@@ -4,7 +4,7 @@ module github.com/arionkv/arion/test/sim
 go 1.26.0
 
 require (
-	github.com/sirupsen/logrus v1.10.2
+	github.com/sirupsen/logrus v1.10.3
 	github.com/stretchr/testify v1.12.1
 )
 
