@@ -1,6 +1,6 @@
 # The C library that reads copies of tables, and its package description.
 PREFIX  ?= /usr/local
-VERSION ?= 1.3.0
+VERSION ?= 1.4.0
 CFLAGS  ?= -O2 -g
 CFLAGS  += -std=gnu11 -Wall -Wextra -fPIC -fvisibility=default -pthread
 

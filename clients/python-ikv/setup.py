@@ -16,7 +16,7 @@ class BuildWithCheck(build_py):
 
 setup(
     name="arion-ikv",
-    version="1.3.0",
+    version="1.4.0",
     description="IKV's Python API backed by Arion tables, with reads served from a local copy",
     long_description=open("README.md", encoding="utf-8").read(),
     long_description_content_type="text/markdown",

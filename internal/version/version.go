@@ -8,7 +8,7 @@ import (
 )
 
 // Release is the version of this tree.
-const Release = "1.3.0"
+const Release = "1.4.0"
 
 // started is when the process started, near enough.
 var started = time.Now()

@@ -35,7 +35,7 @@ from .errors import (
     WrongType,
 )
 
-__version__ = "1.3.0"
+__version__ = "1.4.0"
 
 __all__ = [
     "ALL_DECIMAL_JSON",
