@@ -35,7 +35,7 @@ func (t toolTable) Duplicate(
 }
 
 func (t toolTable) DuplicateChecked(
-	ctx context.Context, changes *kv.Duplicate, check toolapi.Leftovers,
+	ctx context.Context, changes *kv.Duplicate, check toolapi.Check,
 ) (toolapi.Duplicated, error) {
 	slot := uint16(changes.Slots.From)
 	arg := &arion.DuplicateRequest{Slot: int32(slot), Table: int64(changes.Table)}

@@ -7,8 +7,15 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
+// A Check accompanies duplicated changes, as JSON.
+type Check struct {
+	Leftovers
+	// Progress, if set, replaces the search for leftovers. It prepares for later copies.
+	Progress *Progress `json:",omitempty"`
+}
+
 // Leftovers selects the receiver's live records that a part of a full copy lacks, although the sender may once have had
-// them. It is sent as JSON.
+// them.
 type Leftovers struct {
 	// From and To are the stored keys between which the part has all the sender's records.
 	From, To []byte
@@ -18,16 +25,30 @@ type Leftovers struct {
 	Known uint64
 	// Relayed includes the records that came from a third table. Those from the sender always count.
 	Relayed bool
-	// Progress, if set, replaces the search: it prepares for later copies, which must know what has been delivered.
-	Progress *Progress `json:",omitempty"`
 }
 
 // Progress says that a page of the change feed completes the delivery of a sending shard's changes up to Version. The
-// receiving shard stores it. If Version is 0, the receiving shard instead returns the highest version that it has
-// stored for that history and those slots, as a big-endian number in Duplicated.Notes. Release 1.3 does neither.
+// receiving shard stores it. If Version is 0, the receiving shard instead returns a Standing, as JSON in
+// Duplicated.Notes. Release 1.3 does neither.
 type Progress struct {
 	Slots            key.Slots
 	History, Version uint64
+}
+
+// Standing is what a receiving shard knows about a sending one.
+type Standing struct {
+	// Received is the highest version that a Progress has reported for the sender's history and slots.
+	Received uint64
+	// Backlog is that of the opposite duplication.
+	Backlog
+}
+
+// Backlog says whether a duplication is further behind than tombstones last.
+type Backlog struct {
+	// Late is set if deletes of that age may be undelivered.
+	Late bool
+	// OldCopy is set if a full copy began that long ago, and the duplication has not caught up since.
+	OldCopy bool
 }
 
 // Rules is Table.DuplicateRules.

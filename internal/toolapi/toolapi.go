@@ -46,7 +46,7 @@ type Table interface {
 	Duplicate(ctx context.Context, slot uint16, sender uint64, changes *kv.Duplicate) (Duplicated, error)
 	// DuplicateChecked is Duplicate, after which the shard looks for leftovers. The result's Hidden says whether it has
 	// found one. If Next is not empty, the check must continue there. Servers of release 1.3 find none.
-	DuplicateChecked(ctx context.Context, changes *kv.Duplicate, check Leftovers) (Duplicated, error)
+	DuplicateChecked(ctx context.Context, changes *kv.Duplicate, check Check) (Duplicated, error)
 	// DuplicateNotes reads the notes on duplicated transactions whose names are in [from, to), from the shard that stores
 	// the slot; see txn.Arrivals. The result's Next is the name at which to continue.
 	DuplicateNotes(ctx context.Context, slot uint16, from, to []byte) (Duplicated, error)

@@ -62,6 +62,9 @@ type cursor struct {
 	First bool `json:",omitempty"`
 	// Had is the version up to which the destination had received all changes before the current copy.
 	Had uint64 `json:",omitempty"`
+	// BeyondMS, if not 0, is the time since which full copies have sent records that At has yet to reach. Beyond is
+	// the shard's version when the last copy ended. See opposite.go.
+	BeyondMS, Beyond uint64 `json:",omitempty"`
 	origins
 }
 
@@ -81,7 +84,7 @@ func (c *cursor) anew() cursor {
 	return cursor{
 		Anew: true, At: c.At, Recovered: c.Recovered, RestampedMS: c.RestampedMS, Former: cmp.Or(c.Table, c.Former),
 		Metas: c.Metas, Given: c.Given, Cluster: c.Cluster, Filtered: c.Filtered, OwedMS: cmp.Or(c.OwedMS, c.UntilMS),
-		Places: c.Places, First: c.First, Had: c.delivered(), origins: c.origins,
+		Places: c.Places, First: c.First, Had: c.delivered(), BeyondMS: c.BeyondMS, origins: c.origins,
 	}
 }
 
@@ -104,7 +107,7 @@ func (c *cursor) meet(places []toolapi.Duplicated) {
 			c.distrust()
 		}
 		c.Former, c.First = table, true
-		c.Places = nil
+		c.Places, c.BeyondMS = nil, 0
 	}
 	for _, d := range places {
 		if p := c.placeOf(d.Slots.From); p != nil && p.History != d.History {

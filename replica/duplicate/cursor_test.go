@@ -36,7 +36,8 @@ func TestOrderOfTheBeginning(t *testing.T) {
 			return nil
 		}
 		w.run(0)
-		require.Equal(t, []string{"barrier", "load", "noted", "changes", "noted", "part", "noted"}, calls[:7])
+		require.Equal(t, []string{"barrier", "load", "noted", "changes", "noted", "part", "changes", "noted"},
+			calls[:8])
 	})
 }
 

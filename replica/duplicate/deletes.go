@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
-	"time"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
@@ -31,9 +30,7 @@ var (
 )
 
 // isLate reports whether the destination may lack deletes whose tombstones have expired.
-func (s *sending) isLate() bool {
-	return s.cursor.OwedMS != 0 && s.runner.now().Sub(time.UnixMilli(int64(s.cursor.OwedMS))) > maxOwed
-}
+func (s *sending) isLate() bool { return outlastsTombstones(s.cursor.OwedMS, s.runner.now()) }
 
 // checkCopy returns an error if a full copy would miss deletes, or send records that a filter had excluded.
 //

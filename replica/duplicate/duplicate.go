@@ -72,7 +72,7 @@ type remote interface {
 	// Otherwise it returns 0.
 	Successor(ctx context.Context, model setting.Model) (uint64, error)
 	Duplicate(ctx context.Context, slot uint16, sender uint64, changes *kv.Duplicate) (toolapi.Duplicated, error)
-	DuplicateChecked(ctx context.Context, changes *kv.Duplicate, check toolapi.Leftovers) (toolapi.Duplicated, error)
+	DuplicateChecked(ctx context.Context, changes *kv.Duplicate, check toolapi.Check) (toolapi.Duplicated, error)
 	DuplicateRules(ctx context.Context, slot uint16, rules, from []byte) (toolapi.Duplicated, error)
 	DuplicateToPegasus(ctx context.Context, clusterID int8, changes []feed.Change) error
 	Partitions(ctx context.Context) (int, error)

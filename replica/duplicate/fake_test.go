@@ -244,7 +244,7 @@ func (w *world) Duplicate(_ context.Context, slot uint16, _ uint64, d *kv.Duplic
 	})
 }
 
-func (*world) DuplicateChecked(context.Context, *kv.Duplicate, toolapi.Leftovers) (toolapi.Duplicated, error) {
+func (*world) DuplicateChecked(context.Context, *kv.Duplicate, toolapi.Check) (toolapi.Duplicated, error) {
 	panic("withoutLeftovers replaces this method")
 }
 
@@ -252,7 +252,7 @@ func (*world) DuplicateChecked(context.Context, *kv.Duplicate, toolapi.Leftovers
 type withoutLeftovers struct{ remote }
 
 func (r withoutLeftovers) DuplicateChecked(
-	ctx context.Context, d *kv.Duplicate, _ toolapi.Leftovers,
+	ctx context.Context, d *kv.Duplicate, _ toolapi.Check,
 ) (toolapi.Duplicated, error) {
 	return r.Duplicate(ctx, uint16(d.Slots.From), d.Table, d)
 }

@@ -2,7 +2,6 @@ package duplicate
 
 import (
 	"context"
-	"encoding/binary"
 
 	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/feed"
@@ -51,25 +50,13 @@ func (s *sending) remoteShards(ctx context.Context) ([]remoteShard, error) {
 			}
 			all[i].Known = max(d.Known, stored)
 		}
-		var err error
-		if all[i].Received, err = s.receivedBy(ctx, &d); err != nil {
-			return nil, err
+		if s.cursor.Had > 0 {
+			standing, err := s.standingAt(ctx, &d)
+			if err != nil {
+				return nil, err
+			}
+			all[i].Received = standing.Received
 		}
 	}
 	return all, nil
-}
-
-// receivedBy asks a shard of the destination for the progress that it has stored for this shard. It returns 0 if that
-// is unknown.
-func (s *sending) receivedBy(ctx context.Context, d *toolapi.Duplicated) (uint64, error) {
-	if s.cursor.Had == 0 {
-		return 0, nil
-	}
-	empty := s.emptyPage(d.Slots)
-	query := toolapi.Progress{Slots: s.Source.Slots(), History: s.cursor.At.History}
-	reply, err := s.to.DuplicateChecked(ctx, &empty, toolapi.Leftovers{Progress: &query})
-	if err != nil || len(reply.Notes) != 8 {
-		return 0, err
-	}
-	return binary.BigEndian.Uint64(reply.Notes), nil
 }

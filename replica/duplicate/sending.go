@@ -44,6 +44,7 @@ type sending struct {
 
 	settledAt   time.Time // of the last report, see track.go
 	announcedAt time.Time // of the last report or announcement, see receipts.go
+	comparedAt  time.Time // of the last check that has passed, see opposite.go
 	receiptsMS  uint64    // when the last copy of the stored receipts began
 
 	mu     sync.Mutex
@@ -268,7 +269,7 @@ func (s *sending) begin(ctx context.Context) error {
 		}
 	}
 	next.Filtered, next.OwedMS = s.cursor.Filtered, s.cursor.OwedMS
-	next.First = s.cursor.First
+	next.First, next.BeyondMS = s.cursor.First, cmp.Or(s.cursor.BeyondMS, now.UntilMS)
 	next.origins = s.cursor.origins
 	if !next.Recovered {
 		next.Had = s.cursor.Had
@@ -285,6 +286,9 @@ func (s *sending) begin(ctx context.Context) error {
 // end, so a new leader may send some parts again.
 func (s *sending) copy(ctx context.Context) error {
 	if err := s.checkCopy(); err != nil {
+		return err
+	}
+	if err := s.checkOpposite(ctx); err != nil {
 		return err
 	}
 	if err := s.announce(ctx); err != nil {
@@ -305,16 +309,29 @@ func (s *sending) copy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.cursor.From, s.doubts = part.To, false
+	s.doubts = false
 	if part.Last {
-		s.cursor.Copying, s.cursor.Recovered, s.cursor.From = false, false, nil
-		s.cursor.OwedMS, s.cursor.Had = 0, 0
-		s.cursor.First = false
+		return s.endCopy(ctx)
 	}
-	if part.Last || s.runner.now().Sub(s.notedAt) > noteEvery {
+	s.cursor.From = part.To
+	if s.runner.now().Sub(s.notedAt) > noteEvery {
 		return s.note(ctx)
 	}
 	return nil
+}
+
+// endCopy stores that the last part of a copy has been delivered.
+func (s *sending) endCopy(ctx context.Context) error {
+	newest, err := s.Source.ChangesAfter(feed.Position{}, 0)
+	if err != nil {
+		return err
+	}
+	c := &s.cursor
+	c.Copying, c.From = false, nil
+	c.Recovered, c.First = false, false
+	c.OwedMS, c.Had = 0, 0
+	c.Beyond = newest.At.Version
+	return s.note(ctx)
 }
 
 // follow sends the next page of the change feed, or waits if there is none. It returns an errAnew
@@ -364,7 +381,8 @@ func (s *sending) follow(ctx context.Context) error {
 		s.cursor.UntilMS = max(s.cursor.UntilMS, now)
 	}
 	s.news = s.news || !caughtUp
-	if age := s.runner.now().Sub(s.notedAt); s.news && age > noteEvery || age > idleNote {
+	passed := s.cursor.passCopies()
+	if age := s.runner.now().Sub(s.notedAt); passed || s.news && age > noteEvery || age > idleNote {
 		if err := s.note(ctx); err != nil {
 			return err
 		}
@@ -426,7 +444,7 @@ func (s *sending) watch(ctx context.Context) error {
 type request struct {
 	to toolapi.Duplicated
 	kv.Duplicate
-	check toolapi.Leftovers // To is empty if there is nothing to search
+	check toolapi.Check // To is empty if there is nothing to search
 }
 
 // send gives the changes of a page to the shards that take them over. part says that it is that of a

@@ -33,9 +33,9 @@ func (in *Receiver) DuplicateRules(
 func (in *Receiver) DuplicateChecked(
 	who *auth.Caller, table int32, slot uint16, w *kv.Duplicate, check []byte, done func(Duplicated, error),
 ) {
-	var l toolapi.Leftovers
+	var l toolapi.Check
 	if err := json.Unmarshal(check, &l); err != nil {
-		done(Duplicated{}, fmt.Errorf("%w: malformed check for leftovers: %w", kv.ErrInvalid, err))
+		done(Duplicated{}, fmt.Errorf("%w: malformed check: %w", kv.ErrInvalid, err))
 		return
 	}
 	if l.Progress != nil {

@@ -1,19 +1,21 @@
 package inbound
 
 import (
-	"encoding/binary"
+	"encoding/json"
 	"fmt"
+	"time"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/duplicate"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/shard"
 )
 
 // duplicateWithProgress applies w as Duplicate does, and then stores the sender's progress. If p has no version, it
-// only returns the stored one.
+// only returns a toolapi.Standing.
 func (in *Receiver) duplicateWithProgress(
 	who *auth.Caller, table int32, slot uint16, w *kv.Duplicate, p toolapi.Progress, done func(Duplicated, error),
 ) {
@@ -24,7 +26,15 @@ func (in *Receiver) duplicateWithProgress(
 	if p.Version == 0 {
 		in.inspect(who, acl.Write, table, slot, done, func(r *host.Replica, out *Duplicated) error {
 			version, err := r.Received(w.Table, p.History, p.Slots)
-			out.Notes = binary.BigEndian.AppendUint64(nil, version)
+			if err != nil {
+				return err
+			}
+			now := time.UnixMilli(int64(out.NowMS))
+			backlog, err := duplicate.Backlog(r.Shard, r.Table().Settings.Duplicates, w.Table, now)
+			if err != nil {
+				return err
+			}
+			out.Notes, err = json.Marshal(toolapi.Standing{Received: version, Backlog: backlog})
 			return err
 		})
 		return

@@ -1,7 +1,6 @@
 package inbound_test
 
 import (
-	"encoding/binary"
 	"encoding/json"
 	"testing"
 	"time"
@@ -18,7 +17,7 @@ import (
 func TestProgressIsStoredOnlyWithItsPageAndForItsShard(t *testing.T) {
 	n := node(t, gatetest.Options{})
 	send := func(user string, w *kv.Duplicate, p toolapi.Progress) (notes []byte, _ error) {
-		check, err := json.Marshal(toolapi.Leftovers{Progress: &p})
+		check, err := json.Marshal(toolapi.Check{Progress: &p})
 		require.NoError(t, err)
 		done := make(chan error, 1)
 		n.Inbound.DuplicateChecked(gatetest.User(user), gatetest.Table, 0, w, check, func(d inbound.Duplicated, err error) {
@@ -36,7 +35,9 @@ func TestProgressIsStoredOnlyWithItsPageAndForItsShard(t *testing.T) {
 		empty := &kv.Duplicate{Table: sender, Slots: key.AllSlots}
 		notes, err := send("dan", empty, toolapi.Progress{Slots: slots, History: history})
 		require.NoError(t, err)
-		return int(binary.BigEndian.Uint64(notes))
+		var standing toolapi.Standing
+		require.NoError(t, json.Unmarshal(notes, &standing))
+		return int(standing.Received)
 	}
 	lower, upper := key.PartitionSlots(0, 2), key.PartitionSlots(1, 2)
 	require.NoError(t, report("dan", time.Now(), key.AllSlots, 10))

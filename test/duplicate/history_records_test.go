@@ -385,6 +385,7 @@ func (h *history) checkStop(d *duplication, reason string) error {
 		"was wiped or truncated earlier":   d.followed == 0 && h.wiped,
 		"before the duplication was added": len(d.holder().records) > 0,
 		"may lack deletes":                 h.skipped >= day || replaced,
+		"has interrupted a full copy":      h.skipped >= day,
 		"the removed filter had excluded":  d.filterRemoved > 0,
 		"has passed to another table":      replaced,
 		"now points to cluster":            d.installs != d.from.site.other.installs,

@@ -1,11 +1,15 @@
 package duplicate
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/test/cluster"
 )
 
@@ -136,4 +140,82 @@ func TestNewDuplicationSendsWhatAnEarlierOneHadDelivered(t *testing.T) {
 		b.duplicateTo(a, "")
 		awaitAgreement(a, b, sent...)
 	})
+}
+
+// beginLongCopy makes a send a full copy of several parts, and waits until a record has arrived at b. It returns the
+// keys of all records, and the key of that one.
+func beginLongCopy(t *testing.T, a, b *site) (keys []string, arrived string) {
+	a.pause()
+	value := bytes.Repeat([]byte("x"), 600<<10)
+	for i := range 10 {
+		keys = append(keys, fmt.Sprint("large", i))
+		require.NoError(t, a.client.Table(table).Set(t.Context(), []byte(keys[i]), []byte(keys[i]), value))
+	}
+	pass(16*time.Hour, a, b)
+	b.Disk(b.Replicas()[0]).DelaySyncs(func(string) { time.Sleep(time.Second) })
+	a.run("dup resume %s", table)
+	b.Eventually("a record has arrived", func() (err error) {
+		for _, arrived = range keys {
+			if _, err = b.client.Table(table).Get(t.Context(), []byte(arrived), []byte(arrived)); err == nil {
+				break
+			}
+		}
+		return err
+	})
+	return keys, arrived
+}
+
+func TestCopyThatALongOutageInterruptsStopsBothDirections(t *testing.T) {
+	withPair(t, func(t *testing.T, a, b *site) {
+		keys, arrived := beginLongCopy(t, a, b)
+		a.Stop(a.Replicas()[0])
+		b.Disk(b.Replicas()[0]).DelaySyncs(nil)
+		b.remove(arrived)
+		pass(2*day, a, b)
+		time.Sleep(requestTime)
+		a.Restart(a.Replicas()[0])
+		for _, s := range []*site{a, b} {
+			s.awaitOutput("dup ls", "has interrupted a full copy")
+		}
+		time.Sleep(time.Minute)
+		_, err := b.client.Table(table).Get(t.Context(), []byte(arrived), []byte(arrived))
+		require.ErrorIs(t, err, client.ErrNotFound)
+
+		a.run("dup rm %s", table)
+		b.run("dup rm %s", table)
+		b.run("table drop %s", table)
+		a.duplicateTo(b, "")
+		a.awaitDelivery()
+		b.awaitRecords(table, keys...)
+	})
+}
+
+func TestCopyContinuesAfterAShortOutageOrAOneSidedPause(t *testing.T) {
+	for name, interrupt := range map[string]func(a, b *site, meanwhile func()){
+		"outage": func(a, b *site, meanwhile func()) {
+			a.Stop(a.Replicas()[0])
+			meanwhile()
+			pass(16*time.Hour, a, b)
+			time.Sleep(requestTime)
+			a.Restart(a.Replicas()[0])
+		},
+		"pause": func(a, b *site, meanwhile func()) {
+			a.pause()
+			meanwhile()
+			b.awaitDelivery()
+			pass(2*day, a, b)
+			a.run("dup resume %s", table)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withPair(t, func(t *testing.T, a, b *site) {
+				keys, arrived := beginLongCopy(t, a, b)
+				interrupt(a, b, func() {
+					b.Disk(b.Replicas()[0]).DelaySyncs(nil)
+					b.remove(arrived)
+				})
+				awaitAgreement(a, b, slices.DeleteFunc(keys, func(k string) bool { return k == arrived })...)
+			})
+		})
+	}
 }

@@ -1,0 +1,91 @@
+package duplicate
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/arionkv/arion/internal/toolapi"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// A full copy delivers records beyond the version for which its cursor vouches. If the receiver deletes one of them,
+// only the tombstone tells it from a record that has yet to arrive. Once an outage has outlasted such tombstones, the
+// copy would bring the record back, and the opposite duplication would miss its delete.
+//
+// Both duplications therefore stop if one has an old copy while the other is late. Neither condition alone does harm.
+
+var errCopyInterrupted = stopped("an outage of about a day has interrupted a full copy between the two tables, so "+
+	"records that were deleted since cannot be told from undelivered ones; %s", copyAfresh)
+
+// compareEvery is how often a copy asks for the opposite duplication's backlog. It is within the margin of maxOwed.
+const compareEvery = time.Minute
+
+// outlastsTombstones reports whether deletes made at ms may have been forgotten. It is false if ms is 0.
+func outlastsTombstones(ms uint64, now time.Time) bool {
+	return ms != 0 && now.Sub(time.UnixMilli(int64(ms))) > maxOwed
+}
+
+func (c *cursor) backlog(now time.Time) toolapi.Backlog {
+	return toolapi.Backlog{
+		Late:    outlastsTombstones(cmp.Or(c.OwedMS, c.UntilMS), now),
+		OldCopy: outlastsTombstones(c.BeyondMS, now),
+	}
+}
+
+// passCopies clears BeyondMS once the feed has been sent as far as the copies went. It reports whether it did so.
+func (c *cursor) passCopies() bool {
+	if c.BeyondMS == 0 || c.At.Version < c.Beyond {
+		return false
+	}
+	c.BeyondMS, c.Beyond = 0, 0
+	return true
+}
+
+// Backlog describes a shard's duplication to the table with the given number, if there is one. It uses the stored
+// cursor, because the sender may not have started yet.
+func Backlog(s CursorStore, all []setting.Duplication, table uint64, now time.Time) (toolapi.Backlog, error) {
+	for _, d := range all {
+		stored, err := s.Sent(d.ID)
+		if c := decodeCursor(stored); err != nil || cmp.Or(c.Table, c.Former) == table {
+			return c.backlog(now), err
+		}
+	}
+	return toolapi.Backlog{}, nil
+}
+
+// checkOpposite returns errCopyInterrupted if the copy must not continue.
+func (s *sending) checkOpposite(ctx context.Context) error {
+	now := s.runner.now()
+	own := s.cursor.backlog(now)
+	if own == (toolapi.Backlog{}) || s.To.ToPegasus() || now.Sub(s.comparedAt) < compareEvery {
+		return nil
+	}
+	if err := s.ask(ctx); err != nil {
+		return err
+	}
+	for _, d := range s.places {
+		other, err := s.standingAt(ctx, &d)
+		if err != nil {
+			s.places = nil // the shard may have split
+			return err
+		}
+		if (own.OldCopy && other.Late) || (own.Late && other.OldCopy) {
+			return errCopyInterrupted
+		}
+	}
+	s.comparedAt = now
+	return nil
+}
+
+// standingAt asks a shard of the destination about this shard. Release 1.3 gives the zero value.
+func (s *sending) standingAt(ctx context.Context, d *toolapi.Duplicated) (standing toolapi.Standing, _ error) {
+	empty := s.emptyPage(d.Slots)
+	query := toolapi.Progress{Slots: s.Source.Slots(), History: s.cursor.At.History}
+	reply, err := s.to.DuplicateChecked(ctx, &empty, toolapi.Check{Progress: &query})
+	if err == nil && len(reply.Notes) > 0 {
+		err = json.Unmarshal(reply.Notes, &standing)
+	}
+	return standing, err
+}
