@@ -4,10 +4,17 @@ RANKING.stopWords.forEach((word) => stopwords.add(word));
 
 const KNOWN_STEMS = Object.keys(RANKING.pageWeights);
 
-// expand returns a stem that occurs in the manual. Any other stem stands for the words that contain it, so that a part
-// of a name such as arion_replica_stored_bytes finds that name.
+// People abbreviate, so a stem also finds the words that begin with it, with this share of their weight.
+const COMPLETION_SHARE = 0.5;
+
+// expand returns the stems that a stem stands for, each with the share of its weight that counts. A stem that does not
+// occur in the manual stands for the words that contain it, so a part of arion_replica_stored_bytes finds that name.
 function expand(stem) {
-  return Object.hasOwn(RANKING.pageWeights, stem) ? [stem] : KNOWN_STEMS.filter((known) => known.includes(stem));
+  if (!Object.hasOwn(RANKING.pageWeights, stem)) {
+    return KNOWN_STEMS.filter((known) => known.includes(stem)).map((known) => [known, 1]);
+  }
+  const completions = KNOWN_STEMS.filter((known) => known.startsWith(stem));
+  return completions.map((known) => [known, known === stem ? 1 : COMPLETION_SHARE]);
 }
 
 // scores adds up the weights of the stems, for each page or section that contains any of them.
@@ -15,8 +22,10 @@ function scores(weights, stems) {
   const totals = new Map();
   for (const stem of stems) {
     const best = new Map();
-    for (const [index, weight] of expand(stem).flatMap((known) => Object.entries(weights[known] ?? {}))) {
-      best.set(Number(index), Math.max(weight, best.get(Number(index)) ?? 0));
+    for (const [known, share] of expand(stem)) {
+      for (const [index, weight] of Object.entries(weights[known] ?? {})) {
+        best.set(Number(index), Math.max(share * weight, best.get(Number(index)) ?? 0));
+      }
     }
     best.forEach((weight, index) => totals.set(index, weight + (totals.get(index) ?? 0)));
   }
