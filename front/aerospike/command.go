@@ -203,6 +203,7 @@ func (s *session) runFor(m *aerospike.Message, commands []*command, now time.Tim
 // run executes commands and returns when each has an answer. Those that are led elsewhere are forwarded,
 // and wait for a leader until the timeout has passed.
 func (s *session) run(commands []*command, now time.Time, timeout time.Duration) {
+	s.bindToTables(commands, now, timeout)
 	s.enter(commands, now, timeout)
 	s.running.Wait()
 	if left := unanswered(commands); len(left) > 0 {
@@ -211,6 +212,7 @@ func (s *session) run(commands []*command, now time.Time, timeout time.Duration)
 			s.conclude(c)
 		}
 	}
+	s.noteMonitors(commands)
 	s.deleteInAnySet(commands, timeout)
 	s.renew(commands)
 }
@@ -285,14 +287,18 @@ func (s *session) enter(commands []*command, now time.Time, timeout time.Duratio
 		}
 		c.refusal = nil
 		s.running.Add(1)
+		r := c.gateRequest()
+		if c.txn != nil {
+			c.txn.reached = r.Table
+		}
 		if c.writes() || c.txn != nil || len(commands) == 1 {
-			c.pass.Enter(c.gateRequest(), now)
+			c.pass.Enter(r, now)
 			continue
 		}
 		if burst == nil {
 			burst = gate.NewBurst(now)
 		}
-		burst.Enter(&c.pass, c.gateRequest())
+		burst.Enter(&c.pass, r)
 	}
 	if burst != nil {
 		burst.Answer()
@@ -330,6 +336,15 @@ func (c *command) gateRequest() gate.Request {
 		if c.verifies() {    // the first step of a commit, which returns no bins
 			r.Stage = gate.Free
 		}
+	}
+	switch t := c.txn; {
+	case t == nil:
+	case t.probes:
+		r.Stage = gate.Free
+	case c.ignoresName():
+		r.Table, r.Named = t.table, nil
+	case t.table != 0 && t.table != r.Table:
+		r.Table = 0 // see forwardStep
 	}
 	return r
 }

@@ -1,6 +1,7 @@
 package aerospike
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/route"
 )
@@ -54,15 +56,40 @@ func (s *session) forwardCommand(c *command, size int64, until time.Time) {
 		return
 	}
 	defer s.front.budget.Add(-cost)
-	c.refusal = s.hop(c.gateRequest(), until, c)
+	if c.txn != nil {
+		c.refusal = s.forwardStep(c, until)
+	} else {
+		c.refusal = s.hop(c.gateRequest(), until, c)
+	}
+}
+
+// forwardStep is like hop for a command of a transaction. If the command is bound to a table that has lost its name,
+// it gets the same answer as if the monitor were missing.
+func (s *session) forwardStep(c *command, until time.Time) error {
+	call := s.callFor(c.gateRequest(), until, c)
+	defer call.Release()
+	call.OnlyTable(cmp.Or(c.txn.table, s.pinned))
+	err := s.front.forward(context.Background(), call)
+	switch {
+	case err == nil:
+		c.txn.reached = call.TableID()
+	case route.IsReplaced(err) && s.pinned == 0:
+		c.refuse(txn.Expired)
+	}
+	return err
 }
 
 // hop has the router forward a request to the table that the client has named.
 func (s *session) hop(r gate.Request, until time.Time, c gate.Caller) error {
 	r.Table = 0
-	call := s.front.o.Router.CallFor(r, c)
+	call := s.callFor(r, until, c)
 	defer call.Release()
 	call.OnlyTable(s.pinned)
-	call.Until, call.Stopped = until, s.stopping.Load
 	return s.front.forward(context.Background(), call)
+}
+
+func (s *session) callFor(r gate.Request, until time.Time, c gate.Caller) *route.Call {
+	call := s.front.o.Router.CallFor(r, c)
+	call.Until, call.Stopped = until, s.stopping.Load
+	return call
 }

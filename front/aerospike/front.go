@@ -118,6 +118,8 @@ type Front struct {
 	jobs     jobs
 	resolver *resolver
 
+	txnTables txnTables
+
 	plans     plans
 	functions functions
 	texts     textCache

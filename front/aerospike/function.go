@@ -245,6 +245,9 @@ func (s *session) step(c *command, m aerospike.Message, adjust func(*command)) {
 	if code := plain.read(c.digest, nil); code != aerospike.OK {
 		plain.refuse(code)
 	} else {
+		if plain.txn != nil && c.txn != nil {
+			plain.txn.table = c.txn.table
+		}
 		adjust(plain)
 		s.enter([]*command{plain}, time.Now(), 0)
 		if s.running.Wait(); gate.Elsewhere(plain.refusal) {

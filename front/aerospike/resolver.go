@@ -88,7 +88,7 @@ func (r *resolver) resolveLocks(o inventory.Overdue) {
 	for id := range o.Locks {
 		ids, fences = append(ids, id), append(fences, roll{aerospike.MonitorDigest(id), aerospike.Info4RollBack, 0})
 	}
-	for i, code := range r.send(o.Table, fences) {
+	for i, code := range r.send(o.TableID, fences) {
 		switch id := ids[i]; code {
 		case txn.Committed:
 			rolls = appendRolls(rolls, o.Locks[id], aerospike.Info4RollForward, id)
@@ -96,7 +96,7 @@ func (r *resolver) resolveLocks(o inventory.Overdue) {
 			rolls = appendRolls(rolls, o.Locks[id], aerospike.Info4RollBack, id)
 		}
 	}
-	r.send(o.Table, rolls)
+	r.send(o.TableID, rolls)
 }
 
 // resolveMonitors fences the open monitors, and retires the committed ones whose records can all be
@@ -109,13 +109,13 @@ func (r *resolver) resolveMonitors(o inventory.Overdue) {
 			continue
 		}
 		records := slices.Collect(slices.Chunk(m.Digests, aerospike.DigestLen))
-		codes := r.send(o.Table, appendRolls(nil, records, aerospike.Info4RollForward, m.ID))
+		codes := r.send(o.TableID, appendRolls(nil, records, aerospike.Info4RollForward, m.ID))
 		if slices.ContainsFunc(codes, func(code uint8) bool { return code != aerospike.OK }) {
 			break // a shard is away: to wait for it once per monitor would hold up the locks of others
 		}
 		ends = append(ends, roll{digest[:], aerospike.Info4RollForward, 0})
 	}
-	r.send(o.Table, ends)
+	r.send(o.TableID, ends)
 }
 
 func appendRolls(dst []roll, digests [][]byte, direction byte, id uint64) []roll {
@@ -125,8 +125,8 @@ func appendRolls(dst []roll, digests [][]byte, direction byte, id uint64) []roll
 	return dst
 }
 
-// send returns a result code for each roll.
-func (r *resolver) send(table string, rolls []roll) (codes []uint8) {
+// send returns a result code for each roll. It selects the table by id, because a swap can reassign its name.
+func (r *resolver) send(table int32, rolls []roll) (codes []uint8) {
 	f := r.worker.front
 	for part := range slices.Chunk(rolls, rowsAtOnce) {
 		commands := make([]*command, len(part))
@@ -145,10 +145,9 @@ func (r *resolver) send(table string, rolls []roll) (codes []uint8) {
 
 // command builds the command for a roll. During shutdown it is refused in advance, so that close
 // does not wait for the remaining rolls to be executed.
-func (r *resolver) command(table string, what roll) *command {
+func (r *resolver) command(table int32, what roll) *command {
 	c := r.worker.front.newCommand(r.worker)
 	c.request = aerospike.Message{Info2: aerospike.Info2Write, Info4: what.direction}
-	c.request.AddField(aerospike.FieldNamespace, []byte(table))
 	c.request.AddTxn(aerospike.Txn{ID: what.id})
 	if what.id == 0 {
 		c.request.AddField(aerospike.FieldSet, []byte(aerospike.MonitorSet))
@@ -157,6 +156,8 @@ func (r *resolver) command(table string, what roll) *command {
 		c.refuse(code)
 	} else if r.worker.stopping.Load() {
 		c.refuse(aerospike.Unavailable)
+	} else {
+		c.txn.table = table
 	}
 	return c
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/aerospike"
@@ -26,6 +27,7 @@ func scriptedLeader(s *server, result uint8) (heard func() []string) {
 		what := map[byte]string{aerospike.Info4RollForward: "forward", aerospike.Info4RollBack: "back"}[c.request.Info4]
 		step := strings.TrimSpace(what + " " + string(c.set))
 		rows <- step
+		assert.NotEqual(s.t, route.Named(gatetest.TableName), call.Table, "a swap can reassign the name")
 		c.refuse(aerospike.OK)
 		if first.CompareAndSwap(nil, step); first.Load() == step {
 			c.refuse(result)
@@ -44,7 +46,7 @@ const fence, retire = "back " + aerospike.MonitorSet, "forward " + aerospike.Mon
 
 func TestLocksAreRolledOnlyByADecision(t *testing.T) {
 	t.Parallel()
-	s, o := serve(t, gatetest.Options{Follows: true}), inventory.Overdue{Table: gatetest.TableName}
+	s, o := serve(t, gatetest.Options{Follows: true}), inventory.Overdue{TableID: gatetest.Table}
 	o.Locks = map[uint64][][]byte{7: {[]byte(digestOf("s", 1)), []byte(digestOf("s", 2))}}
 	for result, want := range map[uint8][]string{
 		txn.Committed:         {fence, "forward", "forward"},
@@ -63,7 +65,7 @@ func TestLocksAreRolledOnlyByADecision(t *testing.T) {
 // A lock that outlived its committed monitor would be rolled back.
 func TestMonitorIsRetiredOnlyAfterAllItsLocks(t *testing.T) {
 	t.Parallel()
-	s, o := serve(t, gatetest.Options{Follows: true}), inventory.Overdue{Table: gatetest.TableName}
+	s, o := serve(t, gatetest.Options{Follows: true}), inventory.Overdue{TableID: gatetest.Table}
 	o.Monitors = map[[kv.DigestLen]byte]txn.Monitor{{1}: {State: txn.StateCommitted, ID: 7, Digests: []byte(digestOf("s", 1) + digestOf("s", 2))}}
 	for result, want := range map[uint8][]string{
 		aerospike.OK:         {"forward", "forward", retire},

@@ -28,7 +28,8 @@ func TestTheEndOfATransactionPassesThrottles(t *testing.T) {
 		c.expect(aerospike.OK, commit(a))
 		c.expect(aerospike.OK, rolling(a, aerospike.Info4RollForward).in(one))
 		c.expect(aerospike.OK, remove(aerospike.MonitorSet, a))
-		require.Equal(t, []uint8{aerospike.OK}, s.resolver.send(gatetest.TableName, []roll{{[]byte(digestOf("s", b)), aerospike.Info4RollBack, two.ID}}))
+		rolls := []roll{{[]byte(digestOf("s", b)), aerospike.Info4RollBack, two.ID}}
+		require.Equal(t, []uint8{aerospike.OK}, s.resolver.send(gatetest.Table, rolls))
 		leader.Set("replica.write_throttling_by_size", "")
 		leader.Set("replica.read_throttling_by_size", "")
 		require.Equal(t, 10, number(c.call(get("s", a))))

@@ -23,6 +23,10 @@ type txnPart struct {
 	step kv.TxnStep
 	get  kv.TxnGet
 	told aerospike.Txn // in the answer
+
+	table   int32 // the id of the only table that the command may use, or 0; see txntable.go
+	reached int32 // the id of the table that has answered
+	probes  bool  // the step is the server's search for a monitor, which is not charged to the client
 }
 
 const rollBits = aerospike.Info4RollForward | aerospike.Info4RollBack

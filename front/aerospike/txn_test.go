@@ -71,6 +71,24 @@ func TestTransactionThroughAFollower(t *testing.T) {
 	require.ElementsMatch(t, []int{0, 11, 2}, follower.dial("root").numbers(scan("")))
 }
 
+// The monitor is opened through another server, so the follower has to look for it.
+func TestStepsNeedTheMonitorInTheirTable(t *testing.T) {
+	leader, follower := pair(t)
+	follower.register()
+	root, c := leader.dial("root"), follower.dial("ada")
+	root.fill(3)
+	x := root.lock(1)
+	stray := aerospike.Txn{ID: 2, Deadline: x.Deadline}
+	c.expect(txn.Expired, add("s", 2, 1).in(stray))
+	c.expect(txn.Expired, about("s", 2).calling("peek").in(stray))
+	c.expect(txn.Expired, rolling(2, aerospike.Info4RollForward).in(stray))
+	c.expect(aerospike.OK, rolling(2, aerospike.Info4RollBack).in(stray))
+
+	root.expect(aerospike.OK, commit(1))
+	c.expect(aerospike.OK, rolling(1, aerospike.Info4RollForward).in(x))
+	require.ElementsMatch(t, []int{0, 11, 2}, root.numbers(scan("s")))
+}
+
 func TestMalformedTransactions(t *testing.T) {
 	_, c := alone(t)
 	x := aerospike.Txn{ID: 1}
@@ -94,7 +112,7 @@ func TestMalformedTransactions(t *testing.T) {
 func TestResolverAsksTheMonitor(t *testing.T) {
 	s, c := alone(t)
 	c.fill(5)
-	o := inventory.Overdue{Table: gatetest.TableName}
+	o := inventory.Overdue{TableID: gatetest.Table}
 	o.Locks = map[uint64][][]byte{}
 	for id := 1; id <= 3; id++ {
 		c.lock(id)
@@ -115,7 +133,7 @@ func TestResolverFinishesWhatMonitorsList(t *testing.T) {
 	leader, follower := pair(t)
 	c := leader.dial("root")
 	c.fill(3)
-	o := inventory.Overdue{Table: gatetest.TableName}
+	o := inventory.Overdue{TableID: gatetest.Table}
 	o.Monitors = map[[kv.DigestLen]byte]txn.Monitor{}
 	for id, state := range map[int]txn.State{1: txn.StateCommitted, 2: txn.StateOpen} {
 		x := c.lock(id)

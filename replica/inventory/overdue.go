@@ -11,7 +11,8 @@ import (
 
 // Overdue lists the expired transaction locks and monitors in one shard of a table.
 type Overdue struct {
-	Table string
+	Table   string
+	TableID int32
 	read.Overdue
 }
 
@@ -19,13 +20,13 @@ type Overdue struct {
 // because that would keep idle shards awake, so the result may be stale. If some shards fail, it returns
 // their errors along with the results of the others.
 func (v *Inventory) Overdue() (all []Overdue, err error) {
-	led := map[*host.Replica]string{}
+	led := map[*host.Replica]Overdue{}
 	v.host.Each(func(_, _ int32, r *host.Replica) {
 		if t := r.Table(); t != nil && !t.Dropped && t.Settings.Model == setting.ModelBins && r.Leading() {
-			led[r] = t.Name
+			led[r] = Overdue{Table: t.Name, TableID: t.ID}
 		}
 	})
-	for r, table := range led {
+	for r, o := range led {
 		eng, closed := r.Acquire()
 		if closed != nil {
 			continue
@@ -34,10 +35,11 @@ func (v *Inventory) Overdue() (all []Overdue, err error) {
 		eng.Release()
 		if failure != nil {
 			r.NoteDamage(failure)
-			err = errors.Join(err, fmt.Errorf("table %s: %w", table, failure))
+			err = errors.Join(err, fmt.Errorf("table %s: %w", o.Table, failure))
 		}
 		if len(found.Locks)+len(found.Monitors) > 0 {
-			all = append(all, Overdue{table, found})
+			o.Overdue = found
+			all = append(all, o)
 		}
 	}
 	return all, err

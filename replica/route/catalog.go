@@ -97,8 +97,14 @@ func (rt *Router) RefindTable(ctx context.Context, who *auth.Caller, ref TableRe
 // resolves to a different table than the one it was bound to.
 func IsReplaced(err error) bool { return errors.Is(err, errReplaced) }
 
-// TableID returns the ID of the table that served a successful call.
-func (c *Call) TableID() int32 { return c.state.table.ID }
+// TableID returns the ID of the table that served a successful call. It returns 0 if the call's operand was invalid,
+// so that no table was needed.
+func (c *Call) TableID() int32 {
+	if c.state.table == nil {
+		return 0
+	}
+	return c.state.table.ID
+}
 
 // knownTable is like FindTable, but never waits. It returns nil, nil if fetchTable is needed.
 func (rt *Router) knownTable(who *auth.Caller, ref TableRef, now time.Time) (*Description, error) {

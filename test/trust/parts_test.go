@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv/bins"
 )
 
 func TestPartsAndQuotas(t *testing.T) {
@@ -107,6 +108,14 @@ func (w *world) sets(t *testing.T) {
 func (w *world) transactionsAndFunctions(t *testing.T) {
 	root := w.aerospike(t, w.Replicas()[0], cert.Root)
 	w.until("a record is written", func() bool { return root.Add("test", "cards", digest(1), 1) == aerospike.OK })
+	open := aerospike.Message{Info2: aerospike.Info2Write, TTL: 120, OpCount: 2}
+	open.AddField(aerospike.FieldNamespace, []byte("test"))
+	open.AddField(aerospike.FieldSet, []byte(aerospike.MonitorSet))
+	open.AddField(aerospike.FieldDigest, aerospike.MonitorDigest(7))
+	ops := aerospike.AppendOp(nil, bins.OpWrite, bins.ParticleInteger, aerospike.MonitorBinID, []byte{7: 7})
+	appendDigest := append([]byte("\x92\x01\xb5\x04"), digest(1)...)
+	ops = aerospike.AppendOp(ops, bins.OpCDTModify, bins.ParticleBytes, aerospike.MonitorBinDigests, appendDigest)
+	require.Equal(t, aerospike.OK, root.Call(open, open.Fields, ops)[0].Result)
 	read := aerospike.Message{Info1: aerospike.Info1Read | aerospike.Info1GetAll}
 	read.AddTxn(aerospike.Txn{ID: 7})
 	remove := aerospike.Message{Info2: aerospike.Info2Write | aerospike.Info2Delete}

@@ -114,7 +114,9 @@ func TestTransactionsOverRecords(t *testing.T) {
 		committed.lock("committed", txn.MaxTimeoutSec) // found by way of the monitor
 		committed.lock("unlisted", rawTimeoutSec)      // finds the monitor
 		require.Equal(t, aerospike.OK, committed.commit())
+		orphan.open("orphan")
 		orphan.lock("orphan", rawTimeoutSec)
+		orphan.deleteMonitor()
 		for name, want := range map[string]int64{"open": 1, "committed": 2, "unlisted": 2, "orphan": 1} {
 			c.Eventually("release of "+name, func() error { return countUp(b, name) })
 			requireCount(t, b, name, want)
@@ -163,6 +165,12 @@ func (x rawTxn) open(name string) {
 func (x rawTxn) lock(name string, seconds uint32) {
 	in := aerospike.Txn{ID: x.id, Deadline: uint32(time.Now().Unix()-aerospike.ExpiryEpochUnix) + seconds}
 	require.Equal(x.t, aerospike.OK, x.write("s", client.BinName("s", name).Digest, in, 0, client.BinAdd("n", 1)))
+}
+
+func (x rawTxn) deleteMonitor() {
+	m := aerospike.Message{Info2: aerospike.Info2Write | aerospike.Info2Delete, FieldCount: 3}
+	fields := recordFields("test", aerospike.MonitorSet, aerospike.MonitorDigest(x.id))
+	require.Equal(x.t, aerospike.OK, x.conn.Call(m, fields, nil)[0].Result)
 }
 
 func (x rawTxn) commit() uint8 {
