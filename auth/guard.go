@@ -69,6 +69,7 @@ type Caller struct {
 
 	token    string        // hash of the token that proved the name, if one did
 	password string        // hash of the password that did
+	pooled   bool          // the password came from an Aerospike client; see rotate.go
 	number   *uint64       // of the user whose password that was; see acl.NumberOf
 	provider *acl.Provider // that vouches for name and groups, if one does
 	groups   []string
@@ -182,8 +183,8 @@ func (g *Guard) Stranger(c *Caller) bool { return (c == nil || c.name == "") && 
 // tell the caller to try again.
 func (g *Guard) Starting() bool { return g.On() && g.rules() == nil }
 
-// Lapsed reports that the caller's token has expired or was dropped, or that another user has taken the name
-// under which the caller gave a password. The caller has no rights any more, and should be made to log in again.
+// Lapsed reports that the caller's token has expired or was dropped, or that the caller's password was changed or
+// dropped with its user. The caller has no rights any more, and should be made to log in again.
 func (g *Guard) Lapsed(c *Caller) bool {
 	return c != nil && (c.byToken() || c.number != nil) && g.standingOf(c).lapsed
 }

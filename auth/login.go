@@ -24,7 +24,11 @@ func (g *Guard) Password(user, password string, from net.Addr) (*Caller, error) 
 // Credential is like Password, but takes the password in the hashed form that secrets.Credential returns.
 // Aerospike clients send this form.
 func (g *Guard) Credential(user, credential string, from net.Addr) (*Caller, error) {
-	return g.checkInTurn(user, from, func() string { return credential })
+	c, err := g.checkInTurn(user, from, func() string { return credential })
+	if err == nil {
+		c.pooled = true
+	}
+	return c, err
 }
 
 // checkInTurn verifies a user's credential. Hashing is expensive and any client can trigger it, so checks run

@@ -43,6 +43,7 @@ func (g *Guard) Session(user string, session []byte, from net.Addr) (*Caller, er
 	if c.password == "" || !g.Own(c, session) {
 		return nil, secrets.ErrUnproven
 	}
+	c.pooled = true
 	return c, nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/crypto/argon2"
 
 	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/secrets"
 )
 
 // cheapHash is a valid hash of a credential that takes no time to check.
@@ -59,7 +60,6 @@ func TestSessionIsForOneUserServerAndHour(t *testing.T) {
 	})
 }
 
-// A new password leaves connections open. They must not be a way to further ones.
 func TestSessionsEndWithTheirPassword(t *testing.T) {
 	for _, c := range []acl.Change{password("ada", "new"), {Do: acl.DoPassword, User: "ada"}, {Do: acl.DoDropUser, User: "ada"}} {
 		r := with(t, password("ada", "stolen"))
@@ -74,6 +74,38 @@ func TestSessionsEndWithTheirPassword(t *testing.T) {
 		require.False(t, opens(g, "ada", g.NewSession(thief)))
 		require.False(t, opens(g, "ada", g.NewSession(second)))
 	}
+}
+
+func TestOwnChangeSparesOnlyTheClientsAerospikeLogins(t *testing.T) {
+	old, err := secrets.Credential("old")
+	require.NoError(t, err)
+	r := with(t, password("ada", old), password("bob", old))
+	g, here := guardOf(&r), at("10.0.0.1")
+	must := func(c *Caller, err error) *Caller {
+		require.NoError(t, err)
+		return c
+	}
+	set := func(by *Caller, credential string) {
+		changed(t, &r, acl.Change{Do: acl.DoPassword, User: "ada", Hash: g.HashCredential(by, "ada", credential)})
+	}
+	changer, bob := must(g.Credential("ada", old, here)), must(g.Credential("bob", old, here))
+	session := g.NewSession(changer)
+	pooled := must(g.Session("ada", session, here))
+	elsewhere := must(g.Credential("ada", old, at("192.0.2.1")))
+	otherProtocol := must(g.Password("ada", "old", here))
+	set(bob, old)
+	require.False(t, g.Lapsed(elsewhere) || g.Lapsed(otherProtocol), "the password is the same")
+	for _, credential := range []string{"interim", "new"} {
+		set(changer, credential)
+		require.False(t, g.Lapsed(changer) || g.Lapsed(pooled))
+		require.True(t, g.Lapsed(elsewhere) && g.Lapsed(otherProtocol))
+	}
+	require.False(t, opens(g, "ada", session) || opens(g, "ada", g.NewSession(pooled)))
+	renewed := must(g.Credential("ada", "new", here))
+
+	set(bob, "reset")
+	require.True(t, g.Lapsed(changer) && g.Lapsed(pooled) && g.Lapsed(renewed), "another user has set it")
+	require.False(t, g.Lapsed(bob) || g.Lapsed(&Caller{name: "ada"}))
 }
 
 // Or it could be renewed for ever, without the key and beyond the certificate's end.

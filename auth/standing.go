@@ -44,6 +44,9 @@ func (c *Caller) standingUnder(r *acl.Rules) *standing {
 	}
 	s.lapsed = c.expired.Load() || c.token != "" && !slices.Contains(r.Users[c.name].Tokens, c.token) ||
 		c.provider != nil && *c.provider != r.OIDC
+	if c.passwordChanged(r.PasswordOf(c.name)) {
+		s.lapsed = true
+	}
 	if number, exists := acl.NumberOf(r, c.name); exists && c.number != nil && *c.number != number {
 		s.lapsed = true
 	}

@@ -40,11 +40,13 @@ func TestWhatEndsTheRightsOfAnOpenConnection(t *testing.T) {
 		acl.Change
 		left []string // the proofs that still give the right
 	}{
-		{password("ada", "new"), []string{"password", "token", "address"}},
+		{password("ada", "new"), []string{"token", "address"}},
+		{acl.Change{Do: acl.DoPassword, User: "ada"}, []string{"token", "address"}},
+		{password("bob", "new"), []string{"password", "token", "address"}},
 		{acl.Change{Do: acl.DoDropTokens, User: "ada"}, []string{"password", "address"}},
 		{acl.Change{Do: acl.DoFrom, User: "ada"}, []string{"password", "token"}},
 		{acl.Change{Do: acl.DoFrom, User: "bob", From: network("10.0.0.0/24")}, []string{"password", "token"}},
-		{acl.Change{Do: acl.DoAll, Steps: []acl.Change{{Do: acl.DoDropUser, User: "ada"}, grantOf("ada", "app", "t")}}, []string{"password"}},
+		{acl.Change{Do: acl.DoAll, Steps: []acl.Change{{Do: acl.DoDropUser, User: "ada"}, grantOf("ada", "app", "t")}}, nil},
 		{acl.Change{Do: acl.DoRevoke, User: "ada", Role: "app", Tables: "t"}, nil},
 		{acl.Change{Do: acl.DoSetRole, Role: "app", Rights: acl.List}, nil},
 		{acl.Change{Do: acl.DoRoleFrom, Role: "app", From: network("192.0.2.0/24")}, nil},
@@ -103,7 +105,7 @@ func TestLoginEndsWithItsUser(t *testing.T) {
 		}
 		change(create...)
 		earlier := logIn()
-		change(acl.Change{Do: acl.DoPassword, User: "ada", Hash: "another"}, grantOf("bob", "reader", "t"))
+		change(grantOf("bob", "reader", "t"))
 		for _, c := range earlier {
 			require.NoError(t, g.May(c, acl.Read, "t"))
 		}

@@ -2,12 +2,14 @@
 package secrets
 
 import (
+	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"golang.org/x/crypto/argon2"
@@ -80,7 +82,47 @@ func HashPassword(password string) (string, error) {
 func HashCredential(credential string) string {
 	salt := make([]byte, saltLen)
 	rand.Read(salt) // never fails
+	return hashWith(salt, credential)
+}
+
+func hashWith(salt []byte, credential string) string {
 	return encodeHash(salt, argon2.IDKey([]byte(credential), salt, argonPasses, argonMemoryKB, 1, argonKeyLen))
+}
+
+// HashSuccessor is like HashCredential, but derives the salt from the salt of the previous hash and a label, so that
+// Succeeds can recognise the result.
+func HashSuccessor(previous, label, credential string) string {
+	return hashWith(nextSalt(saltOf(previous), label), credential)
+}
+
+// Succeeds reports whether hash results from previous by at most limit calls of HashSuccessor with the given label.
+func Succeeds(hash, previous, label string, limit int) bool {
+	salt, want := saltOf(previous), saltOf(hash)
+	for range limit {
+		salt = nextSalt(salt, label)
+		if bytes.Equal(salt, want) {
+			return true
+		}
+	}
+	return false
+}
+
+func nextSalt(salt []byte, label string) []byte {
+	sum := sha256.Sum256(slices.Concat(salt, []byte(label)))
+	return sum[:saltLen]
+}
+
+// saltOf returns nil if the hash is malformed.
+func saltOf(hash string) []byte {
+	parts := strings.Split(hash, "$")
+	if len(parts) != 6 {
+		return nil
+	}
+	salt, err := base64.RawStdEncoding.DecodeString(parts[4])
+	if err != nil {
+		return nil
+	}
+	return salt
 }
 
 // encodeHash formats a hash in the PHC string format, which includes the hash parameters.
@@ -101,9 +143,9 @@ func Matches(hash, credential string) bool {
 	if _, err := fmt.Sscanf(parts[2]+" "+parts[3], "v=%d m=%d,t=%d,p=1", &version, &memory, &passes); err != nil {
 		return false
 	}
-	salt, err := base64.RawStdEncoding.DecodeString(parts[4])
-	want, err2 := base64.RawStdEncoding.DecodeString(parts[5])
-	if err != nil || err2 != nil || version != argon2.Version || len(want) != argonKeyLen ||
+	salt := saltOf(hash)
+	want, err := base64.RawStdEncoding.DecodeString(parts[5])
+	if salt == nil || err != nil || version != argon2.Version || len(want) != argonKeyLen ||
 		passes < 1 || passes > 4*argonPasses || memory > 4*argonMemoryKB {
 		return false
 	}

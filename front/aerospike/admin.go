@@ -138,7 +138,7 @@ func (s *session) change(m *aerospike.Admin, user string) (result uint8) {
 	if roleCommands[m.Command] != "" {
 		c, result = roleChange(m)
 	} else {
-		c, result = userChange(m, user)
+		c, result = s.userChange(m, user)
 	}
 	if result != aerospike.OK {
 		e.Err = fmt.Errorf("result %d", result)

@@ -203,6 +203,16 @@ func TestChangeOfAPasswordNeedsTheOldOne(t *testing.T) {
 	}
 }
 
+func TestChangedPasswordEndsConnectionsUnlessTheirClientChangedIt(t *testing.T) {
+	s, _ := guarded(t, "", withCredential(secret))
+	require.Zero(t, s.adminCall(aerospike.AdminLogin, fields{fUser: "ada", aerospike.AdminCredential: secret})[0].Result)
+	change := fields{fUser: "ada", aerospike.AdminOldPassword: secret, aerospike.AdminPassword: guess}
+	require.Zero(t, s.adminCall(aerospike.AdminChangePassword, change)[0].Result)
+	require.NoError(t, s.mayRead(1))
+	require.NoError(t, s.front.o.Change(withCredential("reset")))
+	require.ErrorIs(t, s.mayRead(1), errLapsed)
+}
+
 func TestDroppedTokenEndsItsConnections(t *testing.T) {
 	token, hash, err := secrets.NewToken()
 	require.NoError(t, err)

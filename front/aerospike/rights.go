@@ -18,13 +18,13 @@ import (
 )
 
 // errLapsed ends a connection, so that its client logs in again.
-var errLapsed = errors.New("the caller's token is no longer valid")
+var errLapsed = errors.New("the caller's password or token is no longer valid")
 
 // openQuestions are the info commands that a stranger may send.
 var openQuestions = map[string]bool{"status": true, "build": true}
 
 // mayRead checks a frame's length before memory is spent on it. It rejects large frames from
-// unauthenticated callers, and any frame once the caller's token is no longer valid.
+// unauthenticated callers, and any frame once the caller's password or token is no longer valid.
 func (s *session) mayRead(length int) error {
 	switch guard := s.front.o.Guard; {
 	case length > auth.StrangerBytes && guard.Stranger(s.who):

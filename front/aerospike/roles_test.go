@@ -33,7 +33,7 @@ func FuzzRole(f *testing.F) {
 
 func TestCertificateUserGetsNoPassword(t *testing.T) {
 	fields := aerospike.AppendField(nil, aerospike.AdminPassword, []byte(noPassword()))
-	c, result := userChange(&aerospike.Admin{Command: aerospike.AdminCreateUser, Fields: fields}, "ada")
+	c, result := offline().userChange(&aerospike.Admin{Command: aerospike.AdminCreateUser, Fields: fields}, "ada")
 	require.Equal(t, aerospike.OK, result)
 	rules, err := new(acl.Rules).With(c)
 	require.NoError(t, err)

@@ -18,7 +18,7 @@ import (
 const everywhere = "*"
 
 // userChange translates a command about a user into one atomic change.
-func userChange(m *aerospike.Admin, user string) (c acl.Change, result uint8) {
+func (s *session) userChange(m *aerospike.Admin, user string) (c acl.Change, result uint8) {
 	c = acl.Change{Do: acl.DoAll, Steps: []acl.Change{{Do: acl.DoNeedUser, User: user}}}
 	switch m.Command {
 	case aerospike.AdminDropUser:
@@ -28,9 +28,9 @@ func userChange(m *aerospike.Admin, user string) (c acl.Change, result uint8) {
 		if !cert.NameForm.MatchString(user) {
 			return c, aerospike.InvalidUser
 		}
-		result = cmp.Or(addPassword(&c, user, m.Fields), addRoles(&c, acl.DoGrant, user, m.Fields))
+		result = cmp.Or(s.addPassword(&c, user, m.Fields), addRoles(&c, acl.DoGrant, user, m.Fields))
 	case aerospike.AdminSetPassword, aerospike.AdminChangePassword:
-		result = addPassword(&c, user, m.Fields)
+		result = s.addPassword(&c, user, m.Fields)
 	case aerospike.AdminGrantRoles:
 		result = addRoles(&c, acl.DoGrant, user, m.Fields)
 	case aerospike.AdminRevokeRoles:
@@ -53,13 +53,13 @@ var noPassword = sync.OnceValue(func() string {
 
 // addPassword appends the step that sets a user's password. The credential sent by the client is
 // hashed here, so that only the hash goes to the meta servers. noPassword yields an empty hash.
-func addPassword(c *acl.Change, user string, f aerospike.Fields) uint8 {
+func (s *session) addPassword(c *acl.Change, user string, f aerospike.Fields) uint8 {
 	credential, hash := string(f.Get(aerospike.AdminPassword)), ""
 	if credential == "" {
 		return aerospike.InvalidPassword
 	}
 	if credential != noPassword() {
-		hash = secrets.HashCredential(credential)
+		hash = s.front.o.Guard.HashCredential(s.who, user, credential)
 	}
 	c.Steps = append(c.Steps, acl.Change{Do: acl.DoPassword, User: user, Hash: hash})
 	return aerospike.OK

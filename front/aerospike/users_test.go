@@ -69,7 +69,8 @@ func TestUsersAreListedWithQuotasAndConnections(t *testing.T) {
 
 func TestPasswordIsHashedBeforeItLeavesTheServer(t *testing.T) {
 	set := func(credential string) (acl.Change, uint8) {
-		return userChange(&aerospike.Admin{Command: aerospike.AdminSetPassword, Fields: aerospike.AppendField(nil, aerospike.AdminPassword, []byte(credential))}, "ada")
+		password := aerospike.AppendField(nil, aerospike.AdminPassword, []byte(credential))
+		return offline().userChange(&aerospike.Admin{Command: aerospike.AdminSetPassword, Fields: password}, "ada")
 	}
 	_, result := set("")
 	require.Equal(t, aerospike.InvalidPassword, result)

@@ -86,7 +86,7 @@ var (
 	errStranger = status.Error(codes.Unauthenticated,
 		"provide a client certificate, or a token in the header `authorization`")
 	// errLapsed makes a client open its stream again, with the token that it has by then.
-	errLapsed = failure(codes.Unavailable, unavailable, "the token of this stream is no longer valid", nil)
+	errLapsed = failure(codes.Unavailable, unavailable, "the password or token of this stream is no longer valid", nil)
 )
 
 // strangerBytes is how much a connection may send before it has authenticated.

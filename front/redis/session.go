@@ -352,6 +352,7 @@ func (s *session) refusal(c *command, args [][]byte) string {
 		return errStarting
 	case s.unproven():
 		s.guard.Audit(s.who, auth.Event{Remote: s.peer, Call: c.name, Err: acl.ErrRefused})
+		s.quit = s.who.ByPassword() // clients send their password again only on a new connection
 		return "NOAUTH Authentication required."
 	case s.guard.Occupy(&s.slot, s.who) != nil:
 		s.quit = true

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/kv/setting"
@@ -57,6 +58,29 @@ func secured(t *testing.T) (o gatetest.Options, token string) {
 		"ada": {"password": %q, "grants": [{"role": "writer", "tables": "t"}]},
 		"bob": {"tokens": [%q], "grants": [{"role": "reader", "tables": "t"}]},
 		"cy": {"grants": [{"role": "writer", "tables": "t", "part": "cy:*"}]}}}`, password, hash)}, token
+}
+
+func TestChangedPasswordClosesItsConnections(t *testing.T) {
+	t.Parallel()
+	o, _ := secured(t)
+	s := start(t, o)
+	stale, renewed := s.dialTLS(), s.dialTLS()
+	certified := s.dialAs("ada")
+	for _, c := range []*conn{stale, renewed} {
+		require.Equal(t, "+OK", c.do("AUTH", "ada", "a long password").String())
+	}
+	hash, err := secrets.HashPassword("new")
+	require.NoError(t, err)
+	rules, err := s.Rules.Load().With(acl.Change{Do: acl.DoPassword, User: "ada", Hash: hash})
+	require.NoError(t, err)
+	s.Rules.Store(rules)
+
+	stale.script(`SET k v -> -NOAUTH ...`)
+	require.Empty(t, stale.rest())
+	renewed.script(`
+		AUTH ada new -> +OK
+		SET k v -> +OK`)
+	certified.script(`GET k -> $v`)
 }
 
 func TestLoginsAndRights(t *testing.T) {

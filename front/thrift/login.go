@@ -25,6 +25,9 @@ func (s *session) admit(m *message) error {
 		return nil
 	case s.needsLogin():
 		s.guard.Audit(s.who, auth.Event{Remote: s.peer, Call: m.Method, Err: acl.ErrRefused})
+		if s.who.ByPassword() { // programs send their password again only on a new connection
+			s.link.stop()
+		}
 		return gateway.Unauthenticated.Because("this cluster requires a login or a client certificate, over TLS")
 	}
 	if err := s.guard.Occupy(&s.slot, s.who); err != nil {

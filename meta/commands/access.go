@@ -34,7 +34,7 @@ func changeAccess(ctx context.Context, r request) (string, error) {
 
 // whoami returns the encoded reply to metacmd.WhoAmI, with the caller's rights on the given tables.
 func (s *Server) whoami(who *auth.Caller, tables []string) string {
-	id := ops.Identity{Checked: s.Guard.On(), Node: who.Node(), User: s.Guard.Name(who), Outdated: s.Guard.Outdated(who)}
+	id := ops.Identity{Checked: s.Guard.On(), Node: who.Node(), User: s.Guard.Name(who), Outdated: s.Guard.Lapsed(who)}
 	for _, table := range tables {
 		id.Rights = append(id.Rights, s.Guard.RightsOn(who, table).String())
 	}

@@ -13,7 +13,7 @@ TIMEOUT_MS = setups.TIMEOUT * 1000
 
 
 def setUpModule():
-    global client
+    global client, config
     patient = {"total_timeout": TIMEOUT_MS}
     policies = {kind: patient for kind in ("read", "write", "operate", "remove", "batch", "batch_parent_write")}
     policies.update(info={"timeout": TIMEOUT_MS}, admin={"timeout": TIMEOUT_MS}, login_timeout_ms=TIMEOUT_MS)
@@ -112,6 +112,31 @@ class Calls(unittest.TestCase):
         setups.wait_until("enable-index", lambda: "enable-index=true" in client.info_random_node("sets/test/" + self.set))
 
     if setups.SECURED:
+
+        def test_client_continues_after_changing_its_password(self):
+            user = setups.unique("user")
+            client.admin_create_user(user, "old", ["read-write"])
+            login = {**config, "user": user, "password": "old"}
+            rotating = aerospike.client(login)
+            self.addCleanup(rotating.close)
+            keys = [self.key(key) for key in range(30)]  # on every server
+            for key in keys:
+                rotating.put(key, {"n": 1})
+            rotating.admin_change_password(user, "new")
+            for key in keys:
+                try:
+                    rotating.put(key, {"n": 2})
+                except aerospike.exception.AerospikeError as error:
+                    self.assertEqual(error.code, 66, "only a new connection may fail, because its session has expired")
+            client.admin_set_password(user, "reset")
+            setups.wait_until("the old password to end", lambda: self.is_locked_out(rotating))
+
+        def is_locked_out(self, other):
+            try:
+                other.get(self.key(0))
+            except aerospike.exception.AerospikeError:
+                return True
+            return False
 
         def test_one_quota_is_set_alone(self):
             role = setups.unique("role")

@@ -1,16 +1,21 @@
 package trust
 
 import (
+	"context"
 	"crypto/tls"
+	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/auth/secrets"
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/thrift/dialect"
 	"github.com/arionkv/arion/idl/thrift/store"
+	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/thrifttest"
 )
 
@@ -49,6 +54,35 @@ func (r reader) thriftPage(s selection, cursor string) (page resultPage) {
 	}
 	page.Cursor = found.GetCursor()
 	return page
+}
+
+func TestChangedPasswordEndsOpenConnections(t *testing.T) {
+	w, ctx := newWorld(t, 1), t.Context()
+	setPassword := func(password string) {
+		hash, err := secrets.HashPassword(password)
+		require.NoError(t, err)
+		w.apply(t, grant("ada", "writer", "temp", ""), acl.Change{Do: acl.DoPassword, User: "ada", Hash: hash})
+	}
+	setPassword("old")
+	table := cluster.Connect(t, w.Metas(), client.WithAuthority(filepath.Join(w.certs, cert.AuthorityFile)),
+		client.WithTimeouts(client.Timeouts{Read: time.Minute, Write: time.Minute, Meta: time.Minute}),
+		client.WithPassword("ada", "old")).Table("temp")
+	require.NoError(t, table.Set(ctx, []byte("k"), nil, nil))
+	c := w.thrift(t, w.Replicas()[0], acl.Anonymous)
+	login := &store.Credentials{User: new("ada"), Password: new("old")}
+	require.NoError(t, c.Login(ctx, login))
+
+	setPassword("old") // with another salt
+	require.NoError(t, table.Set(ctx, []byte("k"), nil, nil), "the client logs in again")
+	require.NotZero(t, thrifttest.CodeOf(t, c.Put(ctx, "temp", nil, nil, nil, nil)))
+	require.Error(t, c.Login(ctx, login), "the connection is closed")
+
+	setPassword("new")
+	brief, cancel := context.WithTimeout(ctx, time.Second) // the client retries its login until the deadline
+	defer cancel()
+	require.Error(t, table.Set(brief, []byte("denied"), nil, nil))
+	_, err := w.root.Table("temp").Get(ctx, []byte("denied"), nil)
+	require.ErrorIs(t, err, client.ErrNotFound)
 }
 
 func TestThriftLogin(t *testing.T) {

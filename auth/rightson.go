@@ -2,15 +2,6 @@ package auth
 
 import "github.com/arionkv/arion/auth/acl"
 
-// Outdated reports whether the password or token that the caller logged in with would no longer be accepted. A
-// connection keeps its rights after a change of password, so a service that holds one for a user has to ask.
-func (g *Guard) Outdated(c *Caller) bool {
-	if !g.On() || c == nil {
-		return false
-	}
-	return g.Lapsed(c) || (c.password != "" && c.password != g.rules().PasswordOf(c.name))
-}
-
 // RightsOn returns the rights that the caller has on at least a part of a table. The table "" stands for the cluster.
 func (g *Guard) RightsOn(c *Caller, table string) acl.Rights {
 	return rightsThat(func(right acl.Rights) bool {
