@@ -100,7 +100,7 @@ func (o *op) duplicate(w *kv.Duplicate, out *kv.Outcome) error {
 		if w.Sender == kv.SenderBins && c.Kind == feed.Put && len(c.Value) == 0 {
 			c.Kind = feed.Remove // a copied tombstone: no row is empty
 		}
-		return o.takeOver(c)
+		return o.takeOver(c, w.Sender == kv.SenderBins)
 	})
 	if o.state.Drops != drops { // only once, because a full copy can begin with thousands of rules
 		o.storeDrops()
@@ -166,7 +166,8 @@ func (o *op) fromPegasus(w *kv.Duplicate, out *kv.Outcome) error {
 
 // takeOver applies one change from another cluster, unless the record has the same or a later write
 // here, or a later wipe or drop covers it. A delete or an already expired put becomes a tombstone.
-func (o *op) takeOver(c *feed.Change) error {
+// counted is set if the table keeps record counts.
+func (o *op) takeOver(c *feed.Change, counted bool) error {
 	switch c.Kind {
 	case feed.Wipe:
 		return o.takeWipe(c)
@@ -190,7 +191,11 @@ func (o *op) takeOver(c *feed.Change) error {
 	if c.Kind == feed.Remove || h.ExpiredAt(o.nowSec) { // it is remembered from now on, however long it was on its way
 		value, h.Expire, h.Exact = nil, o.nowSec, object.Expiry{}
 	}
-	o.putForeign(c.Key, value, h, existed)
+	if taken := o.foreignChange(c.Key, value, h, existed); counted {
+		o.changeCounted(&taken, &before, existed)
+	} else {
+		o.change(&taken)
+	}
 	return nil
 }
 
@@ -198,8 +203,16 @@ func (o *op) takeOver(c *feed.Change) error {
 // The feed passes both on, so that a third cluster ranks the write alike. A tombstone for a record
 // that did not exist is no change.
 func (o *op) putForeign(key, value []byte, h record.Header, existed bool) {
+	c := o.foreignChange(key, value, h, existed)
+	o.change(&c)
+}
+
+func (o *op) foreignChange(key, value []byte, h record.Header, existed bool) change {
 	gone := h.ExpiredAt(o.nowSec)
-	o.change(&change{key: key, value: value, header: h, removes: gone, tombstone: gone, cause: duplicated, existed: existed, origin: h.Origin})
+	return change{
+		key: key, value: value, header: h, removes: gone, tombstone: gone,
+		cause: duplicated, existed: existed, origin: h.Origin,
+	}
 }
 
 // outdated reports whether a write of another cluster is older than a wipe or a drop of its record.

@@ -1,8 +1,8 @@
 // Package recount decides when a node corrects the record counts of its replicas by scanning their records, and
 // runs those scans as jobs. Package setcount explains why the counts can become inexact.
 //
-// Invalid counts are corrected in the background. Counts that have only drifted are corrected when a client asks
-// for them, because records with a TTL make them drift all the time.
+// Invalid counts are corrected at once. Records with a TTL make counts drift all the time, so drifted counts are
+// corrected when a client asks for them, and otherwise only periodically.
 package recount
 
 import (
@@ -26,6 +26,11 @@ const (
 	restFactor = 4
 	// retryPause is the minimum pause after a recount that has failed.
 	retryPause = 10 * time.Second
+	// Drifted counts that no client asks for are corrected after a pause of driftFactor times the duration of the
+	// last recount, but at least driftPause. A request cannot wait for a slow recount, so this limits how long it can
+	// see expired records.
+	driftPause  = 2 * time.Minute
+	driftFactor = 50
 )
 
 // Replica is what the runner needs of a shard.Shard.
@@ -57,6 +62,7 @@ type run struct {
 
 	took      time.Duration
 	restUntil time.Time
+	staleAt   time.Time // when Tick starts to correct drifted counts
 	err       error
 }
 
@@ -82,7 +88,7 @@ func NewRunner(s *jobs.Scheduler, log *logrus.Entry) *Runner {
 }
 
 // Tick must be called regularly with all tables. It reports their latest results. If no recount is running, it
-// starts one for a table whose counts are invalid or whose last recount has failed.
+// starts one for a table whose counts are invalid or have drifted for too long, or whose last recount has failed.
 func (r *Runner) Tick(targets []Target) {
 	busy := false
 	r.jobs.Keep(func(table int32, last *run, _ bool) bool {
@@ -91,12 +97,12 @@ func (r *Runner) Tick(targets []Target) {
 		return running || slices.ContainsFunc(targets, func(t Target) bool { return t.Table == table })
 	})
 	for _, t := range targets {
-		failed := false
+		due := false
 		if last := r.jobs.Get(t.Table); last != nil && !last.running() {
 			t.Task.Report(last.err)
-			failed = last.err != nil
+			due = last.err != nil || (time.Now().After(last.staleAt) && t.accuracy() != setcount.Exact)
 		}
-		if !busy && (failed || t.accuracy() == setcount.Invalid) {
+		if !busy && (due || t.accuracy() == setcount.Invalid) {
 			_, busy = r.start(t)
 		}
 	}
@@ -164,4 +170,5 @@ func (r *Runner) recount(ctx context.Context, t Target, result *run) {
 		r.log.WithError(result.err).WithField("table", t.Table).Error("failed to count records")
 	}
 	result.restUntil = time.Now().Add(pause)
+	result.staleAt = time.Now().Add(max(driftPause, driftFactor*result.took))
 }

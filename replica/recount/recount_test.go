@@ -85,6 +85,21 @@ func TestInvalidCountsAreCorrectedOneTableAtATime(t *testing.T) {
 	})
 }
 
+func TestDriftedCountsAreCorrectedWithoutARequest(t *testing.T) {
+	for scan, period := range map[time.Duration]time.Duration{quick: 2 * time.Minute, time.Minute: 50 * time.Minute} {
+		withRunner(t, func(t *testing.T, r *Runner, _ *jobs.Scheduler) {
+			replica := taking(scan, setcount.Invalid)
+			target := Target{Table: 1, Replicas: []Replica{replica}}
+			tickFor(scan+time.Second, r, target)
+			replica.set(setcount.Drifted)
+			tickFor(period-5*time.Second, r, target)
+			require.Equal(t, setcount.Drifted, replica.CountAccuracy())
+			tickFor(scan+10*time.Second, r, target)
+			require.Equal(t, setcount.Exact, replica.CountAccuracy())
+		})
+	}
+}
+
 func TestRequestWaitsOnlyForAQuickRecount(t *testing.T) {
 	withRunner(t, func(t *testing.T, r *Runner, _ *jobs.Scheduler) {
 		const maxWait = time.Second

@@ -36,7 +36,7 @@ type Accuracy uint8
 // The accuracy levels, from best to worst.
 const (
 	Exact Accuracy = iota
-	// Drifted counts may include expired records, or miss writes from other clusters.
+	// Drifted counts may include expired records, or miss records that have survived a truncation.
 	Drifted
 	// Invalid counts may be completely wrong, for example after a restart, a split or a truncation by time.
 	Invalid
