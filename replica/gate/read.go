@@ -80,7 +80,7 @@ func (p *Pass) view() read.View {
 }
 
 func (p *Pass) viewOf(r *host.Replica) read.View {
-	nowMS := max(r.NowMS(), r.ClockMS())
+	nowMS := r.ReadMS()
 	watch := read.DropsWatch{Shard: r, Sequence: r.DropsSequence()}
 	return read.View{
 		NowMS: nowMS, NowSec: record.SecondsAt(nowMS), Time: p.table.Settings.IterationTime,

@@ -46,7 +46,7 @@ type Source interface {
 // one iterator, or lookups, takes a snapshot.
 type View struct {
 	Engine Source
-	// NowSec decides expiry, in seconds since 2016. It is the later of the node's clock and the
+	// NowSec decides expiry, in seconds since 2016. It follows the node's clock as well as the
 	// shard clock, so that records also expire in a shard that nobody writes to.
 	NowSec uint32
 	// NowMS is the same moment in Unix milliseconds.

@@ -474,7 +474,7 @@ func (p *Shard) TryReadAt(now time.Time) bool {
 	}
 	p.group.NoteRead()
 	_, ok := p.group.LeaseAge(now)
-	return ok
+	return ok && !p.readTimeLags(now)
 }
 
 // ReadBarrier calls done(nil) when a read of the local engine is linearizable,
@@ -523,8 +523,8 @@ func (p *Shard) AppliedIndex() uint64 { return p.machine.applied.Load() }
 // ClockMS is the shard clock: the largest stamp applied, Unix milliseconds.
 func (p *Shard) ClockMS() uint64 { return p.machine.clockMS.Load() }
 
-// NowSec is the time by which reads hide expired records, in seconds since
-// 2016: the node's clock, but never behind what writes have seen.
+// NowSec is the time by which background work skips expired records, in seconds since
+// 2016: the node's clock, but never behind what writes have seen. Clients' reads use ReadMS.
 func (p *Shard) NowSec() uint32 {
 	return record.SecondsAt(max(p.NowMS(), p.ClockMS()))
 }
