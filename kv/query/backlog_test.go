@@ -138,5 +138,6 @@ func TestBacklogReportsAFullSpool(t *testing.T) {
 	tb.options.Backlog = &query.Backlog{Spool: new(fullSpool), Memory: 1}
 	_, _, err := tb.run(query.Query{Scan: true, OrderBy: []string{"n"}}).Page(t.Context())
 	require.ErrorIs(t, err, errFull)
-	require.ErrorIs(t, err, query.ErrTooLarge)
+	require.ErrorIs(t, err, query.ErrSpool)
+	require.NotErrorIs(t, err, query.ErrTooLarge)
 }

@@ -169,13 +169,13 @@ func (r *Run) deliverBacklog(visit func(Record) bool) (more bool, err error) {
 	b := r.options.Backlog
 	r.Index = b.index
 	var row kv.Row
-	for err == nil && r.wanted > 0 && b.merge.Len() > 0 {
-		if row, err = b.merge.next(); err == nil {
+	for err == nil && r.wanted > 0 && b.merge.More() {
+		if row, err = b.next(); err == nil {
 			err = r.deliver(&row, visit)
 		}
 	}
 	r.order.ranks = startingAfter(row.Key, r.request.Reverse)
-	return b.merge.Len() > 0, err
+	return b.merge.More(), err
 }
 
 // deliverSorted calls visit for the records of the top list, once all shards have contributed to it.

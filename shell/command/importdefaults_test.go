@@ -305,7 +305,7 @@ func TestImportKeepsALargePipeInATemporaryFile(t *testing.T) {
 		require.Equal(t, `{"id":"a","n":"1"}`, s.ok("get a '' -o raw"))
 		require.Equal(t, 2, s.kv.Len("temp"))
 	})
-	left, err := filepath.Glob(filepath.Join(dir, "arion-import-*"))
+	left, err := filepath.Glob(filepath.Join(dir, "arion-*"))
 	require.NoError(t, err)
 	require.Empty(t, left)
 }

@@ -45,6 +45,21 @@ func TestLongSortWorksWithoutATemporaryDirectory(t *testing.T) {
 			s.kv.Put("temp", fmt.Append(nil, i), nil, fmt.Appendf(nil, `{"n":%d,"text":"%0500000d"}`, i, 0))
 			numbers = append(numbers, fmt.Sprint(i))
 		}
-		require.Equal(t, "value.n "+strings.Join(numbers, " "), s.csv("query --scan --order_by n --columns value.n"))
+		s.ok("query --scan --order_by n --columns value.n -o csv")
+		require.Equal(t, "value.n\n"+strings.Join(numbers, "\n")+"\n", s.out.String())
+		require.Contains(t, s.errs.String(), "TMPDIR selects another directory")
+	})
+}
+
+func TestCursorOfALongSortReadsCurrentRecords(t *testing.T) {
+	const limit = query.MaxSorted + 1
+	simulate(t, func(t *testing.T, s *testShell) {
+		for i := range limit + 2 {
+			s.kv.Put("temp", fmt.Append(nil, i), nil, fmt.Appendf(nil, `{"n":%d}`, i))
+		}
+		const sorted = "query --scan --order_by n --columns value.n"
+		cursor := s.object(fmt.Sprint(sorted, " --limit ", limit))["cursor"].(string)
+		s.ok(fmt.Sprint("del ", limit, " ''"))
+		require.Equal(t, fmt.Sprint("value.n ", limit+1), s.csv(sorted+" --cursor "+cursor))
 	})
 }

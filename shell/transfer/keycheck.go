@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/arionkv/arion/internal/extsort"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/setting"
@@ -19,7 +20,8 @@ import (
 // keys of all records, in a temporary file if they do not fit in memory. It must be closed.
 type KeyCheck struct {
 	options Options
-	sorter  sorter
+	sorter  extsort.Sorter
+	spool   Spool
 	digest  maphash.Hash
 	entry   []byte
 	file    int          // index of the current file
@@ -42,11 +44,13 @@ const longestCheckedKey = 200
 
 // NewKeyCheck returns a check for the records that are read with the given options.
 func NewKeyCheck(o Options) *KeyCheck {
-	return &KeyCheck{options: o, sorter: sorter{limit: keyCheckMemory}, ownKeys: map[int]bool{}}
+	k := &KeyCheck{options: o, ownKeys: map[int]bool{}}
+	k.sorter = extsort.Sorter{Spool: &k.spool, Memory: keyCheckMemory}
+	return k
 }
 
 // Close removes the temporary file.
-func (k *KeyCheck) Close() error { return k.sorter.close() }
+func (k *KeyCheck) Close() error { return k.spool.Close() }
 
 // A keyEntry describes one record. Entries sort by hash key, sort key, file and line:
 //
@@ -116,7 +120,7 @@ func (k *KeyCheck) addEntry(hashKey, sortKey []byte, file int, line int64) error
 	}
 	e = binary.BigEndian.AppendUint32(append(e, 0, 0), uint32(file))
 	k.entry = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(e, uint64(line)), k.digest.Sum64())
-	return k.sorter.add(k.entry)
+	return k.sorter.Add(k.entry)
 }
 
 func shortened(key []byte) []byte {
@@ -134,7 +138,7 @@ func (k *KeyCheck) Conclude(place func(file int, line int64) string) (found []wa
 	var example string
 	order, stored := newOrderCheck(&k.options, false), newOrderCheck(&k.options, false)
 	merged := newOrderCheck(&k.options, true)
-	err = k.sorter.each(func(entry []byte) {
+	err = k.sorter.Each(func(entry []byte) {
 		e := keyEntry(entry)
 		if e.sharesHashKey(neighbour) && (e.file() == storedFile) != (neighbour.file() == storedFile) {
 			merged.observe(neighbour.sortKey(), e.sortKey())

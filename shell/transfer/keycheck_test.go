@@ -2,7 +2,6 @@ package transfer
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -13,34 +12,13 @@ import (
 	"github.com/arionkv/arion/test/seed"
 )
 
-func TestSorterMergesItsRuns(t *testing.T) {
-	dir, random := t.TempDir(), seed.Rand(t)
-	t.Setenv("TMPDIR", dir)
-	for _, limit := range []int{1, 100, 1 << 20} {
-		s := sorter{limit: limit}
-		var want, got []string
-		for range 500 {
-			want = append(want, randomText(random, "\x00"))
-			require.NoError(t, s.add([]byte(want[len(want)-1])))
-			require.Less(t, len(s.buffer), limit+100)
-		}
-		require.NoError(t, s.each(func(entry []byte) { got = append(got, string(entry)) }))
-		require.NoError(t, s.close())
-		slices.Sort(want)
-		require.Equal(t, want, got)
-	}
-	left, err := os.ReadDir(dir)
-	require.NoError(t, err)
-	require.Empty(t, left)
-}
-
 func TestKeyCheckFindsExactlyTheDifferentRecordsOfAKey(t *testing.T) {
 	random, long := seed.Rand(t), strings.Repeat("x", 300)
 	part := func() []byte { return []byte(pick(random, "", "a", "\x00", "a\x00", "a\x00\x00", long+"a", long+"b")) }
 	for range 300 {
 		k, values := NewKeyCheck(Options{}), map[string]string{}
 		differ := false
-		k.sorter.limit = pick(random, 1000, keyCheckMemory)
+		k.sorter.Memory = pick(random, 1000, keyCheckMemory)
 		for line := range int64(10) {
 			r := Record{HashKey: part(), SortKey: part(), Value: []byte(pick(random, "1", "2"))}
 			key := fmt.Sprintf("%q %q", r.HashKey, r.SortKey)
@@ -52,5 +30,21 @@ func TestKeyCheckFindsExactlyTheDifferentRecordsOfAKey(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, k.Close())
 		require.Equal(t, differ, slices.Contains(warn.CodesOf(found), warn.DuplicateKey.Name), values)
+	}
+}
+
+func BenchmarkKeyCheck(b *testing.B) {
+	for b.Loop() {
+		k := NewKeyCheck(Options{})
+		var key []byte
+		for line := range int64(3_000_000) {
+			key = fmt.Appendf(key[:0], "user%x", uint32(line*2654435761))
+			if err := k.Add(Record{HashKey: key}, line); err != nil {
+				b.Fatal(err)
+			}
+		}
+		_, err := k.Conclude(func(int, int64) string { return "" })
+		require.NoError(b, err)
+		require.NoError(b, k.Close())
 	}
 }

@@ -9,7 +9,7 @@ import (
 // TemporaryFile creates a file for a part of the data in transit. Where the system allows it, the file has no name, so
 // that no data remains if the process is killed. The caller must pass the file to Discard.
 func TemporaryFile() (*os.File, error) {
-	f, err := os.CreateTemp("", "arion-import-*")
+	f, err := os.CreateTemp("", "arion-spool-*")
 	if err == nil {
 		_ = os.Remove(f.Name()) // Windows refuses this while the file is open
 	}

@@ -41,7 +41,8 @@ var rules = []rule{
 		in: []string{"config"}, forbids: []string{ours}, allows: []string{"config", "internal/textfile"},
 		instead: "config holds plain values; let the consumer turn them into its own types",
 	}, {
-		in: []string{"kv"}, forbids: []string{ours}, allows: []string{"kv", "internal/cursor", "internal/panics"},
+		in: []string{"kv"}, forbids: []string{ours},
+		allows:  []string{"kv", "internal/cursor", "internal/extsort", "internal/panics"},
 		instead: "kv is the language that all parts share; hand in what is needed as plain values",
 	}, {
 		in: []string{"auth"}, forbids: []string{ours},
@@ -105,7 +106,7 @@ var rules = []rule{
 		allows: []string{
 			"auth", "shell", "client", "config", "idl", "kv", "ops", "internal/duration", "internal/toolapi",
 			"internal/durable", "internal/halving", "internal/patience", "internal/plural", "internal/textfile",
-			"internal/panics",
+			"internal/extsort", "internal/panics",
 		},
 		instead: "shell speaks to servers through client only",
 	}, {
@@ -121,6 +122,9 @@ var rules = []rule{
 	}, {
 		in: []string{"internal"}, forbids: []string{ours}, allows: []string{"internal", "auth", "config", "idl", "kv"},
 		instead: "internal packages serve both roles; hand in what is needed as an interface",
+	}, {
+		in: []string{"internal/extsort"}, forbids: []string{ours},
+		instead: "kv and the shell share the external sort; hand in what is needed as an interface",
 	}, {
 		in: []string{"internal/kvcode"}, forbids: []string{ours}, allows: []string{"idl", "kv"},
 		instead: "users' tests compile kvcode through test/fakekv; what needs the transport belongs in internal/kvrpc",

@@ -26,6 +26,7 @@ const (
 // queryPages reads the pages of a query. If the next page is certain to be needed, it is read while the caller prints
 // the current one.
 type queryPages struct {
+	command *cli.Run
 	ctx     context.Context
 	cancel  context.CancelFunc
 	table   *client.Table
@@ -43,10 +44,12 @@ type queryPages struct {
 	started       bool         // a read has been started whose page next has not returned
 	page          client.QueryPage
 	err           error
+	spoolErr      error // why the backlog was abandoned, until next has reported it
 }
 
 func newQueryPages(ctx context.Context, c *cli.Run, t *client.Table, q client.Query) *queryPages {
-	p := &queryPages{table: t, timeout: c.Session.Timeout, limit: q.Limit, size: firstPage, maxSize: longestPage}
+	p := &queryPages{command: c, table: t, timeout: c.Session.Timeout, limit: q.Limit}
+	p.size, p.maxSize = firstPage, longestPage
 	p.ctx, p.cancel = context.WithCancel(ctx)
 	p.query = q
 	p.query.Patience = p.timeout / 10 // a selective filter then returns short pages instead of timing out
@@ -78,6 +81,10 @@ func (p *queryPages) next(shown int) (client.QueryPage, error) {
 		p.read(shown)
 	}
 	p.reading.Wait()
+	if e, ok := errors.AsType[*client.Error](p.spoolErr); ok {
+		p.command.Note("the servers read every match again for each page: " + e.Cause.Error())
+		p.spoolErr = nil
+	}
 	page, err := p.page, p.err
 	shown += len(page.Records)
 	p.started = p.readsAhead && err == nil && page.Cursor != "" && (p.limit == 0 || shown < p.limit)
@@ -106,8 +113,8 @@ func (p *queryPages) read(shown int) {
 		q.Limit = min(p.size, p.limit-shown)
 	}
 	p.page, p.err = toolapi.OfQuerier(p.table).QueryWith(ctx, *q, p.options)
-	if p.options.Backlog != nil && errors.Is(p.err, client.ErrTooLarge) { // without a temporary file, sort in passes
-		p.options.Backlog = nil
+	if p.options.Backlog != nil && errors.Is(p.err, query.ErrSpool) { // without a temporary file, sort in passes
+		p.options.Backlog, p.spoolErr = nil, p.err
 		_ = p.spool.Close() // frees the disk, which may be full
 		p.read(shown)
 		return
