@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -63,6 +64,8 @@ type exporter struct {
 	file   *output // nil when writing to standard output
 	out    *exportWriter
 	fields []string // the value of --fields
+	// isStream is true if the output has no position, and the export therefore cannot be resumed.
+	isStream bool
 	// Bytes is the length of the file after the last complete page. A resumed export truncates the file to this
 	// length to remove any partially written page.
 	Bytes int64 `json:"bytes"`
@@ -113,8 +116,9 @@ func runExport(ctx context.Context, c *cli.Run) error {
 	if format.HasFooter() && c.Flags.Changed("resume") {
 		return cli.Usagef("an export in the format " + string(format) + " cannot be resumed; start the export again")
 	}
-	if path == cli.StdStream && c.Flags.Changed("resume") {
-		return cli.Usagef("an export to standard output cannot be resumed; only exports to files can be resumed")
+	isStream := isStandardOutput(path) || hasMode(path, os.ModeNamedPipe|os.ModeCharDevice)
+	if isStream && c.Flags.Changed("resume") {
+		return cli.Usagef("an export to standard output or a pipe cannot be resumed; only exports to files can be resumed")
 	}
 	fields, err := exportedFields(c)
 	if err != nil {
@@ -125,7 +129,7 @@ func runExport(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	selected.Expiry = true
-	e := &exporter{fields: fields, Bytes: -1} // -1 prevents truncation if the resume file has no length
+	e := &exporter{fields: fields, isStream: isStream, Bytes: -1} // -1 prevents truncation if the resume file has no length
 	w, err := walk.New(ctx, c, selected, e)
 	if err != nil {
 		return err
@@ -133,10 +137,10 @@ func runExport(ctx context.Context, c *cli.Run) error {
 	if err := e.checkForm(c, format); err != nil {
 		return err
 	}
-	if format.HasFooter() || len(fields) > 0 || path == cli.StdStream {
+	if format.HasFooter() || len(fields) > 0 || isStream {
 		w.Path = "" // not resumable, so write no resume file
 	}
-	if path == cli.StdStream {
+	if isStandardOutput(path) {
 		err = e.run(ctx, w, format, c.Session.Printer.Out)
 	} else {
 		err = e.writeFile(ctx, w, format)
@@ -190,7 +194,7 @@ func (e *exporter) newWriter(c *cli.Run, format transfer.Format, to io.Writer) (
 // can be resumed.
 func (e *exporter) writeFile(ctx context.Context, w *walk.Walk, format transfer.Format) (err error) {
 	c := w.Command
-	if e.file, err = e.open(c); err != nil {
+	if e.file, err = e.open(ctx, c); err != nil {
 		return err
 	}
 	defer e.file.close()
@@ -210,10 +214,10 @@ func (e *exporter) writeFile(ctx context.Context, w *walk.Walk, format transfer.
 }
 
 // open creates the output file, or with --resume reopens it at the saved length.
-func (e *exporter) open(c *cli.Run) (*output, error) {
+func (e *exporter) open(ctx context.Context, c *cli.Run) (*output, error) {
 	overwrite := c.FlagOn("overwrite")
 	if !c.Flags.Changed("resume") {
-		return createExport(c.Text(0), overwrite)
+		return createExport(ctx, c.Text(0), overwrite)
 	}
 	size := e.Bytes
 	if e.Staged != "" {
@@ -276,7 +280,7 @@ func (e *exporter) page(_ context.Context, rows []client.Row) error {
 	if err := write(); err != nil {
 		return err
 	}
-	if err := e.out.Flush(); err != nil || e.file == nil {
+	if err := e.out.Flush(); err != nil || e.isStream {
 		return err
 	}
 	at, err := e.file.Seek(0, io.SeekCurrent)

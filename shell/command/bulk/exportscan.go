@@ -25,10 +25,10 @@ type scanExport struct {
 
 // exportScan runs the export e. If it fails, the partial file is removed, because it could be mistaken for a
 // complete export.
-func exportScan(c *cli.Run, e *scanExport) (err error) {
+func exportScan(ctx context.Context, c *cli.Run, e *scanExport) (err error) {
 	to, commit := c.Session.Printer.Out, func() error { return nil }
-	if c.Text(0) != cli.StdStream {
-		file, err := createExport(c.Text(0), c.FlagOn("overwrite"))
+	if !isStandardOutput(c.Text(0)) {
+		file, err := createExport(ctx, c.Text(0), c.FlagOn("overwrite"))
 		if err != nil {
 			return err
 		}
@@ -89,7 +89,7 @@ func runBinsExport(ctx context.Context, c *cli.Run) error {
 			return b.Scan(ctx, "", 0, func(r *client.BinRecord) error { return write(transfer.Record{Bins: r}) })
 		},
 	}
-	return exportScan(c, e)
+	return exportScan(ctx, c, e)
 }
 
 func orderedExportFlags(f *pflag.FlagSet) {
@@ -130,5 +130,5 @@ func runOrderedExport(ctx context.Context, c *cli.Run) error {
 		}
 		return nil
 	}
-	return exportScan(c, e)
+	return exportScan(ctx, c, e)
 }

@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -55,9 +56,12 @@ func fileFormat(c *cli.Run, fallback transfer.Format) (transfer.Format, error) {
 	return f, nil
 }
 
+func isStandardOutput(path string) bool {
+	return path == cli.StdStream || path == "/dev/stdout" || path == "/dev/fd/1"
+}
+
 func exportsToTerminal(c *cli.Run) bool {
-	standardOutput := []string{cli.StdStream, "/dev/stdout", "/dev/fd/1", "/dev/tty"}
-	return c.Session.Printer.Screen != nil && slices.Contains(standardOutput, c.Text(0))
+	return c.Session.Printer.Screen != nil && (isStandardOutput(c.Text(0)) || c.Text(0) == "/dev/tty")
 }
 
 // exportWriter writes records in the export's format and compression.
@@ -88,7 +92,10 @@ func (w *exportWriter) End() error { return errors.Join(w.Writer.End(), w.packed
 
 func (w *exportWriter) close() { removeTemporary(w.Writer) }
 
-func createExport(path string, overwrite bool) (*output, error) {
+func createExport(ctx context.Context, path string, overwrite bool) (*output, error) {
+	if hasMode(path, os.ModeNamedPipe) {
+		return openPipe(ctx, path)
+	}
 	file, err := createOutput(path, overwrite)
 	if errors.Is(err, os.ErrExist) {
 		return nil, cli.Usagef(path + " exists; --overwrite replaces it")
@@ -104,7 +111,7 @@ func createExport(path string, overwrite bool) (*output, error) {
 func finishExport(c *cli.Run, records int64) error {
 	path := c.Text(0)
 	text := fmt.Sprintf("%s of %s exported", plural.Count(records, "record"), cli.Quoted(c.Session.Table))
-	if path == cli.StdStream {
+	if isStandardOutput(path) {
 		c.Say("%s", text)
 		return nil
 	}
@@ -116,8 +123,11 @@ func finishExport(c *cli.Run, records int64) error {
 	if !c.Flags.Changed("format") && (transfer.HasUnknownEnding(path) || textfile.Ending(path) == ".json") {
 		text += " as JSON Lines"
 	}
+	if isRegular(path) {
+		text += ", " + render.HumanBytes(size)
+	}
 	return c.Done(render.Summary{
-		Text: text + ", " + render.HumanBytes(size),
+		Text: text,
 		Fields: []render.Field{
 			{Name: "records", Value: records}, {Name: "file", Value: path}, {Name: "bytes", Value: size},
 		},

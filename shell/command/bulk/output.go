@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +10,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"syscall"
+	"time"
 
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/shell/cli"
@@ -50,6 +53,34 @@ func createOutput(path string, overwrite bool) (*output, error) {
 		return nil, errors.Join(err, file.Close())
 	}
 	return &output{File: staged, path: path, staged: staged.Name(), earlier: file}, nil
+}
+
+// hasMode reports whether the file at path exists, and has one of the given mode bits.
+func hasMode(path string, bits os.FileMode) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode()&bits != 0
+}
+
+// pipePoll is how often openPipe checks for a reader.
+const pipePoll = 20 * time.Millisecond
+
+// openPipe opens a pipe once it has a reader. It polls, because a blocked open could not be interrupted.
+func openPipe(ctx context.Context, path string) (*output, error) {
+	probe, err := os.OpenFile(path, os.O_WRONLY|syscall.O_NONBLOCK, 0)
+	for errors.Is(err, syscall.ENXIO) {
+		if err = cli.Sleep(ctx, pipePoll); err == nil {
+			probe, err = os.OpenFile(path, os.O_WRONLY|syscall.O_NONBLOCK, 0)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer probe.Close()
+	file, err := os.OpenFile(path, os.O_WRONLY, 0) // on macOS, writes to the probe would fail when the pipe is full
+	if err != nil {
+		return nil, err
+	}
+	return &output{File: file, path: path}, nil
 }
 
 // createBeside creates a temporary file, in the same directory as path if possible.
