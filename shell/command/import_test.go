@@ -286,6 +286,17 @@ func TestImportInterruptedWhileItWaits(t *testing.T) {
 	})
 }
 
+func TestResumedImportListsEachRejectOnce(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.write("x.jsonl", `{"hash_key":"a","value":"1"}`+"\nbad\n")
+		s.kv.Script(fakekv.Match{RPC: "PUT"}, 1, fakekv.Action{Delay: time.Second})
+		s.ctrlCAfter(500 * time.Millisecond)
+		resume := s.advisedFlags(ExitInterrupted, "import x.jsonl")
+		s.ends(ExitFailed, "import x.jsonl"+resume)
+		require.Equal(t, 1, strings.Count(s.read("x.jsonl.rejects"), "\n"))
+	})
+}
+
 // The rejects may be all that is left of records that came through a pipe.
 func TestRejectsOfEarlierImportsAreKept(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {

@@ -36,7 +36,8 @@ type importer struct {
 	expiry      expiryRules
 	clockAhead  time.Duration // see clusterAhead
 	rejects     *os.File
-	maxErrors   int64 // 0 means no limit
+	newRejects  []byte // lines for the rejects file, from the current batch
+	maxErrors   int64  // 0 means no limit
 	batchSize   int
 	pace        cli.Pace
 	bar         *cli.Progress

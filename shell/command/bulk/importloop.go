@@ -35,7 +35,11 @@ func (m *importer) run(ctx context.Context, write batchWriter) error {
 		if batch.err == nil && !batch.last {
 			reading.Go(func() { next = m.read(ctx) })
 		}
-		if err := m.step(ctx, batch, write); err != nil {
+		err := m.step(ctx, batch, write)
+		if err == nil || m.path == "" || m.unreadable { // otherwise a resumed run finds these rejects again
+			err = cmp.Or(err, m.writeRejects())
+		}
+		if err != nil {
 			m.state = before // a resumed run reads and counts this batch again
 			return err
 		}

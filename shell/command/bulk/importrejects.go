@@ -70,8 +70,8 @@ func rejectedRecord(r transfer.Record, line int64, cause error) rejectedRow {
 	return rejectedRow{&transfer.Malformed{Line: line, Cause: cause}, &r}
 }
 
-// reject appends a row to the rejects file as one JSON line, with the line number and the cause. The file
-// is created at the first reject and never truncated, so the rejects of a repeated batch appear twice.
+// reject encodes a row for writeRejects as one JSON line, with the line number and the cause. The file is created at
+// the first reject, and never truncated.
 func (m *importer) reject(bad rejectedRow) (err error) {
 	m.state.Rejected++
 	m.bar.Add(0, 1)
@@ -94,9 +94,20 @@ func (m *importer) reject(bad rejectedRow) (err error) {
 	}
 	members["line"], members["error"] = bad.Line, m.inFile(m.state.FilesDone, bad.Error())
 	line, err := json.Marshal(members)
-	if err == nil {
-		_, err = m.rejects.Write(append(render.AppendSafeJSON(nil, line), '\n'))
+	if err != nil {
+		return fmt.Errorf("rejects: %w", err)
 	}
+	m.newRejects = append(render.AppendSafeJSON(m.newRejects, line), '\n')
+	return nil
+}
+
+// writeRejects appends the rejects of the current batch to the file.
+func (m *importer) writeRejects() error {
+	if len(m.newRejects) == 0 {
+		return nil
+	}
+	_, err := m.rejects.Write(m.newRejects)
+	m.newRejects = m.newRejects[:0]
 	if err != nil {
 		return fmt.Errorf("rejects: %w", err)
 	}
