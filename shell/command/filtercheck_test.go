@@ -24,6 +24,8 @@ func TestSlowedUpdateGoesOnAfterAnInterrupt(t *testing.T) {
 		const update = "update --where 'n >= 0' --set 'n += 1'"
 		s.ctrlCAfter(2500 * time.Millisecond)
 		out := s.ends(ExitInterrupted, update+" --rate 1")
+		require.Contains(t, out, "interrupted")
+		require.NotContains(t, out, "context canceled")
 		require.Contains(t, out, "3 records updated")
 		_, cursor, _ := strings.Cut(out, "--cursor ")
 		s.rejects(map[string]string{update + " --cursor ''": "empty"})

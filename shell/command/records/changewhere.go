@@ -233,8 +233,10 @@ func (ch change) report(c *cli.Run, r client.BulkResult, err error) error {
 		partly.Exit = cli.ExitNotFound
 		partly.Try = "run cluster events to find the table's new name; repeating the command would change a different table"
 	}
-	if r.Unknown > 0 || cli.ExitHalfDone(err) == cli.ExitInterrupted {
-		partly.Exit = cli.ExitHalfDone(err)
+	if cli.ExitHalfDone(err) == cli.ExitInterrupted {
+		partly.Exit, partly.Cause = cli.ExitInterrupted, "interrupted"
+	} else if r.Unknown > 0 {
+		partly.Exit = cli.ExitInDoubt
 	}
 	return partly
 }

@@ -21,7 +21,8 @@ const selectHelp = selectForm + `
   FIELDS is *, or paths, count(*) and count, sum, min, max or avg of a path, each with an optional "as NAME".
   Like query with --scan, it uses an index if possible, and otherwise scans the whole table.
   Joins, subqueries, unions, computed values, having and offset are not supported. See help query for filters.
-  Put a name that contains spaces in double quotes. On a command line, put the statement in single quotes.`
+  Double quotes enclose a field name, such as "unit price", but on the right of an operator they enclose a string.
+  At Arion's prompt, type the statement as it is. In bash, put the text after the word select in single quotes.`
 
 func selectVerbs() []cli.Verb {
 	return []cli.Verb{{
