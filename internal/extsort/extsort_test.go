@@ -58,7 +58,8 @@ func TestMergeEqualsASortInMemory(t *testing.T) {
 	for range 40 {
 		s := Runs{Spool: new(memorySpool), Reverse: r.IntN(2) == 0, Distinct: r.IntN(2) == 0, Limit: r.IntN(2) * r.IntN(9)}
 		sort := func(keys []string) {
-			if slices.Sort(keys); s.Reverse {
+			slices.Sort(keys)
+			if s.Reverse {
 				slices.Reverse(keys)
 			}
 		}
@@ -66,7 +67,8 @@ func TestMergeEqualsASortInMemory(t *testing.T) {
 		for range r.IntN(4 * maxStoredRuns) {
 			keys := make([]string, r.IntN(6))
 			for i := range keys {
-				if keys[i] = randomKey(r); r.IntN(300) == 0 {
+				keys[i] = randomKey(r)
+				if r.IntN(300) == 0 {
 					keys[i] += strings.Repeat("x", r.IntN(2*blockBytes))
 				}
 			}
@@ -82,7 +84,8 @@ func TestMergeEqualsASortInMemory(t *testing.T) {
 				require.NoError(t, err)
 			}
 		}
-		if sort(want); s.Distinct {
+		sort(want)
+		if s.Distinct {
 			want = slices.Compact(want)
 		}
 		m := s.Merge()

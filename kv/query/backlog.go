@@ -47,7 +47,8 @@ func (b *Backlog) isComplete() bool { return b != nil && b.merge != nil }
 
 // reset prepares b for a pass that finds the given ranks.
 func (b *Backlog) reset(ranks expr.Span, reverse bool) {
-	b.ranks, b.rows, b.bytes = ranks, 0, 0
+	b.ranks = ranks
+	b.rows, b.bytes = 0, 0
 	// A record that has moved in an index may be read twice.
 	b.runs = extsort.Runs{Spool: b.Spool, Reverse: reverse, Distinct: true}
 	if 0 < b.Limit && b.Limit < math.MaxInt {

@@ -129,7 +129,8 @@ func runExport(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	selected.Expiry = true
-	e := &exporter{fields: fields, isStream: isStream, Bytes: -1} // -1 prevents truncation if the resume file has no length
+	// -1 prevents truncation if the resume file has no length
+	e := &exporter{fields: fields, isStream: isStream, Bytes: -1}
 	w, err := walk.New(ctx, c, selected, e)
 	if err != nil {
 		return err
