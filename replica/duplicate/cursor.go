@@ -65,6 +65,8 @@ type cursor struct {
 	// BeyondMS, if not 0, is the time since which full copies have sent records that At has yet to reach. Beyond is
 	// the shard's version when the last copy ended. See opposite.go.
 	BeyondMS, Beyond uint64 `json:",omitempty"`
+	// Interrupted is set once the current copy has stopped with errCopyInterrupted.
+	Interrupted bool `json:",omitempty"`
 	origins
 }
 

@@ -15,9 +15,12 @@ import (
 // copy would bring the record back, and the opposite duplication would miss its delete.
 //
 // Both duplications therefore stop if one has an old copy while the other is late. Neither condition alone does harm.
+// The stop is stored, or removing one duplication would let the other write to the table that the operator keeps.
 
-var errCopyInterrupted = stopped("an outage of about a day has interrupted a full copy between the two tables, so "+
-	"records that were deleted since cannot be told from undelivered ones; %s", copyAfresh)
+// Both tables show this error, so its advice must not name the destination, which may be the live table.
+var errCopyInterrupted = stopped("an outage or pause of about a day has interrupted a full copy between the two " +
+	"tables, so records that were deleted since cannot be told from undelivered ones; run dup rm on both tables, " +
+	"rename or drop the one whose latest writes you do not need, and run dup add on the other")
 
 // compareEvery is how often a copy asks for the opposite duplication's backlog. It is within the margin of maxOwed.
 const compareEvery = time.Minute
@@ -71,8 +74,14 @@ func (s *sending) checkOpposite(ctx context.Context) error {
 			s.places = nil // the shard may have split
 			return err
 		}
+		if s.cursor.Interrupted {
+			return errCopyInterrupted // only after the request, which notices a new destination table
+		}
 		if (own.OldCopy && other.Late) || (own.Late && other.OldCopy) {
-			return errCopyInterrupted
+			s.cursor.Interrupted = true
+			err := s.note(ctx)
+			s.cursor.Interrupted = err == nil
+			return cmp.Or(err, errCopyInterrupted)
 		}
 	}
 	s.comparedAt = now

@@ -24,6 +24,7 @@ type site struct {
 	*cluster.Cluster
 	t      *testing.T
 	client *client.Client
+	passed time.Duration // the total of the calls to pass
 }
 
 func startSite(t *testing.T, w *cluster.World, o cluster.Options) *site {
@@ -56,6 +57,7 @@ func pass(d time.Duration, sites ...*site) {
 	for ; d > 0; d -= step {
 		for _, s := range sites {
 			s.Skip(min(d, step))
+			s.passed += min(d, step)
 		}
 		time.Sleep(600 * time.Millisecond)
 	}

@@ -188,7 +188,9 @@ func (s *site) splitAndMove() {
 	s.run("shard split %s.0", table)
 	s.run("job wait split:%s.0", table)
 	former := s.Replicas()[len(s.Replicas())-1]
-	s.Restart(s.AddReplica())
+	added := s.AddReplica()
+	require.NoError(s.t, s.SetClock(added, s.passed))
+	s.Restart(added)
 	s.WaitReady()
 	s.run("node drain %s --wait", s.Addr(former))
 	s.Stop(former)

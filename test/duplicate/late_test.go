@@ -111,11 +111,9 @@ func TestLateCopiesTellDeletedRecordsFromUndeliveredOnes(t *testing.T) {
 		b.pause()
 		a.putAll(waiting)
 		b.removeAll(sent)
-		for _, s := range []*site{a, b} {
-			s.run("shard split %s.0", table)
-			s.run("job wait split:%s.0", table)
-		}
 		forgetDeletes(a, b)
+		a.splitAndMove()
+		b.splitAndMove()
 
 		b.run("dup resume %s", table)
 		b.awaitDelivery()
@@ -167,7 +165,7 @@ func beginLongCopy(t *testing.T, a, b *site) (keys []string, arrived string) {
 
 func TestCopyThatALongOutageInterruptsStopsBothDirections(t *testing.T) {
 	withPair(t, func(t *testing.T, a, b *site) {
-		keys, arrived := beginLongCopy(t, a, b)
+		_, arrived := beginLongCopy(t, a, b)
 		a.Stop(a.Replicas()[0])
 		b.Disk(b.Replicas()[0]).DelaySyncs(nil)
 		b.remove(arrived)
@@ -177,16 +175,24 @@ func TestCopyThatALongOutageInterruptsStopsBothDirections(t *testing.T) {
 		for _, s := range []*site{a, b} {
 			s.awaitOutput("dup ls", "has interrupted a full copy")
 		}
+
+		// The operator keeps b. Neither the first dup rm nor a restart may let the copy into b continue.
+		b.run("dup rm %s", table)
+		a.Stop(a.Replicas()[0])
+		a.Restart(a.Replicas()[0])
 		time.Sleep(time.Minute)
+		a.awaitOutput("dup ls", "has interrupted a full copy")
 		_, err := b.client.Table(table).Get(t.Context(), []byte(arrived), []byte(arrived))
 		require.ErrorIs(t, err, client.ErrNotFound)
 
 		a.run("dup rm %s", table)
-		b.run("dup rm %s", table)
-		b.run("table drop %s", table)
+		a.run("table drop %s", table)
+		b.duplicateTo(a, "")
+		b.awaitDelivery()
 		a.duplicateTo(b, "")
 		a.awaitDelivery()
-		b.awaitRecords(table, keys...)
+		_, err = a.client.Table(table).Get(t.Context(), []byte(arrived), []byte(arrived))
+		require.ErrorIs(t, err, client.ErrNotFound)
 	})
 }
 
