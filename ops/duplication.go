@@ -67,7 +67,8 @@ func SumDuplications(shards []Duplication) map[uint64]DuplicationSummary {
 			told[d.ID] += d.Slots.To - d.Slots.From
 		}
 		sum.Drained, sum.UntilMS = sum.Drained && d.Drained, min(sum.UntilMS, d.UntilMS)
-		if sum.BehindMS = max(sum.BehindMS, d.BehindMS); d.State != DuplicationFollows {
+		sum.BehindMS = max(sum.BehindMS, d.BehindMS)
+		if d.State != DuplicationFollows && sum.State != DuplicationStopped {
 			sum.State = d.State
 		}
 		sum.Error, sum.ClusterID = cmp.Or(sum.Error, d.Error), cmp.Or(sum.ClusterID, d.ClusterID)

@@ -59,3 +59,11 @@ func TestFormerLeaderDoesNotSpeakForTheChildOfASplit(t *testing.T) {
 		require.False(t, SumDuplications(reports)[0].Whole, "%v", reports)
 	}
 }
+
+func TestOneStoppedShardStopsTheDuplication(t *testing.T) {
+	stopped := Duplication{Slots: key.PartitionSlots(0, 2), State: DuplicationStopped}
+	copying := Duplication{Slots: key.PartitionSlots(1, 2), State: DuplicationCopies}
+	for _, reports := range [][]Duplication{{stopped, copying}, {copying, stopped}} {
+		require.Equal(t, DuplicationStopped, SumDuplications(reports)[0].State)
+	}
+}

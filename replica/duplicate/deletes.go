@@ -20,7 +20,9 @@ import (
 //
 // The receiver then only looks for such records, which are called leftovers. The sender stops if there is one.
 
-const copyAfresh = "to copy the table afresh, run dup rm, drop or rename the destination table, and run dup add"
+// copyAfresh does not name the destination, which is the live table if the sender is a standby.
+const copyAfresh = "to copy the table afresh, remove the duplications between the two tables with dup rm, rename or " +
+	"drop the table whose latest writes you do not need, and run dup add on the other"
 
 var (
 	errLeftovers     = errors.New("the destination has records that the copy lacks")

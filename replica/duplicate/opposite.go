@@ -17,10 +17,8 @@ import (
 // Both duplications therefore stop if one has an old copy while the other is late. Neither condition alone does harm.
 // The stop is stored, or removing one duplication would let the other write to the table that the operator keeps.
 
-// Both tables show this error, so its advice must not name the destination, which may be the live table.
-var errCopyInterrupted = stopped("an outage or pause of about a day has interrupted a full copy between the two " +
-	"tables, so records that were deleted since cannot be told from undelivered ones; run dup rm on both tables, " +
-	"rename or drop the one whose latest writes you do not need, and run dup add on the other")
+var errCopyInterrupted = stopped("an outage or pause of about a day has interrupted a full copy, so records "+
+	"that were deleted since cannot be told from undelivered ones; %s", copyAfresh)
 
 // compareEvery is how often a copy asks for the opposite duplication's backlog. It is within the margin of maxOwed.
 const compareEvery = time.Minute
