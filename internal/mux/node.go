@@ -1,6 +1,7 @@
 package mux
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/mux/wheel"
 	"github.com/arionkv/arion/internal/retry"
 )
@@ -32,6 +34,7 @@ type Node struct {
 	openUntil wheel.Time
 	probe     *Conn
 	foreign   error // ErrOpen with its cause, if the last connection has ended with ErrOtherCluster
+	rejection error // the same, if its login was rejected
 
 	// See fallback.go.
 	name      string // the advertised address, if it differs from addr
@@ -95,10 +98,7 @@ func (n *Node) connect(lane int, policy whenOpen) (*Conn, error) {
 		if policy != failAtOnce && n.probe != nil {
 			return n.probe, nil
 		}
-		if n.foreign != nil {
-			return nil, n.foreign
-		}
-		return nil, ErrOpen
+		return nil, cmp.Or(n.foreign, n.rejection, ErrOpen)
 	}
 	c := newConn(n, lane)
 	if !n.pool.launch(c) {
@@ -147,6 +147,10 @@ func (n *Node) proven(c *Conn) {
 func (n *Node) ended(c *Conn, err error, weight int) {
 	n.mu.Lock()
 	n.noteForeignLocked(c, err)
+	n.rejection = nil
+	if code.Of(err) == code.Unauthenticated { // only the text, because a renewed token may still succeed
+		n.rejection = fmt.Errorf("%w: %s", ErrOpen, err.Error())
+	}
 	n.lanes[c.lane].CompareAndSwap(c, nil)
 	probed := n.probe == c
 	if probed {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
@@ -104,6 +105,19 @@ func TestSilentServerStaysAvoided(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 		}
 		require.EqualValues(t, 2, s.dials.Load(), "one probe at a time")
+	})
+}
+
+func TestOpenBreakerNamesARejectedLogin(t *testing.T) {
+	withPeer(t, func(o *Options) {
+		o.BreakerFailures = 1
+		o.Greet = func(context.Context, net.Conn) error { return code.Errorf(code.Unauthenticated, "wrong password") }
+	}, func(t *testing.T, _ *peer, p *Pool) {
+		require.ErrorContains(t, callPeer(p), "wrong password")
+		synctest.Wait()
+		_, err := p.Node("peer:1").Conn(0)
+		require.ErrorIs(t, err, ErrOpen)
+		require.ErrorContains(t, err, "wrong password")
 	})
 }
 
