@@ -382,7 +382,7 @@ func (s *sending) follow(ctx context.Context) error {
 	}
 	s.news = s.news || !caughtUp
 	passed := s.cursor.passCopies()
-	if age := s.runner.now().Sub(s.notedAt); passed || s.news && age > noteEvery || age > idleNote {
+	if age := s.runner.now().Sub(s.notedAt); passed || (s.news && age > noteEvery) || age > idleNote {
 		if err := s.note(ctx); err != nil {
 			return err
 		}
