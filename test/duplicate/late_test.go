@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/memnet"
 )
 
 // These tests make a sender so late that the tombstones have expired before its full copy.
@@ -150,7 +151,7 @@ func beginLongCopy(t *testing.T, a, b *site) (keys []string, arrived string) {
 		require.NoError(t, a.client.Table(table).Set(t.Context(), []byte(keys[i]), []byte(keys[i]), value))
 	}
 	pass(16*time.Hour, a, b)
-	b.Disk(b.Replicas()[0]).DelaySyncs(func(string) { time.Sleep(time.Second) })
+	a.Net().SetLink(a.Host(a.Replicas()[0]), b.Host(b.Replicas()[0]), memnet.Link{Delay: time.Second})
 	a.run("dup resume %s", table)
 	b.Eventually("a record has arrived", func() (err error) {
 		for _, arrived = range keys {
@@ -167,7 +168,7 @@ func TestCopyThatALongOutageInterruptsStopsBothDirections(t *testing.T) {
 	withPair(t, func(t *testing.T, a, b *site) {
 		_, arrived := beginLongCopy(t, a, b)
 		a.Stop(a.Replicas()[0])
-		b.Disk(b.Replicas()[0]).DelaySyncs(nil)
+		b.Net().Heal()
 		b.remove(arrived)
 		pass(2*day, a, b)
 		time.Sleep(requestTime)
@@ -217,7 +218,7 @@ func TestCopyContinuesAfterAShortOutageOrAOneSidedPause(t *testing.T) {
 			withPair(t, func(t *testing.T, a, b *site) {
 				keys, arrived := beginLongCopy(t, a, b)
 				interrupt(a, b, func() {
-					b.Disk(b.Replicas()[0]).DelaySyncs(nil)
+					b.Net().Heal()
 					b.remove(arrived)
 				})
 				awaitAgreement(a, b, slices.DeleteFunc(keys, func(k string) bool { return k == arrived })...)
