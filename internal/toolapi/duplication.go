@@ -39,6 +39,8 @@ type Progress struct {
 type Standing struct {
 	// Received is the highest version that a Progress has reported for the sender's history and slots.
 	Received uint64
+	// Linked is set if the receiving shard duplicates to a third table, or has relayed the records of one.
+	Linked bool
 	// Backlog is that of the opposite duplication.
 	Backlog
 }

@@ -2,6 +2,7 @@ package duplicate
 
 import (
 	"cmp"
+	"encoding/binary"
 	"encoding/json"
 	"math"
 	"slices"
@@ -67,6 +68,8 @@ type cursor struct {
 	BeyondMS, Beyond uint64 `json:",omitempty"`
 	// Interrupted is set once the current copy has stopped with errCopyInterrupted.
 	Interrupted bool `json:",omitempty"`
+	// Forks is set if the table had another duplication when the copy began; see routes.go.
+	Forks bool `json:",omitempty"`
 	origins
 }
 
@@ -126,6 +129,8 @@ type remoteShard struct {
 	Known   uint64 // see toolapi.Duplicated; when the copy began
 	// Received is the version up to which that shard had this shard's changes then, by its own account; see progress.go.
 	Received uint64 `json:",omitempty"`
+	// Linked is that of toolapi.Standing. It is only set if the cursor's Had is.
+	Linked bool `json:",omitempty"`
 }
 
 func (c *cursor) encode() []byte {
@@ -172,6 +177,11 @@ func (c *cursor) placeOf(slot uint32) *remoteShard {
 		return nil
 	}
 	return &c.Places[i]
+}
+
+// placeOfKey is placeOf for a stored key.
+func (c *cursor) placeOfKey(stored []byte) *remoteShard {
+	return c.placeOf(uint32(binary.BigEndian.Uint16(stored)))
 }
 
 // fits reports whether the receiving shard d can be assumed to still hold what it was sent: it

@@ -2,7 +2,6 @@ package duplicate
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"math"
 
@@ -129,19 +128,21 @@ func (s *sending) nextPart(ctx context.Context) (shard.Part, error) {
 	return part, err
 }
 
-// If two tables duplicate to each other, a later copy must not bring back a record that the receiver has deleted more
-// than a day ago. A record that was delivered before, or was written in the receiver, is therefore sent as a
-// placeholder: a delete that is older than any write. It changes nothing, but shows that the sender still has the
-// record.
+// If the receiver duplicates back or onward, a later copy must not bring back a record that it has deleted more than a
+// day ago. A record that was delivered before, or was written in the receiver, is therefore sent as a placeholder: a
+// delete that is older than any write. It changes nothing, but shows that the sender still has the record.
 const placeholderMS = 1
 
 // needsOnlyKey reports whether a copy sends a placeholder for the record c, which has the given version.
 func (s *sending) needsOnlyKey(version uint64, c *feed.Change) bool {
 	at := &s.cursor
-	if at.Had == 0 || !at.Returns || at.Filtered || !ofRecord(c) || c.TimeMS <= placeholderMS {
+	if at.Had == 0 || at.Filtered || !ofRecord(c) || c.TimeMS <= placeholderMS {
 		return false
 	}
-	p := at.placeOf(uint32(binary.BigEndian.Uint16(c.Key)))
+	p := at.placeOfKey(c.Key)
+	if !at.Returns && (p == nil || !p.Linked) {
+		return false
+	}
 	received := p != nil && version <= p.Received
 	return received || c.Origin.Table == at.Table || (version <= at.Had && c.TimeMS < at.OwedMS)
 }

@@ -29,12 +29,16 @@ func (in *Receiver) duplicateWithProgress(
 			if err != nil {
 				return err
 			}
-			now := time.UnixMilli(int64(out.NowMS))
-			backlog, err := duplicate.Backlog(r.Shard, r.Table().Settings.Duplicates, w.Table, now)
+			outgoing := r.Table().Settings.Duplicates
+			backlog, err := duplicate.Backlog(r.Shard, outgoing, w.Table, time.UnixMilli(int64(out.NowMS)))
 			if err != nil {
 				return err
 			}
-			out.Notes, err = json.Marshal(toolapi.Standing{Received: version, Backlog: backlog})
+			linked, err := duplicate.Linked(r.Shard, outgoing, w.Table)
+			if err != nil {
+				return err
+			}
+			out.Notes, err = json.Marshal(toolapi.Standing{Received: version, Linked: linked, Backlog: backlog})
 			return err
 		})
 		return
