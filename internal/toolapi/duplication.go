@@ -39,10 +39,17 @@ type Progress struct {
 type Standing struct {
 	// Received is the highest version that a Progress has reported for the sender's history and slots.
 	Received uint64
-	// Linked is set if the receiving shard duplicates to a third table, or has relayed the records of one.
-	Linked bool
+	Links
 	// Backlog is that of the opposite duplication.
 	Backlog
+}
+
+// Links describes what a receiving shard exchanges with tables other than the sending one.
+type Links struct {
+	// Onward is set if the shard duplicates to one of them.
+	Onward bool `json:",omitempty"`
+	// HeardMS is when one of them last sent it a Progress, or 0.
+	HeardMS uint64 `json:",omitempty"`
 }
 
 // Backlog says whether a duplication is further behind than tombstones last.

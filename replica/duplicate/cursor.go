@@ -68,17 +68,17 @@ type cursor struct {
 	BeyondMS, Beyond uint64 `json:",omitempty"`
 	// Interrupted is set once the current copy has stopped with errCopyInterrupted.
 	Interrupted bool `json:",omitempty"`
-	// Forks is set if the table had another duplication when the copy began; see routes.go.
-	Forks bool `json:",omitempty"`
 	origins
 }
 
-// origins says where else the shard's records were written.
+// origins says where else the shard's records were written or sent.
 type origins struct {
 	// Returns says that the destination table has been duplicated to this shard, and Relays that the shard has held
 	// records from a third table.
 	Returns bool `json:",omitempty"`
 	Relays  bool `json:",omitempty"`
+	// Forks says that the table has had another duplication besides this one.
+	Forks bool `json:",omitempty"`
 }
 
 // owedForever is the OwedMS of a destination that may lack deletes of any age.
@@ -129,8 +129,8 @@ type remoteShard struct {
 	Known   uint64 // see toolapi.Duplicated; when the copy began
 	// Received is the version up to which that shard had this shard's changes then, by its own account; see progress.go.
 	Received uint64 `json:",omitempty"`
-	// Linked is that of toolapi.Standing. It is only set if the cursor's Had is.
-	Linked bool `json:",omitempty"`
+	// Links are only set if the cursor's Had is; see routes.go.
+	toolapi.Links
 }
 
 func (c *cursor) encode() []byte {

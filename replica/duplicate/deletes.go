@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/replica/shard"
@@ -128,9 +129,10 @@ func (s *sending) nextPart(ctx context.Context) (shard.Part, error) {
 	return part, err
 }
 
-// If the receiver duplicates back or onward, a later copy must not bring back a record that it has deleted more than a
-// day ago. A record that was delivered before, or was written in the receiver, is therefore sent as a placeholder: a
-// delete that is older than any write. It changes nothing, but shows that the sender still has the record.
+// If the receiver duplicates back, or has links to a third table, a later copy must not bring back a record that was
+// deleted there more than a day ago. A record that was delivered before, or was written in the receiver, is therefore
+// sent as a placeholder: a delete that is older than any write. It changes nothing, but shows that the sender still has
+// the record.
 const placeholderMS = 1
 
 // needsOnlyKey reports whether a copy sends a placeholder for the record c, which has the given version.
@@ -140,7 +142,7 @@ func (s *sending) needsOnlyKey(version uint64, c *feed.Change) bool {
 		return false
 	}
 	p := at.placeOfKey(c.Key)
-	if !at.Returns && (p == nil || !p.Linked) {
+	if !at.Returns && (p == nil || p.Links == toolapi.Links{}) {
 		return false
 	}
 	received := p != nil && version <= p.Received

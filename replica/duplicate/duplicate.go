@@ -324,6 +324,7 @@ func (s *sending) step(ctx context.Context) error {
 	}
 	// A time from a clock that was ahead would hide all lag until it has come.
 	s.cursor.UntilMS = min(s.cursor.UntilMS, uint64(s.runner.now().UnixMilli()))
+	s.noteFork()
 	if s.To.Paused {
 		return s.watch(ctx)
 	}

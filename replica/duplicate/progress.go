@@ -55,7 +55,7 @@ func (s *sending) remoteShards(ctx context.Context) ([]remoteShard, error) {
 			if err != nil {
 				return nil, err
 			}
-			all[i].Received, all[i].Linked = standing.Received, standing.Linked
+			all[i].Received, all[i].Links = standing.Received, standing.Links
 		}
 	}
 	return all, nil

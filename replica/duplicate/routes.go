@@ -8,38 +8,44 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// Among three or more tables, a record can reach the destination by another route, so that no progress shows its
-// delivery. If it was then deleted over a day ago, a late copy cannot tell it from a record that has yet to arrive.
+// Among three or more tables, a record that this sender has not delivered may be known beyond the destination anyway.
+// If it was deleted there over a day ago, a late copy cannot tell it from a record that has yet to arrive. The copy
+// therefore stops at such a record in two cases:
 //
-// The copy therefore stops at an old record that it has not delivered, if both ends have a third table. That is true of
-// every duplication in a cycle, but not of one that leads to or from the end of a chain.
+//   - The record has been in a third table, and the destination has heard from a third table since it was written.
+//   - The record came from a third table, and the destination duplicates to one, which may lead back to its origin.
 
-var errOtherRoute = stopped("after an outage or pause of about a day, the copy could restore a deleted record that had "+
-	"reached the destination through a third table; %s", copyAfresh)
+var errOtherRoute = stopped("after an outage or pause of about a day, the copy could restore a record that was deleted "+
+	"after it had passed through a third table; %s", copyAfresh)
 
-// Linked reports whether a shard duplicates to a table other than the given one, or has relayed such a table's records.
-func Linked(s CursorStore, all []setting.Duplication, table uint64) (bool, error) {
+// Onward reports whether a shard duplicates to a table other than the one with the given number.
+func Onward(s CursorStore, all []setting.Duplication, table uint64) (bool, error) {
 	for _, d := range all {
 		stored, err := s.Sent(d.ID)
-		if c := decodeCursor(stored); err != nil || c.Relays || cmp.Or(c.Table, c.Former) != table {
+		if c := decodeCursor(stored); err != nil || cmp.Or(c.Table, c.Former) != table {
 			return err == nil, err
 		}
 	}
 	return false, nil
 }
 
-// forks reports whether the table has another duplication besides this one.
-func (s *sending) forks() bool { return s.Latest != nil && len(s.Latest()) > 1 }
+// noteFork records that the table has another duplication besides this one.
+func (s *sending) noteFork() {
+	s.cursor.Forks = s.cursor.Forks || (s.Latest != nil && len(s.Latest()) > 1)
+}
 
-// mayRestore reports whether a copy would bring the undelivered record c back, had the destination got it by another
-// route and deleted it.
-func (s *sending) mayRestore(c *feed.Change) bool {
+// mayRestore reports whether the copy must stop at the undelivered record c, which has the given version. A record that
+// has arrived since the copy began is safe, because its sender has just made the same check.
+func (s *sending) mayRestore(version uint64, c *feed.Change) bool {
 	now := s.runner.now()
-	if c.Kind != feed.Put || !s.isLate() || !outlastsTombstones(c.TimeMS, now) {
+	if c.Kind != feed.Put || !s.isLate() || !outlastsTombstones(c.TimeMS, now) || version > s.cursor.At.Version {
 		return false
 	}
-	live := c.Expire == 0 || c.Expire > record.SecondsAt(uint64(now.UnixMilli()))
-	relayed := c.Origin.Table != 0 && c.Origin.Table != s.Number
 	p := s.cursor.placeOfKey(c.Key)
-	return live && (relayed || s.cursor.Forks) && p != nil && p.Linked
+	if p == nil || (c.Expire != 0 && c.Expire <= record.SecondsAt(uint64(now.UnixMilli()))) {
+		return false
+	}
+	relayed := c.Origin.Table != 0 && c.Origin.Table != s.Number
+	heardSince := p.HeardMS+uint64(noteMargin.Milliseconds()) >= c.TimeMS // the clocks differ by less
+	return (heardSince && (relayed || s.cursor.Forks)) || (relayed && p.Onward)
 }

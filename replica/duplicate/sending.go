@@ -270,7 +270,7 @@ func (s *sending) begin(ctx context.Context) error {
 	}
 	next.Filtered, next.OwedMS = s.cursor.Filtered, s.cursor.OwedMS
 	next.First, next.BeyondMS = s.cursor.First, cmp.Or(s.cursor.BeyondMS, now.UntilMS)
-	next.origins, next.Forks = s.cursor.origins, s.forks()
+	next.origins = s.cursor.origins
 	if !next.Recovered {
 		next.Had = s.cursor.Had
 	}
@@ -559,7 +559,7 @@ func (s *sending) route(ctx context.Context, requests []request, own key.Slots, 
 	if copied && s.needsOnlyKey(version, c) {
 		*c = feed.Change{Kind: feed.Remove, Key: c.Key, TimeMS: placeholderMS}
 	}
-	if copied && s.mayRestore(c) {
+	if copied && s.mayRestore(version, c) {
 		return errOtherRoute
 	}
 	full := false

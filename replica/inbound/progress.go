@@ -1,6 +1,7 @@
 package inbound
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -25,20 +26,11 @@ func (in *Receiver) duplicateWithProgress(
 	}
 	if p.Version == 0 {
 		in.inspect(who, acl.Write, table, slot, done, func(r *host.Replica, out *Duplicated) error {
-			version, err := r.Received(w.Table, p.History, p.Slots)
+			standing, err := standingOf(r, w.Table, p, time.UnixMilli(int64(out.NowMS)))
 			if err != nil {
 				return err
 			}
-			outgoing := r.Table().Settings.Duplicates
-			backlog, err := duplicate.Backlog(r.Shard, outgoing, w.Table, time.UnixMilli(int64(out.NowMS)))
-			if err != nil {
-				return err
-			}
-			linked, err := duplicate.Linked(r.Shard, outgoing, w.Table)
-			if err != nil {
-				return err
-			}
-			out.Notes, err = json.Marshal(toolapi.Standing{Received: version, Linked: linked, Backlog: backlog})
+			out.Notes, err = json.Marshal(standing)
 			return err
 		})
 		return
@@ -49,7 +41,7 @@ func (in *Receiver) duplicateWithProgress(
 			done(out, err)
 			return
 		}
-		received := shard.Received{Sender: w.Table, Slots: p.Slots, History: p.History, Version: p.Version}
+		received := shard.Received{Sender: w.Table, Slots: p.Slots, History: p.History, Version: p.Version, AtMS: out.NowMS}
 		r.NoteReceived(received, func(err error) { done(out, err) })
 	}
 	in.Duplicate(who, table, slot, w.Table, w, func(out Duplicated, err error) {
@@ -59,4 +51,15 @@ func (in *Receiver) duplicateWithProgress(
 		}
 		go store(out) // this may be the shard's goroutine, which must not wait
 	})
+}
+
+// standingOf describes r to the shard of the table sender that p names.
+func standingOf(r *host.Replica, sender uint64, p toolapi.Progress, now time.Time) (s toolapi.Standing, _ error) {
+	var errs [4]error
+	outgoing := r.Table().Settings.Duplicates
+	s.Received, errs[0] = r.Received(sender, p.History, p.Slots)
+	s.HeardMS, errs[1] = r.HeardFromOthers(sender)
+	s.Onward, errs[2] = duplicate.Onward(r.Shard, outgoing, sender)
+	s.Backlog, errs[3] = duplicate.Backlog(r.Shard, outgoing, sender, now)
+	return s, cmp.Or(errs[:]...)
 }

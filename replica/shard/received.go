@@ -2,6 +2,7 @@ package shard
 
 import (
 	"encoding/json"
+	"math"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -15,6 +16,7 @@ type Received struct {
 	Sender           uint64 // the number of the table
 	Slots            key.Slots
 	History, Version uint64
+	AtMS             uint64 // when they arrived
 }
 
 // receivedID returns the id of a row: 31 bits of the sender's number, its first and last slot, and a zero bit. The
@@ -32,28 +34,47 @@ func (p *Shard) NoteReceived(r Received, done func(error)) {
 // Received returns the highest version that NoteReceived has stored for a sending shard, or for the shards from which
 // that was split off. It returns 0 if there is none, and reads the local replica without a read barrier.
 func (p *Shard) Received(sender, history uint64, slots key.Slots) (version uint64, _ error) {
+	first, last := receivedID(sender, 0, 0), receivedID(sender, uint16(slots.From), key.SlotCount-1)
+	err := p.eachReceived(first, last+1, func(r Received) {
+		if r.Sender == sender && r.History == history && r.Slots.Holds(slots) {
+			version = max(version, r.Version)
+		}
+	})
+	return version, err
+}
+
+// HeardFromOthers returns the latest AtMS that NoteReceived has stored for a table other than sender, or 0. It reads
+// the local replica without a read barrier.
+func (p *Shard) HeardFromOthers(sender uint64) (ms uint64, _ error) {
+	err := p.eachReceived(0, math.MaxUint64, func(r Received) {
+		if r.Sender != sender {
+			ms = max(ms, r.AtMS)
+		}
+	})
+	return ms, err
+}
+
+// eachReceived visits the rows whose ids are in [from, to).
+func (p *Shard) eachReceived(from, to uint64, visit func(Received)) error {
 	h, err := p.Acquire()
 	if err != nil {
-		return 0, kv.ErrUnknown
+		return kv.ErrUnknown
 	}
 	defer h.Release()
-	first, last := receivedID(sender, 0, 0), receivedID(sender, uint16(slots.From), key.SlotCount-1)
-	rows := engine.IterOptions{Lower: apply.SentKey(first), Upper: apply.SentKey(last + 1), Label: "duplicate"}
-	it, err := h.NewIter(rows)
+	it, err := h.NewIter(engine.IterOptions{Lower: apply.SentKey(from), Upper: apply.SentKey(to), Label: "duplicate"})
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer it.Close()
 	var page engine.Page
 	for {
 		if err := it.Next(pageRows, pageBytes, &page); err != nil || page.Len() == 0 {
-			return version, err
+			return err
 		}
 		for i := range page.Len() {
 			var r Received
-			ofSender := json.Unmarshal(page.Value(i), &r) == nil && r.Sender == sender // the row may be a cursor
-			if ofSender && r.History == history && r.Slots.Holds(slots) {
-				version = max(version, r.Version)
+			if json.Unmarshal(page.Value(i), &r) == nil && r.Sender != 0 { // the row may be a cursor
+				visit(r)
 			}
 		}
 	}

@@ -8,9 +8,12 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // These tests send late copies among three tables, where a record or its delete can take more than one route.
+
+const variants = "repeats the paths of the unmarked tests with other links"
 
 // A link is a duplication, given as the indexes of its sender and its receiver.
 type link [2]int
@@ -53,32 +56,77 @@ func (s *site) requireAbsent(keys []string) {
 	}
 }
 
-func TestLateCopyStopsAtARecordThatMayHaveTakenAnotherRoute(t *testing.T) {
-	withLinks(t, mesh, func(t *testing.T, a, b, c *site) {
+func (s *site) pauseTo(other *site) {
+	s.run("dup pause %s --to %s", table, other.MetaList())
+	time.Sleep(3 * time.Second) // for the sender to stop
+}
+
+// relayAndDelete lets records of a reach c only through b, and deletes them on c during an outage of a.
+func relayAndDelete(t *testing.T, links []link, beforeOutage func(a, b, c *site)) {
+	withLinks(t, links, func(_ *testing.T, a, b, c *site) {
 		keys := spreadKeys("relayed")
-		a.run("dup pause %s --to %s", table, c.MetaList())
-		time.Sleep(3 * time.Second) // for the sender to stop
+		a.pauseTo(c)
 		a.putAll(keys)
 		c.awaitRecords(table, keys...)
-		b.run("dup pause %s --to %s", table, a.MetaList()) // its copy would delete the records in time, or not
+		beforeOutage(a, b, c)
 		a.outage(func() { c.removeAll(keys) }, b, c)
 		a.run("dup resume %s --to %s", table, c.MetaList())
 		time.Sleep(time.Minute)
 		c.requireAbsent(keys)
 		a.awaitOutput("dup ls", "through a third table")
+	})
+}
 
-		// The copy must not continue while the operator removes the duplications one by one.
-		a.run("dup rm %s --to %s", table, b.MetaList())
-		c.run("dup rm %s --to %s", table, b.MetaList())
-		a.Stop(a.Replicas()[0])
-		a.Restart(a.Replicas()[0])
-		time.Sleep(time.Minute)
+func TestLateCopyStopsAtARecordThatMayHaveTakenAnotherRoute(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, variants)
+	t.Run("mesh", func(t *testing.T) {
+		relayAndDelete(t, mesh, func(a, b, _ *site) { b.pauseTo(a) }) // or its copy might delete the records in time
+	})
+	t.Run("one-way detour", func(t *testing.T) {
+		relayAndDelete(t, []link{{0, 2}, {2, 0}, {0, 1}, {1, 2}}, func(_, _, _ *site) {})
+	})
+	t.Run("removed detour", func(t *testing.T) {
+		relayAndDelete(t, mesh, func(a, b, c *site) {
+			for _, s := range []*site{a, c} {
+				s.run("dup rm %s --to %s", table, b.MetaList())
+				b.run("dup rm %s --to %s", table, s.MetaList())
+			}
+		})
+	})
+}
+
+func TestLateCopyStopsAtARecordThatItsOriginInARingMayHaveDeleted(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, variants)
+	withLinks(t, ring, func(_ *testing.T, a, b, c *site) {
+		keys := spreadKeys("relayed")
+		a.pause()
+		c.putAll(keys)
+		a.awaitRecords(table, keys...)
+		c.pause()
+		a.outage(func() { c.removeAll(keys) }, b, c)
+		a.run("dup resume %s", table)
 		a.awaitOutput("dup ls", "through a third table")
 		c.requireAbsent(keys)
 	})
 }
 
+func TestLateCopyKeepsTheDeletesOfAnotherSender(t *testing.T) {
+	withLinks(t, []link{{0, 1}, {0, 2}, {1, 2}}, func(_ *testing.T, a, b, c *site) {
+		keys := spreadKeys("deleted")
+		a.putAll(keys)
+		time.Sleep(10 * time.Second)
+		a.outage(func() { b.removeAll(keys) }, b, c)
+		a.put(table, "new")
+		b.awaitRecords(table, "new")
+		c.awaitRecords(table, "new")
+	})
+}
+
 func TestClusterThatHadDeliveredEverythingReturnsToAMesh(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, variants)
 	withLinks(t, mesh, func(t *testing.T, a, b, c *site) {
 		deleted := spreadKeys("deleted")
 		a.putAll(deleted)
@@ -106,6 +154,8 @@ func TestLateCopyInARingRestoresNoDeletedRecord(t *testing.T) {
 }
 
 func TestLateCopyDeliversOldWritesThatHaveOnlyOneRoute(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, variants)
 	for name, links := range map[string][]link{
 		"chain":       {{0, 1}, {1, 2}},
 		"ring":        ring,
@@ -115,8 +165,7 @@ func TestLateCopyDeliversOldWritesThatHaveOnlyOneRoute(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withLinks(t, links, func(_ *testing.T, a, b, c *site) {
-				a.run("dup pause %s --to %s", table, b.MetaList())
-				time.Sleep(3 * time.Second) // for the sender to stop
+				a.pauseTo(b)
 				a.put(table, "waiting")
 				a.outage(func() {}, b, c)
 				a.run("dup resume %s --to %s", table, b.MetaList())
@@ -125,4 +174,48 @@ func TestLateCopyDeliversOldWritesThatHaveOnlyOneRoute(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestReceiverThatWasAwayGetsRelayedWritesThatHaveOnlyOneRoute(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, variants)
+	for name, links := range map[string][]link{
+		"chain":    {{2, 0}, {0, 1}},
+		"fed pair": {{2, 0}, {0, 1}, {1, 0}},
+		"hub":      {{2, 0}, {0, 2}, {0, 1}, {1, 0}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withLinks(t, links, func(t *testing.T, a, b, c *site) {
+				c.put(table, "early")
+				time.Sleep(10 * time.Second)
+				b.outage(func() {
+					a.put(table, "own")
+					c.put(table, "relayed")
+				}, a, c)
+				b.awaitRecords(table, "early", "own", "relayed")
+				require.NotContains(t, a.run("dup ls")+b.run("dup ls"), "stopped")
+			})
+		})
+	}
+}
+
+// The records that the dropped table wrote keep it as their origin, but it is no route any more.
+func TestTableThatWasCopiedAfreshIsNoThirdTable(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, variants)
+	withLinks(t, []link{{0, 1}}, func(_ *testing.T, a, b, c *site) {
+		a.put(table, "early")
+		a.run("dup switch %s", table)
+		a.run("dup rm %s", table)
+		b.run("dup rm %s", table)
+		a.run("table drop %s", table)
+		b.duplicateTo(a, "")
+		b.awaitDelivery()
+		b.run("dup switch %s", table)
+		a.duplicateTo(c, "")
+		time.Sleep(30 * time.Second)
+		pass(time.Hour, a, b, c)
+		b.outage(func() { a.put(table, "waiting") }, a, c)
+		b.awaitRecords(table, "early", "waiting")
+	})
 }
