@@ -61,7 +61,10 @@ class Calls(unittest.TestCase):
     def test_query_by_index(self):
         for n in range(20):
             client.put(self.key(n), {"n": n})
-        client.index_integer_create("test", self.set, "n", self.set)
+        if hasattr(client, "index_single_value_create"):
+            client.index_single_value_create("test", self.set, "n", aerospike.INDEX_INTEGER, self.set)
+        else:  # release 15
+            client.index_integer_create("test", self.set, "n", self.set)
         query = client.query("test", self.set)
         query.where(predicates.between("n", 5, 8))
         self.assertEqual(sorted(bins["n"] for _, _, bins in query.results()), [5, 6, 7, 8])
@@ -95,7 +98,7 @@ class Calls(unittest.TestCase):
         written = {}
         for n in range(4):  # at different fractions of a second
             written[n] = time.monotonic()
-            client.put(self.key(n), {"n": n}, {"ttl": 1})
+            client.put(self.key(n), {"n": n}, meta={"ttl": 1}, policy={"ttl": 1})  # release 15 reads the first, 20 the second
             time.sleep(0.2)
 
         def all_expired():
