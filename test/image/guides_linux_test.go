@@ -51,6 +51,7 @@ import (
 	"os"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/typed"
 )
 
 func main() {
