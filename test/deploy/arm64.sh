@@ -28,7 +28,7 @@ examples() { awk -v fence="\`\`\`$1" '/^```/ { inside = !open && $0 == fence; op
 # run_shell_examples PROGRAM compares the output of each command with the README, which shows a terminal.
 run_shell_examples() {
   local prompt='arion/temp> ' line
-  examples '' | sed -n "\\|^$prompt|,/^python3/p" | sed '$d' >"$work/shown"
+  examples '' | sed -n "\\|^$prompt|,\$p" >"$work/shown"
   grep "^$prompt" "$work/shown" | while IFS= read -r line; do
     echo "$line"
     PROGRAM=$1 LINE=${line#"$prompt"} NO_COLOR=1 SHELL=/bin/sh script --quiet --return \
@@ -41,14 +41,18 @@ echo "--- the README's examples, with $("$arm64" version)"
 "$arm64" onebox --dir "$work/onebox" --table temp &>"$work/onebox.log" &
 "$arm64" onebox health --wait 5m
 run_shell_examples "$arm64"
-[[ $(examples python | PYTHONPATH=clients/python /usr/bin/python3 -B -) == 'order/1042 250' ]]
+first_python=$(awk '/^```/ && inside { exit } inside; /^```python/ { inside = 1 }' docs/guides/python.md)
+[[ $(PYTHONPATH=clients/python /usr/bin/python3 -Bc "$first_python") == $'order/1042 300\n[1, 300]\n300' ]]
 cat >"$work/example.go" <<END
 package main
-import ("context"; "fmt"; "github.com/arionkv/arion/client")
+import ("context"; "errors"; "fmt"; "log"; "sync"; "github.com/arionkv/arion/client")
 func main() { if err := example(context.Background()); err != nil { panic(err) } }
 func example(ctx context.Context) error { $(examples go); return nil }
 END
-[[ $(go run -trimpath "$work/example.go") == '2 visits, 1 unread' ]]
+go run -trimpath "$work/example.go" | LC_ALL=C sort | diff - <(
+  printf '"%s" "%s"\n' inbox:ada 09:00 inbox:ada 09:30 user1 name user1 token user1 visits
+  echo 'Hello, stranger'
+)
 # The sign of a computed NaN depends on the processor.
 [[ $(redis-cli -p 34801 EVAL 'return tostring(tonumber("nan"))' 0) == nan ]]
 kill $!
