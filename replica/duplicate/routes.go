@@ -37,12 +37,15 @@ func (s *sending) noteFork() {
 // mayRestore reports whether the copy must stop at the undelivered record c, which has the given version. A record that
 // has arrived since the copy began is safe, because its sender has just made the same check.
 func (s *sending) mayRestore(version uint64, c *feed.Change) bool {
-	now := s.runner.now()
-	if c.Kind != feed.Put || !s.isLate() || !outlastsTombstones(c.TimeMS, now) || version > s.cursor.At.Version {
+	if c.Kind != feed.Put || version > s.cursor.At.Version {
 		return false
 	}
 	p := s.cursor.placeOfKey(c.Key)
-	if p == nil || (c.Expire != 0 && c.Expire <= record.SecondsAt(uint64(now.UnixMilli()))) {
+	if p == nil || !s.isLate() {
+		return false
+	}
+	now := s.runner.now()
+	if !outlastsTombstones(c.TimeMS, now) || (c.Expire != 0 && c.Expire <= record.SecondsAt(uint64(now.UnixMilli()))) {
 		return false
 	}
 	relayed := c.Origin.Table != 0 && c.Origin.Table != s.Number
