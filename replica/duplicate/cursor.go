@@ -129,7 +129,7 @@ type remoteShard struct {
 	Known   uint64 // see toolapi.Duplicated; when the copy began
 	// Received is the version up to which that shard had this shard's changes then, by its own account; see progress.go.
 	Received uint64 `json:",omitempty"`
-	// Links are only set if the cursor's Had is; see routes.go.
+	// Links are zero unless that shard had acknowledged changes before the copy; see routes.go.
 	toolapi.Links
 }
 

@@ -34,10 +34,9 @@ func (s *sending) noteFork() {
 	s.cursor.Forks = s.cursor.Forks || (s.Latest != nil && len(s.Latest()) > 1)
 }
 
-// mayRestore reports whether the copy must stop at the undelivered record c, which has the given version. A record that
-// has arrived since the copy began is safe, because its sender has just made the same check.
+// mayRestore reports whether the copy must stop at the undelivered record c, which has the given version.
 func (s *sending) mayRestore(version uint64, c *feed.Change) bool {
-	if c.Kind != feed.Put || version > s.cursor.At.Version {
+	if c.Kind != feed.Put {
 		return false
 	}
 	p := s.cursor.placeOfKey(c.Key)
@@ -48,7 +47,12 @@ func (s *sending) mayRestore(version uint64, c *feed.Change) bool {
 	if !outlastsTombstones(c.TimeMS, now) || (c.Expire != 0 && c.Expire <= record.SecondsAt(uint64(now.UnixMilli()))) {
 		return false
 	}
+	later := version > s.cursor.At.Version
+	if later && !outlastsTombstones(s.cursor.BeganMS, now) {
+		return false // it has just arrived, and its sender has made the same check
+	}
 	relayed := c.Origin.Table != 0 && c.Origin.Table != s.Number
-	heardSince := p.HeardMS+uint64(noteMargin.Milliseconds()) >= c.TimeMS // the clocks differ by less
+	// HeardMS dates from the start of the copy. The clocks differ by less than the margin.
+	heardSince := p.HeardMS != 0 && (later || p.HeardMS+uint64(noteMargin.Milliseconds()) >= c.TimeMS)
 	return (heardSince && (relayed || s.cursor.Forks)) || (relayed && p.Onward)
 }

@@ -112,6 +112,29 @@ func TestLateCopyStopsAtARecordThatItsOriginInARingMayHaveDeleted(t *testing.T) 
 	})
 }
 
+// The copy continues once the record that has stopped it is gone. By then, later records can be as old.
+func TestCopyThatHasWaitedForDaysStopsAtLaterRecordsToo(t *testing.T) {
+	tier.Deep(t)
+	tier.NeverRace(t, variants)
+	withLinks(t, []link{{0, 1}, {0, 2}, {1, 2}}, func(_ *testing.T, a, b, c *site) {
+		a.pauseTo(c)
+		a.put(table, "first")
+		c.awaitRecords(table, "first")
+		a.outage(func() {}, b, c)
+		a.run("dup resume %s --to %s", table, c.MetaList())
+		a.awaitOutput("dup ls", "through a third table")
+
+		keys := spreadKeys("later")
+		a.putAll(keys)
+		c.awaitRecords(table, append([]string{"first"}, keys...)...)
+		a.outage(func() { b.removeAll(keys) }, b, c)
+		a.remove("first")
+		time.Sleep(time.Minute)
+		c.awaitRecords(table)
+		a.awaitOutput("dup ls", "through a third table")
+	})
+}
+
 func TestLateCopyKeepsTheDeletesOfAnotherSender(t *testing.T) {
 	withLinks(t, []link{{0, 1}, {0, 2}, {1, 2}}, func(_ *testing.T, a, b, c *site) {
 		keys := spreadKeys("deleted")
