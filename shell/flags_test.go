@@ -46,6 +46,7 @@ func exampleOf(t *testing.T, v *cli.Verb) string {
 }
 
 func TestFlagsOfRowsAreHeededRefusedOrWarnedOf(t *testing.T) {
+	tier.Deep(t)
 	tier.NoRace(t, "a long test with one caller")
 	eachExample(t, func(t *testing.T, v *cli.Verb, run func(string) (int, string)) {
 		if v.Name() == "watch" { // which passes its flags on
@@ -67,6 +68,7 @@ func TestFlagsOfRowsAreHeededRefusedOrWarnedOf(t *testing.T) {
 
 // A warning after the change would come too late.
 func TestChangesReadOrRefuseEachOfTheirFlags(t *testing.T) {
+	tier.Deep(t)
 	tier.NoRace(t, "a long test with one caller")
 	samples := map[string]string{"bool": "true", "duration": "1h"}
 	eachExample(t, func(t *testing.T, v *cli.Verb, run func(string) (int, string)) {

@@ -49,6 +49,7 @@ func renewingCounts(pairs int) (commands [][]string) {
 }
 
 func TestAHundredExpiriesOfALargeHashSucceed(t *testing.T) {
+	tier.Deep(t)
 	t.Parallel()
 	const pairs = 100
 	const source = `for i = 1, 100 do
@@ -107,6 +108,7 @@ func TestAnExpiryThatACommandNoticesIsApplied(t *testing.T) {
 }
 
 func TestNoLimitAppliesATransactionInPart(t *testing.T) {
+	tier.Deep(t)
 	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	s := start(t, gatetest.Options{})
@@ -194,6 +196,7 @@ func TestAnMSetAboveTheLimitIsRefused(t *testing.T) {
 }
 
 func TestLargeCommandsFinishInLittleMemory(t *testing.T) {
+	tier.Deep(t)
 	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	const keys = 30_000 // their units would need more than the whole budget

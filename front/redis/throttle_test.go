@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/tier"
 )
 
 func TestAThrottleCutsNoCommandOrScanShort(t *testing.T) {
@@ -53,6 +54,7 @@ func TestACommandIsNotRefusedForTheBytesThatItHasRead(t *testing.T) {
 }
 
 func TestATransactionWithUnevenResultsPassesOnceAndIsCharged(t *testing.T) {
+	tier.Deep(t)
 	t.Parallel()
 	s := start(t, gatetest.Options{Shards: 8})
 	c := s.dial()
@@ -77,6 +79,7 @@ func TestATransactionWithUnevenResultsPassesOnceAndIsCharged(t *testing.T) {
 }
 
 func TestAWritingTransactionOnALargeHashPassesOnceAndIsCharged(t *testing.T) {
+	tier.Deep(t)
 	t.Parallel()
 	s := start(t, gatetest.Options{Shards: 4})
 	c := s.dial()

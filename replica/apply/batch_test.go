@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // batchOf returns a batch for the stored keys. It deletes if there are no actions.
@@ -182,6 +183,7 @@ func TestABatchStopsBeforeAKeyThatADeferredRuleHoldsUp(t *testing.T) {
 }
 
 func TestABatchStopsAtEachBudgetOfItsEntry(t *testing.T) {
+	tier.Deep(t)
 	large := `{"s":"` + strings.Repeat("v", mb/2) + `"}`
 	keys := separateKeys(20)
 	for name, c := range map[string]struct {

@@ -39,6 +39,7 @@ func randomOp(random *rand.Rand) []byte {
 
 // Two hash keys get the same operations. Where the one that is called large has no field, apply takes over.
 func TestRehearsedWalksGiveTheResultsOfApply(t *testing.T) {
+	tier.Deep(t)
 	tier.NoRace(t, "a long test with one caller")
 	b, random := newBank(t, gatetest.Options{}), rand.New(rand.NewPCG(1, 2))
 	plain, large := []byte(keyIn(0, "plain")), []byte(keyIn(2, "large"))

@@ -27,6 +27,7 @@ import (
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/tier"
 )
 
 const bankShards = 4
@@ -413,6 +414,7 @@ func (b bank) audit(all []kv.Part) {
 }
 
 func TestContendedTransfersAllEnd(t *testing.T) {
+	tier.Deep(t)
 	b := newBank(t, gatetest.Options{})
 	for account, want := range b.transfer(30, 15) {
 		require.Equal(t, want, number([]byte(b.get(account))))

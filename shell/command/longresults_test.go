@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/test/tier"
 )
 
 func TestLongResultsKeepTheirOrderLimitAndCursor(t *testing.T) {
@@ -35,6 +36,7 @@ func TestLongResultsKeepTheirOrderLimitAndCursor(t *testing.T) {
 }
 
 func TestLongSortWorksWithoutATemporaryDirectory(t *testing.T) {
+	tier.Deep(t)
 	const records = 80 // exceed the memory of a backlog
 	simulate(t, func(t *testing.T, s *testShell) {
 		missing := filepath.Join(t.TempDir(), "missing")

@@ -6,11 +6,11 @@ package main
 var deepPackages = []string{
 	// These need a browser or another large installation.
 	"test/console", "test/helm", "test/image",
-	// These test the benchmarks, the harness and the packaging.
-	"test/apply", "test/bench", "test/cluster", "test/deploy",
+	// These test the benchmarks, the harness, the linters and the packaging.
+	"test/apply", "test/bench", "test/cluster", "test/deploy", "test/lint", "test/plan",
 	// These take features through many scenarios in whole clusters. Each feature also has tests beside its code.
-	"test/backup", "test/compat", "test/duplicate", "test/embedded", "test/gate", "test/observe", "test/sim",
-	"test/split", "test/system", "test/trust",
+	"test/addresses", "test/backup", "test/compat", "test/duplicate", "test/embedded", "test/gate", "test/observe",
+	"test/sim", "test/split", "test/system", "test/trust",
 }
 
 // drivers lists the directory trees whose tests drive other processes: servers, a browser, compilers and interpreters.

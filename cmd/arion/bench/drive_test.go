@@ -10,10 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // TestWorkloads makes each workload's calls for real, and checks what it reads.
 func TestWorkloads(t *testing.T) {
+	tier.Deep(t)
 	cluster := fakekv.Start(t, fakekv.Options{})
 	cluster.CreateTable("temp", 4)
 	o := Defaults()

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // mistakes holds filters in which ‸ marks the position of the error, with a part of its message.
@@ -134,6 +135,7 @@ func TestErrorsNameLineAndColumn(t *testing.T) {
 }
 
 func TestLimitsAndMemory(t *testing.T) {
+	tier.Deep(t)
 	repeat := strings.Repeat
 	variables := func(n int) string {
 		var text strings.Builder

@@ -129,6 +129,7 @@ func TestOverwritesTakeBoundedRoom(t *testing.T) {
 }
 
 func TestGarbageGoesWithoutFurtherWrites(t *testing.T) {
+	tier.Deep(t)
 	const size = 3 * gigabyte
 	t.Run("expired", func(t *testing.T) {
 		m := newModel(t)
@@ -224,6 +225,7 @@ func TestTablesOfAnEarlierReleaseAreMergedInPieces(t *testing.T) {
 
 // Jobs last, fail and run beside each other, while flushes, reads and orders come in.
 func TestJobsBesideEachOther(t *testing.T) {
+	tier.Deep(t)
 	m := newModel(t)
 	var running []*Job
 	for range 2500 {
