@@ -77,7 +77,8 @@ export function put(key, generation, edits, ttl) {
   const policy = goPolicy(generation, ttl === null ? 'aerospike.TTLDontUpdate' : ttl || 'aerospike.TTLDontExpire') +
     (named ? 'policy.SendKey = true\n' : '');
   const life = ttl === null ? 'aerospike.TTL_DONT_UPDATE' : ttl || 'aerospike.TTL_NEVER_EXPIRE';
-  const condition = `meta={"gen": ${generation}, "ttl": ${life}}, policy={"gen": aerospike.POLICY_GEN_EQ${sendKey}}`;
+  // Release 20 of the Python client reads the TTL only from the policy, and release 15 only from the metadata.
+  const condition = `meta={"gen": ${generation}, "ttl": ${life}}, policy={"gen": aerospike.POLICY_GEN_EQ, "ttl": ${life}${sendKey}}`;
   if (!edits.length) return about(key, policy + 'err = client.Touch(policy, key)', `client.touch(key, ${life}, ${condition})`);
   try {
     const bins = edits.map(([name, value]) => `${json(name)}: ${value === null ? 'aerospike.null()' : literal(value, pythonForms)}`);
