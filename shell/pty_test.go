@@ -24,6 +24,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // promptEnv makes the test binary a shell: the tests below run it in a
@@ -348,6 +349,7 @@ func TestEndOfInputLeaves(t *testing.T) {
 
 // Without meta servers the prompt says so and nothing hangs.
 func TestStalePrompt(t *testing.T) {
+	tier.Deep(t)
 	cluster := fakekv.Start(t, fakekv.Options{})
 	cluster.CreateTable("temp", 8)
 	x := openTerminal(t, cluster)

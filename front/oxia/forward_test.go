@@ -119,6 +119,7 @@ func TestForwardedBatchIsAuditedWithItsKeys(t *testing.T) {
 
 // The server that forwards still has the old name in its cache, and ada has rights on that only.
 func TestRightsOnAFormerNameAreNotForwarded(t *testing.T) {
+	tier.Deep(t)
 	leader, empty := pair(t, gatetest.Options{Envs: map[string]string{setting.AuditName: "all"}})
 	follower := serve(t, gatetest.Options{Follows: true})
 	follower.SetLeader(leader.address)

@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // throttleAnew gives the table new throttles that one request uses up.
@@ -94,6 +95,7 @@ func TestARejectedCallSendsNoOtherWrite(t *testing.T) {
 }
 
 func TestARangeDeleteThatBreaksOffIsInDoubt(t *testing.T) {
+	tier.Deep(t)
 	_, other := pair(t, gatetest.Options{Shards: 2})
 	var sent atomic.Int32
 	other.intercept.Store(new(func(send func() error) error {

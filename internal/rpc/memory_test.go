@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/test/tier"
 )
 
 const (
@@ -49,6 +50,7 @@ func (r *rig) within(t *testing.T, conns int, what string, ok func() bool) {
 // Peers that ask and do not read fill no more than the budget, are cut off, and leave
 // room for others all the time.
 func TestDeafPeers(t *testing.T) {
+	tier.Deep(t)
 	const peers = 20
 	for _, name := range []string{rpcPage, rpcBig, rpcEcho} { // sized, not sized, small
 		t.Run(name, func(t *testing.T) {

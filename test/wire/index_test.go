@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/tier"
 )
 
 // between is a field that asks for records whose number n is in a range.
@@ -28,6 +29,7 @@ func between(from, to uint64) []byte {
 // TestQueries: an index gives the same records at every server, while it is made, after the shard has
 // been split, and after a restart.
 func TestQueries(t *testing.T) {
+	tier.Deep(t)
 	c, a := startBins(t, 3, 1)
 	conns := dialAll(t, c)
 	const records = 900 // more than one step of the building takes
