@@ -298,9 +298,10 @@ vulnerabilities: setup ## check the packaged Go code against Go's vulnerability 
 	source scripts/versions.sh; GOTOOLCHAIN=go$$go_release GOWORK=off scripts/tool.sh govulncheck ./cmd/... ./client/...
 
 .PHONY: test-stored
+test-stored: TEST_TIMEOUT = 60m
 test-stored: setup ## open and restore the stored data of every release, and run the commands of the last release's manual
 	scripts/test.sh program stored ./test/released -timeout $(TEST_TIMEOUT) \
-	  -run 'TestEveryFixtureRestores|TestSeparateServersConvert|TestCommandsOfTheLastRelease'
+	  -run 'TestEveryFixture|TestSeparateServersConvert|TestCommandsOfTheLastRelease'
 
 .PHONY: test-migration
 test-migration: setup ## build commit 849759f, and migrate its clusters as docs/operating/upgrading.md describes

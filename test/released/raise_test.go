@@ -2,7 +2,6 @@ package released
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -20,9 +19,7 @@ const fixtureBelowMinimum = "testdata/f6495787/stopped.tar.gz"
 func TestEveryFixtureOpensWithANodeMissing(t *testing.T) {
 	tier.Deep(t)
 	t.Parallel()
-	archives, err := filepath.Glob("testdata/*/*.tar.gz")
-	require.NoError(t, err)
-	for _, archive := range archives {
+	for _, archive := range fixtures(t, "stopped") {
 		t.Run(fixtureName(archive), func(t *testing.T) {
 			inOwnNetwork(t, func() {
 				s, want := unpackFixture(t, archive)

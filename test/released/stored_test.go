@@ -30,7 +30,7 @@ import (
 
 var errDifferent = errors.New("the records differ")
 
-// make test checks these two fixtures, and make test-deep all of them.
+// make test checks these two fixtures, and make test-deep every format.
 const oldestFixture, newestFixture = "testdata/0b606ae2/killed.tar.gz", "testdata/56f3b96f/killed.tar.gz"
 
 func TestStoredDataOpens(t *testing.T) { checkFixtures(t, oldestFixture, newestFixture) }
@@ -39,13 +39,33 @@ func TestStoredDataOpens(t *testing.T) { checkFixtures(t, oldestFixture, newestF
 func TestEveryFixtureRestores(t *testing.T) {
 	tier.Deep(t)
 	t.Parallel()
+	checkFixtures(t, fixtures(t, "killed")...)
+}
+
+// fixtures lists the archives for a test of every format. A format has one archive of killed servers, and one of
+// stopped servers. make test-stored gives both to each test. To save time, make test-deep gives a test only the kind
+// that it names, so each kind must be named by some test.
+func fixtures(t *testing.T, kind string) []string {
+	if os.Getenv(tier.Variable) == "" {
+		kind = "*"
+	}
+	archives, err := filepath.Glob("testdata/*/" + kind + ".tar.gz")
+	require.NoError(t, err)
+	require.NotEmpty(t, archives)
+	return archives
+}
+
+func TestEveryFormatHasBothFixtures(t *testing.T) {
 	archives, err := filepath.Glob("testdata/*/*.tar.gz")
 	require.NoError(t, err)
 	require.Subset(t, archives, []string{
-		oldestFixture, "testdata/0b606ae2/stopped.tar.gz", "testdata/8b1512bd/killed.tar.gz",
-		"testdata/b1cd5b32/killed.tar.gz",
+		oldestFixture, "testdata/8b1512bd/killed.tar.gz", "testdata/b1cd5b32/killed.tar.gz",
 	})
-	checkFixtures(t, archives...)
+	for _, archive := range archives {
+		pair := []string{filepath.Dir(archive) + "/killed.tar.gz", filepath.Dir(archive) + "/stopped.tar.gz"}
+		require.Contains(t, pair, archive)
+		require.Subset(t, archives, pair)
+	}
 }
 
 func TestOldestAndNewestFixturesAreNamed(t *testing.T) {
