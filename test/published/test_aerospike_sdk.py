@@ -31,12 +31,14 @@ def ages(query):
     return sorted(row.record.bins["age"] for row in query.execute().collect() if row.is_ok)
 
 
-class Calls(unittest.TestCase):
+class WithUsers(unittest.TestCase):
     def setUp(self):
         self.users = DataSet.of("test", setups.unique("users"))
         for age in AGES:
             session.put(self.users.id(age), {"age": age})
 
+
+class Calls(WithUsers):
     def test_batch(self):
         keys = self.users.ids(*AGES)
         session.upsert(keys).bin("age").add(100).execute().collect()
@@ -60,18 +62,24 @@ class Calls(unittest.TestCase):
         session.create_index(self.users, setups.unique("age"), "age", IndexType.INTEGER).wait_till_complete_blocking()
         self.check_filters()
 
-    if setups.HAS_PROCESSES:
 
-        def test_filters_through_a_failover(self):
-            """A query may fail while its server is dead, but must not return a wrong result."""
+class Failover(WithUsers):
+    def test_filters_through_a_failover(self):
+        """A query may fail while its server is dead, but must not return a wrong result."""
 
-            def succeeds(condition):
-                try:
-                    self.assertEqual(ages(session.query(self.users).where(condition)), MATCHES)
-                except AerospikeError:
-                    return False
-                return True
+        def succeeds(condition):
+            try:
+                self.assertEqual(ages(session.query(self.users).where(condition)), MATCHES)
+            except AerospikeError:
+                return False
+            return True
 
-            setups.cluster("kill", "replica1")
-            self.addCleanup(setups.cluster, "restart", "replica1")
-            setups.wait_until("the failover", lambda: all(succeeds(condition) for condition in FILTERS.values()))
+        setups.cluster("kill", "replica1")
+        self.addCleanup(setups.cluster, "restart", "replica1")
+        setups.wait_until("the failover", lambda: all(succeeds(condition) for condition in FILTERS.values()))
+
+
+def load_tests(loader, _tests, _pattern):
+    """Runs the failover last. After it drops a dead server, the SDK cannot finish a commit until it has polled the new leaders."""
+    cases = [Calls, Failover] if setups.HAS_PROCESSES else [Calls]
+    return unittest.TestSuite(map(loader.loadTestsFromTestCase, cases))
