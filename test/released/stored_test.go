@@ -35,7 +35,7 @@ const oldestFixture, newestFixture = "testdata/0b606ae2/killed.tar.gz", "testdat
 
 func TestStoredDataOpens(t *testing.T) { checkFixtures(t, oldestFixture, newestFixture) }
 
-// TestEveryFixtureRestores gives this build everything that released builds have stored.
+// TestEveryFixtureRestores gives this build every format that released builds have stored.
 func TestEveryFixtureRestores(t *testing.T) {
 	tier.Deep(t)
 	t.Parallel()
@@ -43,14 +43,17 @@ func TestEveryFixtureRestores(t *testing.T) {
 }
 
 // fixtures lists the archives for a test of every format. A format has one archive of killed servers, and one of
-// stopped servers. make test-stored gives both to each test. To save time, make test-deep gives a test only the kind
-// that it names, so each kind must be named by some test.
+// stopped servers. make test-stored gives both to each test. To save time, make test-deep does so only for the oldest
+// and newest formats. Of the others, it gives a test the kind that it names, so each kind must be named by some test.
 func fixtures(t *testing.T, kind string) []string {
-	if os.Getenv(tier.Variable) == "" {
-		kind = "*"
-	}
-	archives, err := filepath.Glob("testdata/*/" + kind + ".tar.gz")
+	archives, err := filepath.Glob("testdata/*/*.tar.gz")
 	require.NoError(t, err)
+	if os.Getenv(tier.Variable) != "" {
+		inFull := []string{filepath.Dir(oldestFixture), filepath.Dir(newestFixture)}
+		archives = slices.DeleteFunc(archives, func(archive string) bool {
+			return filepath.Base(archive) != kind+".tar.gz" && !slices.Contains(inFull, filepath.Dir(archive))
+		})
+	}
 	require.NotEmpty(t, archives)
 	return archives
 }
