@@ -63,6 +63,7 @@ class Calls(WithUsers):
         self.check_filters()
 
 
+@unittest.skipUnless(setups.HAS_PROCESSES, "the servers of a onebox cannot be killed one by one")
 class Failover(WithUsers):
     def test_filters_through_a_failover(self):
         """A query may fail while its server is dead, but must not return a wrong result."""
@@ -79,7 +80,7 @@ class Failover(WithUsers):
         setups.wait_until("the failover", lambda: all(succeeds(condition) for condition in FILTERS.values()))
 
 
-def load_tests(loader, _tests, _pattern):
-    """Runs the failover last. After it drops a dead server, the SDK cannot finish a commit until it has polled the new leaders."""
-    cases = [Calls, Failover] if setups.HAS_PROCESSES else [Calls]
-    return unittest.TestSuite(map(loader.loadTestsFromTestCase, cases))
+def load_tests(_loader, suites, _pattern):
+    """Runs the failover last, because the SDK cannot finish a commit between dropping a dead server and learning the new leaders."""
+    tests = [test for suite in suites for test in suite]
+    return unittest.TestSuite(sorted(tests, key=lambda test: isinstance(test, Failover)))
