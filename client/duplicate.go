@@ -59,6 +59,10 @@ func (t toolTable) DuplicateRules(ctx context.Context, slot uint16, rules, from 
 
 func (t toolTable) PinnedTo(number uint64) toolapi.Table { return toolTable{t.pinnedTo(int64(number))} }
 
+// errOldReceiver rejects a server that ignores the checks for wipes and leftovers, which would then seem to pass. Its
+// release level does not identify it, because 1.4.0 can run at the same level.
+var errOldReceiver = errors.New("duplication needs release 1.4.0 or later in both clusters: upgrade this server")
+
 func decodeDuplicated(c *pendingCall, body []byte) (toolapi.Duplicated, error) {
 	resp := arion.NewDuplicateResponse()
 	if err := wire.Decode(body, resp); err != nil {
@@ -69,13 +73,17 @@ func decodeDuplicated(c *pendingCall, body []byte) (toolapi.Duplicated, error) {
 	}
 	switch refused := resp.Err.Code(); refused {
 	case code.OK:
+		if resp.Hidden == nil {
+			e := c.describe()
+			e.Class, e.Kind, e.Cause = code.ClassPermanent, ErrNotSupported, errOldReceiver
+			return toolapi.Duplicated{}, e
+		}
 		return toolapi.Duplicated{
-			NowMS: uint64(*cmp.Or(resp.NowMs, new(int64))), Tracks: resp.Tracks != nil && *resp.Tracks, Notes: clone(resp.Notes),
-			ExactExpiry: resp.ExactExpiry != nil && *resp.ExactExpiry, TracksKeys: resp.TracksKeys != nil && *resp.TracksKeys,
+			NowMS: uint64(*cmp.Or(resp.NowMs, new(int64))), Notes: clone(resp.Notes),
 			ReleaseLevel: *cmp.Or(resp.ReleaseLevel, new(int32)),
 			Table:        uint64(resp.Table), Slots: key.Slots{From: uint32(resp.FirstSlot), To: uint32(resp.EndSlot)},
 			History: uint64(resp.History), Known: uint64(resp.Known), Next: clone(resp.CopyNext), Restored: resp.Restored != nil && *resp.Restored,
-			Rules: clone(resp.Rules), Hidden: resp.Hidden != nil && *resp.Hidden, Unchecked: resp.Hidden == nil,
+			Rules: clone(resp.Rules), Hidden: *resp.Hidden,
 		}, nil
 	case code.ChildRegistered:
 		return toolapi.Duplicated{}, toolapi.ErrShardSplit

@@ -27,12 +27,24 @@ func TestDuplicateGoesToTheShardOfItsSlot(t *testing.T) {
 		changes := &kv.Duplicate{Table: 9, Slots: key.AllSlots}
 		answer(t, s, fakekv.Match{RPC: frame.RPCArionDuplicate, Partition: 1 + int(key.PartitionAt(slot, 8))}, func(q *arion.DuplicateRequest) frame.Message {
 			assert.Equal(t, []any{int32(slot), sender, changes.AppendTo(nil)}, []any{q.Slot, uint64(q.Table), q.Changes})
-			return &arion.DuplicateResponse{Err: base.ErrorCodeOf(code.OK), Table: -1, FirstSlot: 0x8000, EndSlot: key.SlotCount, History: 3, Known: 4, CopyNext: b("next")}
+			return &arion.DuplicateResponse{
+				Err: base.ErrorCodeOf(code.OK), Table: -1, FirstSlot: 0x8000, EndSlot: key.SlotCount,
+				History: 3, Known: 4, CopyNext: b("next"), Hidden: new(false),
+			}
 		})
 		s.refuse(frame.RPCArionDuplicate, 1, code.Timeout) // changes may come twice
 		want := toolapi.Duplicated{Table: math.MaxUint64, Slots: key.Slots{From: 0x8000, To: key.SlotCount},
-			History: 3, Known: 4, Next: b("next"), Unchecked: true}
+			History: 3, Known: 4, Next: b("next")}
 		require.Equal(t, want, must(toolapi.OfTable(s.tab).Duplicate(t.Context(), slot, sender, changes)))
+	})
+}
+
+func TestReceiverThatIgnoresTheChecksIsRefused(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.reply(frame.RPCArionDuplicate, &arion.DuplicateResponse{Err: base.ErrorCodeOf(code.OK), CopyNext: []byte{}})
+		_, err := toolapi.OfTable(s.tab).DuplicateRules(t.Context(), 0, b("a wipe"), nil)
+		require.ErrorIs(t, err, client.ErrNotSupported)
+		require.ErrorContains(t, err, "upgrade this server")
 	})
 }
 

@@ -24,7 +24,7 @@ func (g *golden) notes(t *testing.T, d *datadriven.TestData) {
 	const sender, nowMS = 7, (key.EpochUnix + 1000) * 1000
 	reply := &arion.DuplicateResponse{
 		Err: base.ErrorCodeOf(code.OK), Table: 1, EndSlot: key.SlotCount, CopyNext: []byte{},
-		NowMs: new(int64(nowMS)), Tracks: new(true),
+		NowMs: new(int64(nowMS)), Hidden: new(false),
 	}
 	note := func(name []byte, value uint64) {
 		c := feed.Change{Kind: feed.Put, Key: name, Value: binary.BigEndian.AppendUint64(nil, value)}

@@ -51,11 +51,7 @@ func (h *handover) checkEarlierWipes(ctx context.Context) error {
 	if !ok {
 		return err
 	}
-	err = checkWipesOf(ctx, there, here)
-	if errors.Is(err, toolapi.ErrUnchecked) && !h.KeepLaterWrites {
-		return nil // the comparison will show that the other table has every local record
-	}
-	return err
+	return checkWipesOf(ctx, there, here)
 }
 
 // checkWipesOf fails if a wipe or truncation of the first table applies to a live record of the second.
@@ -70,11 +66,6 @@ func checkWipesOf(ctx context.Context, wiped, kept linkedTable) error {
 		return &Failure{Kind: client.ErrTimeout, Cause: err, Why: err.Error(),
 			What:   "the check for earlier wipes did not finish, and nothing was changed",
 			Advice: "the check may scan both tables; run the command again with a longer --timeout"}
-	case errors.Is(err, toolapi.ErrUnchecked):
-		return &Failure{Kind: ErrState, Cause: err,
-			What: fmt.Sprintf("%s was wiped or truncated earlier, and the servers of %s are too old to check whether "+
-				"that would delete its records", wiped.description, kept.description),
-			Advice: "upgrade those servers, or drop or rename the receiving table and run dup add"}
 	case hidden:
 		return &Failure{Kind: ErrState,
 			What: fmt.Sprintf("%s was wiped or truncated earlier, and duplication would apply that to older records of %s",

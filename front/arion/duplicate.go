@@ -43,7 +43,7 @@ func (f *Front) duplicate(req *rpc.Request, arg *arion.DuplicateRequest) {
 				Err: base.ErrorCodeOf(code.OK), Table: int64(d.Table), FirstSlot: int32(d.Slots.From), EndSlot: int32(d.Slots.To),
 				History: int64(d.History), Known: int64(d.Known), CopyNext: append([]byte{}, d.Next...), Restored: &d.Restored, NowMs: new(int64(d.NowMS)),
 				Notes: d.Notes, ReleaseLevel: &d.ReleaseLevel, Rules: d.Rules, Hidden: &d.Hidden,
-				Tracks: new(true), TracksKeys: new(true), ExactExpiry: new(true),
+				ExactExpiry: new(true), // without it, a sender of 1.4.0 drops the milliseconds of expiries
 			})
 		}
 	}

@@ -16446,10 +16446,8 @@ func (p *DuplicateRequest) String() string {
 //   - CopyNext
 //   - Restored
 //   - NowMs
-//   - Tracks
 //   - Notes
 //   - ExactExpiry
-//   - TracksKeys
 //   - ReleaseLevel
 //   - Rules
 //   - Hidden
@@ -16463,12 +16461,12 @@ type DuplicateResponse struct {
 	Known     int64           `thrift:"known,7" db:"known" json:"known"`
 	CopyNext  []byte          `thrift:"copy_next,8" db:"copy_next" json:"copy_next"`
 	// unused field # 9
-	Restored     *bool  `thrift:"restored,10" db:"restored" json:"restored,omitempty"`
-	NowMs        *int64 `thrift:"now_ms,11" db:"now_ms" json:"now_ms,omitempty"`
-	Tracks       *bool  `thrift:"tracks,12" db:"tracks" json:"tracks,omitempty"`
-	Notes        []byte `thrift:"notes,13" db:"notes" json:"notes,omitempty"`
-	ExactExpiry  *bool  `thrift:"exact_expiry,14" db:"exact_expiry" json:"exact_expiry,omitempty"`
-	TracksKeys   *bool  `thrift:"tracks_keys,15" db:"tracks_keys" json:"tracks_keys,omitempty"`
+	Restored *bool  `thrift:"restored,10" db:"restored" json:"restored,omitempty"`
+	NowMs    *int64 `thrift:"now_ms,11" db:"now_ms" json:"now_ms,omitempty"`
+	// unused field # 12
+	Notes       []byte `thrift:"notes,13" db:"notes" json:"notes,omitempty"`
+	ExactExpiry *bool  `thrift:"exact_expiry,14" db:"exact_expiry" json:"exact_expiry,omitempty"`
+	// unused field # 15
 	ReleaseLevel *int32 `thrift:"release_level,16" db:"release_level" json:"release_level,omitempty"`
 	Rules        []byte `thrift:"rules,17" db:"rules" json:"rules,omitempty"`
 	Hidden       *bool  `thrift:"hidden,18" db:"hidden" json:"hidden,omitempty"`
@@ -16511,20 +16509,12 @@ func (p *DuplicateResponse) IsSetNowMs() bool {
 	return p.NowMs != nil
 }
 
-func (p *DuplicateResponse) IsSetTracks() bool {
-	return p.Tracks != nil
-}
-
 func (p *DuplicateResponse) IsSetNotes() bool {
 	return p.Notes != nil
 }
 
 func (p *DuplicateResponse) IsSetExactExpiry() bool {
 	return p.ExactExpiry != nil
-}
-
-func (p *DuplicateResponse) IsSetTracksKeys() bool {
-	return p.TracksKeys != nil
 }
 
 func (p *DuplicateResponse) IsSetReleaseLevel() bool {
@@ -16653,16 +16643,6 @@ func (p *DuplicateResponse) Read(ctx context.Context, iprot thrift.TProtocol) er
 					return err
 				}
 			}
-		case 12:
-			if fieldTypeId == thrift.BOOL {
-				if err := p.ReadField12(ctx, iprot); err != nil {
-					return err
-				}
-			} else {
-				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
-					return err
-				}
-			}
 		case 13:
 			if fieldTypeId == thrift.STRING {
 				if err := p.ReadField13(ctx, iprot); err != nil {
@@ -16676,16 +16656,6 @@ func (p *DuplicateResponse) Read(ctx context.Context, iprot thrift.TProtocol) er
 		case 14:
 			if fieldTypeId == thrift.BOOL {
 				if err := p.ReadField14(ctx, iprot); err != nil {
-					return err
-				}
-			} else {
-				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
-					return err
-				}
-			}
-		case 15:
-			if fieldTypeId == thrift.BOOL {
-				if err := p.ReadField15(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -16827,15 +16797,6 @@ func (p *DuplicateResponse) ReadField11(ctx context.Context, iprot thrift.TProto
 	return nil
 }
 
-func (p *DuplicateResponse) ReadField12(ctx context.Context, iprot thrift.TProtocol) error {
-	if v, err := iprot.ReadBool(ctx); err != nil {
-		return thrift.PrependError("error reading field 12: ", err)
-	} else {
-		p.Tracks = &v
-	}
-	return nil
-}
-
 func (p *DuplicateResponse) ReadField13(ctx context.Context, iprot thrift.TProtocol) error {
 	if v, err := iprot.ReadBinary(ctx); err != nil {
 		return thrift.PrependError("error reading field 13: ", err)
@@ -16850,15 +16811,6 @@ func (p *DuplicateResponse) ReadField14(ctx context.Context, iprot thrift.TProto
 		return thrift.PrependError("error reading field 14: ", err)
 	} else {
 		p.ExactExpiry = &v
-	}
-	return nil
-}
-
-func (p *DuplicateResponse) ReadField15(ctx context.Context, iprot thrift.TProtocol) error {
-	if v, err := iprot.ReadBool(ctx); err != nil {
-		return thrift.PrependError("error reading field 15: ", err)
-	} else {
-		p.TracksKeys = &v
 	}
 	return nil
 }
@@ -16925,16 +16877,10 @@ func (p *DuplicateResponse) Write(ctx context.Context, oprot thrift.TProtocol) e
 		if err := p.writeField11(ctx, oprot); err != nil {
 			return err
 		}
-		if err := p.writeField12(ctx, oprot); err != nil {
-			return err
-		}
 		if err := p.writeField13(ctx, oprot); err != nil {
 			return err
 		}
 		if err := p.writeField14(ctx, oprot); err != nil {
-			return err
-		}
-		if err := p.writeField15(ctx, oprot); err != nil {
 			return err
 		}
 		if err := p.writeField16(ctx, oprot); err != nil {
@@ -17090,21 +17036,6 @@ func (p *DuplicateResponse) writeField11(ctx context.Context, oprot thrift.TProt
 	return err
 }
 
-func (p *DuplicateResponse) writeField12(ctx context.Context, oprot thrift.TProtocol) (err error) {
-	if p.IsSetTracks() {
-		if err := oprot.WriteFieldBegin(ctx, "tracks", thrift.BOOL, 12); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T write field begin error 12:tracks: ", p), err)
-		}
-		if err := oprot.WriteBool(ctx, bool(*p.Tracks)); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T.tracks (12) field write error: ", p), err)
-		}
-		if err := oprot.WriteFieldEnd(ctx); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T write field end error 12:tracks: ", p), err)
-		}
-	}
-	return err
-}
-
 func (p *DuplicateResponse) writeField13(ctx context.Context, oprot thrift.TProtocol) (err error) {
 	if p.IsSetNotes() {
 		if err := oprot.WriteFieldBegin(ctx, "notes", thrift.STRING, 13); err != nil {
@@ -17130,21 +17061,6 @@ func (p *DuplicateResponse) writeField14(ctx context.Context, oprot thrift.TProt
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 14:exact_expiry: ", p), err)
-		}
-	}
-	return err
-}
-
-func (p *DuplicateResponse) writeField15(ctx context.Context, oprot thrift.TProtocol) (err error) {
-	if p.IsSetTracksKeys() {
-		if err := oprot.WriteFieldBegin(ctx, "tracks_keys", thrift.BOOL, 15); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T write field begin error 15:tracks_keys: ", p), err)
-		}
-		if err := oprot.WriteBool(ctx, bool(*p.TracksKeys)); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T.tracks_keys (15) field write error: ", p), err)
-		}
-		if err := oprot.WriteFieldEnd(ctx); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T write field end error 15:tracks_keys: ", p), err)
 		}
 	}
 	return err

@@ -537,7 +537,7 @@ struct changes_request {
   // The last change that the consumer has of the next version. If it is set, a page may end within a version.
   13: optional i32 place
   14: optional bool departures   // with a filter: also the puts by which a record stops passing it
-  // The position 0 and 0 asks for the one before the first change at or after this Unix time; from release level 15.
+  // The position 0 and 0 asks for the one before the first change at or after this Unix time.
   15: optional i64 since_ms
 }
 
@@ -589,13 +589,13 @@ struct duplicate_response {
   8: binary copy_next            // of a part of a copy: where to go on with it; empty: it is done; see docs/formats/record.md
   10: optional bool restored     // the table was made from a backup
   11: optional i64 now_ms        // the cluster's time, Unix milliseconds
-  12: optional bool tracks       // the cluster keeps notes of the sender's transactions
+  // 12 was tracks
   13: optional binary notes      // a page of puts with the notes of kv/bins/txn; see docs/formats/backup.md
   14: optional bool exact_expiry // the cluster takes puts with an expiry in milliseconds, see package kv/feed
-  15: optional bool tracks_keys  // as tracks, for a table of model records
-  16: optional i32 release_level // of the cluster; servers before level 8 do not tell
+  // 15 was tracks_keys
+  16: optional i32 release_level // of the cluster
   17: optional binary rules      // the shard's own rules, if the request has none; see docs/formats/calls.md
-  18: optional bool hidden       // the request's rules would hide a live record
+  18: optional bool hidden       // the request's rules would hide a live record; every successful reply has it
 }
 
 // What follows is about a partition of an ordered table. Servers that do not lead it pass

@@ -2,7 +2,6 @@ package toolapi
 
 import (
 	"context"
-	"errors"
 
 	"github.com/arionkv/arion/kv/key"
 )
@@ -29,7 +28,7 @@ type Leftovers struct {
 
 // Progress says that a page of the change feed completes the delivery of a sending shard's changes up to Version. The
 // receiving shard stores it. If Version is 0, the receiving shard instead returns a Standing, as JSON in
-// Duplicated.Notes. Release 1.3 does neither.
+// Duplicated.Notes.
 type Progress struct {
 	Slots            key.Slots
 	History, Version uint64
@@ -63,9 +62,6 @@ type Backlog struct {
 // Rules is Table.DuplicateRules.
 type Rules func(ctx context.Context, slot uint16, rules, from []byte) (Duplicated, error)
 
-// ErrUnchecked means that a table has wipes or truncations, which the other table's servers cannot check.
-var ErrUnchecked = errors.New("the servers are too old to check another table's wipes")
-
 // Hides reports whether a wipe or truncation of the first table applies to a live record of the second. It examines
 // at least the given slots.
 func Hides(ctx context.Context, wiped, kept Rules, slots key.Slots) (bool, error) {
@@ -79,9 +75,6 @@ func Hides(ctx context.Context, wiped, kept Rules, slots key.Slots) (bool, error
 			checked, err := kept(ctx, uint16(slot), source.Rules, from)
 			if err != nil || checked.Hidden {
 				return checked.Hidden, err
-			}
-			if checked.Unchecked {
-				return false, ErrUnchecked
 			}
 			from = checked.Next
 			if len(from) == 0 {

@@ -16,23 +16,15 @@ type Duplicated struct {
 	Next    []byte    // of a part of a copy: the key to go on with, empty if it is done
 	// Restored says that the table was made from a backup.
 	Restored bool
-	// NowMS is the time of that cluster in Unix milliseconds, or 0 if it does not tell.
+	// NowMS is the time of that cluster in Unix milliseconds.
 	NowMS uint64
-	// Tracks says that the cluster takes a kv.Track.
-	Tracks bool
-	// ExactExpiry says that it takes puts with a feed.Change.Exact.
-	ExactExpiry bool
-	// TracksKeys says that it takes a kv.Track for a table of model records too.
-	TracksKeys bool
-	// ReleaseLevel is the level of that cluster, or 0 if it does not tell.
+	// ReleaseLevel is the level of that cluster.
 	ReleaseLevel int32
 	// Notes is the page that DuplicateNotes has asked for.
 	Notes []byte
 	// Rules and Hidden are the results of DuplicateRules.
 	Rules  []byte
 	Hidden bool
-	// Unchecked says that the server is too old to list or check rules.
-	Unchecked bool
 }
 
 // ErrShardSplit means that the shard no longer stores all of a request's slots.

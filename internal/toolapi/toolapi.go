@@ -45,7 +45,7 @@ type Table interface {
 	// the shard that stores the slot.
 	Duplicate(ctx context.Context, slot uint16, sender uint64, changes *kv.Duplicate) (Duplicated, error)
 	// DuplicateChecked is Duplicate, after which the shard looks for leftovers. The result's Hidden says whether it has
-	// found one. If Next is not empty, the check must continue there. Servers of release 1.3 find none.
+	// found one. If Next is not empty, the check must continue there.
 	DuplicateChecked(ctx context.Context, changes *kv.Duplicate, check Check) (Duplicated, error)
 	// DuplicateNotes reads the notes on duplicated transactions whose names are in [from, to), from the shard that stores
 	// the slot; see txn.Arrivals. The result's Next is the name at which to continue.
@@ -53,7 +53,6 @@ type Table interface {
 	// DuplicateRules inspects the shard that stores the slot. If rules is empty, the result's Rules is a page with the
 	// shard's wipes and truncations. Otherwise rules is such a page from another table, and the result says whether it
 	// would hide a live record at or after the stored key from. If Next is not empty, the check must continue there.
-	// Servers of release 1.3 return neither result; see Duplicated.Unchecked.
 	DuplicateRules(ctx context.Context, slot uint16, rules, from []byte) (Duplicated, error)
 	// PinnedTo returns a handle whose calls fail with client.ErrTableReplaced unless the table has the given number. The
 	// number 0 pins the handle to the table that serves its first call.

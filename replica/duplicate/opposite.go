@@ -86,7 +86,7 @@ func (s *sending) checkOpposite(ctx context.Context) error {
 	return nil
 }
 
-// standingAt asks a shard of the destination about this shard. Release 1.3 gives the zero value.
+// standingAt asks a shard of the destination about this shard.
 func (s *sending) standingAt(ctx context.Context, d *toolapi.Duplicated) (standing toolapi.Standing, _ error) {
 	empty := s.emptyPage(d.Slots)
 	query := toolapi.Progress{Slots: s.Source.Slots(), History: s.cursor.At.History}

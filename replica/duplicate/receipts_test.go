@@ -52,7 +52,7 @@ func TestOlderReceiverIsRefused(t *testing.T) {
 	inWorld(t, setting.Duplication{ID: 1}, func(t *testing.T, w *world) {
 		w.connectWith(func() (remote, error) { return slowReceiver{w, oldestReceiver - 1}, nil })
 		w.fill("v")
-		require.Contains(t, w.run(time.Minute).Error, "below release level 13")
+		require.Contains(t, w.run(time.Minute).Error, "below release level 14")
 		require.Empty(t, w.received)
 	})
 }

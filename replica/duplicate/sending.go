@@ -18,7 +18,6 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/jobs"
@@ -178,7 +177,7 @@ func (s *sending) known(table uint64) uint64 {
 }
 
 // oldestReceiver is the lowest release level of a destination. The previous release may still run at this level.
-const oldestReceiver = 13
+const oldestReceiver = 14
 
 // ask discovers which destination shards cover the slots of this shard, unless s.places has them
 // cached. The two tables may be split differently.
@@ -593,11 +592,7 @@ func (r *request) add(own key.Slots, version uint64, c *feed.Change) {
 		}
 	case feed.Put, feed.Remove:
 		if own.Owns(c.Key) && r.Slots.Owns(c.Key) {
-			sent := *c
-			if !r.to.ExactExpiry {
-				sent.Exact = object.Expiry{}
-			}
-			r.Page = sent.AppendTo(r.Page, version)
+			r.Page = c.AppendTo(r.Page, version)
 		}
 	}
 }
@@ -614,7 +609,7 @@ func (s *sending) deliver(ctx context.Context, requests []request) error {
 	}
 	all.Wait()
 	err := errors.Join(errs...)
-	if errors.Is(err, toolapi.ErrShardSplit) || (err != nil && (s.tracks() || requests[0].to.ExactExpiry)) {
+	if errors.Is(err, toolapi.ErrShardSplit) || (err != nil && !s.To.ToPegasus()) {
 		s.places = nil
 	}
 	return err

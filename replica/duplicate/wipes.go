@@ -33,9 +33,6 @@ func (s *sending) checkEarlierWipes(ctx context.Context) error {
 	case errors.Is(err, client.ErrDenied):
 		return stopped("checking for earlier wipes requires the read right on the destination table; grant it to the " +
 			"duplication's certificate, or run dup rm and dup add")
-	case errors.Is(err, toolapi.ErrUnchecked):
-		return stopped("this table was wiped or truncated earlier, and the destination's servers are too old to check "+
-			"whether that would delete its records; upgrade them, or %s", copyAfresh)
 	case hidden:
 		return errEarlierWipe
 	}
