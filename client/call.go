@@ -165,7 +165,6 @@ type pendingCall struct {
 	hedge    flight
 	snap     *route.Snapshot // by which the last try was placed
 	placed   int32           // partition of the last try, -1 before
-	level    int32           // the release level that the request needs, or 0
 	node     *mux.Node
 	lastErr  error
 	lastCode code.Code

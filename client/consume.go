@@ -158,7 +158,7 @@ func (w *worker) report(ctx context.Context, do group.Action) (group.Reply, erro
 	w.mu.Lock()
 	q := group.Request{Do: do, Group: w.o.Group, Worker: w.name, Epoch: w.epoch, Ranges: w.share.Advance(w.inPage), Failure: w.failure}
 	w.mu.Unlock()
-	q.Lost, q.Filter = w.lost, group.FilterDigest(w.filter.AsText().Encoded(), w.o.Departures)
+	q.Lost, q.Filter = w.lost, group.FilterDigest(w.filter.EncodedUntimed(), w.o.Departures)
 	sent := time.Now()
 	r, err := w.t.askGroup(ctx, q)
 	if err == nil && (do == group.Claim || !r.Fenced) {

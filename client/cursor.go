@@ -72,7 +72,7 @@ type cursorData struct {
 	Place   place
 	Ended   bool  `json:",omitempty"`
 	Number  int64 `json:",omitempty"` // of the table, see pin
-	// Where is the encoded filter of Scanner.Where. Older clients neither write nor read it.
+	// Where is the encoded filter of Scanner.Where.
 	Where      []byte         `json:",omitempty"`
 	TokenTable query.TableTag `json:",omitempty"`
 }
@@ -139,13 +139,21 @@ func (s *Scanner) Resume(c Cursor) (*Scanner, error) {
 // siblingAt is Table.scannerAt with the filter of s, if that has one.
 func (s *Scanner) siblingAt(d *cursorData) *Scanner {
 	other := s.origin.scannerAt(d)
-	if s.where != nil {
-		other.where, other.whereOfCursor = cmp.Or(s.readingOf(d.hasFilter), s.where), s.whereOfCursor
+	if s.where == nil {
+		return other
+	}
+	other.whereOfCursor = s.whereOfCursor
+	if !isSameFilter(d.Where, s.where) {
+		other.where = s.where
 	}
 	return other
 }
 
-func (d *cursorData) hasFilter(f *expr.Filter) bool { return bytes.Equal(f.Encoded(), d.Where) }
+// isSameFilter reports whether a cursor's encoded filter has the same text as f. The scan then continues with the
+// cursor's filter, which compares timestamps as text if the scan began below release.Times.
+func isSameFilter(ofCursor []byte, f *expr.Filter) bool {
+	return bytes.Equal(ofCursor, f.Encoded()) || bytes.Equal(ofCursor, f.EncodedUntimed())
+}
 
 // conflictWith names something that s asks for and the cursor does not, or returns "".
 func (d *cursorData) conflictWith(s *Scanner) string {
@@ -157,7 +165,7 @@ func (d *cursorData) conflictWith(s *Scanner) string {
 		return "hash key"
 	case differs(s.o.SortKeys, d.Options.SortKeys), differs(s.o.HashKeys, d.Options.HashKeys),
 		differs(s.bounds.Filter, d.Bounds.Filter) && d.Bounds.Filter.Type != NoFilter,
-		s.where != nil && len(d.Where) > 0 && s.readingOf(d.hasFilter) == nil:
+		s.where != nil && len(d.Where) > 0 && !isSameFilter(d.Where, s.where):
 		return "filter"
 	case s.o.Reverse && !d.Options.Reverse:
 		return "direction"

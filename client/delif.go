@@ -119,7 +119,7 @@ func (w *guardedWriter) deleteByValue(ctx context.Context, txn *kv.Txn) (deleted
 	if slices.ContainsFunc(txn.If, readsExpiry) { // an equal value does not imply an equal expiry
 		return false, &Error{
 			Op: w.spec.name, Table: w.t.name, Partition: -1, Class: code.ClassPermanent, Kind: ErrNotSupported,
-			Cause: errors.New("the servers cannot test $expires: upgrade them all, then run cluster finalize"),
+			Cause: errors.New("the servers do not support conditions on $expires"),
 		}
 	}
 	row := expr.Row{HashKey: txn.HashKey, SortKey: txn.Then[0].SortKey}
@@ -128,7 +128,7 @@ func (w *guardedWriter) deleteByValue(ctx context.Context, txn *kv.Txn) (deleted
 		if errors.Is(err, ErrNotFound) {
 			return false, nil
 		}
-		if err != nil || !passesAll(w.t.conditionsAt(ctx, txn.If), row) {
+		if err != nil || !passesAll(txn.If, row) {
 			return false, err
 		}
 		sortKey := base.BlobOf(row.SortKey)

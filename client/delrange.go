@@ -31,8 +31,8 @@ func (t *Table) DelRangeAsync(ctx context.Context, hashKey []byte, r Range) *Def
 // with the range.
 //
 // A range with a filter is read and deleted page by page instead: each page is one atomic step, the whole is
-// not. So is any range on Apache Pegasus, and in a cluster below release level 4. A filter needs both its
-// type and a pattern that is not empty; without either it would select every record.
+// not. So is any range on Apache Pegasus. A filter needs both its type and a pattern that is not empty;
+// without either it would select every record.
 func (t *Table) ClearRange(ctx context.Context, hashKey []byte, r Range) error {
 	defer t.c.work.begin().end()
 	d, err := t.newRangeDelete(hashKey, r)

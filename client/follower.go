@@ -15,7 +15,6 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/feed/group"
 	"github.com/arionkv/arion/kv/key"
@@ -142,7 +141,6 @@ func (c *pendingCall) feedRefusal(result *base.ErrorCode, hint string) error {
 type follower struct {
 	c *Changes
 	followed
-	filter *expr.Filter // c.filter, as the cluster has read it for the current page
 	copied []copied
 	newest uint64 // version in copied
 	// resumed keeps copied empty. The consumer of a resumed copy has records from pages that this
@@ -174,10 +172,9 @@ func (c *Changes) start(f *follower) {
 // A reply that covers fewer slots than the follower has reveals a split. The follower keeps the
 // lower part, and a new one continues with the rest from the position before this page.
 func (f *follower) step() error {
-	f.filter = f.c.t.filterAt(f.c.ctx, f.c.filter)
 	r, err := f.c.t.wholeChanges(f.c.ctx, changesCall{
 		at: f.followed, wait: changesWait, details: f.c.o.Details,
-		filter: f.filter.Encoded(), departures: f.c.o.Departures,
+		filter: f.c.filter.Encoded(), departures: f.c.o.Departures,
 	})
 	if err != nil {
 		if f.c.ctx.Err() != nil || !transient(err) {
@@ -276,7 +273,7 @@ func (f *follower) take(page *changesPage, m setting.Model, out Change, c *feed.
 	out.Kind, out.Key, out.Value, out.Existed, out.Ends = ChangeKind(c.Kind), c.Key, c.Value, c.Existed, c.Ends
 	out.Written, out.Expires, out.Origin = time.UnixMilli(int64(c.TimeMS)), expiresAt(c.Expire), c.Origin.Table
 	out.Transaction, out.OldValue = c.Txn.ID, c.Old
-	out.Departed = f.c.o.Departures && feed.Departs(c, f.filter)
+	out.Departed = f.c.o.Departures && feed.Departs(c, f.c.filter)
 	shown := false
 	if c.Kind == feed.Drop || c.Kind == feed.Wipe {
 		shown = f.describeRule(&out, c)

@@ -106,30 +106,7 @@ func (t *Table) placeGroup(ctx context.Context, q group.Request, start GroupStar
 // startOfFeed returns the feed position that corresponds to start on each shard, together with the shard's
 // current time.
 func (t *Table) startOfFeed(ctx context.Context, start GroupStart) (group.Ranges, error) {
-	if err := t.checkStartLevel(ctx, start); err != nil {
-		return nil, err
-	}
 	return group.RangesFrom(start, func(slot uint32) (group.Range, error) { return t.shardAt(ctx, slot, start) })
-}
-
-// checkStartLevel returns an error if the cluster's release level does not support start.
-func (t *Table) checkStartLevel(ctx context.Context, start GroupStart) error {
-	if start.ReleaseLevel() == 0 {
-		return nil
-	}
-	snap, err := t.routingForRead(ctx)
-	if err == nil && levelOf(snap) < start.ReleaseLevel() { // the cluster may have been finalized since
-		t.refreshRouting(ctx)
-		snap, err = t.routingForRead(ctx)
-	}
-	if err != nil {
-		return t.routingError(opChanges.name, err)
-	}
-	if levelOf(snap) < start.ReleaseLevel() {
-		err := levelTooLow("starting at a time", start.ReleaseLevel(), levelOf(snap))
-		return &Error{Op: opChanges.name, Table: t.name, Partition: -1, Kind: ErrNotSupported, Cause: err}
-	}
-	return nil
 }
 
 // shardAt returns a slot range together with the change feed position that corresponds to start. The range starts at

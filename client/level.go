@@ -5,22 +5,18 @@ import (
 	"fmt"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/kv/release"
 )
 
-// blameLevel amends the error of a write that the cluster's release level does not support. Servers reject such a write
-// with the same code as a malformed one.
+// blameLevel amends the error of a write to a cluster of the last release that has not been finalized. Its servers
+// reject a write of a higher level with the same code as a malformed one, and the client cannot tell which it was.
 func (c *pendingCall) blameLevel(err error) {
-	if c.level == 0 || c.snap == nil || levelOf(c.snap) >= c.level || c.wrongModel() != nil {
+	if !c.op.write || c.snap == nil || c.snap.Level == 0 || c.snap.Level >= release.Minimum || c.wrongModel() != nil {
 		return
 	}
 	e, ok := errors.AsType[*Error](err)
 	if ok && e.Code == code.InvalidParameters {
-		e.Kind = ErrNotSupported
-		e.Cause = levelTooLow("this write", c.level, levelOf(c.snap))
+		e.Cause = fmt.Errorf("the cluster is at release level %d, but this client expects level %d: "+
+			"upgrade all servers, then run cluster finalize", c.snap.Level, release.Minimum)
 	}
-}
-
-func levelTooLow(what string, needed, actual int32) error {
-	return fmt.Errorf("%s needs release level %d, but the cluster is at level %d: "+
-		"upgrade all servers, then run cluster finalize", what, needed, actual)
 }

@@ -23,7 +23,6 @@ import (
 // the trailer.
 func (c *pendingCall) setTermsLocked(now wheel.Time) {
 	if !release.WriteIDs.In(c.snap.Level) && !c.snap.Simulated {
-		c.t.route.Recheck(c.snap)
 		if c.termsAt == 0 { // if terms were sent before, this level is from a stale meta server: levels never decrease
 			return
 		}

@@ -232,8 +232,7 @@ func decodeNumber(c *pendingCall, body []byte) (int64, error) {
 const NoTTL = time.Duration(-1)
 
 // Permanent is the TTL of a write whose record never expires, even in a table with a default_ttl. Such a write is sent
-// as a Txn, and so also needs the right to read. It fails with ErrNotSupported on Apache Pegasus and on clusters below
-// release level 15.
+// as a Txn, and so also needs the right to read. It fails with ErrNotSupported on Apache Pegasus.
 const Permanent = time.Duration(-2)
 
 // wholeSeconds rounds a positive duration up, without overflow.

@@ -3,13 +3,10 @@ package client
 import (
 	"bytes"
 	"cmp"
-	"encoding/base64"
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
 )
@@ -43,7 +40,7 @@ func (s *Scanner) PageToken() string {
 	default:
 		token.Bound = append([]byte{tokenAfterKey}, after...)
 	}
-	return token.Encode(s.strictIdentity(s.where))
+	return token.Encode(s.strictIdentity())
 }
 
 // ContinueAt returns a new scanner for the same records as s, starting at the position of a token from
@@ -57,20 +54,16 @@ func (s *Scanner) ContinueAt(token string) (*Scanner, error) {
 		Ordered: s.ordered, HashKey: s.hashKey, Bounds: s.bounds, Options: s.o,
 		Slots: s.slots, Place: place{Slot: s.slots.From},
 	}
-	if token != "" && !s.readToken(token, &d) && !s.readFormerToken(token, &d) {
+	if token != "" && !s.readToken(token, &d) {
 		return nil, invalid(opOpenScan.name, s.t.name,
-			"the cursor is damaged, or comes from a scan with a different table, hash key, range, filter or direction")
+			"the cursor is damaged, comes from a scan with a different table, hash key, range, filter or direction, %s",
+			query.OutdatedToken)
 	}
 	return s.siblingAt(&d), nil
 }
 
 func (s *Scanner) readToken(text string, d *cursorData) bool {
-	var token query.Token
-	var err error
-	d.Where = s.readingOf(func(f *expr.Filter) bool {
-		token, err = query.DecodeToken(text, s.strictIdentity(f))
-		return err == nil
-	}).Encoded()
+	token, err := query.DecodeToken(text, s.strictIdentity())
 	if err != nil {
 		token, err = query.DecodeToken(text, s.identity())
 	}
@@ -93,37 +86,19 @@ func (s *Scanner) checkTokenTable() error {
 // identity returns a description of the scan that is included in the checksum of its tokens. Its format must
 // never change, or existing tokens would become invalid.
 func (s *Scanner) identity() []byte {
-	return fmt.Appendf(s.formerIdentity(), " %d %x", s.bounds.Filter.Type, s.bounds.Filter.Pattern)
+	r, o := &s.bounds, &s.o
+	return fmt.Appendf(nil, "%x %x %x %t %x %t %d %x %d %x %t %d %d %d %x", s.t.name, s.hashKey,
+		r.Start, r.StartExclusive, r.Stop, r.StopInclusive,
+		o.SortKeys.Type, o.SortKeys.Pattern, o.HashKeys.Type, o.HashKeys.Pattern, o.Reverse, s.slots.From, s.slots.To,
+		r.Filter.Type, r.Filter.Pattern)
 }
 
-// strictIdentity is like identity, but also includes the given filter if ScanOptions.SameWhere is set.
-func (s *Scanner) strictIdentity(where *expr.Filter) []byte {
-	if !s.o.SameWhere || where == nil {
+// strictIdentity is like identity, but also includes the filter if ScanOptions.SameWhere is set.
+func (s *Scanner) strictIdentity() []byte {
+	if !s.o.SameWhere || s.where == nil {
 		return s.identity()
 	}
-	return fmt.Appendf(s.identity(), " %x", where.Encoded())
-}
-
-func (s *Scanner) formerIdentity() []byte {
-	r, o := &s.bounds, &s.o
-	return fmt.Appendf(nil, "%x %x %x %t %x %t %d %x %d %x %t %d %d", s.t.name, s.hashKey,
-		r.Start, r.StartExclusive, r.Stop, r.StopInclusive,
-		o.SortKeys.Type, o.SortKeys.Pattern, o.HashKeys.Type, o.HashKeys.Pattern, o.Reverse, s.slots.From, s.slots.To)
-}
-
-// readFormerToken parses a token from release 0.11 or earlier. Such a token is encoded in unpadded URL-safe
-// base64, and contains the kind (1 byte), the table number (8 bytes), the position, and a CRC-32 of these
-// fields and of the scan's identity (4 bytes).
-func (s *Scanner) readFormerToken(text string, d *cursorData) bool {
-	const headLen = 1 + 8
-	b, err := base64.RawURLEncoding.DecodeString(text)
-	end := len(b) - crc32.Size
-	if err != nil || end < headLen {
-		return false
-	}
-	sum := crc32.ChecksumIEEE(fmt.Appendf(nil, "%x %s", b[:end], s.formerIdentity()))
-	d.Number = int64(binary.BigEndian.Uint64(b[1:]))
-	return binary.BigEndian.Uint32(b[end:]) == sum && d.moveTo(b[0], b[headLen:end])
+	return fmt.Appendf(s.identity(), " %x", s.where.Encoded())
 }
 
 // moveTo sets the cursor to a token's position, and reports whether that position is within the scan.

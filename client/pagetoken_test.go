@@ -99,23 +99,36 @@ func TestCursorGoesOnWithinMovedBounds(t *testing.T) {
 	})
 }
 
-// The shell of release 0.11.0 has printed these, each after two records.
+// Release 1.4.0 returned these tokens after the record with the sort key "a". Package shell/command tests more kinds.
 func TestReleasedTokensContinue(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
-		s.putDigits()
+		for _, sortKey := range []string{"a", "b", "c"} {
+			s.Put("temp", b("h"), b(sortKey), b(sortKey))
+		}
 		rest := func(scanner *client.Scanner, token string) string {
 			return strings.Join(sortKeysOf(t, must(scanner.ContinueAt(token))), "")
 		}
 		forward := s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{})
-		require.Equal(t, "2345", rest(forward, "AlGhgxasJkAAMZDdfOg"))
-		require.Equal(t, "345", rest(must(forward.Where("$value != 2")), "AlGhgxasJkAAMZDdfOg"))
-		reverse := s.tab.Scan(b("h"), client.Range{Stop: b("5"), StopInclusive: true}, client.ScanOptions{Reverse: true})
-		require.Equal(t, "3210", rest(reverse, "AlGhgxasJkAANFppH7Y"))
+		require.Equal(t, "bc", rest(forward, "EMKEndMKAAICYUrBPQg"))
+		require.Equal(t, "c", rest(must(forward.Where(`$value != "b"`)), "EMKEndMKAAICYUrBPQg"))
 		table := must(s.tab.UnorderedScanners(t.Context(), 1, client.ScanOptions{}))[0]
-		require.Equal(t, "2345", rest(table, "AlGhgxasJkAAAAFoMfxg2Ig"))
+		require.Equal(t, "bc", rest(table, "EMKEndMKAAUCAAFoYSuT-gI"))
 
-		page := must(s.tab.Query(t.Context(), client.Query{Scan: true, Cursor: "DheqhgAM0QABaDEA"}))
-		require.Len(t, page.Records, 4)
-		require.Equal(t, "2", string(page.Records[0].SortKey))
+		page := must(s.tab.Query(t.Context(), client.Query{Scan: true, Cursor: "EMKEndMKAAcM0QABaGEAeiaBiQ"}))
+		require.Len(t, page.Records, 2)
+		require.Equal(t, "b", string(page.Records[0].SortKey))
+	})
+}
+
+// The tokens are from release 0.11.0.
+func TestOutdatedTokensAreRefused(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		for _, err := range []error{
+			errOf(s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{}).ContinueAt("AlGhgxasJkAAMZDdfOg")),
+			errOf(s.tab.Query(t.Context(), client.Query{Scan: true, Cursor: "DheqhgAM0QABaDEA"})),
+		} {
+			require.ErrorIs(t, err, client.ErrInvalidArgument)
+			require.ErrorContains(t, err, "before the upgrade to 1.4.0 was finalized; start again")
+		}
 	})
 }

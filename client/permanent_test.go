@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,10 +17,8 @@ import (
 	"github.com/arionkv/arion/kv/release"
 )
 
-// withDefaultTTL runs a test at a release level, on a table whose records live for a minute by default.
-func withDefaultTTL(t *testing.T, level int32, test func(*testing.T, *sim)) {
-	defer func(former int32) { version.Level = former }(version.Level)
-	version.Level = level
+// withDefaultTTL runs a test on a table whose records live for a minute by default.
+func withDefaultTTL(t *testing.T, test func(*testing.T, *sim)) {
 	simulate(t, func(t *testing.T, s *sim) {
 		require.NoError(t, admin.New(s.tab.Client()).SetEnvs(t.Context(), "temp", map[string]string{"default_ttl": "60"}))
 		test(t, s)
@@ -54,27 +53,32 @@ func permanentWrites(ctx context.Context, t *client.Table) map[string]func(h []b
 }
 
 func TestPermanentWritesBypassTheDefaultTTL(t *testing.T) {
-	for _, level := range []int32{release.Retention.Level() - 1, release.Retention.Level()} {
-		withDefaultTTL(t, level, func(t *testing.T, s *sim) {
-			for name, write := range permanentWrites(t.Context(), s.tab) {
-				require.NoError(t, s.tab.SetTTL(t.Context(), b(name), b("owner"), b("1"), client.NoTTL))
-				err := write(b(name))
-				r := must(s.tab.GetRecord(t.Context(), b(name), b("owner")))
-				require.Equal(t, "1", string(r.Value), name)
-				require.Equal(t, release.Retention.In(level), r.Expires.IsZero(), name)
-				if release.Retention.In(level) {
-					require.NoError(t, err, name)
-				} else {
-					require.ErrorIs(t, err, client.ErrNotSupported, name)
-					require.ErrorContains(t, err, "cluster finalize", name)
-				}
-			}
+	withDefaultTTL(t, func(t *testing.T, s *sim) {
+		for name, write := range permanentWrites(t.Context(), s.tab) {
+			require.NoError(t, s.tab.SetTTL(t.Context(), b(name), b("owner"), b("1"), client.NoTTL))
+			require.NoError(t, write(b(name)), name)
+			r := must(s.tab.GetRecord(t.Context(), b(name), b("owner")))
+			require.Equal(t, "1", string(r.Value), name)
+			require.Zero(t, r.Expires, name)
+		}
+	})
+}
+
+func TestRejectedWriteNamesAnUnfinishedUpgrade(t *testing.T) {
+	defer func(former int32) { version.Level = former }(version.Level)
+	for level, unfinished := range map[int32]bool{release.Minimum - 1: true, release.Minimum: false} {
+		version.Level = level
+		simulate(t, func(t *testing.T, s *sim) {
+			s.refuse(frame.RPCArionTxn, 1, code.InvalidParameters)
+			err := s.tab.SetTTL(t.Context(), b("h"), nil, nil, client.Permanent)
+			require.ErrorIs(t, err, client.ErrInvalidArgument)
+			require.Equal(t, unfinished, strings.Contains(err.Error(), "cluster finalize"), err)
 		})
 	}
 }
 
 func TestPermanentWritesReturnTheUsualResults(t *testing.T) {
-	withDefaultTTL(t, release.Retention.Level(), func(t *testing.T, s *sim) {
+	withDefaultTTL(t, func(t *testing.T, s *sim) {
 		ctx, h := t.Context(), b("h")
 		require.Zero(t, must(s.tab.CompareExchange(ctx, h, h, h, h, client.Permanent)))
 		require.EqualValues(t, 7, must(s.tab.IncrTTL(ctx, h, h, 7, client.Permanent)))
@@ -88,7 +92,7 @@ func TestPermanentWritesReturnTheUsualResults(t *testing.T) {
 }
 
 func TestCreateTTLAppliesOnlyOnCreation(t *testing.T) {
-	withDefaultTTL(t, release.Retention.Level(), func(t *testing.T, s *sim) {
+	withDefaultTTL(t, func(t *testing.T, s *sim) {
 		ctx, h := t.Context(), b("h")
 		commit := func(m client.Mutation) error { return errOf(s.tab.Txn(h).Then(m).Commit(ctx)) }
 		for name, write := range map[string]func(k []byte, ttl time.Duration) error{
@@ -119,7 +123,7 @@ func TestCreateTTLAppliesOnlyOnCreation(t *testing.T) {
 }
 
 func TestUpdateThatEndsItsRecordReturnsNothing(t *testing.T) {
-	withDefaultTTL(t, release.Retention.Level(), func(t *testing.T, s *sim) {
+	withDefaultTTL(t, func(t *testing.T, s *sim) {
 		s.putSample()
 		documents := typed.New(s.tab, typed.JSON[map[string]int]())
 		require.Nil(t, must(documents.UpdateFields(t.Context(), "h", "h", client.Update{Set: "$expires = now() - 1s"})))
@@ -128,7 +132,7 @@ func TestUpdateThatEndsItsRecordReturnsNothing(t *testing.T) {
 }
 
 func TestFiltersInTheClientReadTheExpiry(t *testing.T) {
-	withDefaultTTL(t, release.Retention.Level()-1, func(t *testing.T, s *sim) {
+	withDefaultTTL(t, func(t *testing.T, s *sim) {
 		ctx, h := t.Context(), b("h")
 		s.putSample()
 		require.NoError(t, s.tab.SetTTL(ctx, h, b("brief"), nil, time.Hour))
@@ -143,6 +147,7 @@ func TestFiltersInTheClientReadTheExpiry(t *testing.T) {
 			}
 			require.Equal(t, []string{"brief"}, found)
 		}
+		s.refuse(frame.RPCArionTxn, 0, code.HandlerNotFound)
 		keys := []client.Key{{HashKey: h, SortKey: b("brief")}}
 		_, err := s.tab.BatchDelIf(ctx, keys, client.Matches(nil, "$expires is null"))
 		require.ErrorIs(t, err, client.ErrNotSupported)

@@ -37,7 +37,7 @@ import (
 //	Patience      time.Duration  // if not 0, return a page after about this time even if it is not full
 //
 // FirstPerHashKey returns only the first matching record of each hash key, or the last with Reverse. It skips the other
-// records without reading them, and cannot be combined with Index, OrderBy or aggregates. It needs release level 15.
+// records without reading them, and cannot be combined with Index, OrderBy or aggregates.
 //
 // A query sees every write that was acknowledged before the query started. It does not read from a snapshot:
 // a record whose indexed fields change while the query runs may be missed or returned twice. With Apache
@@ -153,7 +153,6 @@ var kindOfRefusal = map[error]error{
 	query.ErrNoIndex:       ErrNoIndex,
 	query.ErrIndexNotReady: ErrIndexNotReady,
 	query.ErrHidden:        ErrIncomplete,
-	query.ErrNeedsUpgrade:  ErrNotSupported,
 	query.ErrTooLarge:      ErrTooLarge,
 }
 

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 
 	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/query"
@@ -44,13 +43,7 @@ func (tool toolTable) VerifyIndex(ctx context.Context, index string) (toolapi.In
 	})(ctx)
 }
 
-func countStale(ctx context.Context, r *query.Run) (int64, error) {
-	n, err := r.Stale(ctx)
-	if errors.Is(err, query.ErrNeedsUpgrade) {
-		return 0, nil
-	}
-	return n, err
-}
+func countStale(ctx context.Context, r *query.Run) (int64, error) { return r.Stale(ctx) }
 
 // Explanation describes how a query would be executed. Reason and Order are human-readable, and their wording
 // may change.

@@ -5,14 +5,12 @@ import (
 	"crypto/rand"
 
 	"github.com/arionkv/arion/auth/acl"
-	"github.com/arionkv/arion/client/internal/route"
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // This file sends the requests of a query.Run to the servers.
@@ -23,7 +21,7 @@ func (t *Table) queryTable() query.Table {
 	return query.Table{
 		Name: t.name, Layout: t.layout, Ask: t.askShard,
 		Describe: t.describeForQuery, Refresh: t.refreshRouting, ServerOf: t.leaderOf,
-		Recheck: t.route.AwaitRecheck, SealKey: t.sealKey,
+		SealKey: t.sealKey,
 	}
 }
 
@@ -36,20 +34,7 @@ func (t *Table) describeForQuery(ctx context.Context) (query.Description, error)
 	if err != nil {
 		return query.Description{}, err
 	}
-	if snap.Level < release.Latest { // the cluster may have been finalized
-		t.route.Recheck(snap)
-	}
-	return query.Description{Number: snap.Number, Level: levelOf(snap)}, nil
-}
-
-// levelOf returns the release level that determines which expression and query features the client uses.
-// Apache Pegasus and package fakekv report neither a level nor a table number, and are treated as the latest
-// level: Pegasus rejects all queries anyway, and fakekv accepts all.
-func levelOf(snap *route.Snapshot) int32 {
-	if snap.Level == 0 && snap.Number == 0 {
-		return release.Latest
-	}
-	return snap.Level
+	return query.Description{Number: snap.Number}, nil
 }
 
 // refreshRouting fetches the table's routing from the meta servers again. If that fails, the cached routing

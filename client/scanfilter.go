@@ -2,7 +2,6 @@ package client
 
 import (
 	"bytes"
-	"context"
 	"slices"
 	"time"
 
@@ -23,9 +22,12 @@ import (
 // instead of adding to it.
 func (s *Scanner) Where(filter string, args ...any) (*Scanner, error) {
 	f, err := expr.ParseFilter(filter, args...)
-	f = s.t.filterAt(context.Background(), f)
-	if err == nil && !s.whereOfCursor {
+	switch {
+	case err != nil:
+	case !s.whereOfCursor:
 		f, err = expr.And(s.where, f)
+	case isSameFilter(s.where.Encoded(), f):
+		f = s.where
 	}
 	if err != nil {
 		return nil, invalid(opOpenScan.name, s.t.name, "%w", err)

@@ -25,19 +25,12 @@ func (*selectSource) testsWhere() bool { return true }
 
 func (*selectSource) release() {}
 
-// filterIsTooNew reports whether the filter uses features above the cluster's release level, so that some
-// servers may reject it as malformed.
-func (s *selectSource) filterIsTooNew() bool {
-	snap := s.t.route.Current()
-	return s.where != nil && snap != nil && levelOf(snap) < s.where.Level()
-}
-
 // fetchSelected fetches the next page. It runs on its own goroutine, and has exclusive access to the scan
 // position s.at.
 func (s *selectSource) fetchSelected() {
 	rows, err := s.readSelected()
 	switch {
-	case errors.Is(err, ErrNotSupported), errors.Is(err, ErrInvalidArgument) && s.filterIsTooNew():
+	case errors.Is(err, ErrNotSupported):
 		s.source = &pegasusSource{Scanner: s.Scanner}
 		s.fetch()
 	case err != nil:

@@ -261,8 +261,8 @@ func (t *Table) del(hashKey, sortKey []byte) prepared[nothing] {
 // Incr adds by to a record that holds a decimal number, which counts as 0 if it
 // does not exist, and gives the sum. Its expiry stays. A value that is no number,
 // or a sum beyond 64 bits, is ErrInvalidArgument. Leading zeros are ignored, but
-// Apache Pegasus and a cluster below release level 3 read 010 as octal and 0x10
-// as hexadecimal. The same holds for the checks that compare integers.
+// Apache Pegasus reads 010 as octal and 0x10 as hexadecimal. The same holds for
+// the checks that compare integers.
 func (t *Table) Incr(ctx context.Context, hashKey, sortKey []byte, by int64) (int64, error) {
 	return t.IncrTTL(ctx, hashKey, sortKey, by, 0)
 }

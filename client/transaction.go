@@ -141,15 +141,15 @@ var (
 // If a condition is false, the error matches ErrConditionFailed and wraps a *ConditionError. A transaction
 // that exceeds the limits fails with ErrTooLarge. Commit fails with ErrNotSupported on Apache Pegasus.
 func (x *Transaction) Commit(ctx context.Context) (TransactionResult, error) {
-	return x.prepare(ctx).wait(ctx)
+	return x.prepare().wait(ctx)
 }
 
 // CommitAsync is the asynchronous version of Commit.
 func (x *Transaction) CommitAsync(ctx context.Context) *Deferred[TransactionResult] {
-	return x.prepare(ctx).async(ctx, x.t.c)
+	return x.prepare().async(ctx, x.t.c)
 }
 
-func (x *Transaction) prepare(ctx context.Context) prepared[TransactionResult] {
+func (x *Transaction) prepare() prepared[TransactionResult] {
 	if err := cmp.Or(x.err, x.check()); err != nil {
 		return prepared[TransactionResult]{err: err}
 	}
@@ -163,11 +163,10 @@ func (x *Transaction) prepare(ctx context.Context) prepared[TransactionResult] {
 	for i := range x.builder.Parts {
 		slot = min(slot, x.builder.Parts[i].Slot())
 	}
-	sent := kv.Transaction{ID: x.builder.ID, Parts: x.t.partsAt(ctx, x.builder.Parts)}
+	sent := kv.Transaction{ID: x.builder.ID, Parts: x.builder.Parts}
 	request := &arion.TransactRequest{Table: x.t.name, Transaction: sent.AppendTo(nil)}
 	whole := &kv.KeyStep{Parts: sent.Parts}
 	p := prepare(x.t, spec, key.HashIn(slot), frame.RPCArionTransact, request, x.decode).living(kv.TTLsOf(whole))
-	p.op.c.level = whole.ReleaseLevel()
 	p.op.c.transactionID, p.op.c.maybe = id, x.inDoubt.Load()
 	p.op.then = func(r TransactionResult, err error) {
 		x.inDoubt.Store(IsUnknownOutcome(err))

@@ -68,7 +68,7 @@ func ReplaceMutation(sortKey, value []byte) Mutation {
 
 // WithCreateTTL returns a put, an increment or an update that gives its record a TTL only if it creates the record. An
 // existing record keeps its expiry. The ttl may be Permanent, and 0 is the table's default TTL. The result is for a Txn
-// or a Transaction. For an increment, an update or Permanent, it needs release level 15.
+// or a Transaction.
 func (m Mutation) WithCreateTTL(ttl time.Duration) Mutation {
 	switch {
 	case m.kind != kv.KindPut && m.kind != kv.KindAdd && m.kind != kv.KindPatch:
@@ -156,28 +156,27 @@ var opTxn = opSpec{name: "txn", class: classWrite, write: true, once: true}
 // Commit carries it out. Servers of Apache
 // Pegasus answer ErrNotSupported.
 func (x *Txn) Commit(ctx context.Context) (TxnResult, error) {
-	return x.prepare(ctx).wait(ctx)
+	return x.prepare().wait(ctx)
 }
 
 // CommitAsync is Commit without waiting.
 func (x *Txn) CommitAsync(ctx context.Context) *Deferred[TxnResult] {
-	return x.prepare(ctx).async(ctx, x.t.c)
+	return x.prepare().async(ctx, x.t.c)
 }
 
-func (x *Txn) prepare(ctx context.Context) prepared[TxnResult] {
+func (x *Txn) prepare() prepared[TxnResult] {
 	if len(x.txn.Then)+len(x.txn.Else) == 0 {
 		x.err = cmp.Or[error](x.err, invalid(opTxn.name, x.t.name, "the transaction has no mutations"))
 	}
 	if x.err != nil {
 		return prepared[TxnResult]{err: x.err}
 	}
-	return prepareTxn(x.t, &opTxn, x.t.txnAt(ctx, &x.txn), decodeTxn)
+	return prepareTxn(x.t, &opTxn, &x.txn, decodeTxn)
 }
 
 func prepareTxn[T any](t *Table, spec *opSpec, txn *kv.Txn, decode func(*pendingCall, []byte) (T, error)) prepared[T] {
 	request := &arion.TxnRequest{Txn: txn.AppendTo(make([]byte, 0, txn.Size()))}
 	p := prepare(t, spec, txn.Hash(), frame.RPCArionTxn, request, decode).living(kv.TTLsOf(txn))
-	p.op.c.level = txn.ReleaseLevel()
 	p.op.c.writesElse = slices.ContainsFunc(txn.Else, func(m kv.Mutation) bool { return m.Kind != kv.KindGet })
 	return p
 }

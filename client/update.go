@@ -39,17 +39,17 @@ var opUpdateFields = opSpec{name: "update", class: classWrite, write: true, once
 //
 // Update fails with ErrNotFound if the record does not exist, with ErrConditionFailed if the record does not
 // match u.If, and with ErrInvalidArgument if the actions cannot be applied to the value. It fails with
-// ErrNotSupported on Apache Pegasus and on clusters below release level 9.
+// ErrNotSupported on Apache Pegasus.
 func (t *Table) Update(ctx context.Context, hashKey, sortKey []byte, u Update) (Versioned, error) {
-	return t.update(ctx, hashKey, sortKey, &u).wait(ctx)
+	return t.update(hashKey, sortKey, &u).wait(ctx)
 }
 
 // UpdateAsync is the asynchronous version of Update.
 func (t *Table) UpdateAsync(ctx context.Context, hashKey, sortKey []byte, u Update) *Deferred[Versioned] {
-	return t.update(ctx, hashKey, sortKey, &u).async(ctx, t.c)
+	return t.update(hashKey, sortKey, &u).async(ctx, t.c)
 }
 
-func (t *Table) update(ctx context.Context, hashKey, sortKey []byte, u *Update) prepared[Versioned] {
+func (t *Table) update(hashKey, sortKey []byte, u *Update) prepared[Versioned] {
 	if err := checkKey(opUpdateFields.name, t.name, hashKey, true); err != nil {
 		return prepared[Versioned]{err: err}
 	}
@@ -85,7 +85,7 @@ func (t *Table) update(ctx context.Context, hashKey, sortKey []byte, u *Update) 
 	if len(txn.If) == 2 { // read the record, to find out which of the two conditions failed
 		txn.Else = []kv.Mutation{get}
 	}
-	return prepareTxn(t, &opUpdateFields, t.txnAt(ctx, &txn), func(c *pendingCall, body []byte) (Versioned, error) {
+	return prepareTxn(t, &opUpdateFields, &txn, func(c *pendingCall, body []byte) (Versioned, error) {
 		return decodeUpdated(c, body, unmet)
 	})
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/query"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // BulkOptions configure DeleteWhere and UpdateWhere.
@@ -243,15 +242,9 @@ func outcomeAfter(err error) query.Outcome {
 }
 
 func (w *guardedWriter) try(ctx context.Context, txn *kv.Txn) (held bool, _ error) {
-	deletes := txn.Then[0].Kind == kv.KindRemove
-	r, err := prepareTxn(w.t, w.spec, w.t.txnAt(ctx, txn), decodeTxn).wait(ctx)
-	switch {
-	case !errors.Is(err, ErrNotSupported):
-	case deletes:
+	r, err := prepareTxn(w.t, w.spec, txn, decodeTxn).wait(ctx)
+	if errors.Is(err, ErrNotSupported) && txn.Then[0].Kind == kv.KindRemove {
 		return w.deleteByValue(ctx, txn)
-	case len(txn.HashKey) == 0 && txn.ReleaseLevel() == 0: // fail only this record; the others can still be updated
-		err = invalid(w.spec.name, w.t.name, "updating a record with an empty hash key requires release level %d",
-			release.UnhashedUpdates.Level())
 	}
 	return r.Held, err
 }

@@ -5,10 +5,8 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Batch updates or deletes each of its records that exists and passes a filter. It is not atomic: each key is a step
@@ -95,11 +93,6 @@ func (b *Batch) Txn(i int, t *Txn) {
 	exists := Condition{Test: IfExists, SortKey: sortKey}
 	matches := Condition{Test: IfMatch, SortKey: sortKey, Operand: b.Filter}
 	*t = Txn{HashKey: hashKey, If: append(t.If[:0], exists, matches), Then: append(t.Then[:0], change)}
-}
-
-// ReleaseLevel implements version.Gated.
-func (b *Batch) ReleaseLevel() int32 {
-	return max(release.BatchedChanges.Level(), expr.EncodedLevel(b.Filter), expr.EncodedLevel(b.Update))
 }
 
 // LimitValues sets MaxValue; see Edit.LimitValues.

@@ -12,7 +12,6 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // sampleBatch returns an update of the given number of records of one hash key.
@@ -60,9 +59,7 @@ func TestLayoutsOfKinds22To24(t *testing.T) {
 		got, err := new(Decoder).Decode([]byte(encoded))
 		require.NoError(t, err)
 		require.Equal(t, w, got)
-		require.EqualValues(t, 15, w.(interface{ ReleaseLevel() int32 }).ReleaseLevel())
 	}
-	require.Less(t, max(new(Edit).ReleaseLevel(), new(Operate).ReleaseLevel()), int32(release.Minimum))
 	require.Equal(t, 1024, MaxBatchRecords)
 }
 

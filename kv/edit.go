@@ -5,7 +5,6 @@ import (
 
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Edit is a write that runs operations on the records of one hash key, treating them as a string or as a set
@@ -26,14 +25,6 @@ type Edit struct {
 	// Whole makes the Edit change nothing if an operation fails with object.TooMuch. The status is then Invalid. Any
 	// other failure of an operation undoes nothing. Whole implies Lazy.
 	Whole bool
-}
-
-// ReleaseLevel implements version.Gated.
-func (e *Edit) ReleaseLevel() int32 {
-	if e.Whole {
-		return release.WholeEdits.Level()
-	}
-	return 0
 }
 
 // LimitValues sets MaxValue. The limit must be part of the log entry, because the code that applies log entries

@@ -4,10 +4,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/kv/expr"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // removeA is the encoded update "remove a".
@@ -66,38 +62,9 @@ func TestMeaninglessFlagsAreInvalid(t *testing.T) {
 	}
 }
 
-func TestRetentionAndTermsNeedTheirLevel(t *testing.T) {
-	filter, err := expr.ParseFilter("exists($expires)")
-	require.NoError(t, err)
-	parts := []Part{{If: []Condition{{Test: IfMatch, Operand: filter.Encoded()}}}}
-	for _, text := range []string{"rename a to b", "remove $expires"} {
-		u, err := expr.ParseUpdate(text)
-		require.NoError(t, err)
-		parts = append(parts, Part{Do: []Mutation{{Kind: KindPatch, Value: u.Encoded()}}})
-	}
-	for _, c := range retentionMutations {
-		parts = append(parts, Part{Do: []Mutation{c.Mutation}})
-	}
-	var writes []Write
-	for _, p := range parts {
-		h := []byte("h")
-		writes = append(writes, &Txn{HashKey: h, If: p.If, Then: p.Do}, &Txn{HashKey: h, If: p.If, Else: p.Do},
-			&KeyStep{Parts: []Part{{}, p}})
-	}
+func TestUnhashedMutationsAreWellFormed(t *testing.T) {
 	for _, kind := range []Kind{KindPut, KindAdd, KindExpire} {
-		unhashed := &Txn{Then: []Mutation{{Kind: kind}}}
-		require.NoError(t, Check(unhashed.AppendTo(nil)))
-		writes = append(writes, unhashed)
-	}
-	for _, w := range writes {
-		require.ErrorContains(t, version.Check(w, release.Retention.Level()-1), "cluster finalize", "%+v", w)
-		require.NoError(t, version.Check(w, release.Retention.Level()))
-	}
-	for _, w := range []*Txn{
-		txnWith(Mutation{Kind: KindPut, KeepExpiry: true, Expire: 7}), txnWith(Mutation{Kind: KindAdd, Expire: 7}),
-		{Then: []Mutation{{Kind: KindPatch, Value: []byte(removeA)}}}, {Then: []Mutation{{Kind: KindRemove}}},
-	} {
-		require.Zero(t, w.ReleaseLevel(), "%+v", w)
+		require.NoError(t, Check((&Txn{Then: []Mutation{{Kind: kind}}}).AppendTo(nil)))
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Operate carries out the operations of one request on a record of a table of model
@@ -47,14 +46,6 @@ type Operate struct {
 	// Durable keeps the record's generation if the write removes the record. It is invalid in a TxnStep, whose
 	// deletes are always durable.
 	Durable bool
-}
-
-// ReleaseLevel implements version.Gated.
-func (o *Operate) ReleaseLevel() int32 {
-	if o.Durable {
-		return release.DurableDeletes.Level()
-	}
-	return 0
 }
 
 // Mode is a set of flags with the preconditions and side effects of an Operate. The numbers are on

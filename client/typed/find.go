@@ -31,8 +31,7 @@ type Query struct {
 	// OrderBy lists the field paths to sort by, each optionally followed by "desc". Reverse reverses the order.
 	OrderBy []string
 	Reverse bool
-	// FirstPerHashKey returns only the first matching record of each hash key, or the last with Reverse. It needs
-	// release level 15.
+	// FirstPerHashKey returns only the first matching record of each hash key, or the last with Reverse.
 	FirstPerHashKey bool
 	// Fields, if not empty, lists the only field paths to return. The other fields of each value are left at
 	// their zero values.

@@ -859,7 +859,7 @@ paths:
         &index {name: index, in: query, schema: {type: string}, description: The index to read. By default it is chosen by the filter.},
         &scan {name: scan, in: query, schema: {type: boolean}, description: Read the whole table if no index fits.},
         &first {name: first_per_hash_key, in: query, schema: {type: boolean},
-          description: "Only the first match of each hash key, or the last with reverse. Needs release level 15."},
+          description: "Only the first match of each hash key, or the last with reverse."},
         {name: fields, in: query, schema: {type: string}, description: "The paths to return, with commas."}, *keyCheck]
       responses: *ofList
     post:

@@ -16,7 +16,6 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
@@ -349,9 +348,6 @@ func (c *command) gateRequest() gate.Request {
 	return r
 }
 
-// has reports whether the cluster's release level includes a feature.
-func (f *Front) has(feature release.Feature) bool { return feature.In(f.o.Gate.ReleaseLevel()) }
-
 // table returns the table id of a namespace, or 0 if this node has no replica of it. Zero does not
 // mean that the namespace does not exist.
 func (f *Front) table(namespace []byte) int32 {
@@ -362,7 +358,7 @@ func (f *Front) table(namespace []byte) int32 {
 // Write implements gate.Caller.
 func (c *command) Write() (kv.Write, error) {
 	if c.txn == nil {
-		c.write.Durable = c.request.Info2&aerospike.Info2DurableDelete != 0 && c.session.front.has(release.DurableDeletes)
+		c.write.Durable = c.request.Info2&aerospike.Info2DurableDelete != 0
 		return &c.write, nil
 	}
 	c.txn.step.Write = c.write
@@ -404,8 +400,6 @@ func (c *command) Found(s kv.Status, r *kv.Record, now uint32) {
 	})
 	switch {
 	case errors.Is(err, row.ErrOpUndecided): // out.Code reports it
-	case errors.Is(err, row.ErrUndecided) && c.copyTo != nil && !c.session.front.has(release.UndecidedFilters):
-		// a function call, which follows the rule for writes
 	case errors.Is(err, row.ErrUndecided):
 		c.refuse(c.fail(c.session.front.undecided(c.request.Fields.Get(aerospike.FieldNamespace), c.set, c.digest, err)))
 		return

@@ -6,19 +6,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/aerospike"
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/gatetest"
 )
-
-// useLevel sets the release level of the servers that the test starts. The test must not be parallel.
-func useLevel(t *testing.T, level int32) {
-	former := version.Level
-	t.Cleanup(func() { version.Level = former })
-	version.Level = level
-}
 
 func (m request) durably() request { return m.flags(0, aerospike.Info2DurableDelete, 0, 0) }
 
@@ -40,14 +31,6 @@ func TestTheGenerationContinuesAfterADurableDelete(t *testing.T) {
 
 	c.expect(aerospike.OK, remove("s", 1))
 	require.Equal(t, 1, generation())
-}
-
-func TestADurableDeleteIsAPlainOneAtEarlierLevels(t *testing.T) {
-	useLevel(t, release.DurableDeletes.Level()-1)
-	c := serve(t, gatetest.Options{}).dial("root")
-	c.expect(aerospike.OK, add("s", 1, 1).durably())
-	c.expect(aerospike.OK, remove("s", 1).durably())
-	require.EqualValues(t, 1, c.call(add("s", 1, 1)).Generation)
 }
 
 func TestAnUndecidedFilterFailsAWriteAndCountsAsAJobsFailure(t *testing.T) {

@@ -12,8 +12,6 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
-	"github.com/arionkv/arion/kv/bins/row"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -80,17 +78,6 @@ func TestScanFailsIfAnOperationExceedsTheLimitOnWork(t *testing.T) {
 	others := scan("s").matching("$.n != 1")
 	require.ElementsMatch(t, []int{0, 2}, c.numbers(others.computing(bins.OpExpRead, costlyNumber)))
 	require.ElementsMatch(t, []int{2, 1}, c.numbers(scan("s").computing(bins.OpExpRead, "2 / $.n")), "merely unknown")
-}
-
-func TestWritesAndJobsSkipARecordWithUndecidedFilter(t *testing.T) {
-	useLevel(t, release.UndecidedFilters.Level()-1)
-	s, c := withLargeRecord(t)
-	s.register()
-	c.expect(row.FilteredOut, add("s", 1, 10).matching(costly))
-	c.expect(row.FilteredOut, about("s", 1).flags(0, aerospike.Info2Write, 0, 0).naming("sum").matching(costly))
-	c.expect(aerospike.OK, inSet("s").adding(10).asJob(1).matching(costly))
-	s.Await("the job", func() bool { return len(c.numbers(scan("s").matching("$.n >= 10"))) == 2 })
-	require.ElementsMatch(t, []int{10, 1, 12}, c.numbers(scan("s")))
 }
 
 func TestIndexOfLevel13WithARejectedPattern(t *testing.T) {

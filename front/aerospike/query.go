@@ -15,7 +15,6 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
@@ -410,7 +409,7 @@ func (q *query) wants(stored []byte, rec *kv.Record) bool {
 	if undecided && !q.session.ofJob {
 		q.code = q.session.fail(q.session.front.undecided(q.namespace, q.row.Set, stored[key.SlotLen:], err))
 	}
-	if undecided && q.session.ofJob && q.session.front.has(release.UndecidedFilters) {
+	if undecided && q.session.ofJob {
 		return true // the job's write evaluates the filter again, and counts as failed
 	}
 	if err == nil && out.Code == bins.OK && (len(q.ops) == 0 || len(out.Results) > 0) {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/internal/retry"
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/feed"
@@ -123,9 +122,6 @@ func (r *feedRequest) parseFilter() error {
 	if r.filter, err = expr.DecodeFeedFilter(encoded); err != nil {
 		return errInvalid.because("where: %v", err)
 	}
-	if r.filter != nil {
-		r.filter = r.filter.At(r.gate.ReleaseLevel())
-	}
 	r.departures, err = r.params.flag("departures")
 	if r.departures && r.filter == nil {
 		return errInvalid.because("the \"departures\" parameter requires the \"where\" parameter")
@@ -151,9 +147,6 @@ func (r *feedRequest) follow(ctx context.Context) (err error) {
 }
 
 func (r *feedRequest) startOfFeed(ctx context.Context) (group.Ranges, error) {
-	if err := version.Check(r.start, r.gate.ReleaseLevel()); err != nil {
-		return nil, errNotSupported.because("%v", err)
-	}
 	return group.RangesFrom(r.start, func(slot uint32) (group.Range, error) {
 		return retryUnavailable(ctx, func() (group.Range, error) { return r.shardAt(ctx, slot, r.start) })
 	})

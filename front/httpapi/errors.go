@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/replica/gateway"
 )
 
@@ -104,13 +103,8 @@ func asFailure(err error) failure {
 	return f
 }
 
-// releaseHeader is set on every error response. Without it, the Python client of 1.3.0 reports that the
-// server is too old for the request.
-const releaseHeader = "Arion-Release"
-
 func writeError(w http.ResponseWriter, err error) {
 	f := asFailure(err)
-	w.Header().Set(releaseHeader, version.Release)
 	switch f.Status {
 	case http.StatusUnauthorized:
 		w.Header().Set("WWW-Authenticate", `Basic realm="arion", Bearer realm="arion"`)

@@ -83,7 +83,6 @@ func (r *request) takeExpressions(o *operation, set, condition expression) error
 	filter, err := encode(condition, expr.ParseFilter)
 	if filter != nil {
 		o.conditions = append(o.conditions, kv.Condition{Test: kv.IfMatch, SortKey: o.sortKey, Operand: filter})
-		o.conditions = kv.ConditionsAt(o.conditions, r.gate.ReleaseLevel())
 	}
 	return err
 }

@@ -8,16 +8,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
-// siteWithDefaultTTL starts a node of the given release level, whose records live for an hour by default.
-func siteWithDefaultTTL(t *testing.T, level int32) *site {
-	former := version.Level
-	t.Cleanup(func() { version.Level = former })
-	version.Level = level
+// siteWithDefaultTTL starts a node whose records live for an hour by default.
+func siteWithDefaultTTL(t *testing.T) *site {
 	return newSite(t, gatetest.Options{Envs: map[string]string{"default_ttl": "3600"}})
 }
 
@@ -28,7 +23,7 @@ func (s *site) hoursLeft(query string) int {
 }
 
 func TestTTLNeverAndCreateTTL(t *testing.T) {
-	s := siteWithDefaultTTL(t, release.Retention.Level())
+	s := siteWithDefaultTTL(t)
 	operation := func(route, members string) func(string, string, string) {
 		return func(sortKey, name, ttl string) {
 			if ttl == never {
@@ -83,7 +78,7 @@ func TestTTLNeverAndCreateTTL(t *testing.T) {
 }
 
 func TestUpdatesAndFiltersOfTheExpiry(t *testing.T) {
-	s := siteWithDefaultTTL(t, release.Retention.Level())
+	s := siteWithDefaultTTL(t)
 	s.ok("PUT records/a/brief", `{"hours":2}`)
 	s.ok("PUT records/a/lasting?ttl=never", `{"hours":3}`)
 	s.ok("POST query/update", `{"hash_key":"a","where":"$expires is null","set":"$expires = now() + hours * 1h"}`)
@@ -98,21 +93,4 @@ func TestUpdatesAndFiltersOfTheExpiry(t *testing.T) {
 		{"op":"put","hash_key":"a","sort_key":"b","value":""},
 		{"op":"delete","hash_key":"a","sort_key":"b","if":"$expires is null"}]}`), "use POST transaction")
 	require.Contains(t, s.fails(errInvalid, "POST changes?where=exists($expires)", ""), "cannot use $expires")
-}
-
-func TestRetentionAndTermsNeedTheirLevel(t *testing.T) {
-	s := siteWithDefaultTTL(t, release.Retention.Level()-1)
-	s.ok("PUT records/a/b", `{"n":1}`)
-	for line, body := range map[string]string{
-		"PUT records/a/b?ttl=never":   "",
-		"PATCH records/a/b?ttl=never": "",
-		"POST records/a/b/update":     `{"set":"n *= 2"}`,
-		"POST query/update":           `{"hash_key":"a","where":"n = 1","set":"rename n to m"}`,
-		"POST transaction": `{"operations":[{"op":"delete","hash_key":"a","sort_key":"b"},
-			{"op":"put","hash_key":"b","sort_key":"b","value":"","ttl":"never"}]}`,
-	} {
-		require.Contains(t, s.fails(errNotSupported, line, body), "cluster finalize")
-	}
-	require.JSONEq(t, `{"n":1}`, s.ok("GET records/a/b", "").body)
-	require.Equal(t, 1, s.hoursLeft("hash_key=a&sort_key=b"))
 }

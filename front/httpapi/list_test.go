@@ -161,7 +161,7 @@ func TestListingsAndQueriesSelectAlike(t *testing.T) {
 }
 
 // The cursors are from release 0.11.0.
-func TestReleasedCursorsContinue(t *testing.T) {
+func TestOutdatedCursorsAreRefused(t *testing.T) {
 	s := newSite(t, gatetest.Options{})
 	for _, sortKey := range []string{"a", "b", "c"} {
 		s.ok("PUT records/h/"+sortKey, "")
@@ -173,9 +173,7 @@ func TestReleasedCursorsContinue(t *testing.T) {
 		"query?scan":                "CBu9tQAM0QABaGEA",
 		"query?hash_key=h&reverse&sort_key_prefix=": "hNlnAgAM0QABaGM",
 	} {
-		p := decoded[page](t, s.ok("GET "+listing+"&cursor="+cursor, ""))
-		require.Len(t, p.Records, 2, listing)
-		require.Equal(t, "b", *p.Records[0].SortKey)
+		require.Contains(t, s.fails(errInvalid, "GET "+listing+"&cursor="+cursor, ""), "start again without the cursor")
 	}
 }
 

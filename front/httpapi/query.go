@@ -49,7 +49,6 @@ func (r *request) list(ctx context.Context, s *selection) error {
 	if err := s.AsListing(); err != nil {
 		return fromGateway(err)
 	}
-	r.takeFormerCursor(s)
 	return r.query(ctx, s)
 }
 

@@ -103,7 +103,7 @@ func (r *request) write(ctx context.Context, kind kv.Kind) error {
 	return nil
 }
 
-// errNotDecimal rejects decimal=false. The Python client sends decimal=true, which servers of 1.3.0 need.
+// errNotDecimal rejects decimal=false. The parameter is accepted because the Python client of 1.4.0 sends it.
 var errNotDecimal error = errInvalid.because("counters are always decimal, so decimal cannot be false")
 
 // increment adds to a counter and responds with the new value. The response is a decimal number, which is

@@ -50,7 +50,6 @@ var (
 		"hash_key", "hash_key_prefix", "hash_key_suffix", "hash_key_contains",
 		"sort_key_from", "sort_key_below", "sort_key_prefix", "sort_key_suffix", "sort_key_contains",
 	}
-	// the checksum in legacy cursors depends on this order
 	listingParams   = slices.Concat(filterParams, []string{"part", "parts"})
 	queryParams     = slices.Concat(listingParams, []string{"where", "args", "index", "scan"})
 	firstParams     = []string{"first_per_hash_key"}

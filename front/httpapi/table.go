@@ -5,7 +5,6 @@ import (
 	"net/http"
 
 	"github.com/arionkv/arion/auth/acl"
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/replica/route"
 )
 
@@ -54,7 +53,6 @@ func (r *request) administer(ctx context.Context, needs acl.Rights) error {
 			return err
 		}
 	}
-	r.w.Header().Set(releaseHeader, version.Release)
 	r.admin.ServeHTTP(r.w, r.http.WithContext(ctx))
 	return nil
 }

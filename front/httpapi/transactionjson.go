@@ -71,11 +71,6 @@ func (r *request) parseTransaction(body []byte) (*transaction, error) {
 			return nil, errInvalid.because("/conditions/%d: %v", i, err)
 		}
 	}
-	for i := range t.Parts {
-		if part := &t.Parts[i]; kv.HasFilter(part.If) {
-			part.If = kv.ConditionsAt(part.If, r.gate.ReleaseLevel())
-		}
-	}
 	for i := range j.Operations {
 		o, err := r.operationOf(&j.Operations[i])
 		if err != nil {

@@ -77,8 +77,6 @@ type unit struct {
 	err     string // the error reply, if there are no results
 	limit   error  // the limitError that caused err, if any
 	unknown bool   // the operations may have been applied despite err
-
-	maxRecords int // the sum over the unit's steps
 }
 
 func (b *batch) init(s *session) {
@@ -244,9 +242,7 @@ func (b *batch) add(q *request) {
 func (b *batch) addSteps(q *request, steps []step) {
 	for i := range steps {
 		s := &steps[i]
-		u := b.unitFor(q, s.key)
-		u.attach(q, s, q.ops[s.from:s.to])
-		u.maxRecords += s.maxRecords
+		b.unitFor(q, s.key).attach(q, s, q.ops[s.from:s.to])
 	}
 }
 
@@ -274,8 +270,7 @@ func (b *batch) newUnit(key []byte, q *request) *unit {
 	u.key, u.ops, u.joins, u.err, u.unknown = key, u.ops[:0], q.joins(), "", false
 	u.call.Op, u.call.Needs, u.started, u.large = q.op, 0, false, false
 	u.call.Stage, u.call.MaxAge, u.limit = q.stage, q.maxAge, nil
-	u.table, u.maxRecords = 0, 0
-	u.whole = false
+	u.table, u.whole = 0, false
 	b.units = append(b.units, u)
 	if b.byKey != nil {
 		b.byKey[string(key)] = u

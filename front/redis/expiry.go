@@ -54,9 +54,7 @@ func (b *batch) addAll(requests []*request) {
 			continue
 		}
 		b.requests = append(b.requests, q)
-		u := b.unitFor(q, q.steps[0].key)
-		u.attach(q, &q.steps[0], typeOp)
-		u.maxRecords += maxRecords(u.key, object.TypeOf, 0)
+		b.unitFor(q, q.steps[0].key).attach(q, &q.steps[0], typeOp)
 		b.omittedExpiries++
 	}
 }

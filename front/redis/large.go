@@ -2,7 +2,6 @@ package redis
 
 import (
 	"slices"
-	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -67,16 +66,25 @@ func mayLockFor(ops []byte) bool {
 	return traits.Writes
 }
 
-// runEachAtomically is like runAtOnce, but uses a separate transaction for each key that needs one or is a large hash.
-// Once there is no memory left for results, the operations on the remaining large hashes fail.
+// keepWhole sets unit.whole if the unit has several operations, because a kv.Edit that reaches object.MaxWork otherwise
+// keeps the changes of the earlier ones. guarded is true if the first operation is a guard, which changes nothing.
+func (u *unit) keepWhole(guarded bool) {
+	traits, _ := object.Check(u.ops)
+	if guarded {
+		traits.Ops--
+	}
+	u.whole = traits.Writes && traits.Ops > 1
+}
+
+// runEachAtomically is like runAtOnce, but applies each unit whole, and uses a separate transaction for each large
+// hash. Once there is no memory left for results, the operations on the remaining large hashes fail.
 func (b *batch) runEachAtomically(units []*unit) (resultBytes int) {
 	b.findLarge(slices.DeleteFunc(slices.Clone(units), func(u *unit) bool { return !mayLockFor(u.ops) }))
-	var plain, compound []*unit
+	var plain []*unit
 	for _, u := range units {
 		switch {
-		case !u.large && b.needsTransaction(u, false):
-			compound = append(compound, u)
 		case !u.large:
+			u.keepWhole(false)
 			plain = append(plain, u)
 		case resultBytes > 0 && !b.onAfford(resultBytes):
 			u.err = errReplyMemory
@@ -84,9 +92,7 @@ func (b *batch) runEachAtomically(units []*unit) (resultBytes int) {
 			resultBytes = b.transactAlone(u)
 		}
 	}
-	var compoundBytes atomic.Int64
-	concurrently(len(compound), func(i int) { compoundBytes.Add(int64(b.transactAlone(compound[i]))) })
-	return resultBytes + int(compoundBytes.Load()) + b.runAtOnce(plain)
+	return resultBytes + b.runAtOnce(plain)
 }
 
 // transactAlone runs one unit as a transaction of its own, and stores the outcome in the unit.

@@ -307,7 +307,7 @@ func (s *session) purposeOfRead() purpose {
 }
 
 // runOnOneKey runs a batch that has at most one unit. If a transaction exceeds its limits, the batch falls back to a
-// kv.Edit, which has higher limits, unless the Edit could be applied in part.
+// kv.Edit, which has higher limits.
 func (b *batch) runOnOneKey(guarded bool) error {
 	if len(b.units) == 0 {
 		return nil
@@ -319,8 +319,9 @@ func (b *batch) runOnOneKey(guarded bool) error {
 		if reading && !guarded && !large {
 			p = b.s.purposeOfRead()
 		}
-		if needed := b.needsTransaction(u, guarded); needed || large || reading {
-			if err := b.transact(p); needed || !isLimit(err) {
+		u.keepWhole(guarded)
+		if large || reading {
+			if err := b.transact(p); !isLimit(err) {
 				return err
 			}
 		}

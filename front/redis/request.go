@@ -39,8 +39,6 @@ type step struct {
 	key      []byte
 	from, to int // range of its encoded operation in request.ops
 	unit     *unit
-
-	maxRecords int // see the function maxRecords
 }
 
 // result is the result of one operation. If the result is an array, items holds its elements.
@@ -53,8 +51,7 @@ type result struct {
 func (q *request) do(key []byte, code object.Code, flags object.Flags, number int64, args ...[]byte) {
 	from := len(q.ops)
 	q.ops = object.AppendOp(q.ops, code, flags, number, args...)
-	records := maxRecords(key, code, len(args))
-	q.steps = append(q.steps, step{key: key, from: from, to: len(q.ops), maxRecords: records})
+	q.steps = append(q.steps, step{key: key, from: from, to: len(q.ops)})
 	q.expiry = q.expiryUseOf(code, flags, number)
 	switch code {
 	case object.SetString:

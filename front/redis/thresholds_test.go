@@ -36,7 +36,7 @@ func shapes() (all []shape) {
 		for _, n := range []int{4 << 10, maxJoined, 512<<10 - 200} { // stored results, joined writes, eager expiry
 			all = append(all, shape{fields: 2, valueBytes: n - 200 + 400*side, commands: 12})
 		}
-		for _, n := range []int{1, object.MaxWork / 2 / lazyWork, object.MaxWork / lazyWork, maxInFlight} {
+		for _, n := range []int{1, object.MaxWork >> 21, object.MaxWork >> 20, maxInFlight} {
 			all = append(all, shape{fields: eager.Expiries + 50, commands: n + side})
 		}
 		for _, n := range []int{fewUnits, kv.MaxTransactionKeys, kv.MaxPipelineKeys, kv.MaxStepKeys, kv.MaxBatchKeys} {

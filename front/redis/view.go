@@ -26,8 +26,7 @@ type view struct {
 	ops  []byte // the operations that have changed the view
 	work *int   // estimated work at the leader for the current job's changes; shared by all of its views
 
-	expiry   lastExpiry
-	editWork int // upper bound of the work that the leader needs for commitOps; see fitsEdit
+	expiry lastExpiry
 }
 
 type namedRecord struct {
@@ -156,12 +155,6 @@ func (v *view) run(op []byte) (object.Results, error) {
 	}
 	v.ops = append(v.ops, op...)
 	*v.work += max(work, len(op)) + len(results)
-	v.editWork += work + lazyWork
-	object.EachOp(op, func(op *object.Op, _ []byte) {
-		if v.setsDeadline(op) { // appendChanges may set it a second time
-			v.editWork += work + lazyWork
-		}
-	})
 	if *v.work > maxViewWork {
 		return nil, errViewWork
 	}
@@ -197,15 +190,6 @@ func (v *view) integer(code object.Code, flags object.Flags) int64 {
 }
 
 func (v *view) exists() bool { return object.Type(v.integer(object.TypeOf, 0)) != object.Absent }
-
-// lazyWork is the work that the leader may charge for an operation in addition to what a view charges, because only
-// the leader knows whether it changes a hash lazily.
-const lazyWork = 1 << 20
-
-// fitsEdit reports whether a kv.Edit is certain to apply all of commitOps. An Edit that reaches object.MaxWork would
-// keep the changes of its earlier operations. Half of the work is left for a hash that the leader has to delete field
-// by field.
-func (v *view) fitsEdit() bool { return v.editWork <= object.MaxWork/2 }
 
 // commitOps returns the operations to send to the leader: a guard on the key's fingerprint, followed by the
 // recorded changes.

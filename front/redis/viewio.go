@@ -58,7 +58,7 @@ func errorReply(err error) string {
 func (s *session) callKey(op load.Op, stage gate.Stage, key, ops []byte) (object.Results, error) {
 	c := &route.Call{Op: op, Stage: stage, Afford: s.batch.onAfford}
 	if op.Write() {
-		c.Write, c.Riders = &kv.Edit{HashKey: key, Ops: ops, Whole: s.hasWholeEdits()}, s.riders
+		c.Write, c.Riders = &kv.Edit{HashKey: key, Ops: ops, Whole: true}, s.riders
 	} else {
 		c.Query = &kv.Inspect{Ops: ops, Want: kv.Want{HashKey: key}}
 	}
@@ -190,7 +190,6 @@ func (s *session) copyKey(stage gate.Stage, v *view) (object.Source, error) {
 	}
 	v.large = fields.Int/2 > LargeFields
 	const fieldCost = 160
-	v.editWork = len(results) + int(fields.Int)/2*(fieldCost+len(v.key)) // the guard reads all fields
 	if !s.batch.onAfford(int(fields.Int) / 2 * fieldCost) {
 		return nil, replyError(errReplyMemory)
 	}
@@ -222,7 +221,6 @@ type planViews func(locked bool) (views, error)
 // errConflict.
 func (s *session) commit(plan planViews) error {
 	vs, err := plan(false)
-	mayEdit := len(vs) == 1 && (s.hasWholeEdits() || vs[0].fitsEdit())
 	switch {
 	case err != nil:
 		return err
@@ -232,8 +230,8 @@ func (s *session) commit(plan planViews) error {
 		return committed(s.transact(&kv.Transaction{Parts: vs.parts()}))
 	case vs.opBytes() == 0: // nothing to validate: a single view is a consistent snapshot of its key
 		return nil
-	case vs[0].large || !mayEdit:
-		if err := committed(s.transact(&kv.Transaction{Parts: vs.parts()})); !isLimit(err) || !mayEdit {
+	case vs[0].large:
+		if err := committed(s.transact(&kv.Transaction{Parts: vs.parts()})); !isLimit(err) {
 			return err
 		}
 	}

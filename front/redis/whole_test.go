@@ -8,18 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 	"github.com/arionkv/arion/test/tier"
 )
-
-// useLevel sets the release level of the servers that the test starts. The test must not be parallel.
-func useLevel(t *testing.T, level int32) {
-	former := version.Level
-	t.Cleanup(func() { version.Level = former })
-	version.Level = level
-}
 
 func TestATransactionAddsManyFieldsAfterALargeOne(t *testing.T) {
 	c := start(t, gatetest.Options{Shards: 2}).dial()

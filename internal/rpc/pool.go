@@ -64,8 +64,8 @@ type PoolOptions struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Cluster, if set, returns the id of this server's cluster, or 0. Servers of other clusters count as unreachable.
 	Cluster func() int64
-	// RequireID also makes a server count as unreachable if its cluster id or this server's is unknown. A replica server
-	// of release 1.3 reports none until it gets its first replica, which may be one of another cluster.
+	// RequireID also makes a server count as unreachable if its cluster id or this server's is unknown. A new replica
+	// server reports none until a meta server has answered it, which may be one of another cluster.
 	RequireID bool
 }
 

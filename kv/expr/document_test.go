@@ -68,7 +68,7 @@ func TestFirstByteTellsTheReleaseLevel(t *testing.T) {
 		`a like "%x"`: release.Arrays, `size(a) = 1`: release.Arrays, `a ilike "x"`: release.Arrays,
 	} {
 		f := filterOf(t, text)
-		require.Equal(t, want.Level(), f.Level(), text)
+		require.Equal(t, want.Level(), EncodedLevel(f.Encoded()), text)
 		_, err := DecodeFilter(append([]byte{firstByte(formFilter, want != release.Arrays)}, f.Encoded()[1:]...))
 		require.ErrorIs(t, err, ErrEncoding, text)
 	}

@@ -33,8 +33,8 @@ func TestNullIsTestedInEachElement(t *testing.T) {
 func TestNullInElementsHasItsOwnForm(t *testing.T) {
 	f := filterOf(t, "a[*] is not null")
 	require.Equal(t, "\x07\x0f\x00\x02\x00\x01a\x80\x80\x80\x80\x08\x00", string(f.Encoded()))
-	require.Equal(t, release.ElementWise.Level(), f.Level())
+	require.Equal(t, release.ElementWise.Level(), EncodedLevel(f.Encoded()))
 	_, err := DecodeFilter(append([]byte{formFilter + formExtended}, f.Encoded()[1:]...))
 	require.ErrorIs(t, err, ErrEncoding)
-	require.Equal(t, release.Arrays.Level(), filterOf(t, "a[*] is null").Level())
+	require.Equal(t, release.Arrays.Level(), EncodedLevel(filterOf(t, "a[*] is null").Encoded()))
 }

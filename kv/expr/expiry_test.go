@@ -23,7 +23,7 @@ func TestFiltersOnExpiry(t *testing.T) {
 	} {
 		f := filterOf(t, text)
 		require.True(t, f.ReadsExpiry(), text)
-		require.Equal(t, release.Retention.Level(), f.Level(), text)
+		require.Equal(t, release.Retention.Level(), EncodedLevel(f.Encoded()), text)
 		require.True(t, f.MayMatch(nil, nil), text)
 		compiled := CompileFilter(f)
 		require.True(t, compiled.NeedsKeys(), text)

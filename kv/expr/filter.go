@@ -63,7 +63,7 @@ type node struct {
 	constants []constant // sorted, except for the bounds of a timed "between"
 	// instants has one element per constant if the test is timed, and is nil otherwise; see instants.go.
 	instants []instant
-	// unequalToNull marks an "is not null" that was written as "!= null". It is not encoded; see Filter.Former.
+	// unequalToNull marks an "is not null" that was written as "!= null". It affects only the filter's text.
 	unequalToNull bool
 }
 

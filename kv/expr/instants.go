@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	"github.com/arionkv/arion/kv/release"
 )
 
 // A timed test compares instants if the value and the constant are both timestamps, and otherwise works like any other
@@ -92,25 +90,16 @@ func (n *node) checkRounded() error {
 	return nil
 }
 
-// At returns the filter that a cluster at the given release level evaluates for the same text. The result can still
-// need a higher level, if it uses newer syntax.
-func (f *Filter) At(level int32) *Filter {
-	if release.Times.In(level) {
-		return f
-	}
-	return f.AsText()
-}
+// Timed reports whether any test of the filter compares instants.
+func (f *Filter) Timed() bool { return f != nil && f.top.hasTest((*node).timed) }
 
-// AsText returns the filter with timestamps compared as text, as they are below release.Times. It returns f itself if
-// that makes no difference.
-func (f *Filter) AsText() *Filter {
-	if f == nil || !f.top.hasTest((*node).timed) {
-		return f
+// EncodedUntimed is like Encoded, but encodes timed tests as comparisons of text. Consumer groups and the shell's
+// cursors identify a filter by these bytes, and a cursor that was stored below release.Times contains them.
+func (f *Filter) EncodedUntimed() []byte {
+	if !f.Timed() {
+		return f.Encoded()
 	}
-	text := *f
-	text.top = f.top.asText()
-	text.encoded = slices.Clip(encodeFilter(&text.top))
-	return &text
+	return encodeFilter(new(f.top.asText()))
 }
 
 func (n *node) asText() node {

@@ -21,9 +21,6 @@ func EncodedLevel(encoded []byte) int32 {
 	return release.Queries.Level()
 }
 
-// Level returns the minimum release level that supports the filter.
-func (f *Filter) Level() int32 { return EncodedLevel(f.Encoded()) }
-
 // LevelOf returns the minimum release level that supports the paths.
 func LevelOf(p *Paths) int32 { return EncodedLevel(p.Encoded()) }
 
@@ -51,52 +48,6 @@ func (n *node) needsLevel15() bool {
 }
 
 func (p *path) needsLevel15() bool { return p.isTime() }
-
-// Former returns the filter as an earlier release parsed it, so that the cursors of that release are still recognised.
-// Up to 1.3.0, "a != null" was "not a = null". On a path with [*], 0.12.0 parsed "is null" as "= null", and "is not
-// null" as "!= null". For a filter with both kinds of test, Former returns the reading of 1.3.0.
-func (f *Filter) Former() *Filter {
-	if f == nil {
-		return nil
-	}
-	top, changed := f.top.withPlainInequality()
-	if !changed && !f.top.elementWise() {
-		return f
-	}
-	if !changed {
-		top = f.top.former()
-	}
-	return &Filter{top: top, passes: top.passes(), encoded: encodeFilter(&top)}
-}
-
-// withPlainInequality returns n with each "a != null" read as "not a = null", and reports whether there was one.
-func (n *node) withPlainInequality() (plain node, changed bool) {
-	if n.unequalToNull {
-		plain = n.parts[1]
-		plain.negated = n.negated
-		return plain, true
-	}
-	plain = *n
-	plain.parts = nil
-	for i := range n.parts {
-		part, partChanged := n.parts[i].withPlainInequality()
-		plain.parts, changed = append(plain.parts, part), changed || partChanged
-	}
-	return plain, changed
-}
-
-func (n *node) former() node {
-	former := *n
-	former.parts = nil
-	for i := range n.parts {
-		former.parts = append(former.parts, n.parts[i].former())
-	}
-	if n.op.testsNull() {
-		former.op, former.constants = opEqual, []constant{jsonConstant([]byte(words[kindNull]))}
-		former.negated = n.negated != (n.op == opNotNull)
-	}
-	return former
-}
 
 func extendedPaths(list []path) bool {
 	return slices.ContainsFunc(list, func(p path) bool { return !p.plain() })

@@ -118,7 +118,7 @@ func TestTimeEncodings(t *testing.T) {
 	} {
 		f := filterOf(t, text)
 		require.Equal(t, want, hex.EncodeToString(f.Encoded()), text)
-		require.Equal(t, release.Times.Level(), f.Level())
+		require.Equal(t, release.Times.Level(), EncodedLevel(f.Encoded()))
 		require.Equal(t, f.Encoded(), filterOf(t, f.String()).Encoded())
 	}
 	require.Equal(t, "09011801000161", hex.EncodeToString(pathsOf(t, `time(a, "hour")`).Encoded()))
@@ -130,7 +130,7 @@ func TestTimeEncodings(t *testing.T) {
 		`begins_with(a, "` + stamp + `")`, `a > 1 and b > 1`,
 	} {
 		f := filterOf(t, text)
-		require.Same(t, f, f.AsText(), text)
+		require.False(t, f.Timed(), text)
 		flagged := slices.Clone(f.Encoded())
 		flagged[0], flagged[1] = formFilter15, flagged[1]|flagTimed
 		_, err := DecodeFilter(flagged)
@@ -206,9 +206,9 @@ func checkTimeFilter(t *testing.T, random *rand.Rand, test timemodel.Test, value
 	}
 	f, err := DecodeFilter(filterOf(t, text).Encoded())
 	require.NoError(t, err, text)
-	asText, err := DecodeFilter(f.At(release.Times.Level() - 1).Encoded())
+	asText, err := DecodeFilter(f.EncodedUntimed())
 	require.NoError(t, err, text)
-	require.Less(t, asText.Level(), release.Times.Level())
+	require.Less(t, EncodedLevel(asText.Encoded()), release.Times.Level())
 	paths, compiled := pathsOf(t, index...), CompileFilter(f)
 	keys, forms := make([][]byte, len(values)), TimeForms(0)
 	for i, v := range values {

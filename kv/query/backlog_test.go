@@ -110,7 +110,7 @@ func TestBacklogStoresLittleMoreThanItsLimit(t *testing.T) {
 }
 
 func TestBacklogIsUsedForTimesOnlyIfSomeShardSortsAllMatches(t *testing.T) {
-	tb := newTimeTable(t, 2, "at")
+	tb := newTable(t, 2, "at")
 	tb.ServerOf = func(slot uint16) string { return fmt.Sprint(slot / (key.SlotCount / 2)) }
 	tb.measure(2000, time.RFC3339)
 	tb.scanForms(always)

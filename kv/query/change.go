@@ -111,6 +111,9 @@ func (c *Change) Run(ctx context.Context, t Table, q Query) (Tally, error) {
 			refuse(ErrInvalid, "an update or delete by filter needs a filter; use exists($value) to match every record")
 	case len(q.Fields) > 0:
 		return Tally{}, refuse(ErrInvalid, "an update or delete by filter cannot return fields")
+	case q.FirstPerHashKey:
+		return Tally{},
+			refuse(ErrInvalid, "an update or delete by filter cannot be limited to the first record of each hash key")
 	}
 	filter, err := expr.ParseFilter(q.Where, q.Args...)
 	if err != nil {
@@ -120,9 +123,6 @@ func (c *Change) Run(ctx context.Context, t Table, q Query) (Tally, error) {
 	var needsSweep bool
 	q.Cursor, needsSweep = strings.CutPrefix(q.Cursor, sweepCursorMark)
 	r := &changeRun{Change: c, table: t, query: q, filter: filter, began: time.Now()}
-	if err := r.fixReading(ctx); err != nil {
-		return Tally{}, err
-	}
 	switch {
 	case c.DryRun:
 		err = r.count(ctx)
@@ -168,7 +168,7 @@ func (r *changeRun) byPages(ctx context.Context, cursor string, needsSweep bool)
 			return r.byKeys(ctx, cursor)
 		}
 		r.tally.Index = cmp.Or(run.Index, r.tally.Index)
-		err = r.change(ctx, run, keys, func(last []byte) string {
+		err = r.change(ctx, keys, func(last []byte) string {
 			return run.cursorAt(boundOf(startingAfter(last, r.query.Reverse), r.query.Reverse))
 		})
 		if err != nil || r.left() == 0 {
@@ -208,8 +208,8 @@ func (r *changeRun) step(full int) int {
 }
 
 // batchSize returns the number of records between two progress reports.
-func (r *changeRun) batchSize(run *Run) int {
-	if r.batches(run) {
+func (r *changeRun) batchSize() int {
+	if r.batches() {
 		return r.largestBatch()
 	}
 	return min(changeBatch, r.largestBatch())
@@ -228,14 +228,14 @@ func (c *Change) largestBatch() int {
 	return most
 }
 
-// change writes the given records, which run has found, in batches. cursorAfter must return the cursor that resumes
-// an update after a stored key.
-func (r *changeRun) change(ctx context.Context, run *Run, keys []Key, cursorAfter func(last []byte) string) error {
+// change writes the given records in batches. cursorAfter must return the cursor that resumes an update after a
+// stored key.
+func (r *changeRun) change(ctx context.Context, keys []Key, cursorAfter func(last []byte) string) error {
 	for len(keys) > 0 {
-		batch := keys[:min(len(keys), r.batchSize(run))]
+		batch := keys[:min(len(keys), r.batchSize())]
 		keys = keys[len(batch):]
 		before := r.tally
-		inOrder, err := r.writeAll(ctx, run, batch)
+		inOrder, err := r.writeAll(ctx, batch)
 		tried := batch[:r.tally.Matched-before.Matched]
 		switch {
 		case r.Checkpoint == nil || r.Update == nil || r.query.Limit > 0 || len(tried) == 0:
@@ -257,9 +257,9 @@ func (r *changeRun) change(ctx context.Context, run *Run, keys []Key, cursorAfte
 
 // writeAll writes the records, and counts the outcomes. After an error, inOrder reports whether the records that were
 // counted are the first ones.
-func (r *changeRun) writeAll(ctx context.Context, run *Run, keys []Key) (inOrder bool, err error) {
+func (r *changeRun) writeAll(ctx context.Context, keys []Key) (inOrder bool, err error) {
 	left := keys
-	if r.batches(run) {
+	if r.batches() {
 		left, err = r.writeBatches(ctx, keys)
 	}
 	if err == nil && len(left) > 0 {

@@ -11,12 +11,11 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 )
 
-// From release.BatchedChanges on, a Change sends the keys of a shard in groups, each as one kv.Batch. A server
-// rejects a whole batch if the table is throttled, or if the user may not change one of its records, for example.
-// The run then continues with one write for each record, which finds out exactly which records are affected.
+// A Change sends the keys of a shard in groups, each as one kv.Batch. A server rejects a whole batch if the table is
+// throttled, or if the user may not change one of its records, for example. The run then continues with one write for
+// each record, which finds out exactly which records are affected.
 
 // These constants limit one kv.Batch, so that applying it takes a few milliseconds.
 const (
@@ -57,10 +56,8 @@ func ResultsOf(encoded []byte, explain func(object.Fault) error) []Result {
 	return results
 }
 
-// batches reports whether the records that run has found are written in batches.
-func (r *changeRun) batches(run *Run) bool {
-	return r.WriteBatch != nil && !r.unbatched && release.BatchedChanges.In(run.description.Level)
-}
+// batches reports whether the records are written in batches.
+func (r *changeRun) batches() bool { return r.WriteBatch != nil && !r.unbatched }
 
 // writeBatches writes the records in batches, and counts the outcomes. It returns the keys of the batches that were
 // rejected, in their original order. Once it has started, only a failed write stops it, so that an interrupted update

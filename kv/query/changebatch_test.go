@@ -16,7 +16,6 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/query"
-	"github.com/arionkv/arion/kv/release"
 )
 
 const batchedRecords = 1300
@@ -38,7 +37,6 @@ type batchedTable struct {
 
 func newBatchedTable(t *testing.T, index string) *batchedTable {
 	b := &batchedTable{table: newTable(t, 4, index), writes: map[string]int{}}
-	b.description.Level = release.BatchedChanges.Level()
 	b.fill(batchedRecords, func(i int) (string, string, string) {
 		return strconv.Itoa(i), "", `{"n":` + strconv.Itoa(i) + "}"
 	})
@@ -108,7 +106,6 @@ func TestBatchesCountEachRecordOnce(t *testing.T) {
 		"whole batches":    {func(*batchedTable) {}, true, false},
 		"early stops":      {func(b *batchedTable) { b.most = 100 }, true, false},
 		"rejected batches": {func(b *batchedTable) { b.failure = rejectHalf }, true, true},
-		"an earlier level": {func(b *batchedTable) { b.description.Level-- }, false, true},
 	} {
 		for _, index := range []string{"n", "other"} {
 			b := newBatchedTable(t, index)

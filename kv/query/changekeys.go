@@ -92,8 +92,8 @@ func (r *changeRun) resumeKeys(cursor string) (run *Run, from []byte, err error)
 func (r *changeRun) changeSet(ctx context.Context, run *Run, set *keySet) (next []byte, _ error) {
 	cursorAfter := func(last []byte) string { return keyCursorMark + run.cursorAt(above(last)) }
 	for keys := set.keys; len(keys) > 0; {
-		n := min(len(keys), r.step(max(changeBatch, r.batchSize(run))))
-		if err := r.change(ctx, run, decodeKeys(keys[:n]), cursorAfter); err != nil {
+		n := min(len(keys), r.step(max(changeBatch, r.batchSize())))
+		if err := r.change(ctx, decodeKeys(keys[:n]), cursorAfter); err != nil {
 			return nil, err
 		}
 		keys = keys[n:]

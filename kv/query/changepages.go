@@ -32,7 +32,7 @@ func (p *pageReader) read(ctx context.Context, cursor string) (run *Run, keys []
 	next, err = p.next, p.err
 	inKeyOrder := err == nil && run.Index == "" && len(p.query.OrderBy) == 0
 	// With a limit, the size of a page depends on the writes before it. With a small Batch, the caller limits the rate.
-	if inKeyOrder && next != "" && p.batches(run) && p.query.Limit == 0 && p.batchSize(run) >= defaultPage {
+	if inKeyOrder && next != "" && p.batches() && p.query.Limit == 0 && p.batchSize() >= defaultPage {
 		q := p.queryAt(next)
 		ctx, p.cancel = context.WithCancel(ctx)
 		p.reading.Go(func() { p.fetch(ctx, q) })

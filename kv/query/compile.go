@@ -9,7 +9,6 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Options are additional query options for callers within Arion.
@@ -25,13 +24,8 @@ type Options struct {
 	// MaxBytes is the size of keys and values at which a page ends. 0 means 16 MiB. About the same amount again
 	// may be buffered for merging.
 	MaxBytes int
-	// Positions is the range of stored keys that remains to be read. It is for a NoIndex read that resumes from
-	// a cursor in a different format.
-	Positions expr.Span
 	// Backlog, if not nil, holds the rest of a sorted result between the calls to Run.Page.
 	Backlog *Backlog
-
-	asText bool // compare timestamps as text, whatever the cluster's level; see reading.go
 }
 
 // New validates a query and returns a Run for it. It does not retain any memory of q. Any error is a Refusal.
@@ -41,9 +35,9 @@ func New(t Table, q Query) (*Run, error) { return NewWith(t, q, Options{}) }
 func NewWith(t Table, q Query, o Options) (*Run, error) {
 	o.MaxBytes = max(cmp.Or(o.MaxBytes, maxPageBytes), 1)
 	r := &Run{table: t, options: o, limit: q.Limit, timeout: q.Patience, turn: kv.TurnFirst}
-	r.firsts, r.hasCursor = q.FirstPerHashKey, q.Cursor != ""
+	r.firsts = q.FirstPerHashKey
 	r.options.NoIndex = o.NoIndex || r.firsts
-	if q.Cursor != "" || o.Positions.From != nil || o.Positions.To != nil {
+	if q.Cursor != "" {
 		r.turn = kv.TurnResumed
 	}
 	if err := r.compile(&q); err != nil {
@@ -79,20 +73,16 @@ func (r *Run) compile(q *Query) (err error) {
 	}
 	bounds := expr.Span{From: slices.Clone(q.SortKeyFrom), To: append([]byte(nil), q.SortKeyBelow...)}
 	*s = kv.Select{
-		SortKeys:  kv.SortKeys(bounds.And(expr.WithPrefix(slices.Clone(q.SortKeyPrefix)))),
-		Choice:    kv.Choice{Index: q.Index, MayScan: q.Scan || o.NoIndex, Settled: o.NoIndex},
-		Positions: o.Positions,
-		Reverse:   q.Reverse,
-		Want:      kv.Want{HashKey: slices.Clone(q.HashKey), NoValues: q.NoValue},
+		SortKeys: kv.SortKeys(bounds.And(expr.WithPrefix(slices.Clone(q.SortKeyPrefix)))),
+		Choice:   kv.Choice{Index: q.Index, MayScan: q.Scan || o.NoIndex, Settled: o.NoIndex},
+		Reverse:  q.Reverse,
+		Want:     kv.Want{HashKey: slices.Clone(q.HashKey), NoValues: q.NoValue},
 	}
 	var where *expr.Filter
 	if q.Where != "" || len(q.Args) > 0 {
 		if where, err = expr.ParseFilter(q.Where, q.Args...); err != nil {
 			return err
 		}
-	}
-	if o.asText {
-		where = where.AsText()
 	}
 	if s.Where, err = o.withKeyTests(where); err != nil {
 		return err
@@ -104,7 +94,7 @@ func (r *Run) compile(q *Query) (err error) {
 		return err
 	}
 	r.findSlots()
-	r.selection = r.identify(s.Where)
+	r.selection = r.identify()
 	if q.Cursor == "" {
 		return nil
 	}
@@ -123,7 +113,6 @@ func (r *Run) compileResult(q *Query) (err error) {
 		if len(hashKeys) == 1 {
 			s.HashKey = hashKeys[0]
 		}
-		r.orderBy, r.reverse = slices.Clone(q.OrderBy), q.Reverse
 		r.order, err = parseOrder(q.OrderBy, s)
 	}
 	return err
@@ -171,18 +160,4 @@ func (r *Run) findSlots() {
 		s.MayScan = true // older servers do not extract hash keys from the filter
 		s.Slots = overlap(s.Slots, key.Slots{From: uint32(slices.Min(r.hashSlots)), To: uint32(slices.Max(r.hashSlots)) + 1})
 	}
-}
-
-// checkLevel returns an error if the query uses a feature that the cluster's release level does not support. A client
-// can meet a cluster of the previous release that is still below release.Minimum.
-func (r *Run) checkLevel() error {
-	if r.request.Mode == kv.SelectStale && !release.ClockBackEntries.In(r.description.Level) {
-		return refuse(ErrNeedsUpgrade, "counting stale index entries needs release level %d: upgrade all servers",
-			release.ClockBackEntries.Level())
-	}
-	if needed := r.neededLevel(); needed > max(r.description.Level, release.Minimum) {
-		return refuse(ErrNeedsUpgrade, "this query needs release level %d, but the cluster is at level %d: "+
-			"upgrade all servers, then run cluster finalize", needed, r.description.Level)
-	}
-	return nil
 }

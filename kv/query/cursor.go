@@ -3,10 +3,8 @@ package query
 import (
 	"bytes"
 	"context"
-	"encoding/base64"
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"slices"
 	"time"
 
@@ -72,11 +70,11 @@ func startingAfter(position []byte, reverse bool) expr.Span {
 }
 
 // identify encodes the parts of the query that must be the same when it is resumed from a cursor. Cursors
-// issued by earlier releases depend on these exact bytes.
-func (r *Run) identify(where *expr.Filter) []byte {
+// issued by the last release depend on these exact bytes.
+func (r *Run) identify() []byte {
 	q := &r.request
 	selection, _ := kv.AppendQuery([]byte(r.table.Name), &kv.Select{ // encoding a Select cannot fail
-		SortKeys: q.SortKeys, Where: where, Reverse: q.Reverse,
+		SortKeys: q.SortKeys, Where: q.Where, Reverse: q.Reverse,
 		Choice: kv.Choice{Index: q.Index}, Want: kv.Want{HashKey: q.HashKey},
 	})
 	if r.options.Parts > 1 {
@@ -154,15 +152,6 @@ func (r *Run) encodeProgress(paused bool) (progress []byte) {
 // resume applies the parts of a cursor that can be decoded without any information about the table.
 func (r *Run) resume(text string) (err error) {
 	r.token, err = DecodeToken(text, r.selection)
-	if err != nil && r.readAsText() {
-		r.token, err = DecodeToken(text, r.selection)
-	}
-	if err != nil {
-		r.token, err = decodeLevel9Cursor(text, r.selection)
-	}
-	if err != nil {
-		err = r.resumeFormerFilter(text)
-	}
 	q := &r.request
 	left := fromBound(r.token.Bound, q.Reverse)
 	switch {
@@ -177,21 +166,6 @@ func (r *Run) resume(text string) (err error) {
 		q.Positions = q.Positions.And(left)
 	}
 	return nil
-}
-
-// resumeFormerFilter decodes a cursor from release 0.12.0, which interpreted some filters differently; see
-// expr.Filter.Former. If the cursor refers to an index, that index may be valid only for the old interpretation.
-// The remaining pages then contain only the records that match the filter under both interpretations.
-func (r *Run) resumeFormerFilter(text string) (err error) {
-	former := r.request.Where.Former()
-	selection := r.identify(former)
-	r.token, err = DecodeToken(text, selection)
-	if err != nil || r.token.Index == 0 || r.token.Index == sortedIndex {
-		return err
-	}
-	r.selection = selection
-	r.request.Where, err = expr.And(former, r.request.Where)
-	return err
 }
 
 func (r *Run) checkTable() error {
@@ -249,16 +223,3 @@ func (r *Run) resumeProgress(ctx context.Context) error {
 // encryption key has to discard that progress. If successive pages use different keys, the query might therefore
 // never advance. needsRecord prevents this once the progress has been discarded more than maxSetbacks times.
 func (r *Run) needsRecord() bool { return r.token.Setbacks > maxSetbacks && r.last == nil }
-
-// decodeLevel9Cursor reads a cursor in the format of release level 9, which is the URL-safe base64 encoding of:
-//
-//	checksum u32 BE │ id of the index or 0, uvarint │ bound of the positions that are left
-func decodeLevel9Cursor(text string, selection []byte) (Token, error) {
-	b, err := base64.RawURLEncoding.DecodeString(text)
-	if err != nil || len(b) < crc32.Size || binary.BigEndian.Uint32(b) != checksum(selection, b[crc32.Size:]) {
-		return Token{}, ErrToken
-	}
-	c := cursor.New(b[crc32.Size:], ErrToken)
-	t := Token{Index: c.Uint(), Bound: c.Rest()}
-	return t, c.Finish()
-}

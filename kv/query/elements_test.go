@@ -33,24 +33,6 @@ func TestGroupsGetOnlyTheirOwnElements(t *testing.T) {
 	}
 }
 
-func TestCursorOfTheFormerTestForNullGoesOn(t *testing.T) {
-	for _, indexes := range [][]string{nil, {"items[*].n"}} {
-		tb := newTable(t, 2, indexes...)
-		tb.fill(6, func(i int) (string, string, string) {
-			return fmt.Sprint(i), fmt.Sprint(i), `{"items":[{"n":` + []string{"null", "1"}[i%2] + "}]}"
-		})
-		for former, present := range map[string]string{"= null": "is null", "!= null": "is not null"} {
-			q := query.Query{Scan: true, Where: "items[*].n " + former}
-			all := tb.page(q).keys
-			q.Limit = 1
-			q = query.Query{Scan: true, Where: "items[*].n " + present, Limit: 1, Cursor: tb.page(q).cursor}
-			require.Equal(t, all[1:], tb.pages(q, nil).keys, present)
-			q.Where = "items[*].other " + present
-			require.ErrorIs(t, tb.refusal(q), query.ErrInvalid)
-		}
-	}
-}
-
 func TestFewRecordsAreFoundWithoutWalkingTheIndex(t *testing.T) {
 	tb := newTable(t, 1, "status at", "tags[*] at")
 	tb.splitAt(1 << 15)

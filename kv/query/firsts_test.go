@@ -27,7 +27,7 @@ func TestGeneratedFirstsAgreeWithModel(t *testing.T) {
 		}
 	}
 	slices.SortFunc(records, func(a, b modelRecord) int { return strings.Compare(a.stored(), b.stored()) })
-	tb := newTimeTable(t, 2, "g")
+	tb := newTable(t, 2, "g")
 	tb.splitAt(key.SlotCount / 4)
 	tb.store(records)
 	records = slices.DeleteFunc(records, func(m modelRecord) bool {
@@ -88,7 +88,7 @@ func TestGeneratedFirstsAgreeWithModel(t *testing.T) {
 func TestFirstsCostDoesNotGrowWithRecordsPerHashKey(t *testing.T) {
 	const hashKeys = 10
 	rowsRead := func(perHashKey int, q query.Query) (rows int) {
-		tb := newTimeTable(t, 1)
+		tb := newTable(t, 1)
 		tb.fill(hashKeys*perHashKey, func(i int) (string, string, string) {
 			return fmt.Sprint(i % hashKeys), fmt.Sprintf("%c%04d", "amz"[i/hashKeys%3], i), "{}"
 		})
@@ -111,7 +111,7 @@ func TestFirstsCostDoesNotGrowWithRecordsPerHashKey(t *testing.T) {
 }
 
 func TestFirstsRejectOtherOrders(t *testing.T) {
-	tb := newTimeTable(t, 1, "g")
+	tb := newTable(t, 1, "g")
 	tb.store([]modelRecord{{"a", "1", 0, nil}, {"b", "2", 0, nil}})
 	cursor := tb.page(query.Query{Scan: true, Limit: 1}).cursor
 	for _, q := range []query.Query{

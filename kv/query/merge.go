@@ -68,7 +68,7 @@ func (r *Run) Count(ctx context.Context) (int64, error) {
 	if r.order != nil && r.turn == kv.TurnResumed {
 		return 0, refuse(ErrInvalid, "a count cannot resume from the cursor of a query with an order")
 	}
-	r.order, r.orderBy = nil, nil
+	r.order = nil
 	if err := r.start(ctx, kv.SelectCount); err != nil {
 		return 0, err
 	}
@@ -84,8 +84,7 @@ func (r *Run) Missing(ctx context.Context, visit func(Record) bool) error {
 	return r.drain(ctx, visit)
 }
 
-// Stale returns the number of entries in the named index that belong to no stored record. It fails with
-// ErrNeedsUpgrade if some server may be unable to count them.
+// Stale returns the number of entries in the named index that belong to no stored record.
 func (r *Run) Stale(ctx context.Context) (int64, error) {
 	if err := r.start(ctx, kv.SelectStale); err != nil {
 		return 0, err

@@ -31,7 +31,7 @@ type Query struct {
 	Scan    bool
 	Reverse bool
 	// FirstPerHashKey returns only the first matching record of each hash key, or the last with Reverse. The
-	// query skips the other records without reading them, and uses no index. It needs release level 15.
+	// query skips the other records without reading them, and uses no index.
 	FirstPerHashKey bool
 	// Fields lists the paths to return, as a JSON document, instead of the whole value. NoValue returns only
 	// the keys.
@@ -60,7 +60,6 @@ var (
 	ErrNoIndex       = errors.New("no index for the query")
 	ErrIndexNotReady = errors.New("index not ready")
 	ErrHidden        = errors.New("too many hidden records")
-	ErrNeedsUpgrade  = errors.New("the query needs a later release level")
 	ErrTooLarge      = errors.New("result too large")
 	ErrTableChanged  = errors.New("the cursor belongs to another table")
 )

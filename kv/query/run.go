@@ -31,18 +31,15 @@ type Table struct {
 	// must remain valid after later calls.
 	Ask func(context.Context, *kv.Select) (Answer, error)
 	// Describe is called before Ask, and all calls to Ask must then go to the same table. If Describe is nil,
-	// the table number and the release level are unknown.
+	// the table number is unknown.
 	Describe func(context.Context) (Description, error)
 	// Refresh, if not nil, is called before a query is rejected because of its Description, which may be stale.
 	Refresh func(context.Context)
-	// Recheck, if not nil, is called before a query compares timestamps as text. It may briefly wait for a newer
-	// Description.
-	Recheck func(context.Context)
 	// ServerOf, if not nil, returns the server that is believed to lead the shard of a slot, or "" if that is
 	// unknown.
 	ServerOf func(slot uint16) string
-	// SealKey, if not nil, returns the secret with which tokens are encrypted, or nil if the meta servers are
-	// too old to have one. If fresh is true, it must bypass its cache.
+	// SealKey, if not nil, returns the secret with which tokens are encrypted, or nil if there is none.
+	// If fresh is true, it must bypass its cache.
 	SealKey func(ctx context.Context, fresh bool) []byte
 	// Note, if not nil, is stored in the cursors, and can be read back with NoteOf.
 	Note *string
@@ -52,8 +49,6 @@ type Table struct {
 type Description struct {
 	// Number is the table's random number, or 0 if it is unknown.
 	Number int64
-	// Level is the cluster's release level.
-	Level int32
 }
 
 // Answer is one page of results from a shard.
@@ -125,9 +120,7 @@ type Run struct {
 	request    kv.Select
 	hashSlots  []uint16 // slots of the hash keys that the query is restricted to, if any
 	order      *order
-	orderBy    []string // the terms from which order was parsed, if any
-	reverse    bool     // Query.Reverse, before the order's direction is applied
-	firsts     bool     // see Query.FirstPerHashKey
+	firsts     bool // see Query.FirstPerHashKey
 	fold       *fold
 	aggregates int // how many of the fold's aggregates are returned
 	groupOrder []groupTerm
@@ -137,7 +130,6 @@ type Run struct {
 	// The position at which the query resumes; see cursor.go.
 	description Description
 	selection   []byte
-	hasCursor   bool
 	token       Token
 	progress    []shardStream
 	last        []byte // position of the last merged record
@@ -191,15 +183,6 @@ func (r *Run) start(ctx context.Context, mode kv.SelectMode) error {
 	if err := r.describeAfresh(ctx); err != nil {
 		return err
 	}
-	if r.startsAsText() && r.table.Recheck != nil {
-		r.table.Recheck(ctx)
-		if err := r.describe(ctx); err != nil {
-			return err
-		}
-	}
-	if r.startsAsText() {
-		r.readAsText()
-	}
 	if err := r.resumeProgress(ctx); err != nil {
 		return err
 	}
@@ -218,21 +201,21 @@ func (r *Run) start(ctx context.Context, mode kv.SelectMode) error {
 // describeAfresh is like describe, but refreshes the description before it rejects the query.
 func (r *Run) describeAfresh(ctx context.Context) error {
 	err := r.describe(ctx)
-	if r.table.Refresh != nil && (errors.Is(err, ErrTableChanged) || errors.Is(err, ErrNeedsUpgrade)) {
+	if r.table.Refresh != nil && errors.Is(err, ErrTableChanged) {
 		r.table.Refresh(ctx)
 		err = r.describe(ctx)
 	}
 	return err
 }
 
-// describe fetches the table's number and the cluster's release level, and validates the query against them.
+// describe fetches the table's number, and validates the cursor against it.
 func (r *Run) describe(ctx context.Context) (err error) {
 	if r.table.Describe != nil {
 		if r.description, err = r.table.Describe(ctx); err != nil {
 			return err
 		}
 	}
-	return cmp.Or(r.checkTable(), r.checkLevel())
+	return r.checkTable()
 }
 
 // byIndex reports whether the query is known to use an index, so that positions are index positions.

@@ -13,7 +13,6 @@ import (
 	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/engine"
@@ -42,7 +41,7 @@ type table struct {
 
 // newTable returns an empty table. An index is given by its paths with spaces between them, which are also its name.
 func newTable(t testing.TB, shards int, indexes ...string) *table {
-	tb := &table{t: t, description: query.Description{Number: 0x1234_5678_9abc, Level: release.Latest}}
+	tb := &table{t: t, description: query.Description{Number: 0x1234_5678_9abc}}
 	tb.Table = query.Table{Name: "tickets", Ask: tb.ask, Describe: func(context.Context) (query.Description, error) {
 		return tb.description, nil
 	}}

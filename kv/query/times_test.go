@@ -2,7 +2,6 @@ package query_test
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/timeforms"
@@ -23,13 +21,6 @@ import (
 	"github.com/arionkv/arion/test/tier"
 	"github.com/arionkv/arion/test/timemodel"
 )
-
-// newTimeTable returns a table at release level 15.
-func newTimeTable(t testing.TB, shards int, indexes ...string) *table {
-	tb := newTable(t, shards, indexes...)
-	tb.description.Level = release.Times.Level()
-	return tb
-}
 
 type formsFunc func(id uint64) *timeforms.Index
 
@@ -122,7 +113,7 @@ func TestGeneratedTimeQueriesAgreeWithModel(t *testing.T) {
 	random := seed.Rand(t)
 	for range 16 {
 		g := timemodel.NewGenerator(random)
-		tb := newTimeTable(t, 2, "at", "g at", "$hash_key at", "all[*]", "time(at)")
+		tb := newTable(t, 2, "at", "g at", "$hash_key at", "all[*]", "time(at)")
 		tb.splitAt(key.SlotCount / 4)
 		servers := uint16(1 + random.IntN(3))
 		tb.ServerOf = func(slot uint16) string { return fmt.Sprint(slot / (key.SlotCount / 4) % servers) }
@@ -194,7 +185,7 @@ func TestGeneratedTimeBucketsAgreeWithModel(t *testing.T) {
 	for i := range records {
 		records[i].hashKey, records[i].sortKey = fmt.Sprint(i), fmt.Sprint(records[i].at)
 	}
-	tb := newTimeTable(t, 2)
+	tb := newTable(t, 2)
 	tb.store(records)
 	for _, unit := range []string{"second", "minute", "hour", "day", "week", "month", "quarter", "year"} {
 		counts := map[string]int{}
@@ -214,38 +205,6 @@ func TestGeneratedTimeBucketsAgreeWithModel(t *testing.T) {
 			}
 			require.Equal(t, want, got, by)
 		}
-	}
-}
-
-func TestLevel14ComparesTextAndRefusesNewSyntax(t *testing.T) {
-	tb := newTimeTable(t, 2, "at")
-	tb.description.Level = release.Times.Level() - 1
-	tb.store([]modelRecord{
-		{"h", "a", 0, "2032-03-01T10:00:00Z"}, {"h", "b", 0, "2032-03-01T11:00:00+05:00"},
-		{"h", "c", 0, "2032-03-01T12:00:00+05:00"}, {"h", "d", 0, "2032-03-01T08:00:00-05:00"},
-	})
-	for _, q := range []query.Query{
-		{Where: "exists(time(at))"}, {OrderBy: []string{"time(at)"}}, {Fields: []string{"time(at)"}},
-		{GroupBy: []string{`time(at, "day")`}}, {Aggregates: []string{"max(time(at))"}}, {FirstPerHashKey: true},
-	} {
-		q.Scan = true
-		err := tb.refusal(q)
-		require.ErrorIs(t, err, query.ErrNeedsUpgrade, "%+v", q)
-		require.ErrorContains(t, err, "cluster finalize")
-	}
-	require.Empty(t, tb.requests)
-
-	for _, order := range [][]string{nil, {"at"}} {
-		tb.description.Level = release.Times.Level() - 1
-		q := query.Query{Where: `at >= "2032-03-01T09:00:00Z"`, OrderBy: order, Limit: 1}
-		all := tb.pages(q, func(result) {
-			for _, sent := range tb.requests {
-				require.Less(t, sent.Where.Level(), release.Times.Level())
-			}
-			tb.description.Level = release.Times.Level()
-		})
-		require.Equal(t, []string{"a", "b", "c"}, all.keys, "a query keeps its reading across the finalisation")
-		require.ElementsMatch(t, []string{"a", "d"}, tb.pages(q, nil).keys)
 	}
 }
 
@@ -273,7 +232,7 @@ func boundedQueries(separator string) (timed, text []query.Query) {
 
 func TestCleanIndexExaminesAsFewRowsAsTextBounds(t *testing.T) {
 	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05.000-07:00", time.DateTime} {
-		tb := newTimeTable(t, 1, "at")
+		tb := newTable(t, 1, "at")
 		tb.measure(2000, layout)
 		tb.scanForms(always)
 		timed, text := boundedQueries(layout[10:11])
@@ -287,7 +246,7 @@ func TestCleanIndexExaminesAsFewRowsAsTextBounds(t *testing.T) {
 }
 
 func TestOrderByTimeAsksEachServerForItsShare(t *testing.T) {
-	tb := newTimeTable(t, 4, "at")
+	tb := newTable(t, 4, "at")
 	tb.ServerOf = func(slot uint16) string { return fmt.Sprint(slot / (key.SlotCount / 4)) }
 	tb.fill(4000, func(i int) (string, string, string) {
 		at := firstMeasurement.Add(time.Duration(i) * 700 * time.Millisecond).Format("2006-01-02T15:04:05.000Z")
@@ -306,7 +265,7 @@ func TestOrderByTimeAsksEachServerForItsShare(t *testing.T) {
 }
 
 func TestLongOrderUnderTimeBound(t *testing.T) {
-	tb := newTimeTable(t, 1, "at", "time(at)")
+	tb := newTable(t, 1, "at", "time(at)")
 	tb.options.MaxBytes = 2000
 	tb.measure(300, time.RFC3339)
 	q := query.Query{Where: `at >= "2032-03-01T00:00Z"`, OrderBy: []string{"at"}}
@@ -327,7 +286,7 @@ func TestOtherStringsKeepTheirOrderUnderATimeBound(t *testing.T) {
 		{"2032-04", "2032-05", "2032-05-01", "2032-05-01T09:00+02:00", "2032-05-01T08:00Z", "2032-06", "later", "never"},
 		{"2032-05-01 08:00:00", "2032-05-01 09:00:00", "later", "n", "ne", "never", "not yet", "some day"},
 	} {
-		tb := newTimeTable(t, 2, "at")
+		tb := newTable(t, 2, "at")
 		var records []modelRecord
 		for i, at := range values {
 			records = append(records, modelRecord{fmt.Sprint("h", -i), at, 0, at})
@@ -344,7 +303,7 @@ func TestOtherStringsKeepTheirOrderUnderATimeBound(t *testing.T) {
 
 func TestOrderFollowsInstantsUnderAnyComparisonWithATimestamp(t *testing.T) {
 	values := []string{"2032-05-01T09:00+02:00", "2032-05-01T08:00Z", "2032-05-01T04:00-05:00", "never"}
-	tb := newTimeTable(t, 2, "at", "g at")
+	tb := newTable(t, 2, "at", "g at")
 	for _, at := range values {
 		tb.store([]modelRecord{{at, at, 0, at}})
 	}
@@ -359,7 +318,7 @@ func TestOrderFollowsInstantsUnderAnyComparisonWithATimestamp(t *testing.T) {
 }
 
 func TestCleanIndexGivesTheOrderWithoutABound(t *testing.T) {
-	tb := newTimeTable(t, 1, "at", "$hash_key at")
+	tb := newTable(t, 1, "at", "$hash_key at")
 	tb.measure(2000, time.RFC3339)
 	tb.scanForms(always)
 	for _, q := range []query.Query{
@@ -372,25 +331,6 @@ func TestCleanIndexGivesTheOrderWithoutABound(t *testing.T) {
 		require.Len(t, page.keys, 5)
 		require.Less(t, page.examined, 15, "%+v", q)
 	}
-}
-
-func TestQueryOfAnIdleClientSeesTheFinalization(t *testing.T) {
-	tb := newTimeTable(t, 1, "at")
-	tb.store([]modelRecord{{"h", "late", 0, "2032-03-01 10:00:00"}})
-	tb.description.Level = release.Times.Level() - 1
-	tb.Recheck = func(context.Context) { tb.description.Level = release.Times.Level() }
-	require.Equal(t, []string{"late"}, tb.page(query.Query{Where: `at > "2032-03-01T00:00Z"`}).keys)
-}
-
-func TestChangeOfAnIdleClientSeesTheFinalization(t *testing.T) {
-	tb := newTimeTable(t, 1, "at")
-	tb.store([]modelRecord{{"h", "late", 0, "2032-03-01 10:00:00"}})
-	tb.description.Level = release.Times.Level() - 1
-	tb.Refresh = func(context.Context) { tb.description.Level = release.Times.Level() }
-	change := query.Change{DryRun: true}
-	tally, err := change.Run(t.Context(), tb.Table, query.Query{Where: `at < "2032-03-01T00:00Z"`})
-	require.NoError(t, err)
-	require.Zero(t, tally.Matched)
 }
 
 // snapshotHook calls a function just before a snapshot is taken.
@@ -417,7 +357,7 @@ func (e *notingEngine) Apply(b *engine.Batch) error {
 
 func TestEntryInAnotherZoneIsWrittenBetweenPlanAndSnapshot(t *testing.T) {
 	for racing := range 2 { // the home shard, and its neighbour
-		tb := newTimeTable(t, 2, "at")
+		tb := newTable(t, 2, "at")
 		tb.ServerOf = func(uint16) string { return "one" }
 		tb.measure(100, time.RFC3339)
 		id := tb.declared[0].ID()
@@ -454,7 +394,7 @@ func TestEntryInAnotherZoneIsWrittenBetweenPlanAndSnapshot(t *testing.T) {
 
 // BenchmarkTimeBounds compares queries on an index in UTC whose bounds are timestamps with the same queries on text.
 func BenchmarkTimeBounds(b *testing.B) {
-	tb := newTimeTable(b, 4, "at")
+	tb := newTable(b, 4, "at")
 	tb.ServerOf = func(slot uint16) string { return fmt.Sprint(slot / (key.SlotCount / 4) % 3) }
 	tb.measure(50_000, time.RFC3339)
 	tb.scanForms(always)

@@ -14,8 +14,12 @@ import (
 	"github.com/arionkv/arion/internal/cursor"
 )
 
+// OutdatedToken ends the message for a token whose checksum does not match. A checksum cannot distinguish an outdated
+// token from a damaged one.
+const OutdatedToken = "or was issued before the upgrade to 1.4.0 was finalized; start again without the cursor"
+
 // ErrToken is returned for a token that cannot be decoded.
-var ErrToken = errors.New("the cursor is damaged, or belongs to another query")
+var ErrToken = errors.New("the cursor is damaged, belongs to another query, " + OutdatedToken)
 
 const tokenVersion = 0x10
 

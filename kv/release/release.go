@@ -53,8 +53,6 @@ const (
 	// UnindexedDeletes lets a large delete skip the background pass if the sort key prefixes of the indexes
 	// cover few of its records.
 	UnindexedDeletes Feature = 10
-	// UnhashedUpdates lets a Txn update or delete one record with an empty hash key.
-	UnhashedUpdates Feature = 10
 	// CountedEntries counts index entries against the budgets of writes, deletes and background steps.
 	CountedEntries Feature = 11
 	// ElementWise makes null tests and grouped aggregates apply to each element of an array. It also lets a
@@ -94,14 +92,8 @@ const (
 	// Retention lets a write bypass the default TTL or give a TTL only on creation, and lets expressions read and set
 	// a record's expiry.
 	Retention Feature = 15
-	// RestoredExpiries lets a restore shift or clear the expiries of the restored records.
-	RestoredExpiries Feature = 15
-	// OnePerHashKey lets a select return the first matching record of each hash key.
-	OnePerHashKey Feature = 15
 	// FeedTimes records since when a shard's change feed is complete, so that a reader can start at a past time.
 	FeedTimes Feature = 15
-	// BatchedChanges lets one write update or delete many records under one filter.
-	BatchedChanges Feature = 15
 	// WholeEdits makes a transaction or script on one Redis key change nothing if it exceeds a limit.
 	WholeEdits Feature = 15
 	// DurableDeletes makes the generation of a record of the bins model continue after a durable delete.
@@ -118,7 +110,7 @@ const Latest = 15
 // Minimum is the lowest level at which this build runs a cluster: the level of the previous release. The meta leader
 // raises an older cluster to it. Features up to this level are tested only against the level of a log entry or of
 // stored state, never against the cluster's level.
-const Minimum = 14
+const Minimum = 15
 
 // In reports whether the feature is available in a cluster at the given release level.
 func (f Feature) In(level int32) bool { return level >= int32(f) }

@@ -16,13 +16,12 @@ func TestLevelsNeverChange(t *testing.T) {
 		8: {EntryLevel, StampedRules, ReadsDuringPasses, SharedReceipts, RankedWipes, ConditionsFirst},
 		9: {WriteIDs, WholeDefaultTTL, BoundedReads, Batches, ConsumerGroups, ChangeDetails, Queries},
 
-		10: {Scans, Arrays, ExactChanges, UnindexedDeletes, UnhashedUpdates},
+		10: {Scans, Arrays, ExactChanges, UnindexedDeletes},
 		11: {CountedEntries, ElementWise},
 		12: {Allowances, MeteredPatterns, CompletedPages, UserNumbers, Extents},
 		13: {Aerospike82, LastSecond, FewerDeltas},
 		14: {OriginalResults, ForgottenRules, ClockBackEntries},
-		15: {Times, ComputedUpdates, Retention, RestoredExpiries, OnePerHashKey, FeedTimes, BatchedChanges, WholeEdits,
-			DurableDeletes, UndecidedFilters, VersionBases},
+		15: {Times, ComputedUpdates, Retention, FeedTimes, WholeEdits, DurableDeletes, UndecidedFilters, VersionBases},
 	}
 	count := 0
 	for level, features := range pinned {

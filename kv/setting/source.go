@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Source names the table in a backup from which a table is restored. The meta server stores it in
@@ -34,15 +32,11 @@ type Source struct {
 	Expiries RestoredExpiries
 }
 
-// RestoredExpiries shifts or clears the expiry of each record that was visible at the restored moment. It requires
-// release.RestoredExpiries.
+// RestoredExpiries shifts or clears the expiry of each record that was visible at the restored moment.
 type RestoredExpiries struct {
 	MomentMS uint64 // in Unix milliseconds
 	ShiftSec uint32 // 0 clears the expiries
 }
-
-// ReleaseLevel implements version.Gated.
-func (RestoredExpiries) ReleaseLevel() int32 { return release.RestoredExpiries.Level() }
 
 const skipBad, awaitRepeats, atLevel, withExpiries = "skip-bad", "/repeats", "/level-", "/expiry-"
 

@@ -78,8 +78,9 @@ func (s *Service) RaiseToMinimum(ctx context.Context, state *catalog.State, sett
 	var behind []string
 	ignores := len(dead) > 0
 	for _, b := range s.Builds(ctx, state) {
-		if problem := b.blocksRaise(len(dead) > 0); problem != "" {
-			behind = append(behind, problem)
+		if b.Answers && b.Level < release.Minimum {
+			behind = append(behind, fmt.Sprintf("%s server %s runs an older build (%s): restart it with this release",
+				b.Role, b.Address, b.Version))
 		}
 		ignores = ignores || (b.Role == "meta" && !b.Answers)
 	}
@@ -89,26 +90,8 @@ func (s *Service) RaiseToMinimum(ctx context.Context, state *catalog.State, sett
 		return fmt.Sprintf("the cluster accepts no changes until its release level is raised from %d to %d: %s",
 			state.Settings.ReleaseLevel, release.Minimum, strings.Join(behind, "; "))
 	case s.apply(ctx, c) == nil: // a failure is retried
-		log := s.Log.WithField("from", state.Settings.ReleaseLevel).WithField("to", release.Minimum)
-		log.Info("raised the release level to the lowest that this build runs")
-		if len(dead) > 0 {
-			log.Warn("the raise ignored dead nodes, so the meta servers cannot return to an earlier release")
-		}
-	}
-	return ""
-}
-
-// blocksRaise says why the server prevents a raise to release.Minimum, or returns "". A raise that ignores dead nodes
-// needs every meta server, because a build without a minimum level cannot decode catalog.RaiseReleaseWithout.
-func (b Build) blocksRaise(ignoresNodes bool) string {
-	mustDecode := ignoresNodes && b.Role == "meta"
-	switch {
-	case !b.Answers && mustDecode:
-		return fmt.Sprintf("meta server %s does not respond: start it with this release, or remove it from the cluster",
-			b.Address)
-	case b.Answers && (b.Level < release.Minimum || (mustDecode && b.minimum == 0)):
-		return fmt.Sprintf("%s server %s runs an older build (%s): restart it with this release",
-			b.Role, b.Address, b.Version)
+		s.Log.WithField("from", state.Settings.ReleaseLevel).WithField("to", release.Minimum).
+			Info("raised the release level to the lowest that this build runs")
 	}
 	return ""
 }

@@ -16,12 +16,12 @@ import (
 
 // A serverState is the build of a server, and whether it responds.
 type serverState struct {
-	level, minimum int32
-	dead           bool
+	level int32
+	dead  bool
 }
 
 var (
-	thisBuild     = serverState{level: release.Latest, minimum: release.Minimum}
+	thisBuild     = serverState{level: release.Latest}
 	lastRelease   = serverState{level: release.Minimum}
 	olderBuild    = serverState{level: release.Minimum - 1}
 	deadOlder     = serverState{level: release.Minimum - 1, dead: true}
@@ -45,9 +45,7 @@ func oldCluster(t *testing.T, meta, node serverState) *metatest.Fake {
 		if server.dead {
 			return rpc.ErrUnreachable
 		}
-		*result.(*arion.StatusResponse) = arion.StatusResponse{
-			Node: &arion.NodeEndpoint{ReleaseLevel: server.level}, MinimumLevel: &server.minimum,
-		}
+		*result.(*arion.StatusResponse) = arion.StatusResponse{Node: &arion.NodeEndpoint{ReleaseLevel: server.level}}
 		return nil
 	}
 	return l
@@ -60,15 +58,15 @@ func TestRaiseIgnoresOnlyDeadServers(t *testing.T) {
 		atOnce     bool
 		obstacle   string
 	}{
-		"all upgraded":                     {thisBuild, thisBuild, true, ""},
-		"rolling upgrade":                  {lastRelease, lastRelease, true, ""},
-		"rolling upgrade with a dead node": {lastRelease, deadLastBuild, true, ""},
-		"dead meta server":                 {deadOlder, thisBuild, false, ""},
-		"dead older node":                  {thisBuild, deadOlder, false, ""},
-		"older node":                       {thisBuild, olderBuild, false, node + " runs an older build"},
-		"older meta server":                {olderBuild, thisBuild, false, meta + " runs an older build"},
-		"meta server that cannot decode":   {lastRelease, deadOlder, false, meta + " runs an older build"},
-		"meta server that may not decode":  {deadOlder, deadOlder, false, meta + " does not respond"},
+		"all upgraded":                       {thisBuild, thisBuild, true, ""},
+		"rolling upgrade":                    {lastRelease, lastRelease, true, ""},
+		"rolling upgrade with a dead node":   {lastRelease, deadLastBuild, true, ""},
+		"dead meta server":                   {deadOlder, thisBuild, false, ""},
+		"dead older node":                    {thisBuild, deadOlder, false, ""},
+		"older node":                         {thisBuild, olderBuild, false, node + " runs an older build"},
+		"older meta server":                  {olderBuild, thisBuild, false, meta + " runs an older build"},
+		"last release and a dead older node": {lastRelease, deadOlder, false, ""},
+		"dead meta server and dead node":     {deadOlder, deadOlder, false, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := oldCluster(t, c.meta, c.node)

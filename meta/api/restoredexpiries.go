@@ -2,23 +2,17 @@ package api
 
 import (
 	"github.com/arionkv/arion/backup/plan"
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/meta/catalog"
 )
 
 // ChangeExpiries makes the restore postpone the expiry of each record that was visible at the restored moment. If
 // shiftSec is 0, those records become permanent.
-func (r *Restore) ChangeExpiries(state *catalog.State, shiftSec uint32) error {
-	e := setting.RestoredExpiries{MomentMS: r.momentMS(), ShiftSec: shiftSec}
-	if err := version.Check(e, state.Settings.ReleaseLevel); err != nil {
-		return invalid("cannot change the TTLs of restored records: %v", err)
-	}
+func (r *Restore) ChangeExpiries(shiftSec uint32) error {
 	if !r.from.Whole {
 		return invalid("cannot change the TTLs of records that are restored from a backup of Apache Pegasus")
 	}
 	if r.Saved.Model() != setting.ModelOrdered { // only its internal rows expire
-		r.from.Expiries = e
+		r.from.Expiries = setting.RestoredExpiries{MomentMS: r.momentMS(), ShiftSec: shiftSec}
 	}
 	return nil
 }

@@ -92,10 +92,6 @@ func checkRestorable(t *backup.Table, level int32) error {
 // checkForModel returns an error if a table of the given model cannot have the setting k. It does not check
 // that a Redis database number is unused; the catalog does that.
 func checkForModel(state *catalog.State, model, k, value string) error {
-	if needed := setting.ReleaseLevel(k, value); k == setting.RecordIndexesName && needed > state.Settings.ReleaseLevel {
-		return fmt.Errorf("an index on time() needs release level %d, but the cluster is at level %d: "+
-			"upgrade all servers, then run cluster finalize", needed, state.Settings.ReleaseLevel)
-	}
 	detail := k == setting.KeepOldValues || k == setting.ReportExpiries
 	switch {
 	case (k == setting.KeyOrderName || k == setting.PythonShardsName) && model != "ordered":

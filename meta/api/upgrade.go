@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -22,9 +21,6 @@ type Build struct {
 	Address, Role, Version string
 	Level                  int32
 	Answers                bool
-
-	// minimum is the release.Minimum of a meta server, or 0 if its build does not report one.
-	minimum int32
 }
 
 // Builds lists every server that an upgrade has to include. Replica servers register their build in the
@@ -38,7 +34,6 @@ func (s *Service) Builds(ctx context.Context, state *catalog.State) (all []Build
 		b := Build{Address: s.Address(ids[i]), Role: "meta"}
 		if r != nil && r.Node != nil {
 			b.Version, b.Level, b.Answers = r.Node.Version, r.Node.ReleaseLevel, true
-			b.minimum = *cmp.Or(r.MinimumLevel, new(int32))
 		}
 		all = append(all, b)
 	}

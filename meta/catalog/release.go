@@ -10,7 +10,7 @@ func (c *RaiseRelease) fields(f *codec)       { f.values(&c.Level) }
 func (c *RaiseRelease) apply(s *State) Result { return (&RaiseReleaseWithout{Level: c.Level}).apply(s) }
 
 // RaiseReleaseWithout is RaiseRelease for a cluster that has dead nodes of an older build. RegisterNode rejects those
-// nodes if they return without an upgrade. The proposer checks that every meta server can decode this command.
+// nodes if they return without an upgrade.
 type RaiseReleaseWithout struct {
 	Level int32
 	// Dead maps the id of each ignored node to its life. A node that has registered again since is not ignored.

@@ -79,13 +79,13 @@ func prepareRestore(ctx context.Context, r request) (_ *api.Restore, replicas in
 
 func changeExpiries(r request, restore *api.Restore, option string) error {
 	if option == "clear_ttl" {
-		return restore.ChangeExpiries(r.state, 0)
+		return restore.ChangeExpiries(0)
 	}
 	seconds, err := amount(option, "extend_ttl", math.MaxUint32)
 	if err != nil || seconds == 0 {
 		return err
 	}
-	return restore.ChangeExpiries(r.state, uint32(seconds))
+	return restore.ChangeExpiries(uint32(seconds))
 }
 
 // restoreTable starts a restore and returns the id of the new table.

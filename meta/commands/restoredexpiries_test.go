@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/backup"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/metatest"
 )
@@ -15,7 +14,6 @@ import (
 func TestRestoreRecordsHowToChangeExpiries(t *testing.T) {
 	l := newLeader(t, 2)
 	l.Stalled = true
-	l.Catalog.Settings.ReleaseLevel = release.RestoredExpiries.Level()
 	tables := append(metatest.SavedTable("a", 1), metatest.SavedTable("ordered", 2)...)
 	tables[1].Envs[setting.ModelName] = "ordered"
 	id := l.Save(backup.Manifest{Plan: "p", Tables: tables})

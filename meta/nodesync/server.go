@@ -59,7 +59,7 @@ func (s *Server) Register(mux *rpc.Mux) {
 	mux.Handle(frame.RPCArionStatus, func(req *rpc.Request) {
 		req.Reply(&arion.StatusResponse{
 			Err: base.ErrorCodeOf(code.OK), Node: s.o.Self, Replicas: []*arion.ReplicaReport{s.catalogReport()},
-			MinimumLevel: new(int32(release.Minimum)),
+			MinimumLevel: new(int32(release.Minimum)), // a meta leader of 1.4.0 needs it to ignore dead nodes
 		})
 	})
 	mux.Handle(frame.RPCArionMetaList, s.listMetas)

@@ -32,7 +32,7 @@ func batchOf(filter, actions string, keys ...[]byte) *kv.Batch {
 }
 
 func batchHeader() command.Header {
-	return command.Header{Level: release.BatchedChanges.Level(), StampMS: stampAt(now)}
+	return command.Header{Level: release.Latest, StampMS: stampAt(now)}
 }
 
 func (r *replica) batch(b *kv.Batch) kv.Outcome { return r.run(entry(batchHeader(), b))[0] }

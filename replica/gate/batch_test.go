@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
@@ -20,11 +19,8 @@ import (
 	"github.com/arionkv/arion/test/gatetest"
 )
 
-// batchNode starts a node whose release level is that of batches, plus the given offset.
-func batchNode(t *testing.T, offset int32, o gatetest.Options) *gatetest.Node {
-	former := version.Level
-	t.Cleanup(func() { version.Level = former })
-	version.Level, o.Rules = release.BatchedChanges.Level()+offset, gatetest.Users
+func batchNode(t *testing.T, o gatetest.Options) *gatetest.Node {
+	o.Rules = gatetest.Users
 	return gatetest.Start(t, o)
 }
 
@@ -45,16 +41,21 @@ func batchCall(t *testing.T, user, actions string, hashKeys ...string) *route.Ca
 	return gatetest.WriteCall(user, load.Txn, b)
 }
 
-func TestKinds22To24NeedTheirReleaseLevel(t *testing.T) {
-	n := batchNode(t, -1, gatetest.Options{})
-	edit := &kv.Edit{HashKey: []byte("a"), Ops: object.AppendOp(nil, object.Delete, 0, 0), Whole: true}
-	require.ErrorContains(t, n.Do(batchCall(t, "root", "", "a")).Err, "cluster finalize")
-	require.ErrorContains(t, n.Do(gatetest.WriteCall("root", load.Txn, edit)).Err, "cluster finalize")
-	require.ErrorContains(t, n.Gate.CheckReleaseLevel(&kv.Operate{Durable: true}), "cluster finalize")
+// futureWrite is a write of the next release level.
+type futureWrite struct{ kv.Write }
+
+func (futureWrite) ReleaseLevel() int32 { return release.Latest + 1 }
+
+func TestWriteOfAHigherLevelIsRefused(t *testing.T) {
+	n := batchNode(t, gatetest.Options{})
+	c := batchCall(t, "root", "", "a")
+	require.NoError(t, n.Gate.CheckReleaseLevel(c.Write))
+	c.Write = futureWrite{c.Write}
+	require.ErrorContains(t, n.Do(c).Err, "cluster finalize")
 }
 
 func TestABatchNeedsBothRightsOnEachKey(t *testing.T) {
-	n := batchNode(t, 0, gatetest.Options{})
+	n := batchNode(t, gatetest.Options{})
 	for _, hashKey := range []string{"a1", "a2", "b"} {
 		n.Must(t, gatetest.PutCall("root", hashKey, "{}"))
 	}
@@ -65,7 +66,7 @@ func TestABatchNeedsBothRightsOnEachKey(t *testing.T) {
 }
 
 func TestABatchIsRejectedUnderALimitOnWritesUnlessItIsARetry(t *testing.T) {
-	n := batchNode(t, 0, gatetest.Options{Envs: map[string]string{"replica.read_throttling": "1000*reject*0"}})
+	n := batchNode(t, gatetest.Options{Envs: map[string]string{"replica.read_throttling": "1000*reject*0"}})
 	n.Must(t, batchCall(t, "root", "", "a", "b"))
 	require.ErrorIs(t, n.Do(batchCall(t, "fay", "", "a", "b")).Err, kv.ErrTooLarge, "her quota")
 	n.Set("replica.write_throttling", "1000*reject*0")
@@ -77,13 +78,13 @@ func TestABatchIsRejectedUnderALimitOnWritesUnlessItIsARetry(t *testing.T) {
 }
 
 func TestOnlyABatchOfDeletesPassesAFullDisk(t *testing.T) {
-	n := batchNode(t, 0, gatetest.Options{DiskFull: true})
+	n := batchNode(t, gatetest.Options{DiskFull: true})
 	require.ErrorIs(t, n.Do(batchCall(t, "root", "n = 1", "a")).Err, kv.ErrNoSpace)
 	n.Must(t, batchCall(t, "root", "", "a"))
 }
 
 func TestABatchObeysTheLimitOnValues(t *testing.T) {
-	n := batchNode(t, 0, gatetest.Options{Envs: map[string]string{setting.MaxValueSize: "1KB"}})
+	n := batchNode(t, gatetest.Options{Envs: map[string]string{setting.MaxValueSize: "1KB"}})
 	n.Must(t, gatetest.PutCall("root", "a", `{"s":"`+string(bytes.Repeat([]byte("v"), 990))+`"}`))
 	results := n.Must(t, batchCall(t, "root", `longer = "than the limit allows it to be"`, "a")).Outcome.Results
 	require.Equal(t, object.TooLarge, kv.BatchResult(results[0]).Fault())

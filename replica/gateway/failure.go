@@ -107,7 +107,7 @@ func FromStatus(s kv.Status) error {
 }
 
 var codeOfRefusal = map[error]Code{
-	query.ErrNoIndex: NoIndex, query.ErrIndexNotReady: IndexNotReady, query.ErrNeedsUpgrade: NotSupported,
+	query.ErrNoIndex: NoIndex, query.ErrIndexNotReady: IndexNotReady,
 	query.ErrHidden: TooLarge, query.ErrTooLarge: TooLarge,
 }
 

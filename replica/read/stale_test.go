@@ -1,14 +1,12 @@
 package read
 
 import (
-	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/query"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/deferred"
 	"github.com/arionkv/arion/replica/engine"
@@ -35,9 +33,8 @@ func TestQueryChecksEveryRecordAgainstItsEntry(t *testing.T) {
 	}
 }
 
-func (o *orderTable) staleAt(level int32) (int64, error) {
-	describe := func(context.Context) (query.Description, error) { return query.Description{Level: level}, nil }
-	table := query.Table{Name: "orders", Layout: &o.layout, Ask: o.ask, Describe: describe}
+func (o *orderTable) stale() (int64, error) {
+	table := query.Table{Name: "orders", Layout: &o.layout, Ask: o.ask}
 	r, err := query.New(table, query.Query{Index: "total"})
 	require.NoError(o.t, err)
 	return r.Stale(o.t.Context())
@@ -74,13 +71,8 @@ func TestOnlyEntriesWithoutTheirRowAreStale(t *testing.T) {
 		var b engine.Batch
 		c.change(o, &b)
 		require.NoError(t, o.engine.Apply(&b), name)
-		stale, err := o.staleAt(release.Latest)
+		stale, err := o.stale()
 		require.NoError(t, err, name)
 		require.Equal(t, c.stale, stale, name)
 	}
-}
-
-func TestStaleEntriesAreNotRequestedFromOlderServers(t *testing.T) {
-	_, err := newOrderTable(t, 1).staleAt(release.ClockBackEntries.Level() - 1)
-	require.ErrorIs(t, err, query.ErrNeedsUpgrade)
 }

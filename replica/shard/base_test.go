@@ -13,7 +13,6 @@ func (s *solo) finalize(f release.Feature) { s.SetReleaseLevel(f.Level()) }
 
 func TestOnlyAnUntouchedShardAwaitsABase(t *testing.T) {
 	used := newSolo(t)
-	require.False(t, used.AwaitsBase(), "below the level")
 	used.write(putOf("k", "v"))
 	used.finalize(release.VersionBases)
 	require.False(t, used.AwaitsBase())

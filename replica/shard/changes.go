@@ -9,7 +9,6 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
@@ -325,9 +324,7 @@ func (p *Shard) ForgetChanges(age time.Duration, maxBytes uint64) {
 			return false
 		}
 		f.Version, f.Bytes = version, f.Bytes+uint64(len(batch))
-		if release.FeedTimes.In(p.entryLevel()) {
-			f.StampMS = feed.Stamp(batch)
-		}
+		f.StampMS = feed.Stamp(batch)
 		early = feed.Stamp(batch) >= before
 		return true
 	})

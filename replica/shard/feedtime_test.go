@@ -124,8 +124,7 @@ func TestFeedFromAnEarlierLevelStartsAfterItsOldestRow(t *testing.T) {
 	f.putAfter(5)
 	f.ForgetChanges(10*time.Millisecond, 1<<30)
 	queued, _ := f.proposer.queue.take(nil, 1, 0)
-	require.Len(t, queued[0].body, 16, "the previous release rejects a longer entry")
-	f.update(f.entry(command.KindForget, queued[0].body))
+	f.update(f.entry(command.KindForget, queued[0].body[:16])) // entries of earlier levels have no timestamp
 	f.finalize(release.FeedTimes)
 	require.EqualValues(t, soloStartMS+21, f.earliestStart(), "before the first entry of the level")
 	f.idleFor(10)

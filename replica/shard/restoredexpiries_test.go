@@ -43,7 +43,7 @@ func (s *solo) putFor(hashKey string, seconds uint32) {
 
 func TestRestoreChangesOnlyTheExpiriesOfVisibleRecords(t *testing.T) {
 	s := newSolo(t)
-	s.finalize(release.RestoredExpiries)
+	s.SetReleaseLevel(release.Latest)
 	s.KeepChanges(true)
 	s.update(s.entry(command.KindSent, command.Sent{Duplication: 1, Cursor: []byte("c")}.AppendTo(nil)))
 	s.putFor("wiped", 50)
@@ -78,7 +78,7 @@ func TestRestoreChangesOnlyTheExpiriesOfVisibleRecords(t *testing.T) {
 	}
 	s.putFor("archived", 5)
 	for i, c := range cases {
-		steps := &ReplaySteps{Expiries: c.expiries, Level: release.RestoredExpiries.Level()}
+		steps := &ReplaySteps{Expiries: c.expiries, Level: release.Latest}
 		if c.replays {
 			steps.Changes = s.replay
 		}
@@ -91,7 +91,7 @@ func TestRestoreChangesOnlyTheExpiriesOfVisibleRecords(t *testing.T) {
 func TestRestoreShiftsTheExpiryOfAPendingRule(t *testing.T) {
 	for shift, expire := range map[uint32]uint32{0: 0, 100: record.SecondsAt(soloStartMS) + 106} {
 		s := newSolo(t)
-		s.finalize(release.RestoredExpiries)
+		s.SetReleaseLevel(release.Latest)
 		s.write(fieldsOf("kept"), lazily("kept", object.Expire, object.Timed, 5000))
 		s.write(fieldsOf("deleted"), lazily("deleted", object.Expire, object.Timed, 5000))
 		s.write(lazily("deleted", object.Delete, 0, 0))
@@ -112,7 +112,7 @@ func TestRestoreShiftsTheExpiryOfAPendingRule(t *testing.T) {
 
 func TestRestoreShiftsOnceAfterAnyCrash(t *testing.T) {
 	s := newSolo(t)
-	s.finalize(release.RestoredExpiries)
+	s.SetReleaseLevel(release.Latest)
 	s.KeepChanges(true)
 	large := func(name string) kv.Write {
 		return &kv.Put{Key: recordKey(name), Value: make([]byte, replayBytes), Expire: record.SecondsAt(s.stampMS) + 5}

@@ -9,13 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/warn"
 )
 
-// Keys and plain dates are compared bytewise, and so are all times below release.Times. If such a bound is written in a
-// different format from the stored times, the comparison divides the records at the wrong point in time.
+// Keys and plain dates are compared bytewise. If such a bound is written in a different format from the stored times,
+// the comparison divides the records at the wrong point in time.
 
 var (
 	isoTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d(?:([T ])\d\d:\d\d(:\d\d)?(?:\.(\d{1,9}))?(Z|[+-]\d\d(?::?\d\d)?)?)?$`)
@@ -125,8 +124,7 @@ const zoneSpan = 27 * time.Hour
 
 // checkTimes looks for a record that the filter would treat differently if it compared instants.
 func (f *filterCheck) checkTimes(ctx context.Context) {
-	f.readAtLevel(ctx)
-	comparesInstants := f.where.AsText() != f.where
+	comparesInstants := f.where.Timed()
 	for i, term := range f.terms {
 		isKey := term.Path == "$hash_key" || term.Path == "$sort_key"
 		for _, c := range term.Comparisons {
@@ -142,23 +140,6 @@ func (f *filterCheck) checkTimes(ctx context.Context) {
 			}
 		}
 	}
-}
-
-// readAtLevel makes the check evaluate the filter as the cluster does.
-func (f *filterCheck) readAtLevel(ctx context.Context) {
-	if f.err != nil || f.where.AsText() == f.where {
-		return
-	}
-	conn, err := f.c.Session.Connect(ctx)
-	if err != nil {
-		f.err = err
-		return
-	}
-	routing, err := toolapi.OfClient(conn).QueryRouting(ctx, f.c.Session.Table)
-	if err == nil && routing.ReleaseLevel != nil {
-		f.where = f.where.At(*routing.ReleaseLevel)
-	}
-	f.err = err
 }
 
 // timesNear returns a filter for the timestamps and plain dates whose text may be on the wrong side of a bound.

@@ -7,8 +7,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"github.com/arionkv/arion/kv/release"
 )
 
 // refuses requires that a command changes nothing, that it names a code, and that --accept overrides that code.
@@ -185,14 +183,8 @@ func TestSpellingsOfSQLAreRefused(t *testing.T) {
 }
 
 func TestTimeInAnotherFormatStopsAChange(t *testing.T) {
-	for _, level := range []int32{release.Times.Level() - 1, release.Times.Level()} {
-		testTimeFormats(t, level)
-	}
-}
-
-func testTimeFormats(t *testing.T, level int32) {
 	const midnight = `"2024-03-02T00:00:00.000000000Z"`
-	simulateAt(t, level, func(t *testing.T, s *testShell) {
+	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok(`set b ` + midnight + ` '{"at":` + midnight + `,"day":"2024-03-02","local":"2024-03-02 01:00:00.500+01:00"}'`)
 		s.ok(`multi_set c 1 '{"until":"never"}' 2 '{"until":"2024-03-02"}'`)
 		for where, right := range map[string]string{
@@ -202,7 +194,7 @@ func testTimeFormats(t *testing.T, level int32) {
 			`day < "2024-03-02T00:00:00Z"`:     `"2024-03-02"`,
 			`local < "2024-03-02T00:00Z"`:      `"2024-03-02 01:00:00.000+01:00"`,
 		} {
-			if release.Times.In(level) && !strings.HasPrefix(where, "day") { // a plain date is still compared as text
+			if !strings.HasPrefix(where, "day") { // a plain date is still compared as text
 				s.ok("delete --dry-run --strict --where '" + where + "'")
 				continue
 			}
@@ -279,18 +271,5 @@ func TestCommandLineReadsNoFileAsAKeyOrValue(t *testing.T) {
 			"set h k file:secret": "--literal", "get file:secret k": "< PATH", "scan --prefix file:secret": "--literal",
 		})
 		require.Equal(t, "b", s.cells("sort_key", "scan h --cursor file:cursor"))
-	})
-}
-
-func TestCursorOfRelease130ResumesAFilterWithUnequalToNull(t *testing.T) {
-	simulate(t, func(t *testing.T, s *testShell) {
-		s.ok(`multi_set h 0 '{"a":0}' 1 '{"a":1}' 2 '{}' 3 '{"a":3}'`)
-		// Release 1.3.0 printed these cursors after the first record.
-		for _, line := range []string{
-			"query --hash_key h --cursor EP7Mj90LAAcM0QABaDAAKs80Jg", "scan h --cursor EP7Mj90LAAICMJrVKa8",
-		} {
-			assert.Equal(t, "1 3", s.cells("sort_key", line+" --where 'a != null'"))
-			s.ends(ExitUsage, line+" --where 'b != null'")
-		}
 	})
 }

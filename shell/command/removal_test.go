@@ -10,7 +10,6 @@ import (
 
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/kv/release"
 )
 
 const permanentRecordsExpire = "all permanent records get the default_ttl, and expire after 8s"
@@ -75,7 +74,7 @@ func TestSettingsThatRemoveRecordsSaySo(t *testing.T) {
 }
 
 func TestPermanentRecordsThatGetTheDefaultTTLAreCounted(t *testing.T) {
-	simulateAt(t, release.Retention.Level()-1, func(t *testing.T, s *testShell) {
+	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok("envs set default_ttl 3600 --table other")
 		s.write("x.csv", "hash_key,value,expires\na,1,\nb,2,9999-12-31T00:00:00Z\n")
 		s.ok("import x.csv")
@@ -87,6 +86,7 @@ func TestPermanentRecordsThatGetTheDefaultTTLAreCounted(t *testing.T) {
 		s.ok("import x.csv --table other")
 		require.Contains(t, s.out.String(), "makes 1 record without an expiry")
 		require.Contains(t, s.cells("expires", "scan b -d --table other"), "2152-02-07")
+		s.refuse(frame.RPCArionTxn, "ERR_HANDLER_NOT_FOUND") // as Apache Pegasus does
 		s.ok("persist b '' --table other")
 		require.Contains(t, s.errs.String(), "the record is not permanent: it expires in 1h0m0s")
 	})

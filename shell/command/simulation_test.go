@@ -18,7 +18,6 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/listing"
 	"github.com/arionkv/arion/test/memnet"
@@ -167,10 +166,3 @@ const (
 	wholeTimeout = 3 * time.Second
 	walkScanners = 32
 )
-
-// simulateAt is like simulate, for a cluster at the given release level. The test must not be parallel.
-func simulateAt(t *testing.T, level int32, test func(*testing.T, *testShell)) {
-	defer func(former int32) { version.Level = former }(version.Level)
-	version.Level = level
-	simulate(t, test)
-}

@@ -3,7 +3,6 @@
 package gatetest
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -118,7 +117,6 @@ type Node struct {
 	gone         bool
 	split, child bool // see Split and OpenChild
 	leader       string
-	level        int32 // see SetLevel
 }
 
 // Start returns a node whose shards are ready. It ends with the test.
@@ -231,7 +229,7 @@ func (n metas) Call(_ context.Context, _, _ string, arg, result frame.Message) e
 	defer n.mu.Unlock()
 	resp := result.(*arion.SyncResponse)
 	resp.Err, resp.Version = base.ErrorCodeOf(code.OK), n.config.Version
-	resp.ReleaseLevel = cmp.Or(n.level, version.Level)
+	resp.ReleaseLevel = version.Level
 	resp.Position, resp.Judged = &arion.CatalogPosition{}, arg.(*arion.SyncRequest).Obeyed
 	if level, ok := n.config.Envs[setting.AuditName]; ok {
 		resp.Audited = []*arion.AuditedTable{{TableID: Table, Name: n.config.Name, Audit: level}}
@@ -319,16 +317,6 @@ func (n *Node) Change(change func(*arion.TableConfig)) {
 	n.mu.Unlock()
 	n.Host.Poke()
 	n.Await("the change", func() bool { return n.Host.Tables()[Table].Version >= want })
-}
-
-// SetLevel changes the release level that the meta servers report to the node.
-func (n *Node) SetLevel(level int32) {
-	n.mu.Lock()
-	n.level = level
-	n.config.Version++
-	n.mu.Unlock()
-	n.Host.Poke()
-	n.Await("the level", func() bool { return n.Host.ReleaseLevel() == level })
 }
 
 // Set changes a setting of the table; "" removes it.

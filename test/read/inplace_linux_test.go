@@ -21,7 +21,6 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/gaps"
 	"github.com/arionkv/arion/replica/engine/rocks"
@@ -91,7 +90,7 @@ func firstRequest(t *testing.T, q query.Query) (first kv.Select) {
 	run, err := query.New(query.Table{
 		Layout: new(query.Layout),
 		Describe: func(context.Context) (query.Description, error) {
-			return query.Description{Number: 1, Level: release.Latest}, nil
+			return query.Description{Number: 1}, nil
 		},
 		Ask: func(_ context.Context, s *kv.Select) (query.Answer, error) {
 			once.Do(func() { first = *s })

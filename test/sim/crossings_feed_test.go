@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // consumeAll returns what a group is given within a few seconds, as kinds and hash keys.
@@ -55,10 +53,6 @@ func (x *crossing) plantFeedTime() func(fate) {
 	return func(f fate) {
 		o.Group += "-again"
 		got, err := x.consumeAll(x.to.records, o)
-		if !release.FeedTimes.In(version.Level) {
-			x.equal("a start time is refused", true, errors.Is(err, client.ErrNotSupported))
-			return
-		}
 		x.equal("the changes since then are lost", f == left, errors.Is(err, client.ErrChangesLost))
 		x.equal("the change is delivered", f == kept, slices.Contains(got, "put "+k))
 	}

@@ -2,9 +2,7 @@ package sim
 
 import (
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/internal/version"
 	kvbins "github.com/arionkv/arion/kv/bins"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // plantGenerations deletes records in a transaction, whose deletes are durable. Each check creates one of them again.
@@ -33,6 +31,6 @@ func (x *crossing) plantGenerations() func(fate) {
 		x.succeeds(err)
 		created, err := conn.Get(x.briefly(), set, r.Digest)
 		x.succeeds(err)
-		x.equal("the generation continues", f == kept && release.DurableDeletes.In(version.Level), created.Generation > 1)
+		x.equal("the generation continues", f == kept, created.Generation > 1)
 	}
 }

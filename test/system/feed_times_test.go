@@ -12,16 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/cluster"
 )
 
-// inClusterAt runs a test in virtual time, on a new cluster of a release level.
-func inClusterAt(t *testing.T, level int32, test func(*testing.T, *cluster.Cluster)) {
-	before := version.Level
-	version.Level = level
-	defer func() { version.Level = before }()
+// inCluster runs a test in virtual time, on a new cluster.
+func inCluster(t *testing.T, test func(*testing.T, *cluster.Cluster)) {
 	cluster.Virtual(t, cluster.Options{Log: io.Discard}, test)
 }
 
@@ -55,7 +50,7 @@ func countByValue(batches [][]client.Change) map[string]int {
 }
 
 func TestFeedAndGroupStartAtAPastTime(t *testing.T) {
-	inClusterAt(t, release.FeedTimes.Level(), func(t *testing.T, c *cluster.Cluster) {
+	inCluster(t, func(t *testing.T, c *cluster.Cluster) {
 		shell(t, c, "table create inbox -e changes.keep=60,storage.shards=2")
 		inbox := c.Connect().Table("inbox")
 		writeAfterAPause := func(value string) client.GroupStart {
@@ -97,25 +92,6 @@ func TestFeedAndGroupStartAtAPastTime(t *testing.T) {
 		require.Empty(t, web.send(http.MethodPut, fmt.Sprint("groups/g?start=", third)))
 		require.NoError(t, inbox.ResetGroup(t.Context(), "g", client.StartAt(time.Now().Add(-80*time.Second))),
 			"no change since then has been deleted")
-	})
-}
-
-func TestStartTimeNeedsItsReleaseLevel(t *testing.T) {
-	inClusterAt(t, release.FeedTimes.Level()-1, func(t *testing.T, c *cluster.Cluster) {
-		shell(t, c, createInbox)
-		inbox, start := c.Connect().Table("inbox"), client.StartAt(time.Now())
-		_, err := inbox.Changes(t.Context(), client.ChangesOptions{Start: start})
-		require.ErrorIs(t, err, client.ErrNotSupported)
-		create := fmt.Sprint("group create g --table inbox --start ", start)
-		require.Contains(t, shellFailure(t, c, create), "cluster finalize")
-		web := &poller{t: t, c: c}
-		for _, path := range []string{"changes?start=", "groups/g/poll?worker=w&start=", "groups/g/reset?to="} {
-			require.Equal(t, "not_supported", web.post(path+string(start)))
-			require.Contains(t, string(web.body), "cluster finalize")
-		}
-		groups, err := inbox.Groups(t.Context())
-		require.NoError(t, err)
-		require.Empty(t, groups)
 	})
 }
 

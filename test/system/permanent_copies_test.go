@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/cluster"
 )
 
@@ -31,20 +30,19 @@ func TestImportsAndCopiesKeepRecordsPermanent(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte(rows), 0o600))
 	load := "import " + file + " --table source --document --hash_key_column id --expires_column until --ttl never "
 
-	for level, want := range map[int32]string{release.Retention.Level(): "ab", release.Retention.Level() - 1: ""} {
-		inClusterAt(t, level, func(t *testing.T, c *cluster.Cluster) {
-			shell(t, c, "table create source -e default_ttl=3600,storage.shards=1")
-			shell(t, c, "table create target -e default_ttl=3600,storage.shards=1")
-			source, target := c.Connect().Table("source"), c.Connect().Table("target")
-			for _, flag := range []string{"", "--no_overwrite", "--merge"} {
-				shell(t, c, load+flag)
-				require.Equal(t, want, takePermanentKeys(t, source), "import %s at level %d", flag, level)
-			}
-			shell(t, c, load)
-			for flag, want := range map[string]string{"": want, "--no_overwrite": want, "--no_ttl": ""} {
-				shell(t, c, "copy_data --table source -a target "+flag)
-				require.Equal(t, want, takePermanentKeys(t, target), "copy_data %s at level %d", flag, level)
-			}
-		})
-	}
+	const want = "ab"
+	inCluster(t, func(t *testing.T, c *cluster.Cluster) {
+		shell(t, c, "table create source -e default_ttl=3600,storage.shards=1")
+		shell(t, c, "table create target -e default_ttl=3600,storage.shards=1")
+		source, target := c.Connect().Table("source"), c.Connect().Table("target")
+		for _, flag := range []string{"", "--no_overwrite", "--merge"} {
+			shell(t, c, load+flag)
+			require.Equal(t, want, takePermanentKeys(t, source), "import %s", flag)
+		}
+		shell(t, c, load)
+		for flag, want := range map[string]string{"": want, "--no_overwrite": want, "--no_ttl": ""} {
+			shell(t, c, "copy_data --table source -a target "+flag)
+			require.Equal(t, want, takePermanentKeys(t, target), "copy_data %s", flag)
+		}
+	})
 }

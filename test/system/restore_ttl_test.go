@@ -9,12 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/cluster"
 )
 
 func TestRestoreUndoesATTLThatWasTooShort(t *testing.T) {
-	inClusterAt(t, release.RestoredExpiries.Level(), func(t *testing.T, c *cluster.Cluster) {
+	inCluster(t, func(t *testing.T, c *cluster.Cluster) {
 		shell(t, c, "table create t -e storage.shards=2,default_ttl=5,changes.keep=3600,changes.archive=file:saved")
 		shell(t, c, "index create t by_n n")
 		conn := c.Connect()
@@ -63,13 +62,11 @@ func TestRestoreUndoesATTLThatWasTooShort(t *testing.T) {
 	})
 }
 
-func TestRestoredExpiriesNeedTheirReleaseLevel(t *testing.T) {
-	inClusterAt(t, release.RestoredExpiries.Level()-1, func(t *testing.T, c *cluster.Cluster) {
+func TestInvalidRestoredExpiriesAreRefused(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster.Cluster) {
 		shell(t, c, "table create t -e storage.shards=1")
 		shell(t, c, "backup create file:saved t --wait")
 		for flags, want := range map[string]string{
-			"--clear_ttl":                 "cluster finalize",
-			"--extend_ttl 1d --dry-run":   "cluster finalize",
 			"--extend_ttl 0":              "at least one second",
 			"--extend_ttl 1d --clear_ttl": "either",
 		} {

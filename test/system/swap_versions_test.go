@@ -6,12 +6,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/cluster"
 )
 
 func TestVersionFromBeforeASwapDoesNotMatch(t *testing.T) {
-	inClusterAt(t, release.VersionBases.Level(), func(t *testing.T, c *cluster.Cluster) {
+	inCluster(t, func(t *testing.T, c *cluster.Cluster) {
 		conn, h := c.Connect(), []byte("h")
 		for _, name := range []string{"prices", "prices_new"} {
 			shell(t, c, "table create "+name+" -e storage.shards=1")

@@ -15,8 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // timeScene has the table readings, in which the filter afterTen selects other records as text than as instants.
@@ -27,7 +25,7 @@ type timeScene struct {
 
 const (
 	afterTen             = `at >= "2031-03-02T10:00:00Z"`
-	asText, asInstants   = "ace", "bcde"
+	asInstants           = "bcde"
 	readingsOfTheHashKey = "abcde"
 )
 
@@ -106,7 +104,7 @@ func (s timeScene) requireReadsSelect(want string) {
 	_, listed := s.web("query", map[string]any{"where": afterTen})
 	printed, errs, status := s.Shell(s.t.Context(), "query", "readings", "--where", afterTen, "-o", "json")
 	require.Zero(s.t, status, errs)
-	assert.Equal(s.t, want == asText, strings.Contains(printed+errs, "time-format"))
+	assert.NotContains(s.t, printed+errs, "time-format")
 	for _, text := range []string{listed, printed} {
 		text = strings.ReplaceAll(strings.Join(strings.Fields(text), ""), `{"utf8":`, "")
 		assert.Equal(s.t, want, keysWhere(func(k string) bool { return strings.Contains(text, `"sort_key":"`+k) }), text)
@@ -163,66 +161,18 @@ func (s timeScene) requireFeedSelects(want string) {
 	require.NoError(s.t, changes.Close())
 }
 
-func TestTimesAcrossFinalization(t *testing.T) {
-	former := version.Level
-	t.Cleanup(func() { version.Level = former })
-	version.Level = release.Times.Level() - 1
+func TestEveryInterfaceComparesInstants(t *testing.T) {
 	run(t, func(t *testing.T, base scene) {
 		ctx := t.Context()
 		base.shell("table create readings --shards 2")
 		base.shell("envs set changes.keep 3600 --table readings")
 		base.shell("index create readings by_at at")
-		for _, name := range base.Names() {
-			base.Stop(name)
-		}
-		version.Level = release.Times.Level()
-		for _, name := range base.Names() {
-			base.Restart(name)
-		}
-		base.WaitReady()
 		s := timeScene{base, base.Connect().Table("readings")}
-		s.requireFeedSelects(asText)
-		s.requireReadsSelect(asText)
-		s.requireWritesSelect(asText)
-		idleReader, idleWriter := base.Connect().Table("readings"), base.Connect().Table("readings")
-		for _, idle := range []*client.Table{idleReader, idleWriter} {
-			_, err := idle.Get(ctx, readingsKey, []byte("a"))
-			require.NoError(t, err)
-		}
-		for _, line := range []string{
-			"index create readings by_time time(at)", "query readings --first_per_hash_key",
-			"query readings --scan --group_by time(at,'hour')",
-			"update sensor a --set n=0 --if exists(time(at)) --table readings",
-		} {
-			_, errs, status := s.Shell(ctx, strings.Fields(line)...)
-			assert.NotZero(t, status, line)
-			assert.Contains(t, errs, "cluster finalize", line)
-		}
-		strict := client.ScanOptions{SameWhere: true}
-		begun := s.scanner(strict)
-		_, err := begun.Next(ctx)
-		require.NoError(t, err)
-		cursor, token := begun.Cursor(), begun.PageToken()
-		require.NoError(t, begun.Close())
-
-		s.shell("cluster finalize --yes")
-		s.Eventually("the client and the servers use the new level", func() error {
-			_, err := s.table.Update(ctx, readingsKey, []byte("a"), client.Update{Set: "n = 0", If: "exists(time(at))"})
-			return err
-		})
-		time.Sleep(10 * time.Second) // simulated; the other servers learn the level
-		assert.Equal(t, "e", s.queried(client.Query{FirstPerHashKey: true, Reverse: true}))
-		assert.Equal(t, asText[1:], s.scanned(s.scanner(strict).Resume(cursor)))
-		assert.Equal(t, asText[1:], s.scanned(s.scanner(strict).ContinueAt(token)))
 		s.requireFeedSelects(asInstants)
 		s.requireReadsSelect(asInstants)
 		s.requireWritesSelect(asInstants)
+		assert.Equal(t, "e", s.queried(client.Query{FirstPerHashKey: true, Reverse: true}))
 		assert.Equal(t, "edcb", s.queried(client.Query{Where: afterTen, OrderBy: []string{"at desc"}}))
-
-		time.Sleep(time.Minute) // simulated
-		assert.Equal(t, asInstants, timeScene{base, idleReader}.queried(client.Query{HashKey: readingsKey, Where: afterTen}))
-		_, err = idleWriter.Update(ctx, readingsKey, []byte("a"), client.Update{Set: "n = 6", If: afterTen})
-		require.ErrorIs(t, err, client.ErrConditionFailed)
 
 		s.shell("index create readings by_time time(at)")
 		assert.Equal(t, "abcde", s.queried(client.Query{Index: "by_time"}))
@@ -231,7 +181,7 @@ func TestTimesAcrossFinalization(t *testing.T) {
 		assert.Contains(t, newest, `"count":1`)
 		assert.Contains(t, s.shell("select time(at,'hour'), count(*) from readings group by 1 -o csv"),
 			"2031-03-02T10:00:00.000000000Z,2")
-		_, err = s.table.DeleteWhere(ctx, client.Query{Where: afterTen, FirstPerHashKey: true}, client.BulkOptions{})
+		_, err := s.table.DeleteWhere(ctx, client.Query{Where: afterTen, FirstPerHashKey: true}, client.BulkOptions{})
 		require.ErrorIs(t, err, client.ErrInvalidArgument)
 	})
 }

@@ -26,9 +26,8 @@ type Table struct {
 	// affect the others.
 	Budget retry.Budget
 
-	now       atomic.Pointer[Snapshot]
-	clock     atomic.Int64 // see clock.go
-	rechecked atomic.Pointer[recheck]
+	now   atomic.Pointer[Snapshot]
+	clock atomic.Int64 // see clock.go
 	// hurry tells a refresh that waits for its turn that the turn may have come sooner.
 	hurry chan struct{}
 
@@ -54,9 +53,7 @@ type Options struct {
 
 // NewTable makes a table of unknown routing.
 func NewTable(name string, o Options) *Table {
-	t := &Table{name: name, o: o, hurry: make(chan struct{}, 1), pacer: pacer{minGap: o.Gap}}
-	t.rechecked.Store(new(recheck))
-	return t
+	return &Table{name: name, o: o, hurry: make(chan struct{}, 1), pacer: pacer{minGap: o.Gap}}
 }
 
 // Current gives what is known, nil before the first answer.

@@ -55,7 +55,7 @@ class Operations(OnTable, Generic[V]):
         self, hash_key: Key, sort_key: Key, by: int = 1, *, ttl: TTL | None = None, create_ttl: TTL | None = None
     ) -> Self:
         """Increment an integer value. A missing record counts as 0."""
-        operation = {"op": "increment", "by": operator.index(by), "decimal": True}
+        operation = {"op": "increment", "by": operator.index(by)}
         return self._add(operation | ttl_members(ttl, create_ttl), hash_key, sort_key)
 
     def update(

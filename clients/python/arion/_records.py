@@ -225,7 +225,7 @@ class RecordSteps(OnTable, Generic[V]):
         `create_ttl`. Use "never" for a sequence counter.
         """
         by = operator.index(by)
-        params = f"&by={by:d}&decimal" + _ttl_params(ttl, create_ttl)
+        params = f"&by={by:d}" + _ttl_params(ttl, create_ttl)
         request = self._table.request("POST", "record/increment", (hash_key, sort_key), params)
         return (yield from self._write(request, _sum_of, hash_key, sort_key, op="increment", by=by))
 

@@ -30,7 +30,6 @@ class TableSteps(RecordSteps[V], MultiGetSteps[V], OutcomeSteps, FeedSteps[V], A
         sort_key_below, sort_key_prefix, sort_key_suffix and sort_key_contains.
 
         `first_per_hash_key=True` returns only the first match of each hash key, or the last with `reverse=True`.
-        It needs release level 15.
         """
         return self._query_type(self._table, members_of(options, where=where, args=args))
 

@@ -249,7 +249,7 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.node.OpenGuard(s.host.Rules)
 	// a separate pool, because many forwarded requests may be waiting for a leader
 	s.forwards = s.node.Trust.PoolWithin(s.host.ClusterID, true)
-	// questions also go to servers that report no cluster id, as release 1.3's do before their first replica
+	// questions also go to servers that report no cluster id, such as a new one before its first sync
 	s.questions = s.node.Trust.PoolWithin(s.host.ClusterID, false)
 	s.gate = gate.New(gate.Options{
 		Host: s.host, Tracer: s.tracer, Guard: s.node.Guard,

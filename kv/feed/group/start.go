@@ -7,7 +7,6 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Start specifies where in the change feed a consumer starts: at one of the constants, or at a time in RFC 3339.
@@ -30,14 +29,6 @@ func (s Start) SinceMS() uint64 {
 		return 0
 	}
 	return uint64(max(t.UnixMilli(), 0))
-}
-
-// ReleaseLevel implements version.Gated. A server of an earlier level would ignore a time, and start now.
-func (s Start) ReleaseLevel() int32 {
-	if s.SinceMS() == 0 {
-		return 0
-	}
-	return release.FeedTimes.Level()
 }
 
 // Check returns an error that wraps kv.ErrInvalid unless s is one of the constants or a time.

@@ -16,11 +16,9 @@ func TestStartAtATime(t *testing.T) {
 	} {
 		require.NoError(t, s.Check())
 		require.EqualValues(t, ms, s.SinceMS(), s)
-		require.EqualValues(t, 15, s.ReleaseLevel())
 	}
 	for _, s := range []Start{StartNow, StartOldest, StartWithCopy} {
 		require.Zero(t, s.SinceMS())
-		require.Zero(t, s.ReleaseLevel())
 	}
 	for _, s := range []Start{StartAt(time.Time{}), "2031-03-02T10:00:00", "2031-03-02", "1930212000", "2h"} {
 		require.ErrorIs(t, s.Check(), kv.ErrInvalid, s)

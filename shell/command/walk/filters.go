@@ -22,8 +22,6 @@ type Selection struct {
 	where *expr.Filter      // filter evaluated by the servers, or nil
 	value func([]byte) bool // value filter evaluated by the shell, or nil
 	mark  string            // see markOf
-	// formerMark is the mark that release 0.12.0 computed for the same flags, if any. Unmark accepts it too.
-	formerMark string
 	// Checks are the value filters expressed as conditions for a conditional write.
 	Checks []client.Check
 	// Within restricts the scan to a range of sort keys under HashKey. It is nil for a scan of the whole table.

@@ -10,21 +10,21 @@ import (
 )
 
 // A cursor or page token does not include filters that the shell evaluates. To detect resuming with a
-// different filter, the shell appends a mark, which is a checksum of the value filters. Release 0.11.0 also
-// marked positions under other filters, so the checksum must never change.
+// different filter, the shell appends a mark, which is a checksum of the value filters. The last release's
+// cursors stay readable, so the checksum must not change.
 
 // markSign separates a cursor or page token from the filter checksum (the mark) appended to it. It never occurs
 // in cursors or page tokens.
 const markSign = "."
 
 func markOf(where *expr.Filter, shellTest string) string {
-	return fmt.Sprintf("%08x", crc32.ChecksumIEEE(fmt.Appendf(nil, "%x %x", where.AsText().Encoded(), shellTest)))
+	return fmt.Sprintf("%08x", crc32.ChecksumIEEE(fmt.Appendf(nil, "%x %x", where.EncodedUntimed(), shellTest)))
 }
 
 // markOfValueTest returns the checksum that identifies the combination of --where and a value filter.
 func markOfValueTest(where *expr.Filter, kind string, pattern []byte) string {
 	serverKind := kind
-	// release 0.11.0 fetched the values containing the suffix, and checked the suffix in the shell
+	// the marks that the last release prints encode a suffix as a test for a substring
 	if kind == "postfix" {
 		serverKind = "anywhere"
 	}
@@ -52,9 +52,9 @@ func (s *Selection) Mark(position string) string {
 // if the mark belongs to different filters.
 func (s *Selection) Unmark(text string) (position string, marked bool, err error) {
 	position, mark, marked := strings.Cut(text, markSign)
-	if marked && (mark == "" || (mark != s.mark && mark != s.formerMark)) {
-		return "", false, cli.Usagef("the cursor is damaged, or comes from a scan with a different value filter; repeat " +
-			"that scan's --where and --value flags")
+	if marked && (mark == "" || mark != s.mark) {
+		return "", false, cli.Usagef("the cursor is damaged, comes from a scan with a different value filter, or was " +
+			"issued before 1.4.0; repeat that scan's --where and --value flags, or start again without the cursor")
 	}
 	return position, marked, nil
 }

@@ -29,11 +29,10 @@ var valueChecks = map[string]client.CheckType{
 func (s *Selection) filterValues(c *cli.Run, kind string, pattern []byte) {
 	s.Checks = append(s.Checks, client.Check{Type: valueChecks[kind], Operand: pattern})
 	s.mark = markOfValueTest(s.where, kind, pattern)
-	s.formerMark = markOfValueTest(s.where.Former(), kind, pattern)
 	test, err := withValueTest(s.where, kind, pattern)
 	rate, _ := c.Flags.GetFloat64("rate")         // 0 if the command does not define the flag
 	alone, _ := withValueTest(nil, kind, pattern) // if this fails, so has the combined test
-	if err == nil && rate == 0 && alone.AsText() == alone {
+	if err == nil && rate == 0 && !alone.Timed() {
 		s.where = test
 	} else {
 		s.value = cli.Matcher(kind, pattern)
