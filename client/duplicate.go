@@ -74,9 +74,7 @@ func decodeDuplicated(c *pendingCall, body []byte) (toolapi.Duplicated, error) {
 	switch refused := resp.Err.Code(); refused {
 	case code.OK:
 		if resp.Hidden == nil {
-			e := c.describe()
-			e.Class, e.Kind, e.Cause = code.ClassPermanent, ErrNotSupported, errOldReceiver
-			return toolapi.Duplicated{}, e
+			return toolapi.Duplicated{}, c.badDecode(errOldReceiver)
 		}
 		return toolapi.Duplicated{
 			NowMS: uint64(*cmp.Or(resp.NowMs, new(int64))), Notes: clone(resp.Notes),

@@ -43,7 +43,7 @@ func TestReceiverThatIgnoresTheChecksIsRefused(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
 		s.reply(frame.RPCArionDuplicate, &arion.DuplicateResponse{Err: base.ErrorCodeOf(code.OK), CopyNext: []byte{}})
 		_, err := toolapi.OfTable(s.tab).DuplicateRules(t.Context(), 0, b("a wipe"), nil)
-		require.ErrorIs(t, err, client.ErrNotSupported)
+		require.ErrorIs(t, err, client.ErrProtocol)
 		require.ErrorContains(t, err, "upgrade this server")
 	})
 }
