@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -79,15 +78,6 @@ func (l Listing) String() string { return render.SafeText(strings.Join(l.Lines, 
 
 // MarshalJSON implements json.Marshaler.
 func (l Listing) MarshalJSON() ([]byte, error) { return json.Marshal(l.Data) }
-
-// MayAddColumns reports whether a result can include columns that earlier releases did not have without
-// breaking scripts. That is the case if the output is for a person, uses the wide format, or identifies
-// values by name.
-func (c *Run) MayAddColumns() bool {
-	p := c.Session.Printer
-	return p.Screen != nil || c.Session.Allow != nil || len(p.View.Columns) > 0 || p.Format == render.Vertical ||
-		slices.Contains([]render.Format{render.Wide, render.JSON, render.JSONL, render.YAML}, p.Format)
-}
 
 // Properties starts a result that consists of name-value pairs.
 func (c *Run) Properties() *properties { return &properties{c: c} }

@@ -40,7 +40,7 @@ func TestDoctorPrintsTheCodesOfFindings(t *testing.T) {
 		s.kv.Node(1).Pause()
 		require.Regexp(t, `(?m)^warning: node .* \[node-[a-z-]+\]$`, s.ok("doctor --watch_for 0"))
 		require.Regexp(t, `"next":"[^"]*","code":"node-`, s.ok("doctor --watch_for 0 -o json"))
-		require.Regexp(t, "^severity,subject,finding,evidence,next\n", s.ok("doctor --watch_for 0 -o csv"))
+		require.Regexp(t, "^severity,subject,finding,evidence,next,code\n", s.ok("doctor --watch_for 0 -o csv"))
 	})
 }
 

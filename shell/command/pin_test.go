@@ -21,7 +21,7 @@ func TestProfileListShowsThePin(t *testing.T) {
 	s.ok("ctx add pinned a:1 --pin_cluster_id 9007199254740993")
 	require.Contains(t, s.ok("ctx list -o json"), `"cluster_id":"9007199254740993"`)
 	require.Contains(t, s.ok("ctx list -o wide"), "9007199254740993")
-	require.Contains(t, s.ok("ctx list -o csv"), "context,used,meta,table,timeout,output,cert\n")
+	require.Contains(t, s.ok("ctx list -o csv"), "context,used,meta,table,timeout,output,cert,cluster_id\n")
 }
 
 func TestJSONDistinguishesAnotherClusterFromAnOutage(t *testing.T) {

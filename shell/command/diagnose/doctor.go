@@ -36,15 +36,9 @@ func runDoctor(ctx context.Context, c *cli.Run) error {
 // that monitoring can alert on the status.
 func ShowFindings(c *cli.Run, now *ops.Cluster, findings []ops.Finding) error {
 	var counts [3]int
-	columns := render.Columns("severity", "subject", "finding", "evidence", "next")
-	if c.MayAddColumns() || c.Session.Printer.People() {
-		columns = append(columns, render.Column{Name: "code"})
-	}
+	columns := render.Columns("severity", "subject", "finding", "evidence", "next", "code")
 	c.Open(columns, func(p *render.Printer, row []any) string {
-		what := p.Text(row[2])
-		for _, code := range row[5:] {
-			what += " [" + p.Text(code) + "]"
-		}
+		what := p.Text(row[2]) + " [" + p.Text(row[5]) + "]"
 		return fmt.Sprintf("%s: %s: %s\n    evidence: %s\n    next:     %s",
 			p.Text(row[0]), p.Text(row[1]), what, p.Text(row[3]), p.Text(row[4]))
 	})
@@ -56,7 +50,7 @@ func ShowFindings(c *cli.Run, now *ops.Cluster, findings []ops.Finding) error {
 		if c.Session.Printer.People() {
 			f.Evidence, f.Next = explainEvidence(f.Evidence), commentOutProse(f.Next, cli.Name)
 		}
-		c.Row([]any{f.Severity.String(), f.Subject, f.What, f.Evidence, f.Next, f.Code}[:len(columns)]...)
+		c.Row(f.Severity.String(), f.Subject, f.What, f.Evidence, f.Next, f.Code)
 	}
 	if counts[ops.Critical] > 0 {
 		c.Exit = cli.ExitFailed

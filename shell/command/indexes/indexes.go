@@ -198,13 +198,8 @@ func runVerify(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return c.BlameModel(ctx, cli.ModelRecords, err)
 	}
-	if c.MayAddColumns() {
-		c.Columns("indexed", "missing", "unused", "stale")
-		c.Row(r.Indexed, r.Missing, r.Unused, r.Stale)
-	} else {
-		c.Columns("indexed", "missing", "unused")
-		c.Row(r.Indexed, r.Missing, r.Unused)
-	}
+	c.Columns("indexed", "missing", "unused", "stale")
+	c.Row(r.Indexed, r.Missing, r.Unused, r.Stale)
 	switch {
 	case r.Missing > 0:
 		return incomplete(c, r)

@@ -138,21 +138,14 @@ func runCtxList(_ context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	columns := []string{"context", "used", "meta", "table", "timeout", "output", "cert"}
-	if c.MayAddColumns() {
-		columns = append(columns, "cluster_id")
-	}
-	c.Columns(columns...)
+	c.Columns("context", "used", "meta", "table", "timeout", "output", "cert", "cluster_id")
 	for _, p := range all {
 		var pin any
 		if p.ClusterID != 0 {
 			pin = strconv.FormatInt(p.ClusterID, 10) // a string, because JSON tools would round the number
 		}
-		row := []any{
-			p.Name, p.Name == used, p.Metas, cli.OrNil(p.Table), cli.OrNil(p.Timeout), cli.OrNil(p.Output),
-			cli.OrNil(p.Cert), pin,
-		}
-		c.Row(row[:len(columns)]...)
+		c.Row(p.Name, p.Name == used, p.Metas, cli.OrNil(p.Table), cli.OrNil(p.Timeout), cli.OrNil(p.Output),
+			cli.OrNil(p.Cert), pin)
 	}
 	return c.Done(render.Summary{Local: true})
 }

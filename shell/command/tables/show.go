@@ -43,15 +43,13 @@ func showTable(ctx context.Context, c *cli.Run, a *admin.Admin, name string) err
 	p.Add("envs", len(t.Envs))
 	p.Add("created", cli.OptionalTime(t.Created))
 	p.Add("model", t.Model())
-	if c.MayAddColumns() || c.Session.Printer.People() {
-		shards, size := shardsOf(ctx, c, a, t)
-		p.Add("shards", shards)
-		p.Add("size_bytes", size)
-		p.Add("settings", settingsOf(t))
-		p.Add("indexes", indexesOf(t))
-		p.Add("groups", groupsOf(ctx, c, a, t))
-		p.Add("last_backup", lastBackupOf(ctx, c, a, t))
-	}
+	shards, size := shardsOf(ctx, c, a, t)
+	p.Add("shards", shards)
+	p.Add("size_bytes", size)
+	p.Add("settings", settingsOf(t))
+	p.Add("indexes", indexesOf(t))
+	p.Add("groups", groupsOf(ctx, c, a, t))
+	p.Add("last_backup", lastBackupOf(ctx, c, a, t))
 	defer mentionTroubles(ctx, c, a, t)
 	return p.Done()
 }

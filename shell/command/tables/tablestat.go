@@ -67,19 +67,13 @@ func runTableStat(ctx context.Context, c *cli.Run) error {
 
 func tableStats(c *cli.Run, before, now *ops.Cluster) error {
 	rates, sizes := ops.EntryRates(before, now), ops.Sizes(now.Nodes)
-	columns := []string{"table", "shards", "led", "writes", "hottest", "bytes", "all_replicas_bytes", "lag"}
-	if c.MayAddColumns() {
-		columns = append(columns, "feed_bytes", "index_bytes")
-	}
-	c.Columns(columns...)
+	c.Columns("table", "shards", "led", "writes", "hottest", "bytes", "all_replicas_bytes", "lag", "feed_bytes",
+		"index_bytes")
 	for _, t := range now.Tables {
 		sum, hottest := sizes[t.ID].Total(), hottestOf(rates[t.ID])
 		parts := sizes[t.ID].Parts()
-		row := []any{
-			t.Name, len(sizes[t.ID]), sum.Led, render.Rate(rates[t.ID].Sum()), hottest,
-			render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Lag, render.Size(parts.Feed), render.Size(parts.AllIndexes()),
-		}
-		c.Row(row[:len(columns)]...)
+		c.Row(t.Name, len(sizes[t.ID]), sum.Led, render.Rate(rates[t.ID].Sum()), hottest, render.Size(sum.Bytes),
+			render.Size(sum.AllBytes), sum.Lag, render.Size(parts.Feed), render.Size(parts.AllIndexes()))
 	}
 	return c.Done(render.Summary{Text: "writes are log entries per second; concurrent writes are batched into one entry"})
 }
