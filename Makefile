@@ -309,7 +309,7 @@ test-migration: setup ## build commit 849759f, and migrate its clusters as docs/
 	  scripts/test.sh program migration ./test/released -run TestMigration -released.former="$$former"
 
 # The release from which `make test-upgrade` starts.
-LAST_RELEASE ?= 7b290270
+LAST_RELEASE ?= e34aa2d7
 
 .PHONY: test-upgrade
 test-upgrade: setup ## upgrade a cluster from LAST_RELEASE under load, roll servers back, and finalize

@@ -46,9 +46,7 @@ func startOnebox(t *testing.T) string {
 func TestPythonExamplesOfTheLastRelease(t *testing.T) {
 	tier.Deep(t)
 	tier.NeverRace(t, "drives other processes")
-	for _, page := range []string{
-		"README.md", "clients/python/README.md", "docs/guides/python.md", "docs/reference/python.md",
-	} {
+	for _, page := range []string{"clients/python/README.md", "docs/guides/python.md", "docs/reference/python.md"} {
 		t.Run(page, func(t *testing.T) {
 			server, programs := startOnebox(t), 0
 			for _, block := range pythonBlock.FindAllStringSubmatch(released.Page(t, page), -1) {

@@ -16,25 +16,7 @@ type breakingChange struct {
 }
 
 // breakingChanges is emptied after each release.
-var breakingChanges = []breakingChange{
-	{
-		old: "table stat", step: "Read the totals from `table stat` without a table",
-		members: []string{
-			"rows[].partition", "rows[].partitions",
-			"rows[].table", "rows[].shards", "rows[].led", "rows[].all_replicas_bytes", "rows[].hottest",
-		},
-	},
-	{old: "file:/etc/shells", replacement: "- < /etc/shells", step: "Use `- < PATH`"},
-	{old: "envs del owner default_ttl", replacement: "envs del default_ttl --table cases", step: envsDelStep},
-	{old: "envs del old_note default_ttl", replacement: "envs del default_ttl --table cases", step: envsDelStep},
-	{
-		old:         "arion grant wrapper reader && arion revoke wrapper reader --table wrapped",
-		replacement: "arion grant wrapper reader && arion revoke wrapper reader",
-		step:        "Omit `--table` to revoke a grant on all tables",
-	},
-}
-
-const envsDelStep = "Put `--table TABLE` after `envs del`"
+var breakingChanges []breakingChange
 
 // upgraded returns a command or a page after the upgrade steps.
 func upgraded(text string) string {

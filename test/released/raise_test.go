@@ -14,7 +14,7 @@ import (
 )
 
 // fixtureBelowMinimum was written at the level below release.Minimum, at which the last release still runs.
-const fixtureBelowMinimum = "testdata/f6495787/stopped.tar.gz"
+const fixtureBelowMinimum = "testdata/5ae2acb3/stopped.tar.gz"
 
 func TestEveryFixtureOpensWithANodeMissing(t *testing.T) {
 	tier.Deep(t)
@@ -110,4 +110,26 @@ func TestRollingUpgradeKeepsDuplicatingWithTheLastRelease(t *testing.T) {
 	old.shell("use received; set followed k v 3600")
 	arrives(received, "followed")
 	require.Equal(t, release.Minimum-1, old.level())
+}
+
+func TestRollingUpgradeOfClientsBeforeTheirServers(t *testing.T) {
+	needLastRelease(t)
+	s, _ := startBelowMinimum(t)
+	s.shell("create events -p 2")
+	ctx, events := t.Context(), s.connect().Table("events")
+	for _, at := range []string{"2031-03-02T11:00:00+02:00", "2031-03-02T06:30:00-05:00"} {
+		require.NoError(t, events.Set(ctx, []byte("h"), []byte(at), fmt.Appendf(nil, `{"at":%q}`, at)))
+	}
+	late := client.Query{Scan: true, Where: `at >= "2031-03-02T10:00:00Z"`}
+	page, err := events.Query(ctx, late)
+	require.NoError(t, err)
+	require.Len(t, page.Records, 1)
+	require.Equal(t, "2031-03-02T06:30:00-05:00", string(page.Records[0].SortKey))
+
+	result, err := events.DeleteWhere(ctx, late, client.BulkOptions{})
+	require.ErrorContains(t, err, "cluster finalize")
+	require.Zero(t, result.Changed)
+	result, err = events.DeleteWhere(ctx, client.Query{Scan: true, Where: "exists(at)"}, client.BulkOptions{})
+	require.NoError(t, err, "a rejected batch is repeated as single writes")
+	require.EqualValues(t, 2, result.Changed)
 }

@@ -93,7 +93,6 @@ func TestRollingUpgrade(t *testing.T) {
 		_, err := c.Table("orders").UpdateWhere(t.Context(), all, client.Update{Set: "total *= 2"}, client.BulkOptions{})
 		return err
 	}
-	require.ErrorContains(t, double(), "cluster finalize")
 	shell("cluster finalize")
 	load.awaitProgress("after cluster finalize")
 	cluster.Eventually(t, patience, "a computed update", double)

@@ -20,11 +20,11 @@ printf 'hash_key,value\na,1\nb,2\n' >resumed.csv
 echo '{"format":3,"file":"resumed.csv","table":"cases","scope":"import resumed.csv","records":1,"written":1}' >progress
 arion --table cases import resumed.csv --resume progress && arion --table cases get a '' | grep newer
 
-# The words of envs del are settings of the table in use.
+# envs del changes only the table that it names.
 arion table create owner -e default_ttl=60
-arion --table cases envs del owner default_ttl && arion --table owner envs get | grep default_ttl
-arion shell -e 'use cases; envs del owner default_ttl' && arion --table owner envs get | grep default_ttl
-arion --table cases envs del old_note default_ttl
+arion --table cases envs del default_ttl --table cases && arion --table owner envs get | grep default_ttl
+arion shell -e 'use cases; envs del default_ttl --table cases' && arion --table owner envs get | grep default_ttl
+arion --table cases envs del default_ttl --table cases
 
 # One Idempotency-Key serves two records.
 for part in state total; do curl -fsS -X PUT -H 'Idempotency-Key: order-7' -d 1 $REPLICA/api/v1/tables/cases/records/o7/$part || exit; done
@@ -52,7 +52,7 @@ arion table create sorted --model ordered && arion --table sorted set /a 1 --ide
 arion cluster level --like .
 arion grant wrapper reader --table wrapped && arion can wrapper read wrapped
 arion revoke wrapper reader --table wrapped && ! arion can wrapper read wrapped
-arion grant wrapper reader && arion revoke wrapper reader --table wrapped && ! arion can wrapper read wrapped
+arion grant wrapper reader && arion revoke wrapper reader && ! arion can wrapper read wrapped
 
 # A table from the environment gives way to a named one.
 arion table create named -e default_ttl=60
