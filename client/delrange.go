@@ -7,7 +7,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/internal/halving"
+	"github.com/arionkv/arion/internal/subbatch"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 )
@@ -137,7 +137,7 @@ func (d *rangeDelete) clear(ctx context.Context, n int64) (int64, error) {
 // paged alternates between reading a page of keys and deleting them.
 func (d *rangeDelete) paged(ctx context.Context) (n int64, err error) {
 	err = d.eachPage(ctx, deletedAtOnce, func(rows []Row) error {
-		removed, err := halving.Write(rows, ErrTooLarge, func(some []Row) error { return d.remove(ctx, some) })
+		removed, err := subbatch.Write(rows, ErrTooLarge, func(some []Row) error { return d.remove(ctx, some) })
 		n += int64(removed)
 		return err
 	})

@@ -88,7 +88,7 @@ var rules = []rule{
 		in: []string{"client/admin"}, except: []string{"client/admin/verify"}, forbids: []string{ours},
 		allows: []string{
 			"auth/acl", "auth/secrets", "backup/plan", "client", "idl", "kv", "ops",
-			"internal/duration", "internal/halving", "internal/mux", "internal/patience", "internal/plural", "internal/toolapi",
+			"internal/duration", "internal/subbatch", "internal/mux", "internal/patience", "internal/plural", "internal/toolapi",
 			"internal/wait",
 		},
 		instead: "client/admin may use what client does, and the plain data of reports and backups",
@@ -97,7 +97,7 @@ var rules = []rule{
 		allows: []string{
 			"auth/acl", "auth/cert", "auth/secrets", "client", "idl", "kv",
 			"internal/env/fsys", "internal/toolapi",
-			"internal/cursor", "internal/halving", "internal/mux", "internal/retry", "internal/socket", "internal/wait",
+			"internal/cursor", "internal/subbatch", "internal/mux", "internal/retry", "internal/socket", "internal/wait",
 			"internal/standby",
 		},
 		instead: "client may use only the packages of this rule, so that users can import it without the servers",
@@ -105,7 +105,7 @@ var rules = []rule{
 		in: []string{"shell"}, forbids: []string{ours},
 		allows: []string{
 			"auth", "shell", "client", "config", "idl", "kv", "ops", "internal/duration", "internal/toolapi",
-			"internal/durable", "internal/halving", "internal/patience", "internal/plural", "internal/textfile",
+			"internal/durable", "internal/subbatch", "internal/patience", "internal/plural", "internal/textfile",
 			"internal/extsort", "internal/panics",
 		},
 		instead: "shell speaks to servers through client only",

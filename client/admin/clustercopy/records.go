@@ -13,7 +13,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/internal/halving"
+	"github.com/arionkv/arion/internal/subbatch"
 )
 
 const (
@@ -117,7 +117,7 @@ func write(ctx context.Context, to *client.Table, rows []client.Row) error {
 		for ; n < len(rows) && size+rowBytes(rows[n]) <= writeBytes; n++ {
 			size += rowBytes(rows[n])
 		}
-		_, err := halving.Write(rows[:n], client.ErrTooLarge, func(some []client.Row) error {
+		_, err := subbatch.Write(rows[:n], client.ErrTooLarge, func(some []client.Row) error {
 			errs, err := to.SetRows(ctx, some)
 			return cmp.Or(cmp.Or(errs...), err)
 		})

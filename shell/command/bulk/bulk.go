@@ -16,8 +16,8 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/internal/halving"
 	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/internal/subbatch"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/shell/cli"
@@ -220,7 +220,7 @@ func copyPage(ctx context.Context, c *cli.Run, t *client.Table, rows []client.Ro
 	if c.FlagOn("no_overwrite") {
 		return setMissing(ctx, t, rows)
 	}
-	_, err = halving.Write(rows, client.ErrTooLarge, func(some []client.Row) error {
+	_, err = subbatch.Write(rows, client.ErrTooLarge, func(some []client.Row) error {
 		return c.Brief(ctx, func(ctx context.Context) error { return cli.FirstOf(t.SetRows(ctx, some)) })
 	})
 	return 0, err

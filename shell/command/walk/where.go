@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/internal/halving"
+	"github.com/arionkv/arion/internal/subbatch"
 	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cli"
@@ -57,7 +57,7 @@ func (s *Selection) Delete(ctx context.Context, c *cli.Run, t *client.Table, row
 		keys[i] = client.Key{HashKey: row.HashKey, SortKey: row.SortKey}
 	}
 	if len(s.Checks) == 0 {
-		_, err := halving.Write(keys, client.ErrTooLarge, func(some []client.Key) error {
+		_, err := subbatch.Write(keys, client.ErrTooLarge, func(some []client.Key) error {
 			return c.Brief(ctx, func(ctx context.Context) error { return cli.FirstOf(t.BatchDel(ctx, some)) })
 		})
 		return 0, err

@@ -1,4 +1,4 @@
-package halving
+package subbatch
 
 import (
 	"errors"

@@ -1,6 +1,6 @@
-// Package halving splits a write that a server has rejected as too large. The sender cannot compute the size
+// Package subbatch splits a write that a server has rejected as too large. The sender cannot compute the size
 // in advance, because it depends on the index entries of the stored records.
-package halving
+package subbatch
 
 import "errors"
 
