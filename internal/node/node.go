@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/internal/discovery"
 	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/gossip"
 	"github.com/arionkv/arion/internal/identity"
@@ -25,7 +26,6 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/internal/tasks"
 	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/internal/whereabouts"
 )
 
 // Deps are what a server gets from its process.
@@ -146,7 +146,7 @@ func (n *Node) OpenGossip(self *arion.NodeEndpoint, onMember func(gossip.Member)
 // Metas returns the addresses at which the meta servers may be: those that the server with these
 // settings has stored in its directory, and the configured ones.
 func Metas(cfg *config.Config) []string {
-	return whereabouts.Open(cfg.Node.Dir, cfg.Meta.Servers).Addresses()
+	return discovery.Open(cfg.Node.Dir, cfg.Meta.Servers).Addresses()
 }
 
 // learntSeeds returns a function that finds the gossip addresses of the meta servers that Metas finds.

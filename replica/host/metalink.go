@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/clock"
-	"github.com/arionkv/arion/internal/whereabouts"
+	"github.com/arionkv/arion/internal/discovery"
 )
 
 // syncTimeout bounds one SYNC with one meta server. A stalled meta server must
@@ -34,7 +34,7 @@ type caller interface {
 // goroutine, but for metas, failing and hearsay.
 type metaLink struct {
 	pool   caller
-	metas  *whereabouts.List
+	metas  *discovery.List
 	leader string // last one that answered as leader, "" = unknown
 	clock  *clock.Clock
 	links  func() []*arion.PeerLink // may be nil
@@ -48,7 +48,7 @@ type metaLink struct {
 }
 
 func newMetaLink(o Options) metaLink {
-	return metaLink{pool: o.Pool, metas: whereabouts.Open(o.Dir, o.Metas), clock: o.Clock, links: o.Links}
+	return metaLink{pool: o.Pool, metas: discovery.Open(o.Dir, o.Metas), clock: o.Clock, links: o.Links}
 }
 
 // sync asks the known leader first, then every other known server, following one

@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/clock"
-	"github.com/arionkv/arion/internal/whereabouts"
+	"github.com/arionkv/arion/internal/discovery"
 )
 
 // metas answers SYNC by address and remembers who was asked.
@@ -71,7 +71,7 @@ func TestSyncFindsTheLeader(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := &metas{answers: tc.answers}
-			l := metaLink{pool: m, metas: whereabouts.Open(t.TempDir(), []string{"a", "b", "c"}), leader: tc.known, clock: clock.New(clock.Options{})}
+			l := metaLink{pool: m, metas: discovery.Open(t.TempDir(), []string{"a", "b", "c"}), leader: tc.known, clock: clock.New(clock.Options{})}
 			_, err := l.sync(context.Background(), arion.NewSyncRequest())
 			require.Equal(t, tc.leader == "", err != nil, "%v", err)
 			require.Equal(t, tc.asked, m.asked)
@@ -90,7 +90,7 @@ func TestSyncLeavesOutWhatTheMetasHave(t *testing.T) {
 		}
 		return lost
 	}}
-	l := metaLink{pool: m, metas: whereabouts.Open(t.TempDir(), []string{"a"}), clock: clock.New(clock.Options{})}
+	l := metaLink{pool: m, metas: discovery.Open(t.TempDir(), []string{"a"}), clock: clock.New(clock.Options{})}
 	var held []arion.ReplicaReport
 	for group := range int64(10) {
 		held = append(held, arion.ReplicaReport{Group: group, State: arion.ReplicaState_SERVING})
@@ -139,7 +139,7 @@ func (s *stalled) Call(ctx context.Context, addr, name string, arg, result frame
 func TestStalledMetaServerCostsOneTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &stalled{metas{answers: map[string]func(*arion.SyncResponse) error{"b": leads}}}
-		l := metaLink{pool: m, metas: whereabouts.Open(t.TempDir(), []string{"a", "b"}), clock: clock.New(clock.Options{})}
+		l := metaLink{pool: m, metas: discovery.Open(t.TempDir(), []string{"a", "b"}), clock: clock.New(clock.Options{})}
 		closing, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
 		_, err := l.sync(closing, arion.NewSyncRequest())
@@ -160,7 +160,7 @@ func TestExpulsionIsHeardAmongOtherFailures(t *testing.T) {
 		r.Err, r.Hint, r.Expelled = base.ErrorCodeOf(code.InconsistentState), "runs elsewhere", true
 		return nil
 	}}}
-	l := metaLink{pool: m, metas: whereabouts.Open(t.TempDir(), []string{"a", "b", "c"}), clock: clock.New(clock.Options{})}
+	l := metaLink{pool: m, metas: discovery.Open(t.TempDir(), []string{"a", "b", "c"}), clock: clock.New(clock.Options{})}
 	_, err := l.sync(t.Context(), arion.NewSyncRequest())
 	refused, _ := errors.AsType[*refusal](err)
 	require.Equal(t, &refusal{"meta server b: runs elsewhere", true}, refused)

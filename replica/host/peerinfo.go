@@ -9,8 +9,8 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/discovery"
 	"github.com/arionkv/arion/internal/wait"
-	"github.com/arionkv/arion/internal/whereabouts"
 )
 
 // A node that cannot reach any meta server asks other replica servers for two things. The first is the
@@ -79,9 +79,9 @@ func (h *Host) Invited(clusterID int64, metas []string) {
 // stored no id, and belongs to the cluster whose meta servers have last answered it.
 func (h *Host) ClusterID() int64 { return h.cluster.Load() }
 
-// Whereabouts returns the addresses of the meta servers, and the current names of the tables with the given IDs.
-// Tables that this node does not know are omitted.
-func (h *Host) Whereabouts(tables []int32) *arion.MetasResponse {
+// DiscoveryReply returns the addresses of the meta servers, and the current names of the tables with the given
+// IDs. Tables that this node does not know are omitted.
+func (h *Host) DiscoveryReply(tables []int32) *arion.MetasResponse {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r := &arion.MetasResponse{ClusterID: h.ClusterID(), Metas: h.link.metas.Members(), Servers: h.link.hearsay.peers}
@@ -104,7 +104,7 @@ func (h *Host) keepInTouch() {
 
 // askPeers queries a few other replica servers if the node has lost contact with the meta servers. It does
 // nothing if the node has never received a member list under its current meta.servers setting; see
-// whereabouts.Open.
+// discovery.Open.
 func (h *Host) askPeers() {
 	h.mu.Lock()
 	peers, q := h.link.hearsay.peers, &arion.MetasRequest{Tables: slices.Collect(maps.Keys(h.tables))}
@@ -116,7 +116,7 @@ func (h *Host) askPeers() {
 	ctx, cancel := context.WithTimeout(h.ctx, syncInterval)
 	defer cancel()
 	var calls sync.WaitGroup
-	for _, addr := range whereabouts.Some(peers, peersAsked) {
+	for _, addr := range discovery.Some(peers, peersAsked) {
 		calls.Go(func() {
 			if r := arion.NewMetasResponse(); h.o.Pool.Call(ctx, addr, frame.RPCArionMetas, q, r) == nil {
 				h.hear(r)

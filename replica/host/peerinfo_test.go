@@ -17,7 +17,7 @@ import (
 type peer struct{ *Host }
 
 func (p peer) Call(_ context.Context, _, _ string, arg, result frame.Message) error {
-	*result.(*arion.MetasResponse) = *p.Whereabouts(arg.(*arion.MetasRequest).Tables)
+	*result.(*arion.MetasResponse) = *p.DiscoveryReply(arg.(*arion.MetasRequest).Tables)
 	return nil
 }
 

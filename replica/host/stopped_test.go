@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/internal/whereabouts"
+	"github.com/arionkv/arion/internal/discovery"
 )
 
 // namedMetas are meta servers that behave as their addresses say.
@@ -46,7 +46,7 @@ func TestStopWaitsOnlyForASilentMetaServerThatMayLead(t *testing.T) {
 		{metas: []string{"silent", "follower"}, takes: stopReportTimeout},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			l := metaLink{pool: namedMetas{}, metas: whereabouts.Open(t.TempDir(), tc.metas)}
+			l := metaLink{pool: namedMetas{}, metas: discovery.Open(t.TempDir(), tc.metas)}
 			began := time.Now()
 			err := l.reportStop(arion.NewSyncRequest())
 			require.Equal(t, tc.confirmed, err == nil, "%v: %v", tc.metas, err)

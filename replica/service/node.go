@@ -13,10 +13,10 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/discovery"
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/remotecmd"
 	"github.com/arionkv/arion/internal/rpc"
-	"github.com/arionkv/arion/internal/whereabouts"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -28,7 +28,7 @@ func (s *Service) Register(m *rpc.Mux) {
 	m.Handle(frame.RPCArionPoke, rpc.Decoding(arion.NewPokeRequest, s.poke))
 	m.Handle(frame.RPCArionStatus, rpc.Decoding(arion.NewStatusRequest, s.status))
 	m.Handle(frame.RPCArionMetas, func(req *rpc.Request) {
-		whereabouts.Serve(req, s.o.Guard, s.o.Host.ClusterID, s.o.Host.Whereabouts)
+		discovery.Serve(req, s.o.Guard, s.o.Host.ClusterID, s.o.Host.DiscoveryReply)
 	})
 	m.Handle(frame.RPCArionHoldings, s.holdings)
 	m.Handle(frame.RPCArionChangeMember, rpc.Decoding(arion.NewChangeMemberRequest, s.changeMember))

@@ -34,7 +34,8 @@ var planted = []mutant{
 		{"client/admin/switch.go", "\tif err == nil {\n\t\terr = h.proveEqual(", "\tif err == nil && !MUTANT {\n\t\terr = h.proveEqual("},
 	}},
 	{"servers-learn-no-metas", []edit{
-		{"internal/whereabouts/list.go", "(all []string) {\n", "(all []string) {\n\tif MUTANT {\n\t\treturn slices.Clone(l.configured)\n\t}\n"},
+		{"internal/discovery/list.go", "(all []string) {\n",
+			"(all []string) {\n\tif MUTANT {\n\t\treturn slices.Clone(l.configured)\n\t}\n"},
 	}},
 	{"clients-learn-no-metas", []edit{
 		{"client/internal/route/members.go", "\tif len(members) == 0 {\n", "\tif MUTANT || len(members) == 0 {\n"},

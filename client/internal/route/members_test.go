@@ -11,18 +11,19 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-func whereabouts(cluster int64, metas []string, servers ...string) *arion.MetasResponse {
+func metasResponse(cluster int64, metas []string, servers ...string) *arion.MetasResponse {
 	return &arion.MetasResponse{Err: base.ErrorCodeOf(code.OK), ClusterID: cluster, Metas: metas, Servers: servers}
 }
 
 func TestReplacedMetaServersAreFoundThroughAReplicaServer(t *testing.T) {
-	next, foreign := startMeta(t, always(code.OK, whereabouts(1, nil))), startMeta(t, always(code.OK, whereabouts(2, nil)))
-	replica := startMeta(t, always(code.OK, whereabouts(1, []string{next.addr, foreign.addr})))
+	next := startMeta(t, always(code.OK, metasResponse(1, nil)))
+	foreign := startMeta(t, always(code.OK, metasResponse(2, nil)))
+	replica := startMeta(t, always(code.OK, metasResponse(1, []string{next.addr, foreign.addr})))
 	given := startMeta(t, func(n int) (code.Code, frame.Message) {
 		if n > 1 {
 			return hangUp, nil
 		}
-		return code.OK, whereabouts(1, nil, replica.addr)
+		return code.OK, metasResponse(1, nil, replica.addr)
 	})
 	m := NewMetas(newPool(t), []string{given.addr})
 	require.Nil(t, m.Learn(bounded(t)))

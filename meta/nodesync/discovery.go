@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/discovery"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/internal/wait"
-	"github.com/arionkv/arion/internal/whereabouts"
 	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/meta/peer"
 )
@@ -20,7 +20,7 @@ const inviteEvery = 2 * time.Second
 // serveMetaAddresses serves RPC_ARION_METAS from the local catalog, so that it works without a leader.
 func (s *Server) serveMetaAddresses(req *rpc.Request) {
 	cluster := func() int64 { return s.Group.State().Settings.ClusterID }
-	whereabouts.Serve(req, s.Guard, cluster, func([]int32) *arion.MetasResponse {
+	discovery.Serve(req, s.Guard, cluster, func([]int32) *arion.MetasResponse {
 		if s.Group.Removed() { // its catalog is no longer updated
 			return &arion.MetasResponse{}
 		}

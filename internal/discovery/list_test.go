@@ -1,4 +1,4 @@
-package whereabouts
+package discovery
 
 import (
 	"os"

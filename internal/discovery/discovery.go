@@ -1,7 +1,7 @@
-// Package whereabouts lets clients and servers discover the current meta servers after the configured ones
+// Package discovery lets clients and servers discover the current meta servers after the configured ones
 // have been replaced. It serves RPC_ARION_METAS on both kinds of server, and stores the list in a node's
 // directory.
-package whereabouts
+package discovery
 
 import (
 	"math/rand/v2"
