@@ -7,7 +7,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/internal/machine"
-	"github.com/arionkv/arion/internal/standby"
+	"github.com/arionkv/arion/internal/spareproc"
 	"github.com/arionkv/arion/internal/sysmon"
 )
 
@@ -28,7 +28,7 @@ func addProcs(throttled bool) {
 	case !throttled:
 		runtime.GOMAXPROCS(procsPerCore * runtime.GOMAXPROCS(0))
 		if machine.Processors() == 1 {
-			standby.Enable()
+			spareproc.Enable()
 		}
 	case runtime.GOMAXPROCS(0) > machine.Processors(): // the quota is a parent cgroup's, which Go does not read
 		runtime.GOMAXPROCS(machine.Processors())

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/arionkv/arion/internal/standby"
+	"github.com/arionkv/arion/internal/spareproc"
 )
 
 // A goroutine that waits for a socket lets its processor sleep, and waking one takes
@@ -45,7 +45,7 @@ func (all *Spinners) New(nc net.Conn) *Spinner {
 // polled for up to spinFor before the goroutine parks, unless another connection was read in
 // between, the machine has one processor, TLS is in use, or recent polls were in vain.
 func (s *Spinner) Read(b []byte, hope bool) (int, error) {
-	standby.Served()
+	spareproc.Served()
 	alone := s.all.last.Load() == s
 	if !alone {
 		s.all.last.Store(s)

@@ -98,7 +98,7 @@ var rules = []rule{
 			"auth/acl", "auth/cert", "auth/secrets", "client", "idl", "kv",
 			"internal/env/fsys", "internal/toolapi",
 			"internal/cursor", "internal/subbatch", "internal/mux", "internal/retry", "internal/socket", "internal/wait",
-			"internal/standby",
+			"internal/spareproc",
 		},
 		instead: "client may use only the packages of this rule, so that users can import it without the servers",
 	}, {
@@ -208,7 +208,7 @@ var rules = []rule{
 		instead: "take a config section; viper stays inside config.Load",
 	}, {
 		except: []string{
-			"client/embedded", "idl/oxia", "internal/lua", "internal/socket", "internal/standby", "replica/engine/rocks",
+			"client/embedded", "idl/oxia", "internal/lua", "internal/socket", "internal/spareproc", "replica/engine/rocks",
 			"replica/engine/rowcache",
 		},
 		forbids: []string{"unsafe"},

@@ -1,12 +1,12 @@
-// Package standby keeps Go's spare processor out of use while short requests saturate a server that has one CPU.
+// Package spareproc keeps Go's spare processor out of use while short requests saturate a server that has one CPU.
 //
 // A server has two Go processors for each CPU, so that a sync or a long scan does not stop it. If short requests keep
 // both busy, the kernel runs their threads in turns of several milliseconds, and the requests in the queue of the
-// paused thread wait as long. A standby goroutine therefore occupies the spare processor, and sleeps without telling
-// Go's scheduler. It leaves as soon as a sync begins, or the other processor stops finishing requests.
+// paused thread wait as long. A goroutine, the sleeper, therefore occupies the spare processor, and sleeps without
+// notifying Go's scheduler. It leaves as soon as a sync begins, or the other processor stops finishing requests.
 //
 // No gain has been measured with several CPUs.
-package standby
+package spareproc
 
 import (
 	"runtime"
@@ -21,15 +21,15 @@ const (
 	perRequest = 100 * time.Microsecond
 	// yieldEvery is the number of requests after which a thread yields to a sync that may have finished.
 	yieldEvery = 16
-	// nap is how long the standby sleeps before it checks the progress of the other processor.
+	// nap is how long the sleeper sleeps before it checks the progress of the other processor.
 	nap = 2 * time.Millisecond
-	// maxPause limits the pause after the standby has found that the spare processor was needed.
+	// maxPause limits the pause after the sleeper has found that the spare processor was needed.
 	maxPause = time.Second
 )
 
 var current *spare // nil unless enabled
 
-// Enable turns the standby on, if the system supports it. Call it before the server starts, and only if the process has
+// Enable turns the sleeper on, if the system supports it. Call it before the server starts, and only if the process has
 // one CPU and two Go processors.
 func Enable() {
 	if supported {
@@ -62,10 +62,10 @@ type spare struct {
 	checked  atomic.Int64 // the time of the last check of the rate
 	frequent atomic.Bool  // the result of that check
 	syncs    atomic.Int32 // the number of syncs in progress
-	standing atomic.Bool
+	occupied atomic.Bool
 
 	resume atomic.Int64  // the time at which the pause ends
-	pause  time.Duration // accessed only by the standby
+	pause  time.Duration // accessed only by the sleeper
 }
 
 func areFrequent(requests int64, elapsed time.Duration) bool {
@@ -88,7 +88,7 @@ func (s *spare) served() {
 
 func (s *spare) sync(call func() error) error {
 	s.syncs.Add(1)
-	if s.standing.Load() {
+	if s.occupied.Load() {
 		wake(&s.syncs)
 	}
 	err := call()
@@ -98,15 +98,15 @@ func (s *spare) sync(call func() error) error {
 }
 
 func (s *spare) engage() {
-	if s.frequent.Load() && s.syncs.Load() == 0 && s.standing.CompareAndSwap(false, true) {
-		go s.stand()
+	if s.frequent.Load() && s.syncs.Load() == 0 && s.occupied.CompareAndSwap(false, true) {
+		go s.occupy()
 	}
 }
 
-// stand occupies a Go processor until it is needed. The pause before the next attempt doubles each time that requests
+// occupy holds a Go processor until it is needed. The pause before the next attempt doubles each time that requests
 // have stalled, and shrinks while they make progress.
-func (s *spare) stand() {
-	defer s.standing.Store(false)
+func (s *spare) occupy() {
+	defer s.occupied.Store(false)
 	for s.syncs.Load() == 0 {
 		runtime.Gosched() // lets the goroutines and timers of this processor run first
 		before, began := s.requests.Load(), s.now()

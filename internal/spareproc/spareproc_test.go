@@ -1,4 +1,4 @@
-package standby
+package spareproc
 
 import (
 	"io"
@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// simulate runs a test in virtual time, in which only a timeout ends the standby's sleep.
+// simulate runs a test in virtual time, in which only a timeout ends the sleeper's sleep.
 func simulate(t *testing.T, test func(t *testing.T, s *spare)) {
 	synctest.Test(t, func(t *testing.T) {
 		born := time.Now()
@@ -22,30 +22,30 @@ func simulate(t *testing.T, test func(t *testing.T, s *spare)) {
 	})
 }
 
-// serve handles requests at an interval, and returns the share of them during which the standby was present.
+// serve handles requests at an interval, and returns the share of them during which the sleeper was present.
 func serve(s *spare, interval, length time.Duration) float64 {
-	requests, standing := int(length/interval), 0
+	requests, occupied := int(length/interval), 0
 	for range requests {
 		time.Sleep(interval)
 		s.served()
-		if s.standing.Load() {
-			standing++
+		if s.occupied.Load() {
+			occupied++
 		}
 	}
-	return float64(standing) / float64(requests)
+	return float64(occupied) / float64(requests)
 }
 
-func TestStandbyStaysOnlyWhileRequestsAreFrequent(t *testing.T) {
+func TestSleeperStaysOnlyWhileRequestsAreFrequent(t *testing.T) {
 	simulate(t, func(t *testing.T, s *spare) {
 		require.Zero(t, serve(s, 2*perRequest, time.Second))
 		require.Greater(t, serve(s, perRequest/2, time.Second), 0.99)
 		time.Sleep(2 * nap)
 		synctest.Wait()
-		require.False(t, s.standing.Load())
+		require.False(t, s.occupied.Load())
 	})
 }
 
-func TestStandbyIsAbsentDuringASync(t *testing.T) {
+func TestSleeperIsAbsentDuringASync(t *testing.T) {
 	simulate(t, func(t *testing.T, s *spare) {
 		serve(s, perRequest/2, time.Second)
 		require.Equal(t, io.EOF, s.sync(func() error {
@@ -53,18 +53,18 @@ func TestStandbyIsAbsentDuringASync(t *testing.T) {
 			require.Zero(t, serve(s, perRequest/2, time.Second))
 			return io.EOF
 		}))
-		require.True(t, s.standing.Load())
+		require.True(t, s.occupied.Load())
 	})
 }
 
-func TestStandbyPausesWhileLongTasksStallRequests(t *testing.T) {
+func TestSleeperPausesWhileLongTasksStallRequests(t *testing.T) {
 	simulate(t, func(t *testing.T, s *spare) {
-		var standing float64
+		var occupied float64
 		for range 1000 {
-			standing += serve(s, perRequest/2, 2*nap) / 1000
+			occupied += serve(s, perRequest/2, 2*nap) / 1000
 			time.Sleep(5 * nap)
 		}
-		require.Less(t, standing, 0.05)
+		require.Less(t, occupied, 0.05)
 		serve(s, perRequest/2, maxPause)
 		require.Greater(t, serve(s, perRequest/2, time.Second), 0.99)
 	})

@@ -1,4 +1,4 @@
-package standby
+package spareproc
 
 import (
 	"sync/atomic"
