@@ -42,8 +42,8 @@ type detour struct {
 	// recognise its own address among those, and TLS certificates may not be valid for them.
 	followers func(table int32, slot uint16) []string
 
-	via   *lookout // monitors the chosen follower; nil if there is none
-	avoid string   // address of the follower that failed most recently
+	via   *serverMonitor // monitors the chosen follower; nil if there is none
+	avoid string         // address of the follower that failed most recently
 }
 
 // apply redirects the client through a follower. In every entry of the assignment that lists only this server,

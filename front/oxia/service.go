@@ -31,7 +31,7 @@ type service struct {
 
 	sessions *sessions
 	probes   *probes
-	lookouts lookouts
+	lookouts serverMonitors
 	turns    wait.Queues[tableKey] // of the keys that are put through whole shards
 
 	leaving   atomic.Bool // see Server.SendClientsAway

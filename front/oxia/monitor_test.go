@@ -10,9 +10,9 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 )
 
-func TestOneLookoutServesAllWhoJoinIt(t *testing.T) {
+func TestOneMonitorServesAllWhoJoinIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var ls lookouts
+		var ms serverMonitors
 		dies := make(chan struct{})
 		awaitLoss := func(ctx context.Context, _ string) {
 			select {
@@ -20,19 +20,19 @@ func TestOneLookoutServesAllWhoJoinIt(t *testing.T) {
 			case <-ctx.Done():
 			}
 		}
-		first := ls.join("a", awaitLoss)
-		require.Same(t, first, ls.join("a", awaitLoss))
-		ls.leave(first)
+		first := ms.join("a", awaitLoss)
+		require.Same(t, first, ms.join("a", awaitLoss))
+		ms.leave(first)
 		synctest.Wait()
 		require.False(t, wait.IsClosed(first.lost))
 
 		dies <- struct{}{}
 		<-first.lost
-		second := ls.join("a", awaitLoss)
-		ls.leave(first)
-		require.Same(t, second, ls.all["a"], "a server that has come back is watched anew")
-		ls.leave(second)
+		second := ms.join("a", awaitLoss)
+		ms.leave(first)
+		require.Same(t, second, ms.all["a"], "a server that has come back is watched anew")
+		ms.leave(second)
 		<-second.lost
-		require.Empty(t, ls.all)
+		require.Empty(t, ms.all)
 	})
 }
