@@ -83,9 +83,9 @@ type purpose uint8
 
 const (
 	unconditional     purpose = iota
-	alone                     // is never merged into a convoy
+	alone                     // is never merged with other transactions
 	sharedByPipeline          // fails with errLocked instead of waiting for a lock
-	contendedPipeline         // waits for its keys, and may be merged into a convoy
+	contendedPipeline         // waits for its keys, and may be merged with other transactions
 )
 
 // transact is like batch.run, but applies the operations on all of the batch's keys atomically, in one
@@ -110,7 +110,7 @@ func (b *batch) transactOn(units []*unit, p purpose) (resultBytes int, err error
 	var results []kv.PartResult
 	t := &kv.Transaction{Parts: parts, Pipeline: pipelined && !b.outweighsLargeExpiry()}
 	if p == unconditional || p == contendedPipeline {
-		results, err = b.s.front.convoys.transact(b.s, t)
+		results, err = b.s.front.merger.transact(b.s, t)
 	} else {
 		client := b.s.asClient().At(units[0].call.Stage)
 		client.Hasty = pipelined

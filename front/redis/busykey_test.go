@@ -11,11 +11,11 @@ import (
 	"github.com/arionkv/arion/test/gatetest"
 )
 
-// passengers returns the length of the longest queue of transactions.
-func (s *server) passengers() (n int) {
-	s.front.convoys.mu.Lock()
-	defer s.front.convoys.mu.Unlock()
-	for _, q := range s.front.convoys.byName {
+// queuedTxns returns the length of the longest queue of transactions.
+func (s *server) queuedTxns() (n int) {
+	s.front.merger.mu.Lock()
+	defer s.front.merger.mu.Unlock()
+	for _, q := range s.front.merger.byName {
 		n = max(n, len(q.members))
 	}
 	return n
@@ -40,7 +40,7 @@ func TestLargeReadsOfABusyKeyShareItsLock(t *testing.T) {
 		c := s.dial()
 		c.script("MULTI -> +OK\nHINCRBY k hits 1 -> +QUEUED\nHGET k page -> +QUEUED")
 		c.send(encode("EXEC"))
-		s.Await("the transaction has joined the queue", func() bool { return s.passengers() == i+1 })
+		s.Await("the transaction has joined the queue", func() bool { return s.queuedTxns() == i+1 })
 		conns = append(conns, c)
 	}
 	release()

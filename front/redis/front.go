@@ -59,7 +59,7 @@ type Front struct {
 	cursors   cursors
 	scripts   scriptCache
 	queues    jobQueues
-	convoys   convoys
+	merger    txnMerger
 	incidents incidents
 	relay     relay
 	keyspace  cached.Value[keyspace]

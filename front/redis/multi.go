@@ -297,7 +297,7 @@ func readsValues(q *request) bool {
 }
 
 // purposeOfRead chooses how a transaction that reads values handles lock contention. Such a transaction may lock its
-// keys. To reduce contention, it is normally merged with other transactions on the same keys; see the convoys type.
+// keys. To reduce contention, it is normally merged with other transactions on the same keys; see txnMerger.
 // It is not merged if a throttle or a quota has to count it individually.
 func (s *session) purposeOfRead() purpose {
 	if s.limited() {

@@ -192,24 +192,24 @@ func TestTransactionsOnABusyKeyGetTheirOwnReplies(t *testing.T) {
 	}
 	running.Wait()
 	s.dialAs("part").script(fmt.Sprint("GET all -> $", clients*each))
-	s.front.convoys.mu.Lock()
-	defer s.front.convoys.mu.Unlock()
-	require.Empty(t, s.front.convoys.byName)
+	s.front.merger.mu.Lock()
+	defer s.front.merger.mu.Unlock()
+	require.Empty(t, s.front.merger.byName)
 }
 
 func TestTransactionsThatHaveWaitedGoOnTogether(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var all convoys
+		var all txnMerger
 		get := object.AppendOp(nil, object.GetString, 0, 0)
-		begun, end := make(chan *convoy, 8), make(chan struct{})
+		begun, end := make(chan *mergedTxn, 8), make(chan struct{})
 		defer close(end)
-		join := func(class, keys string, timeout time.Duration) *convoyMember {
-			p := &convoyMember{deadline: time.Now().Add(timeout)}
+		join := func(class, keys string, timeout time.Duration) *queuedTxn {
+			p := &queuedTxn{deadline: time.Now().Add(timeout)}
 			for _, key := range strings.Fields(keys) {
 				p.parts = append(p.parts, kv.Part{HashKey: []byte(key), Ops: get})
 			}
-			go all.runInConvoy(class, p, func(c *convoy) ([]kv.PartResult, error) {
+			go all.runMerged(class, p, func(c *mergedTxn) ([]kv.PartResult, error) {
 				begun <- c
 				<-end
 				return nil, errTooMuch
@@ -231,10 +231,10 @@ func TestTransactionsThatHaveWaitedGoOnTogether(t *testing.T) {
 		}
 		next := <-begun
 		require.Equal(t, errContended, late.err)
-		require.Equal(t, []*convoyMember{second, third}, next.members)
+		require.Equal(t, []*queuedTxn{second, third}, next.members)
 		require.Len(t, next.parts, 3)
 		end <- struct{}{}
-		require.Equal(t, []*convoyMember{tooMany}, (<-begun).members)
+		require.Equal(t, []*queuedTxn{tooMany}, (<-begun).members)
 		require.True(t, second.alone && third.alone)
 	})
 }

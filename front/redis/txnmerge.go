@@ -10,26 +10,25 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// convoys batches contended transactions. Transactions on a hot key, such as a shared counter, would
+// txnMerger merges contended transactions. Transactions on a hot key, such as a shared counter, would
 // otherwise take the key's lock one at a time, at a cost of about three writes each. Instead, a transaction
 // waits if it shares a key with one that is in progress on this server. All waiting transactions are then
-// merged and run as a single transaction, called a convoy. If the convoy is rejected, each member is retried
-// on its own.
+// merged and run as a single transaction. If that transaction is rejected, each member is retried on its own.
 //
 // Transactions are merged only if they belong to the same user and have no guards. Read-only transactions are
 // not merged with transactions that write.
-type convoys struct{ queues[*convoyMember] }
+type txnMerger struct{ queues[*queuedTxn] }
 
-// A convoy is a batch of transactions that are merged and committed as one.
-type convoy struct {
+// A mergedTxn consists of several transactions, its members, which are committed as one.
+type mergedTxn struct {
 	parts   []kv.Part
 	places  map[string]int // index in parts of each hash key
 	bytes   int
-	members []*convoyMember
+	members []*queuedTxn
 }
 
-// A convoyMember is one connection's transaction, waiting to run as part of a convoy.
-type convoyMember struct {
+// A queuedTxn is one connection's transaction, waiting to run as part of a mergedTxn.
+type queuedTxn struct {
 	parts    []kv.Part
 	deadline time.Time // latest time at which it may start
 
@@ -40,13 +39,13 @@ type convoyMember struct {
 
 // transact runs a transaction without guards, merging it with other transactions if its keys are contended.
 // It returns the same errors as session.transact.
-func (cs *convoys) transact(s *session, t *kv.Transaction) ([]kv.PartResult, error) {
+func (m *txnMerger) transact(s *session, t *kv.Transaction) ([]kv.PartResult, error) {
 	if !s.hasRightsFor(t.Parts) {
 		return s.transact(t) // a leader rejects it and writes the audit log entry
 	}
-	p := &convoyMember{parts: t.Parts, deadline: s.front.jobDeadline()}
+	p := &queuedTxn{parts: t.Parts, deadline: s.front.jobDeadline()}
 	class := fmt.Sprintf("%s %d %q %t", s.database, s.pinned, s.guard.Name(s.who), t.Writes())
-	cs.runInConvoy(class, p, func(c *convoy) ([]kv.PartResult, error) {
+	m.runMerged(class, p, func(c *mergedTxn) ([]kv.PartResult, error) {
 		return s.transact(&kv.Transaction{Parts: c.parts, Pipeline: t.Pipeline || len(c.members) > 1})
 	})
 	if p.alone {
@@ -55,16 +54,15 @@ func (cs *convoys) transact(s *session, t *kv.Transaction) ([]kv.PartResult, err
 	return p.results, p.err
 }
 
-// runInConvoy queues transaction p and blocks until p has an outcome. If p reaches the front of the queue,
-// runInConvoy merges the waiting transactions into a single transaction, called a convoy, and executes it with
-// the given function.
-func (cs *convoys) runInConvoy(class string, p *convoyMember, run func(*convoy) ([]kv.PartResult, error)) {
-	err := cs.serve(p, queueNames(class, p.parts), func(q *queue[*convoyMember]) int {
+// runMerged queues transaction p and blocks until p has an outcome. If p reaches the front of the queue,
+// runMerged merges the waiting transactions into a single transaction, and executes it with the given function.
+func (m *txnMerger) runMerged(class string, p *queuedTxn, run func(*mergedTxn) ([]kv.PartResult, error)) {
+	err := m.serve(p, queueNames(class, p.parts), func(q *queue[*queuedTxn]) int {
 		if time.Now().After(p.deadline) {
 			p.err = errContended
 			return 1
 		}
-		c := &convoy{places: map[string]int{}}
+		c := &mergedTxn{places: map[string]int{}}
 		for _, next := range q.waiting() {
 			if !c.take(next) {
 				break
@@ -87,9 +85,9 @@ func queueNames(class string, parts []kv.Part) []queueName {
 	return names
 }
 
-// hasRightsFor reports whether the connection is allowed to run parts. This must be checked before joining a
-// convoy, because a convoy runs with its first member's credentials, and different credentials of the same
-// user may have different rights.
+// hasRightsFor reports whether the connection is allowed to run parts. This must be checked before merging,
+// because a mergedTxn runs with its first member's credentials, and different credentials of the same user
+// may have different rights.
 func (s *session) hasRightsFor(parts []kv.Part) bool {
 	t, err := s.selectedTable()
 	return err == nil && !slices.ContainsFunc(parts, func(p kv.Part) bool {
@@ -98,9 +96,9 @@ func (s *session) hasRightsFor(parts []kv.Part) bool {
 	})
 }
 
-// take appends the operations of p to the convoy. It returns false if that would make the convoy too large.
+// take appends the operations of p to c. It returns false if that would make c too large.
 // The first member is always accepted, whatever its size.
-func (c *convoy) take(p *convoyMember) bool {
+func (c *mergedTxn) take(p *queuedTxn) bool {
 	keys, bytes := len(c.parts), c.bytes
 	for _, part := range p.parts {
 		if _, known := c.places[string(part.HashKey)]; !known {
@@ -123,8 +121,8 @@ func (c *convoy) take(p *convoyMember) bool {
 	return true
 }
 
-// distribute splits the convoy's results, or its error, among its members.
-func (c *convoy) distribute(results []kv.PartResult, err error) {
+// distribute splits the results of c, or its error, among its members.
+func (c *mergedTxn) distribute(results []kv.PartResult, err error) {
 	for _, p := range c.members {
 		p.err, p.alone = err, err != nil && !isUnknown(err) && len(c.members) > 1
 		for j := 0; j < len(p.parts) && err == nil; j++ {
