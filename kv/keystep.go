@@ -31,8 +31,8 @@ type KeyStep struct {
 	MaxValue, MaxResults uint32
 	// Alone marks a KeyCommit that makes up the entire transaction, and therefore needs no monitor.
 	Alone bool
-	// Hasty makes the step fail with ErrContended instead of waiting for a locked hash key.
-	Hasty bool
+	// NoWait makes the step fail with ErrContended instead of waiting for a locked hash key.
+	NoWait bool
 	// Holds is true if the attempt has already locked the hash keys. Such a step never waits.
 	Holds bool
 	// Pipeline is copied from the Transaction. If it is set, a part fails with object.TooMuch instead of
@@ -205,13 +205,14 @@ func (s *KeyStep) Size() int {
 
 // AppendTo implements Write.
 //
-//	15 │ action u8 │ alone u8 │ hasty u8 │ holds (1) and lazy (2) u8 │ pipeline (1) and metered (2) u8 │ hold u8 │ home u16 │ id u64 │ deadline u32 │
-//	max value u32 │ max results u32 │ fingerprint u64 │ receipt, block │ verdict, block │ monitors, block │
+//	15 │ action u8 │ alone u8 │ no wait u8 │ holds (1) and lazy (2) u8 │ pipeline (1) and metered (2) u8 │
+//	hold u8 │ home u16 │ id u64 │ deadline u32 │ max value u32 │ max results u32 │ fingerprint u64 │
+//	receipt, block │ verdict, block │ monitors, block │
 //	count u32 │ parts │ a place u16 for each │ count u32 │ locked hash keys, blocks
 func (s *KeyStep) AppendTo(dst []byte) []byte {
 	be := binary.BigEndian
 	dst = append(dst, byte(KindKeyStep), byte(s.Do))
-	dst = appendFlags(appendFlags(appendBool(appendBool(dst, s.Alone), s.Hasty), s.Holds, s.Lazy), s.Pipeline, s.Metered)
+	dst = appendFlags(appendFlags(appendBool(appendBool(dst, s.Alone), s.NoWait), s.Holds, s.Lazy), s.Pipeline, s.Metered)
 	dst = be.AppendUint32(be.AppendUint64(be.AppendUint16(append(dst, s.HoldSec), s.Home), s.ID), s.Deadline)
 	dst = be.AppendUint64(be.AppendUint32(be.AppendUint32(dst, s.MaxValue), s.MaxResults), s.Fingerprint)
 	dst = AppendParts(appendBlock(appendBlock(appendBlock(dst, s.Receipt), s.Verdict), s.Monitors), s.Parts)
@@ -247,7 +248,7 @@ func (d *Decoder) readKeyStep(f *fields, keep bool) (valid bool) {
 // keyStepInto decodes a KeyStep into s, reusing the slices of s.
 func (f *fields) keyStepInto(s *KeyStep) (valid bool) {
 	*s = KeyStep{
-		Do: KeyAction(f.Byte()), Alone: f.flag(), Hasty: f.flag(),
+		Do: KeyAction(f.Byte()), Alone: f.flag(), NoWait: f.flag(),
 		Parts: s.Parts, Places: s.Places[:0], Locked: s.Locked[:0],
 	}
 	s.Holds, s.Lazy = f.flags()

@@ -113,7 +113,7 @@ func (b *batch) transactOn(units []*unit, p purpose) (resultBytes int, err error
 		results, err = b.s.front.merger.transact(b.s, t)
 	} else {
 		client := b.s.asClient().At(units[0].call.Stage)
-		client.Hasty = pipelined
+		client.NoWait = pipelined
 		results, err = b.s.transactAs(client, t)
 	}
 	if err != nil {

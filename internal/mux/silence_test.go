@@ -14,8 +14,8 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
-// callHastily makes calls that give up after timeout, for three seconds at most, and returns their connection.
-func callHastily(t *testing.T, serve func(net.Conn), timeout, pause time.Duration) *Conn {
+// callWithTimeout makes calls that give up after timeout, for three seconds at most, and returns their connection.
+func callWithTimeout(t *testing.T, serve func(net.Conn), timeout, pause time.Duration) *Conn {
 	near, far := net.Pipe()
 	go serve(far)
 	p := testPool(t, func(o *Options) {
@@ -37,7 +37,7 @@ func TestSilenceOutlastsTheCallers(t *testing.T) {
 		for _, pause := range []time.Duration{0, 50 * time.Millisecond, 3 * time.Second} {
 			t.Run(fmt.Sprintf("timeout %v, pause %v", timeout, pause), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					c := callHastily(t, func(nc net.Conn) { _, _ = io.Copy(io.Discard, nc) }, timeout, pause)
+					c := callWithTimeout(t, func(nc net.Conn) { _, _ = io.Copy(io.Discard, nc) }, timeout, pause)
 					require.True(t, c.dead.Load())
 					require.ErrorIs(t, c.err, ErrSilent)
 				})
@@ -48,7 +48,7 @@ func TestSilenceOutlastsTheCallers(t *testing.T) {
 
 func TestServerThatAnswersOnlyPingsIsKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := callHastily(t, func(nc net.Conn) {
+		c := callWithTimeout(t, func(nc net.Conn) {
 			eachRequest(nc, 4096, func(h frame.Header) {
 				if h.Name == frame.RPCArionPing {
 					_, _ = nc.Write(frame.AppendReply(nil, &h, "ERR_OK", nil)) // a failure ends the reading too

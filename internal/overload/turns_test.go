@@ -39,9 +39,9 @@ func TestTurnsRejectOnlyTheTableThatWaits(t *testing.T) {
 	queue.Add(1, 0, Turn, now)
 	now = now.Add(200 * time.Millisecond)
 	queue.Add(2, 0, Turn, now)
-	hasty := Ticket{Deadline: now.Add(250 * time.Millisecond)}
-	require.False(t, queue.Admits(1, hasty, now))
+	urgent := Ticket{Deadline: now.Add(250 * time.Millisecond)}
+	require.False(t, queue.Admits(1, urgent, now))
 	require.True(t, queue.Admits(1, Ticket{}, now))
-	require.True(t, queue.Admits(2, hasty, now))
-	require.True(t, queue.Admits(3, hasty, now))
+	require.True(t, queue.Admits(2, urgent, now))
+	require.True(t, queue.Admits(3, urgent, now))
 }

@@ -271,7 +271,8 @@ func (h *history) withFlags(w kv.Write) kv.Write {
 		if w.Do == kv.KeySettle {
 			w.Verdict = h.verdict()
 		}
-		w.Hasty, w.Holds, w.Pipeline, w.Lazy = h.coin(), h.coin(), h.coin(), h.coin()
+		w.NoWait, w.Holds = h.coin(), h.coin()
+		w.Pipeline, w.Lazy = h.coin(), h.coin()
 		w.Fingerprint, w.Locked = h.Uint64N(2), oneOf(h, nil, [][]byte{[]byte("far")})
 	case *kv.TxnStep:
 		w.Marked = h.coin()

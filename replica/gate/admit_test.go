@@ -69,8 +69,8 @@ func TestSlowQueueRejectsOnlyThoseWhoCannotWait(t *testing.T) {
 		waiting = append(waiting, enter(count("root"), now))
 	}
 	later := now.Add(time.Second)
-	hasty := enter(count("root").but(func(p *probe) { p.Deadline = later.Add(2 * time.Second) }), later)
-	require.Equal(t, overload.ErrOverloaded, hasty.wait(t).err)
+	urgent := enter(count("root").but(func(p *probe) { p.Deadline = later.Add(2 * time.Second) }), later)
+	require.Equal(t, overload.ErrOverloaded, urgent.wait(t).err)
 	waiting = append(waiting, enter(count("root"), later))
 	close(release)
 	for _, p := range waiting {

@@ -197,7 +197,7 @@ func (a *attempt) lockAll(ctx context.Context, shares []*share) (kv.Verdict, err
 		return a.lockAtOnce(ctx, shares)
 	}
 	for _, g := range shares {
-		r, err := a.lock(ctx, g, a.client.Hasty, a.room)
+		r, err := a.lock(ctx, g, a.client.NoWait, a.room)
 		if v, err := a.took(g, r, err); err != nil || v.Status != kv.OK {
 			return v, err
 		}
@@ -290,9 +290,9 @@ func (a *attempt) paidFor(g *share) bool {
 	return true
 }
 
-func (a *attempt) lock(ctx context.Context, g *share, hasty bool, room int) (reply, error) {
+func (a *attempt) lock(ctx context.Context, g *share, noWait bool, room int) (reply, error) {
 	s := a.step(kv.KeyLock, g)
-	s.Hasty, s.MaxResults = hasty, uint32(max(room, 0))
+	s.NoWait, s.MaxResults = noWait, uint32(max(room, 0))
 	if !s.Writes() {
 		s.Locked = a.aWrittenKey()
 	}
@@ -387,7 +387,7 @@ func (a *attempt) settle(ctx context.Context, v kv.Verdict) (kv.Verdict, error) 
 func (a *attempt) commitStep() *kv.KeyStep {
 	s := a.step(kv.KeyCommit, &a.last)
 	s.Alone, s.Receipt, s.Fingerprint = len(a.shares) == 0 && a.plan == nil, a.receipt, a.fingerprint
-	s.Hasty = a.client.Hasty && !s.Alone
+	s.NoWait = a.client.NoWait && !s.Alone
 	for _, g := range a.shares {
 		for i := g.from; i < g.to; i++ {
 			if a.parts[i].Writes() {

@@ -32,8 +32,8 @@ type Client struct {
 	Riders *kv.Riders
 	// OnlyTable, if non-zero, is the ID that Table is required to resolve to; see IsReplaced.
 	OnlyTable int32
-	// Hasty makes a transaction fail with kv.ErrContended instead of queueing for locks.
-	Hasty bool
+	// NoWait makes a transaction fail with kv.ErrContended instead of queueing for locks.
+	NoWait bool
 
 	stage gate.Stage
 }
@@ -218,7 +218,7 @@ type again struct{ cause error }
 
 func (e *again) Error() string { return e.cause.Error() }
 
-// maxConflictsWithoutWait is the number of lock conflicts after which a Hasty client's transaction fails.
+// maxConflictsWithoutWait is the number of lock conflicts after which a NoWait client's transaction fails.
 const maxConflictsWithoutWait = 2
 
 // run makes attempts until one produces a verdict or a final error, or time runs out.
@@ -243,10 +243,10 @@ func (co *coordination) run(ctx context.Context) (v kv.Verdict, err error) {
 		if errors.Is(retry.cause, kv.ErrContended) {
 			co.contended++
 		}
-		hasty := co.client.Hasty
-		co.patient = !hasty
-		pauses := !first || hasty // an immediate hasty retry would conflict with its own locks
-		if (hasty && co.contended >= maxConflictsWithoutWait) || (pauses && !pace.wait(ctx)) ||
+		noWait := co.client.NoWait
+		co.patient = !noWait
+		pauses := !first || noWait // an immediate retry without waiting would conflict with its own locks
+		if (noWait && co.contended >= maxConflictsWithoutWait) || (pauses && !pace.wait(ctx)) ||
 			ctx.Err() != nil || time.Now().After(pace.Until) {
 			err = gaveUp(retry.cause)
 			break

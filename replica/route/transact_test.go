@@ -245,7 +245,10 @@ func TestNoLaterLockOvertakesAWaitingTransaction(t *testing.T) {
 		ended <- err
 	}()
 	b.Await("the free key to be kept for it", func() bool {
-		s := &kv.KeyStep{Do: kv.KeyLock, ID: 2, Deadline: math.MaxUint32, Hasty: true, Parts: []kv.Part{doing(y)}, Places: []uint16{0}}
+		s := &kv.KeyStep{
+			Do: kv.KeyLock, ID: 2, Deadline: math.MaxUint32, NoWait: true,
+			Parts: []kv.Part{doing(y)}, Places: []uint16{0},
+		}
 		err := b.Do(gatetest.WriteCall("", load.Txn, s)).Err
 		b.step(&kv.KeyStep{Do: kv.KeyRollBack, ID: 2, Parts: s.Parts})
 		return errors.Is(err, kv.ErrContended)

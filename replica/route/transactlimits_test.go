@@ -17,7 +17,7 @@ import (
 
 func (b bank) pipeline(parts ...kv.Part) (kv.Verdict, error) {
 	client := b.client()
-	client.Hasty = true
+	client.NoWait = true
 	return b.Router.Transact(b.context(), client, &kv.Transaction{Parts: parts, Pipeline: true})
 }
 

@@ -155,7 +155,7 @@ func takesLocks(op kv.Write) bool {
 
 func mustNotWait(op kv.Write) bool {
 	s, ok := op.(*kv.KeyStep)
-	return ok && (s.Hasty || s.Holds)
+	return ok && (s.NoWait || s.Holds)
 }
 
 func unlocks(op kv.Write) bool {

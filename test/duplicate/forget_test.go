@@ -77,10 +77,10 @@ func TestRefusalsNameTheLimit(t *testing.T) {
 		a.run("dup add sets --to %s", b.MetaList())
 		a.putInSet("sets", "kept", 1)
 		b.awaitSets("sets", "kept")
-		hasty := a.Connect(client.WithRetry(client.RetryPolicy{MaxAttempts: 1})).Table(table)
+		noRetries := a.Connect(client.WithRetry(client.RetryPolicy{MaxAttempts: 1})).Table(table)
 		err := outrunSweeps(func(prefix string) (err error) {
 			for i := 0; i < attemptsPerWriter && err == nil; i++ {
-				err = hasty.Wipe(t.Context(), client.Wipe{Prefix: fmt.Appendf(nil, "%s%04d", prefix, i)})
+				err = noRetries.Wipe(t.Context(), client.Wipe{Prefix: fmt.Appendf(nil, "%s%04d", prefix, i)})
 			}
 			return err
 		})

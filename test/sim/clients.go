@@ -37,8 +37,8 @@ func (p place) door(model string, connection int) door {
 const (
 	// callTimeout bounds a client's call. It is short, so that faults leave outcomes unknown.
 	callTimeout = 2 * time.Second
-	// hastyTimeout is that of one client, which so gets to a new leader while the old one still answers.
-	hastyTimeout = 150 * time.Millisecond
+	// shortTimeout lets one client reach a new leader while the old one still answers.
+	shortTimeout = 150 * time.Millisecond
 	// patientTimeout outlasts an election and the time for which the former leader keeps its entries.
 	patientTimeout = 6 * time.Second
 )
@@ -69,21 +69,21 @@ func (t *table) leave() {
 // that is cut off, so they stay with it for as long as it answers.
 const reader = 1
 
-// hasty is the connection whose clients have the hastyTimeout.
-const hasty = 2
+// shortTimeoutConn is the connection whose clients have the shortTimeout.
+const shortTimeoutConn = 2
 
 func (r *run) startClients(t *table) {
 	t.clients = newCrew(r.ctx)
 	at, ctx := t.place, t.clients.ctx
 	for number := 1; number < connections; number++ {
 		c := &caller{number: number, history: t.history, door: at.door(t.model, number), random: r.newRandom(), seen: content{}}
-		if number == hasty {
-			c.timeout = hastyTimeout
+		if number == shortTimeoutConn {
+			c.timeout = shortTimeout
 		}
 		if plain, ok := c.door.(recordsDoor); ok && !t.archived && number != reader {
 			c.door = transactionDoor{plain, c.random}
 		}
-		if t.model == records && number == hasty {
+		if t.model == records && number == shortTimeoutConn {
 			c.door = queryingDoor{c.door, at.site.clients[number].Table(at.name)}
 		}
 		if t.model == records && number == connections-1 {

@@ -32,7 +32,7 @@ func (t *table) pin(info admin.Table) pinned {
 }
 
 func (p pinned) call(ctx context.Context, addr string, h frame.Header, hashKey string, arg, answer frame.Message) error {
-	ctx, cancel := context.WithTimeout(ctx, hastyTimeout)
+	ctx, cancel := context.WithTimeout(ctx, shortTimeout)
 	defer cancel()
 	h.AppID, h.PartitionHash = p.info.ID, key.Hash([]byte(hashKey), nil)
 	h.PartitionIndex = key.PartitionIndex(h.PartitionHash, int32(p.info.Partitions))

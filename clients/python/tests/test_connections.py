@@ -117,9 +117,9 @@ def test_retries_and_failovers_are_logged(arion_table: Table, proxy: Proxy, capl
 def test_a_call_can_have_its_own_timeout(arion_table: Table, proxy: Proxy) -> None:
     db = proxy.connect()
     t = db.table(arion_table.name)
-    for hasty in t.with_timeout(1e-9), db.with_timeout(1e-9).table(t.name):
+    for expired in t.with_timeout(1e-9), db.with_timeout(1e-9).table(t.name):
         with pytest.raises(arion.Unavailable):
-            hasty.get("h", "n")
+            expired.get("h", "n")
     assert [t.with_timeout(60).incr("h", "n"), t.incr("h", "n")] == [1, 2]
     with pytest.raises(arion.InvalidArgument):
         t.with_timeout(0)
