@@ -12,8 +12,8 @@ import (
 // Terms are the options that Arion's own clients and servers send with an operation.
 type Terms struct {
 	ID WriteID
-	// Riders is only set by servers.
-	Riders Riders
+	// Combined is only set by servers.
+	Combined CombinedRequests
 	// MaxAge, if not 0, allows a stale read. Any replica may serve the read, provided that it has applied all
 	// writes that were acknowledged more than MaxAge ago.
 	MaxAge time.Duration
@@ -22,17 +22,17 @@ type Terms struct {
 
 // NoTerms reports whether t is empty, so that it need not be sent.
 func (t *Terms) NoTerms() bool {
-	return t.ID.IsZero() && t.MaxAge == 0 && len(t.TTLs)+len(t.Riders) == 0
+	return t.ID.IsZero() && t.MaxAge == 0 && len(t.TTLs)+len(t.Combined) == 0
 }
 
 // AppendTerms appends the encoding of t:
 //
-//	has an id u8 │ id │ riders, with their length │ maximum age in ms, varint │ TTLs, varints up to the end
+//	has an id u8 │ id │ combined requests, with their length │ maximum age in ms, varint │ TTLs, varints up to the end
 func AppendTerms(dst []byte, t *Terms) []byte {
 	if dst = appendBool(dst, !t.ID.IsZero()); !t.ID.IsZero() {
 		dst = t.ID.AppendTo(dst)
 	}
-	return append(appendCount(appendText(dst, t.Riders), int(t.MaxAge.Milliseconds())), t.TTLs...)
+	return append(appendCount(appendText(dst, t.Combined), int(t.MaxAge.Milliseconds())), t.TTLs...)
 }
 
 // DecodeTerms decodes the output of AppendTerms. An empty b decodes to empty Terms. The result shares memory
@@ -47,9 +47,9 @@ func DecodeTerms(b []byte) (t Terms, _ error) {
 		t.ID, rest, ok = CutWriteID(f.Unread())
 		f = fieldsOf(rest)
 	}
-	riders := Riders(f.Field())
-	if len(riders) > 0 {
-		t.Riders, ok = riders, ok && riders.Valid()
+	combined := CombinedRequests(f.Field())
+	if len(combined) > 0 {
+		t.Combined, ok = combined, ok && combined.Valid()
 	}
 	t.MaxAge = time.Duration(f.limit()) * time.Millisecond
 	for t.TTLs = f.Unread(); f.Len() > 0 && f.OK(); {

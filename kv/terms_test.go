@@ -10,7 +10,7 @@ import (
 func FuzzTerms(f *testing.F) {
 	for _, terms := range []Terms{
 		{ID: NewIDSource().Next(1<<41, time.Hour), TTLs: TTLs{}.Add(0).Add(3600)}, {ID: NamedID("a", 4), TTLs: TTLs{}},
-		{Riders: Riders{}.Add(WriteID{LifeSec: 1, Owner: 3}, []byte("+OK")), MaxAge: time.Second, TTLs: TTLs{}},
+		{Combined: CombinedRequests{}.Add(WriteID{LifeSec: 1, Owner: 3}, []byte("+OK")), MaxAge: time.Second, TTLs: TTLs{}},
 	} {
 		encoded := AppendTerms(nil, &terms)
 		decoded, err := DecodeTerms(encoded)

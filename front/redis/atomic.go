@@ -39,7 +39,7 @@ func checkKeyCount(keys int) error {
 }
 
 func (s *session) asClient() route.Client {
-	return route.Client{Who: s.who, Peer: s.peer, Table: s.table(), OnlyTable: s.pinned, Riders: &s.riders}
+	return route.Client{Who: s.who, Peer: s.peer, Table: s.table(), OnlyTable: s.pinned, Combined: &s.combined}
 }
 
 // failureOf converts the result of a transaction to an error. It returns nil if the transaction definitely

@@ -21,7 +21,7 @@ import (
 // other scripts on the key.
 //
 // Relaying is only an optimisation: a server that is no longer the leader runs the script like any other server.
-// The script's reply is stored together with the write (see kv.Riders), so the sender can retrieve the reply
+// The script's reply is stored together with the write (see kv.CombinedRequests), so the sender can retrieve the reply
 // even if the leader dies.
 //
 //	request: a RESP array: identity │ client's address │ database │ "true" for RESP3 │ id │ table's id │
@@ -81,7 +81,7 @@ func (r *relay) send(j *job) bool {
 	reply, err := router.AskWhile(ctx, address, runScriptTopic, s.relayQuestion(step, table, id), func() bool { return s.front.shardOf(table, k).Leader == address })
 	if errors.Is(err, kv.ErrTimeout) {
 		var done bool
-		if reply, done, err = router.SettleRider(s.asClient(), table, k, id); err != nil {
+		if reply, done, err = router.SettleCombined(s.asClient(), table, k, id); err != nil {
 			j.err = replyTo(err, s.errorText(err))
 			return true
 		}
@@ -145,15 +145,15 @@ func (f *Front) runRelayed(question []byte) []byte {
 // errWithdrawn means that the server that relayed a script has cancelled it. Nothing was written.
 var errWithdrawn = errors.New("a relayed script was cancelled by its sender")
 
-// ridersOf returns the IDs and replies of the relayed scripts in group that have run, so that they can be
+// combinedRequestsOf returns the IDs and replies of the relayed scripts in group that have run, so that they can be
 // stored with the group's write.
-func ridersOf(group []*waitingJob) (riders kv.Riders) {
+func combinedRequestsOf(group []*waitingJob) (combined kv.CombinedRequests) {
 	for _, j := range group {
 		if !j.s.relayed.IsZero() && !j.s.withdrawn && j.err == nil {
-			riders = riders.Add(j.s.relayed, j.steps[0].reply)
+			combined = combined.Add(j.s.relayed, j.steps[0].reply)
 		}
 	}
-	return riders
+	return combined
 }
 
 // withdraw marks every relayed script in the group as cancelled, so that it is handed back to the server that

@@ -76,8 +76,8 @@ type session struct {
 	// that script must not run here after all.
 	relayed    kv.WriteID
 	withdrawn  bool
-	riders     kv.Riders // replies of the relayed scripts in the group that this session is committing
-	anyReplica bool      // set by READONLY
+	combined   kv.CombinedRequests // replies of the relayed scripts in the group that this session is committing
+	anyReplica bool                // set by READONLY
 	who        *auth.Caller
 	slot       auth.Slot
 	database   string

@@ -58,7 +58,7 @@ func errorReply(err error) string {
 func (s *session) callKey(op load.Op, stage gate.Stage, key, ops []byte) (object.Results, error) {
 	c := &route.Call{Op: op, Stage: stage, Afford: s.batch.onAfford}
 	if op.Write() {
-		c.Write, c.Riders = &kv.Edit{HashKey: key, Ops: ops, Whole: true}, s.riders
+		c.Write, c.Combined = &kv.Edit{HashKey: key, Ops: ops, Whole: true}, s.combined
 	} else {
 		c.Query = &kv.Inspect{Ops: ops, Want: kv.Want{HashKey: key}}
 	}

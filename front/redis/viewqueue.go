@@ -83,16 +83,17 @@ func (q *jobQueues) runGroup(jobs *queue[*waitingJob], head *waitingJob) (done i
 		if err == nil {
 			group, err = q.runInTurn(vs, group)
 		}
-		s.riders = ridersOf(group)
+		s.combined = combinedRequestsOf(group)
 		return vs, err
 	}
-	defer func() { s.riders = nil }()
+	defer func() { s.combined = nil }()
 	err := s.commit(plan)
-	for errors.Is(err, errConflict) || errors.Is(err, errWithdrawn) && len(s.riders) > 0 || len(group) > 1 && (isLimit(err) || errors.Is(err, errKeyTooLarge)) {
+	for errors.Is(err, errConflict) || (errors.Is(err, errWithdrawn) && len(s.combined) > 0) ||
+		(len(group) > 1 && (isLimit(err) || errors.Is(err, errKeyTooLarge))) {
 		switch {
 		case errors.Is(err, errWithdrawn):
 			withdraw(group)
-			most = len(group) // admit no new jobs: a server with a wrong clock could add a rejected rider to every attempt
+			most = len(group) // admit no new jobs: a server with a wrong clock could add a rejected request to every attempt
 			err = s.commit(plan)
 		case !errors.Is(err, errConflict): // the head job alone may fit within the limit
 			most = 1

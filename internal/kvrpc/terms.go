@@ -14,7 +14,7 @@ import (
 // are malformed, TermsOf sends an error reply and returns false.
 func TermsOf(req *rpc.Request) (kv.Terms, bool) {
 	terms, err := kv.DecodeTerms(req.Trailer)
-	if err != nil || terms.ID.Named() || len(terms.Riders) > 0 { // only servers may set these fields
+	if err != nil || terms.ID.Named() || len(terms.Combined) > 0 { // only servers may set these fields
 		req.Fail(code.InvalidParameters)
 		return terms, false
 	}

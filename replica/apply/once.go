@@ -69,14 +69,14 @@ func (o *op) recall(id kv.WriteID, w kv.Write) (out kv.Outcome, answered bool, e
 	return o.findOutcome(id)
 }
 
-// allFree reports whether every write ID in riders is within its valid time window and has no stored outcome.
-// riders lists the client requests on whose behalf the write is made; see kv.Riders. If a sender has abandoned its
-// request, the ID already has a stored outcome, so allFree returns false.
-func (o *op) allFree(riders kv.Riders) (free bool, _ error) {
-	if len(riders) == 0 {
+// allFree reports whether every write ID in combined is within its valid time window and has no stored outcome.
+// combined lists the client requests on whose behalf the write is made; see kv.CombinedRequests. If a sender has
+// abandoned its request, the ID already has a stored outcome, so allFree returns false.
+func (o *op) allFree(combined kv.CombinedRequests) (free bool, _ error) {
+	if len(combined) == 0 {
 		return true, nil
 	}
-	for id := range riders.All() {
+	for id := range combined.All() {
 		if !o.timely(id) {
 			return false, nil
 		}
@@ -90,10 +90,10 @@ func (o *op) allFree(riders kv.Riders) (free bool, _ error) {
 }
 
 // keep stores the outcome of an executed attempt under its write ID, for later retries.
-func (o *op) keep(id kv.WriteID, riders kv.Riders, w kv.Write, out *kv.Outcome) {
-	if len(riders) > 0 && kv.TookEffect(w, out) {
-		for rider, reply := range riders.All() {
-			o.addOutcome(rider, &kv.Outcome{Version: out.Version, Seen: kv.RiderDone, Results: reply})
+func (o *op) keep(id kv.WriteID, combined kv.CombinedRequests, w kv.Write, out *kv.Outcome) {
+	if len(combined) > 0 && kv.TookEffect(w, out) {
+		for request, reply := range combined.All() {
+			o.addOutcome(request, &kv.Outcome{Version: out.Version, Seen: kv.CombinedDone, Results: reply})
 		}
 	}
 	if id.IsZero() {

@@ -145,11 +145,11 @@ func (h *history) withIDs(t *testing.T, encoded []byte) []byte {
 		case h.IntN(9) == 0:
 			id.SentMS = oneOf(h, e.StampMS+kv.MaxIDAheadMS, e.StampMS-kv.MaxIDBehindMS-1, e.StampMS-16_000) + h.Uint64N(2)
 		}
-		var riders kv.Riders
+		var combined kv.CombinedRequests
 		if h.IntN(8) == 0 {
-			riders = riders.Add(kv.WriteID{Sequence: 1000 + h.Uint64N(200), SentMS: e.StampMS, LifeSec: 16}, []byte("reply"))
+			combined = combined.Add(kv.WriteID{Sequence: 1000 + h.Uint64N(200), SentMS: e.StampMS, LifeSec: 16}, []byte("reply"))
 		}
-		b = command.AppendWrite(b, w, &kv.Terms{ID: id, Riders: riders})
+		b = command.AppendWrite(b, w, &kv.Terms{ID: id, Combined: combined})
 	}
 	return b
 }

@@ -14,7 +14,7 @@ import (
 // Postponed, if the entry has used up its memory budget; and Waits, if its hash key is locked, the feed is owed
 // earlier changes of it, or the entry has enough old values or index entries. In the last two cases the
 // leader queues the write again.
-func (o *op) write(encoded []byte, id kv.WriteID, riders kv.Riders) (out kv.Outcome, err error) {
+func (o *op) write(encoded []byte, id kv.WriteID, riders kv.CombinedRequests) (out kv.Outcome, err error) {
 	w, err := o.decoder.Decode(encoded)
 	if err != nil {
 		return out, err

@@ -17,7 +17,7 @@
 //	└───────────────┴─────────┘
 //
 // If the top bit of the length is set, a kv.WriteID stands in front of the write, and counts towards the length.
-// With the next bit, kv.Riders stand in front of both, behind their own length u32 BE.
+// With the next bit, kv.CombinedRequests stand in front of both, behind their own length u32 BE.
 //
 // Everything apply may not ask its surroundings for travels in the entry: the
 // time, and the table setting in force when the leader accepted the writes.
@@ -108,9 +108,9 @@ func AppendHeader(dst []byte, h Header) []byte {
 // not valid. terms may be nil.
 func AppendWrite(dst []byte, w kv.Write, terms *kv.Terms) []byte {
 	var id kv.WriteID
-	var riders kv.Riders
+	var riders kv.CombinedRequests
 	if terms != nil {
-		id, riders = terms.ID, terms.Riders
+		id, riders = terms.ID, terms.Combined
 	}
 	at, flag := len(dst), uint32(0)
 	if dst = append(dst, 0, 0, 0, 0); len(riders) > 0 {
@@ -148,7 +148,7 @@ func (e Entry) Writes() Cursor {
 type Cursor struct {
 	Write  []byte // encoded
 	ID     kv.WriteID
-	Riders kv.Riders
+	Riders kv.CombinedRequests
 	rest   []byte
 }
 

@@ -18,7 +18,7 @@ func (p *Pass) ownID() {
 		p.write = b.OwnedBy(p.gate.guard.Name(p.Who)) // a copy, because the router may send b again
 	}
 	switch {
-	case p.ID.IsZero() && len(p.Riders) == 0:
+	case p.ID.IsZero() && len(p.Combined) == 0:
 	case !p.gate.guard.On() && !p.ID.Named():
 		p.ID.Owner = 0
 	case p.Model == setting.ModelOrdered: // session IDs in an outcome are only meaningful within their partition

@@ -412,8 +412,8 @@ var errReadsMuch = fmt.Errorf("%w: the results are too large to be stored", kv.E
 // limit.
 func (a *attempt) limitStoredResults(s *kv.KeyStep) bool {
 	limit := uint32(maxStoredResults + s.Size())
-	hasRiders := a.to.riders != nil && len(*a.to.riders) > 0
-	if len(s.Parts) == 0 || settlesItself(s) || a.plan != nil || hasRiders || s.MaxResults <= limit {
+	isCombined := a.to.combined != nil && len(*a.to.combined) > 0
+	if len(s.Parts) == 0 || settlesItself(s) || a.plan != nil || isCombined || s.MaxResults <= limit {
 		return false
 	}
 	s.MaxResults = limit

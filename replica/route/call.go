@@ -56,8 +56,8 @@ type Call struct {
 	// FixedID prevents the router from adjusting the timestamp in ID, because the client may send the same ID
 	// again.
 	FixedID bool
-	// Riders are sent along with the write; see kv.Riders.
-	Riders kv.Riders
+	// Combined lists the requests that the write carries out; see kv.CombinedRequests.
+	Combined kv.CombinedRequests
 
 	// Deadline limits how long the call waits in queues, for a leader, and for another server's reply. If it is
 	// zero, Patience and AnswerTimeout apply. A write that this server has already proposed is awaited even
@@ -222,7 +222,7 @@ func (c *Call) reset(ctx context.Context, rt *Router, blocking bool) {
 	s.ctx, s.blocking, s.deadline, s.table, s.slot = ctx, blocking, c.Deadline, nil, 0
 	s.doubt, s.retries, s.callerQuery = false, c.policy(), nil
 	s.request = gate.Request{Op: c.Op, Who: c.Who, Needs: c.Needs, Stage: c.Stage, Onward: true, Paged: true, Routed: true}
-	s.request.Terms, s.triedNearest = kv.Terms{ID: c.ID, Riders: c.Riders, MaxAge: c.maxAge()}, false
+	s.request.Terms, s.triedNearest = kv.Terms{ID: c.ID, Combined: c.Combined, MaxAge: c.maxAge()}, false
 	if d, ok := ctx.Deadline(); ok && c.Caller == nil && (s.deadline.IsZero() || d.Before(s.deadline)) {
 		s.deadline = d
 	}

@@ -51,7 +51,8 @@ func (c *Call) Release() {
 	s := &c.state
 	c.Who, c.Key, c.Write, c.Query, c.Trace, c.Afford, c.CountOnly = nil, nil, nil, nil, nil, nil, false
 	c.Caller, c.Deadline, c.Until, c.Stopped, c.Once, c.Busy, c.Rejection, c.Known = nil, time.Time{}, time.Time{}, nil, false, false, nil, nil
-	c.Needs, c.Stage, c.onlyTable, c.Riders = 0, gate.Fresh, 0, nil
+	c.Needs, c.Stage = 0, gate.Fresh
+	c.onlyTable, c.Combined = 0, nil
 	c.reset(context.Background(), s.router, true)
 	s.header, s.local.reply = gate.Request{}, reuse(s.local.reply)
 	s.router.calls.Put(c)

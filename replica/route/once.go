@@ -89,16 +89,19 @@ func (rt *Router) NowMS() uint64 { return rt.gate.NowMS(time.Now()) }
 
 var idleOp = object.AppendOp(nil, object.TypeOf, 0, 0)
 
-// SettleRider determines the outcome of a rider, which is a request that another server was supposed to execute
-// as part of one of its own writes; see kv.Riders. If the done result is false, the request is guaranteed never
-// to be executed. The table parameter is the ID of the request's table.
-func (rt *Router) SettleRider(as Client, table int32, hashKey []byte, id kv.WriteID) (reply []byte, done bool, _ error) {
+// SettleCombined determines the outcome of a request that another server was supposed to execute as part of one
+// of its own writes; see kv.CombinedRequests. If the done result is false, the request is guaranteed never to be
+// executed. The table parameter is the ID of the request's table.
+func (rt *Router) SettleCombined(
+	as Client, table int32, hashKey []byte, id kv.WriteID,
+) (reply []byte, done bool, _ error) {
 	c := Call{
 		Who: as.Who, Peer: as.Peer, Table: as.Table, onlyTable: table, Op: load.Txn, Stage: gate.Free,
 		Write: &kv.Edit{HashKey: hashKey, Ops: idleOp}, ID: id, Once: true, Rejection: kv.ErrTimeout,
 	}
 	err := rt.Do(context.Background(), &c)
-	if done = c.Outcome.Seen == kv.RiderDone; done && len(c.Outcome.Results) == 0 {
+	done = c.Outcome.Seen == kv.CombinedDone
+	if done && len(c.Outcome.Results) == 0 {
 		err = errResultsLost
 	}
 	return c.Outcome.Results, done, err

@@ -21,9 +21,9 @@ import (
 // A target is the table that all steps of an attempt are sent to, even if another table takes over its name
 // in the meantime.
 type target struct {
-	rt     *Router
-	table  int32
-	riders *kv.Riders // see Client
+	rt       *Router
+	table    int32
+	combined *kv.CombinedRequests // see Client
 }
 
 // A reply is the response to a kv.KeyStep. It owns its memory.
@@ -47,8 +47,8 @@ func (t target) sendAs(ctx context.Context, as *Client, needs acl.Rights, s *kv.
 	defer c.Release()
 	c.Who, c.Peer, c.Table, c.Trace, c.Op, c.Needs = as.Who, as.Peer, as.Table, as.Trace, load.Txn, needs
 	c.Stage = as.stage
-	if s.Do == kv.KeyCommit && t.riders != nil {
-		c.Riders = *t.riders
+	if s.Do == kv.KeyCommit && t.combined != nil {
+		c.Combined = *t.combined
 	}
 	c.Write, c.Once, c.onlyTable = s, s.Do != kv.KeyLock && s.Do != kv.KeyCommit, t.table
 	if err := t.rt.Do(ctx, c); err != nil {

@@ -27,9 +27,9 @@ type Client struct {
 	Peer  string
 	Table TableRef
 	Trace *[24]byte
-	// Riders, if set, are sent with the commit of a transaction on a single hash key. A plan function may still
-	// modify them.
-	Riders *kv.Riders
+	// Combined, if set, is sent with the commit of a transaction on a single hash key. A plan function may still
+	// modify the list.
+	Combined *kv.CombinedRequests
 	// OnlyTable, if non-zero, is the ID that Table is required to resolve to; see IsReplaced.
 	OnlyTable int32
 	// NoWait makes a transaction fail with kv.ErrContended instead of queueing for locks.
@@ -148,7 +148,7 @@ func (rt *Router) targetOf(ctx context.Context, c Client) (target, error) {
 	case c.OnlyTable != 0 && t.ID != c.OnlyTable:
 		return target{}, errReplaced
 	}
-	return target{rt, t.ID, c.Riders}, nil
+	return target{rt, t.ID, c.Combined}, nil
 }
 
 // receiptName hashes a transaction ID together with the user's name, so that no user can retrieve another

@@ -418,7 +418,7 @@ func (p *Shard) Submit(op kv.Write, terms *kv.Terms, ticket overload.Ticket, t *
 	}
 	w := write{kind: command.KindWrites, op: op, terms: terms, size: op.Size() + repeated, done: done, trace: t, ticket: ticket}
 	if terms != nil {
-		w.size += len(terms.Riders)
+		w.size += len(terms.Combined)
 	}
 	if commits(op) {
 		p.enqueueCommit(w)
