@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/client/internal/timeouts"
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/internal/mux"
-	"github.com/arionkv/arion/internal/patience"
+	"github.com/arionkv/arion/internal/optionalreply"
 )
 
 // ProbeTimeout is the timeout for a request to a server whose reply is optional. It keeps a dead server from
@@ -24,7 +24,7 @@ import (
 const ProbeTimeout = 2 * time.Second
 
 func (a *Admin) probeTimeout(ctx context.Context) time.Duration {
-	return patience.For(ctx, a.timeout(), ProbeTimeout)
+	return optionalreply.Timeout(ctx, a.timeout(), ProbeTimeout)
 }
 
 // despiteSilence retries a read-only call while its server is unresponsive, for up to twice probeTimeout.

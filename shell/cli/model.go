@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/internal/patience"
+	"github.com/arionkv/arion/internal/optionalreply"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/parse"
 )
@@ -100,7 +100,7 @@ func (s *Session) ModelOf(ctx context.Context, table string) string {
 	}
 	limit := min(modelTimeout, s.Timeout)
 	if known.name == "" { // wait longer, because without the model the wrong variant of the verb may be chosen
-		limit = patience.For(ctx, s.Timeout, limit)
+		limit = optionalreply.Timeout(ctx, s.Timeout, limit)
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

@@ -88,7 +88,7 @@ var rules = []rule{
 		in: []string{"client/admin"}, except: []string{"client/admin/verify"}, forbids: []string{ours},
 		allows: []string{
 			"auth/acl", "auth/secrets", "backup/plan", "client", "idl", "kv", "ops",
-			"internal/duration", "internal/subbatch", "internal/mux", "internal/patience", "internal/plural", "internal/toolapi",
+			"internal/duration", "internal/subbatch", "internal/mux", "internal/optionalreply", "internal/plural", "internal/toolapi",
 			"internal/wait",
 		},
 		instead: "client/admin may use what client does, and the plain data of reports and backups",
@@ -105,7 +105,7 @@ var rules = []rule{
 		in: []string{"shell"}, forbids: []string{ours},
 		allows: []string{
 			"auth", "shell", "client", "config", "idl", "kv", "ops", "internal/duration", "internal/toolapi",
-			"internal/durable", "internal/subbatch", "internal/patience", "internal/plural", "internal/textfile",
+			"internal/durable", "internal/subbatch", "internal/optionalreply", "internal/plural", "internal/textfile",
 			"internal/extsort", "internal/panics",
 		},
 		instead: "shell speaks to servers through client only",

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/internal/patience"
+	"github.com/arionkv/arion/internal/optionalreply"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv/query"
@@ -143,7 +143,7 @@ func runList(ctx context.Context, c *cli.Run) error {
 			return err
 		}
 		used := usageOf(ctx, c, a, t.ID)
-		ctx, cancel := context.WithTimeout(ctx, patience.For(ctx, c.Session.Timeout, admin.ProbeTimeout))
+		ctx, cancel := context.WithTimeout(ctx, optionalreply.Timeout(ctx, c.Session.Timeout, admin.ProbeTimeout))
 		defer cancel()
 		c.Columns("index", "paths", "prefix", "state", "percent", "bytes", "reads")
 		var notes []string

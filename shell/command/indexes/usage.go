@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/internal/patience"
+	"github.com/arionkv/arion/internal/optionalreply"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
@@ -32,7 +32,7 @@ func usageOf(ctx context.Context, c *cli.Run, a *admin.Admin, table int32) usage
 	if slices.ContainsFunc(nodes, func(n *ops.Node) bool { return n.Err != nil }) {
 		return u // skip the read counts: they need every node, and an unresponsive node would time out again
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience.For(ctx, c.Session.Timeout, admin.ProbeTimeout))
+	ctx, cancel := context.WithTimeout(ctx, optionalreply.Timeout(ctx, c.Session.Timeout, admin.ProbeTimeout))
 	defer cancel()
 	uses, _ := a.IndexUses(ctx) // empty on error
 	for _, use := range uses {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/internal/patience"
+	"github.com/arionkv/arion/internal/optionalreply"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
@@ -60,7 +60,7 @@ func unknown(err error) cli.Listing { return cli.Listing{Lines: []string{"unknow
 // shardsOf returns the number of shards of t, and their total size counting one replica of each. Both are
 // unknown if the servers do not respond or the user lacks the right to query them.
 func shardsOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table) (count, size any) {
-	ctx, cancel := context.WithTimeout(ctx, patience.For(ctx, c.Session.Timeout, factTimeout))
+	ctx, cancel := context.WithTimeout(ctx, optionalreply.Timeout(ctx, c.Session.Timeout, factTimeout))
 	defer cancel()
 	shards, err := a.Shards(ctx, t.Name)
 	if err != nil {
@@ -123,7 +123,7 @@ func groupsOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table) an
 	if values, _ := setting.Parse(t.Envs); values.Changes.Keep == 0 {
 		return all.listing()
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience.For(ctx, c.Session.Timeout, factTimeout))
+	ctx, cancel := context.WithTimeout(ctx, optionalreply.Timeout(ctx, c.Session.Timeout, factTimeout))
 	defer cancel()
 	groups, err := a.Client().Table(t.Name).Groups(ctx)
 	if err != nil {
@@ -138,7 +138,7 @@ func groupsOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table) an
 
 // lastBackupOf lists the newest intact backup of t in each location, and the plans for t that are failing.
 func lastBackupOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table) any {
-	ctx, cancel := context.WithTimeout(ctx, patience.For(ctx, c.Session.Timeout, factTimeout))
+	ctx, cancel := context.WithTimeout(ctx, optionalreply.Timeout(ctx, c.Session.Timeout, factTimeout))
 	defer cancel()
 	plans, err := a.BackupPlans(ctx)
 	if err != nil {

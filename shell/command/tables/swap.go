@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/internal/patience"
+	"github.com/arionkv/arion/internal/optionalreply"
 	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
@@ -85,7 +85,7 @@ func awaitBuilds(ctx context.Context, c *cli.Run) error {
 }
 
 func buildsOf(ctx context.Context, c *cli.Run, table string) (builds []admin.Job) {
-	limit := patience.For(ctx, c.Session.Timeout, admin.ProbeTimeout)
+	limit := optionalreply.Timeout(ctx, c.Session.Timeout, admin.ProbeTimeout)
 	// errors are ignored; see awaitBuilds
 	_ = c.AdministerFor(ctx, limit, func(ctx context.Context, a *admin.Admin) error {
 		all, err := a.Indexes(ctx, table)

@@ -1,5 +1,5 @@
-// Package patience computes the timeout with which a tool waits for an optional reply.
-package patience
+// Package optionalreply computes the timeout with which a tool waits for an optional reply.
+package optionalreply
 
 import (
 	"context"
@@ -15,11 +15,11 @@ const (
 	longest = 15 * time.Second
 )
 
-// For returns how long to wait for an optional reply: a fifth of the given timeout, or a fifth of the time until
+// Timeout returns how long to wait for an optional reply: a fifth of the given timeout, or a fifth of the time until
 // ctx's deadline if that is shorter. The result is at most 15 seconds, but never below the given minimum
 // (least). A dead server thus causes little delay by default, while a longer timeout gives a slow server time to
 // respond.
-func For(ctx context.Context, timeout, least time.Duration) time.Duration {
+func Timeout(ctx context.Context, timeout, least time.Duration) time.Duration {
 	if end, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(end))
 	}
