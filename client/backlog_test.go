@@ -17,7 +17,7 @@ import (
 // The server answers one put in each millisecond, in order, and rejects nothing. It is offered four.
 func TestCallsBeyondTheCapacityEndAsBusyWithoutBeingSent(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
-		const offered, patience = 8000, 250 * time.Millisecond
+		const offered, timeout = 8000, 250 * time.Millisecond
 		s.leadAll(0)
 		require.NoError(t, s.tab.Set(t.Context(), b("h"), nil, nil))
 		turns := time.NewTicker(time.Millisecond)
@@ -30,7 +30,7 @@ func TestCallsBeyondTheCapacityEndAsBusyWithoutBeingSent(t *testing.T) {
 		var calls sync.WaitGroup
 		for range offered {
 			calls.Go(func() {
-				switch err := s.tab.Set(within(t, patience), b("h"), nil, nil); {
+				switch err := s.tab.Set(within(t, timeout), b("h"), nil, nil); {
 				case err == nil:
 					answered.Add(1)
 				case assert.ErrorIs(t, err, client.ErrBusy):

@@ -18,14 +18,14 @@ import (
 	"github.com/arionkv/arion/test/fakekv"
 )
 
-// keepCalling lets callers put in a loop, each call with the given patience, until stop is called.
-func keepCalling(t *testing.T, tab *client.Table, callers int, patience time.Duration) (stop func()) {
+// keepCalling lets callers put in a loop, each call with the given timeout, until stop is called.
+func keepCalling(t *testing.T, tab *client.Table, callers int, timeout time.Duration) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	for i := range callers {
 		running.Go(func() {
 			for ctx.Err() == nil {
-				call, done := context.WithTimeout(ctx, patience)
+				call, done := context.WithTimeout(ctx, timeout)
 				_ = tab.Set(call, b(fmt.Sprint(i)), nil, nil) // the tests count what reaches the servers
 				done()
 				time.Sleep(5 * time.Millisecond)
@@ -209,13 +209,13 @@ func TestThrottledCallerKeepsItsBudget(t *testing.T) {
 
 func TestRejectedCallEndsAsBusy(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
-		for patience := 5 * time.Millisecond; patience < 400*time.Millisecond; patience += 3 * time.Millisecond {
-			tab := s.tab.Client().Table(fmt.Sprint(patience)) // with a full budget
+		for timeout := 5 * time.Millisecond; timeout < 400*time.Millisecond; timeout += 3 * time.Millisecond {
+			tab := s.tab.Client().Table(fmt.Sprint(timeout)) // with a full budget
 			s.CreateTable(tab.Name(), 1)
 			rule := s.Script(fakekv.Match{RPC: "INCR"}, 0, fakekv.Action{Error: "ERR_BUSY", Delay: 4 * time.Millisecond})
-			_, err := tab.Incr(within(t, patience+5*time.Millisecond), b("h"), nil, 1)
-			assert.ErrorIs(t, err, client.ErrBusy, patience)
-			assert.False(t, client.IsUnknownOutcome(err), patience)
+			_, err := tab.Incr(within(t, timeout+5*time.Millisecond), b("h"), nil, 1)
+			assert.ErrorIs(t, err, client.ErrBusy, timeout)
+			assert.False(t, client.IsUnknownOutcome(err), timeout)
 			rule.Remove()
 		}
 	})

@@ -51,10 +51,10 @@ func NewIDSource() *IDSource {
 	return s
 }
 
-// Next returns the ID for a new write. nowMS is the current cluster time, and patience is how long the write
+// Next returns the ID for a new write. nowMS is the current cluster time, and timeout is how long the write
 // may be retried.
-func (s *IDSource) Next(nowMS uint64, patience time.Duration) WriteID {
-	life := min(max(patience, 0)/time.Second+1+MaxIDBehindMS/1000, maxIDLifeSec)
+func (s *IDSource) Next(nowMS uint64, timeout time.Duration) WriteID {
+	life := min(max(timeout, 0)/time.Second+1+MaxIDBehindMS/1000, maxIDLifeSec)
 	return WriteID{Sender: s.sender, Sequence: s.sequence.Add(1), SentMS: nowMS, LifeSec: uint16(life)}
 }
 

@@ -100,9 +100,9 @@ func (a *Admin) findHotKeys(ctx context.Context, now *Snapshot) {
 // and elections have finished, as far as the deadline of ctx allows.
 func (a *Admin) reportedSnapshot(ctx context.Context) (*Snapshot, error) {
 	const pause = 500 * time.Millisecond
-	patience := 3 * a.probeTimeout(ctx)
-	last := time.Now().Add(patience)
-	if end, ok := ctx.Deadline(); ok && time.Until(end) < patience+2*ProbeTimeout {
+	timeout := 3 * a.probeTimeout(ctx)
+	last := time.Now().Add(timeout)
+	if end, ok := ctx.Deadline(); ok && time.Until(end) < timeout+2*ProbeTimeout {
 		last = end.Add(-2 * ProbeTimeout)
 	}
 	for {

@@ -98,14 +98,14 @@ func (a *Admin) WaitSplit(ctx context.Context, shard string) (now Shard, ran boo
 // If the meta leader has just been elected, for example after `arion meta recover`, RecoverShards waits until
 // the leader has received the nodes' reports.
 func (a *Admin) RecoverShards(ctx context.Context, which string, really bool) (report string, err error) {
-	const patience, pause = 15 * time.Second, 500 * time.Millisecond
+	const timeout, pause = 15 * time.Second, 500 * time.Millisecond
 	args, began := []string{which}, time.Now()
 	if really {
 		args = append(args, "yes")
 	}
 	for {
 		report, err = Call(ctx, a, metacmd.ShardRecover, args...)
-		if !errors.Is(err, ErrNotReady) || IsUnknownOutcome(err) || time.Since(began) > patience || sleep(ctx, pause) != nil {
+		if !errors.Is(err, ErrNotReady) || IsUnknownOutcome(err) || time.Since(began) > timeout || sleep(ctx, pause) != nil {
 			return report, err
 		}
 	}

@@ -34,7 +34,7 @@ func (s *session) aggregate(m *aerospike.Message) {
 // stream feeds the records of the partitions through a Lua stream function and sends its output. A
 // queryError carries a result code; any other error is reported as a failure of the function.
 func (s *session) stream(m *aerospike.Message, partitions []byte) error {
-	if !s.front.functions.scans.acquire(time.Now().Add(route.Patience)) {
+	if !s.front.functions.scans.acquire(time.Now().Add(route.RetryTimeout)) {
 		return queryError(aerospike.Overload)
 	}
 	defer s.front.functions.scans.release()

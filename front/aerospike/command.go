@@ -185,7 +185,7 @@ func patience(timeoutMS uint32) time.Duration {
 	if timeoutMS == 0 {
 		return ownTimeout
 	}
-	return min(route.Patience, time.Duration(timeoutMS)*time.Millisecond*9/10)
+	return min(route.RetryTimeout, time.Duration(timeoutMS)*time.Millisecond*9/10)
 }
 
 // runFor is run for commands of a client's message, whose timeout is their deadline. Clients send the time that they

@@ -56,7 +56,7 @@ func TestReadTime(t *testing.T) {
 }
 
 func TestPatienceEndsBeforeTheClients(t *testing.T) {
-	for timeoutMS, want := range map[uint32]time.Duration{0: time.Second, 10: 9 * time.Millisecond, 5000: 4500 * time.Millisecond, math.MaxUint32: route.Patience} {
+	for timeoutMS, want := range map[uint32]time.Duration{0: time.Second, 10: 9 * time.Millisecond, 5000: 4500 * time.Millisecond, math.MaxUint32: route.RetryTimeout} {
 		require.Equal(t, want, patience(timeoutMS))
 	}
 }

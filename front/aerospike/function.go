@@ -151,7 +151,7 @@ func (s *session) inOrder(queue []*command, pool *udf.Pool, began time.Time, tim
 		case c.calls:
 			// The wait for a leader is out here, where it holds up no calls on other records.
 			s.repeat(began.Add(timeout), func() bool {
-				w.call(c, time.Now().Add(route.Patience))
+				w.call(c, time.Now().Add(route.RetryTimeout))
 				return !unreached(c.refusal)
 			})
 		default:

@@ -166,9 +166,9 @@ func (j *job) standBy() string {
 }
 
 // awaitTable waits until a restarted node has opened its replicas of the job's table, for at most
-// busyPatience.
+// busyRetryTimeout.
 func (j *job) awaitTable() {
-	until := time.Now().Add(busyPatience)
+	until := time.Now().Add(busyRetryTimeout)
 	for j.restarted && !j.hasTable() && !j.suspended.Load() && time.Now().Before(until) {
 		time.Sleep(lookAgain)
 	}
@@ -235,7 +235,7 @@ func (j *job) endShards(end uint8) (uint8, error) {
 			next = max(int(answer.Generation), partition+1)
 		case j.suspended.Load():
 			return end, errSuspended
-		case !j.repeats(answer.Result, true, began.Add(busyPatience)),
+		case !j.repeats(answer.Result, true, began.Add(busyRetryTimeout)),
 			end == kv.JobAborted && answer.Result == aerospike.Overload && time.Since(began) > abortTimeout:
 			return end, fmt.Errorf("failed to record the end of the job: result code %d", answer.Result)
 		default:

@@ -26,8 +26,8 @@ const (
 	// jobPage is the number of records that are distributed among the lanes (see kv.JobLanes) at a time. It is
 	// large enough to keep the lanes roughly balanced.
 	jobPage = 32 * jobStep
-	// busyPatience is how long a job keeps retrying a request that fails with a temporary error.
-	busyPatience = time.Minute
+	// busyRetryTimeout is how long a job keeps retrying a request that fails with a temporary error.
+	busyRetryTimeout = time.Minute
 	// maxFound is the maximum number of records that a job's index query may match. The job sorts them in
 	// memory, and this limit corresponds to about 200 MB.
 	maxFound = 5_000_000
@@ -73,7 +73,7 @@ func (j *job) writeAll() error {
 // retried as long as this node has the index, because a leader that has just started may not have loaded it
 // yet, or a shard may still be building it.
 func (j *job) shouldRetryQuery(code uint8) bool {
-	until := j.progress.Add(busyPatience)
+	until := j.progress.Add(busyRetryTimeout)
 	if code == aerospike.NoIndex || code == aerospike.IndexNotReady {
 		_, here := j.search()
 		return here == aerospike.OK && time.Now().Before(until)
@@ -179,7 +179,8 @@ func (j *job) writeStep(step []target, search *bins.Search) (err error) {
 		if err := j.hindrance(); err != nil {
 			return err
 		}
-		if commands = j.write(commands, began.Add(busyPatience)); len(commands) == 0 {
+		commands = j.write(commands, began.Add(busyRetryTimeout))
+		if len(commands) == 0 {
 			break
 		}
 	}
@@ -198,7 +199,7 @@ func (j *job) writeStep(step []target, search *bins.Search) (err error) {
 // stillFound rereads the given records, and returns those that still match the index query. The check is needed
 // because a record can change in the possibly long time between the query and the write.
 func (j *job) stillFound(step []target, search *bins.Search) (found []target, err error) {
-	for until := time.Now().Add(busyPatience); ; time.Sleep(lookAgain) {
+	for until := time.Now().Add(busyRetryTimeout); ; time.Sleep(lookAgain) {
 		if err := j.hindrance(); err != nil {
 			return nil, err
 		}
@@ -207,7 +208,7 @@ func (j *job) stillFound(step []target, search *bins.Search) (found []target, er
 			m := aerospike.Message{Info1: aerospike.Info1Read | aerospike.Info1GetAll}
 			reads[i] = j.parse(j.worker, m, step[i].digest(), []byte(step[i].set.Value()), nil)
 		}
-		j.worker.run(reads, time.Now(), route.Patience)
+		j.worker.run(reads, time.Now(), route.RetryTimeout)
 		var again []target
 		for i, c := range reads {
 			switch code := c.result(); {
@@ -244,7 +245,7 @@ func storedBins(answer []byte) []byte {
 // write executes commands and counts their results. It returns the commands that must be retried.
 func (j *job) write(commands []*command, until time.Time) (again []*command) {
 	defer j.worker.settle()
-	j.worker.run(commands, time.Now(), route.Patience)
+	j.worker.run(commands, time.Now(), route.RetryTimeout)
 	for _, c := range commands {
 		if j.repeats(c.result(), j.step != nil, until) {
 			c.answer, again = c.answer[:0], append(again, c)

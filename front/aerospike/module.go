@@ -70,7 +70,7 @@ func (s *session) putModule(_ *view, q *question) string {
 	if err != nil {
 		return infoError(aerospike.Parameter, err)
 	}
-	if !s.front.functions.interpreters.acquire(time.Now().Add(route.Patience)) {
+	if !s.front.functions.interpreters.acquire(time.Now().Add(route.RetryTimeout)) {
 		return infoError(aerospike.Overload, "all Lua interpreters are busy; try again")
 	}
 	err = udf.Check(file, source)

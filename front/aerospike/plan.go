@@ -101,13 +101,13 @@ func (p *plans) keep(id planID, offered string) string {
 
 // agree returns the plan that all of its nodes have accepted for a request. It retries while the
 // leaders do not cover every slot exactly once, as during an election, or while proposals conflict.
-// After route.Patience it returns Unavailable.
+// After route.RetryTimeout it returns Unavailable.
 func (s *session) agree(fields aerospike.Fields) (plan, uint8) {
 	id := planID{string(fields.Get(aerospike.FieldNamespace)), fields.Uint64(aerospike.FieldQueryID)}
 	if !nameable(id.namespace) {
 		return nil, aerospike.UnknownNamespace
 	}
-	for until := time.Now().Add(route.Patience); time.Now().Before(until) && !s.stopping.Load(); time.Sleep(lookAgain) {
+	for until := time.Now().Add(route.RetryTimeout); time.Now().Before(until) && !s.stopping.Load(); time.Sleep(lookAgain) {
 		text := s.front.plans.keep(id, "")
 		if text == "" {
 			p, known := s.survey(id.namespace)

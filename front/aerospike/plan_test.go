@@ -99,7 +99,7 @@ func TestAgreementWaitsForANodeButNotForEver(t *testing.T) {
 		p.keeper("1")
 		_, code := s.agree(m.Fields)
 		require.Equal(t, aerospike.Unavailable, code)
-		require.Equal(t, route.Patience, time.Since(began))
+		require.Equal(t, route.RetryTimeout, time.Since(began))
 
 		time.AfterFunc(time.Second+1, func() { p.keeper("3") })
 		got, code := s.agree(m.Fields)

@@ -214,7 +214,7 @@ func (q *query) send(piece key.Slots) error {
 // retryUntil returns the time of the last attempt, counted from the first failure since the query last made progress.
 func (q *query) retryUntil() time.Time {
 	if q.until.IsZero() {
-		q.until = time.Now().Add(route.Patience)
+		q.until = time.Now().Add(route.RetryTimeout)
 	}
 	return q.until
 }

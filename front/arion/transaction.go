@@ -72,11 +72,11 @@ func coordinate(req *rpc.Request, table string, writes bool, run func(context.Co
 		req.Fail(code.ServiceNotActive)
 		return
 	}
-	patience := maxTransactionWait
+	timeout := maxTransactionWait
 	if deadline := req.Deadline(); !deadline.IsZero() {
-		patience = min(patience, time.Until(deadline))
+		timeout = min(timeout, time.Until(deadline))
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	v, err := run(ctx, route.Client{Who: req.Who(), Peer: req.Remote, Table: route.Named(table), Trace: req.TraceParent()})
 	if errors.Is(err, kv.ErrTooLarge) { // Check has ruled out the other limits, and the leader's error has no message

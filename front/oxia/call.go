@@ -160,7 +160,7 @@ func (s *service) send(ctx context.Context, c *shardRequest) error {
 	if c.restart != nil {
 		c.restart()
 	}
-	r, until := c.request, time.Now().Add(route.Patience)
+	r, until := c.request, time.Now().Add(route.RetryTimeout)
 	r.Wait = c.wait
 	if turns := conn.forwarding; turns != nil && !r.Op.Write() && !r.Wait && !r.Heartbeat {
 		select {

@@ -130,7 +130,7 @@ func TestRightsOnAFormerNameAreNotForwarded(t *testing.T) {
 		n.Change(func(c *arion.TableConfig) { c.Name = "secret" })
 	}
 	require.Equal(t, []string{"a"}, follower.dial("root").list(bounds{}), "a server with a replica knows the name")
-	var both sync.WaitGroup // each is tried again for route.Patience
+	var both sync.WaitGroup // each is tried again for route.RetryTimeout
 	both.Go(func() { assert.Error(t, empty.dial("ada").try(puts("after"))) })
 	both.Go(func() { assert.Error(t, errorOf(empty.dial("ada").tryRead(gets("a")...))) })
 	both.Wait()

@@ -83,7 +83,7 @@ func (p parts) put(put *wire.PutRequest) (out *wire.PutResponse, err error) {
 		return nil, r.ended(r.ctx)
 	}
 	own := p.of(cmp.Or(put.GetPartitionKey(), put.Key)) // the Python client treats an empty partition key as absent
-	for end := time.Now().Add(route.Patience); time.Now().Before(end); time.Sleep(rand.N(maxRetryPause)) {
+	for end := time.Now().Add(route.RetryTimeout); time.Now().Before(end); time.Sleep(rand.N(maxRetryPause)) {
 		if len(put.SequenceKeyDelta) > 0 {
 			out, err = p.tryAppend(put, own, release)
 		} else {

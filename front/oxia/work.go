@@ -56,19 +56,19 @@ func workOf(ctx context.Context) *work {
 func (w *work) step(write bool, send func(gate.Stage) error) error {
 	switch {
 	case w == nil:
-		return send(gate.Patient)
+		return send(gate.NeverRetried)
 	case write:
 	case w.freeReads:
 		return send(gate.Free)
 	case w.read.Swap(true):
 		return send(gate.Further)
 	default:
-		return send(gate.Patient)
+		return send(gate.NeverRetried)
 	}
 	first := false
 	w.firstWrite.Do(func() {
 		if first = !w.wrote.Load(); first {
-			w.refusal = send(gate.Patient)
+			w.refusal = send(gate.NeverRetried)
 			w.wrote.Store(w.refusal == nil)
 		}
 	})

@@ -74,7 +74,7 @@ func (r *relay) send(j *job) bool {
 	}
 	router := s.front.o.Router
 	// extra time to run the script and to write its changes
-	ctx, cancel := context.WithDeadline(context.Background(), s.front.jobDeadline().Add(2*router.Patience()))
+	ctx, cancel := context.WithDeadline(context.Background(), s.front.jobDeadline().Add(2*router.TxnTimeout()))
 	defer cancel()
 	// copied, because the router may use it after the command has finished
 	table, k := j.table.ID, slices.Clone(j.keys[0])

@@ -107,11 +107,14 @@ func (e *eval) run(vs views, w *resp.Writer) {
 	}
 	restore := vs.save()
 	e.unsupported, e.unknown = nil, nil
-	reply, err := e.script.Run(script.Call{Keys: e.keys, Args: e.args, V3: w.V3, Allows: e.allows, MaxDuration: e.s.front.o.Router.Patience(), Command: func(args [][]byte, v3 bool) ([]byte, error) {
-		w := resp.Writer{V3: v3}
-		err := e.command(vs, args, &w)
-		return w.Buf, err
-	}})
+	reply, err := e.script.Run(script.Call{
+		Keys: e.keys, Args: e.args, V3: w.V3, Allows: e.allows, MaxDuration: e.s.front.o.Router.TxnTimeout(),
+		Command: func(args [][]byte, v3 bool) ([]byte, error) {
+			w := resp.Writer{V3: v3}
+			err := e.command(vs, args, &w)
+			return w.Buf, err
+		},
+	})
 	e.ended = err
 	if err != nil || e.unsupported != nil && bytes.HasPrefix(reply, e.unsupported) {
 		restore()

@@ -28,7 +28,7 @@ const (
 
 // jobDeadline returns the deadline for a job that arrives now. The job may wait in queues and be retried
 // until then.
-func (f *Front) jobDeadline() time.Time { return time.Now().Add(2 * f.o.Router.Patience()) }
+func (f *Front) jobDeadline() time.Time { return time.Now().Add(2 * f.o.Router.TxnTimeout()) }
 
 // jobQueues holds all of a server's job queues, and the interpreters that run their scripts.
 type jobQueues struct {

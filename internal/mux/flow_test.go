@@ -23,12 +23,12 @@ func (s flowSink) Deadline() wheel.Time { return s.deadline }
 
 // path is a model of a server that rejects nothing and answers in order, ten requests in a millisecond.
 type path struct {
-	flows    flows
-	now      wheel.Time
-	trip     wheel.Time // that every request takes at least
-	patience wheel.Time
-	paused   bool
-	queue    []place
+	flows   flows
+	now     wheel.Time
+	trip    wheel.Time // that every request takes at least
+	timeout wheel.Time
+	paused  bool
+	queue   []place
 }
 
 const pathCapacity = 10
@@ -39,7 +39,7 @@ type tally struct{ inTime, late, rejected int }
 func (p *path) offer(perMS int, length wheel.Time) (o tally) {
 	for end := p.now + length; p.now < end; p.now += ms {
 		for n := 0; n < pathCapacity && !p.paused && len(p.queue) > 0 && p.queue[0].sentAt+p.trip <= p.now; n++ {
-			if at := p.queue[0]; p.now-at.sentAt <= p.patience {
+			if at := p.queue[0]; p.now-at.sentAt <= p.timeout {
 				at.succeed(p.now)
 				o.inTime++
 			} else {
@@ -49,7 +49,7 @@ func (p *path) offer(perMS int, length wheel.Time) (o tally) {
 			p.queue = p.queue[1:]
 		}
 		for range perMS {
-			if at, ok := p.flows.join(flowSink{deadline: p.now + p.patience}, p.now); ok {
+			if at, ok := p.flows.join(flowSink{deadline: p.now + p.timeout}, p.now); ok {
 				p.queue = append(p.queue, at)
 			} else {
 				o.rejected++
@@ -61,13 +61,13 @@ func (p *path) offer(perMS int, length wheel.Time) (o tally) {
 
 func TestFlowRejectsTheExcessAndRecovers(t *testing.T) {
 	for _, trip := range []wheel.Time{ms, 100 * ms} {
-		for _, patience := range []wheel.Time{250 * ms, 5000 * ms} {
+		for _, timeout := range []wheel.Time{250 * ms, 5000 * ms} {
 			for _, factor := range []int{2, 4} {
-				p := path{trip: trip, patience: patience}
+				p := path{trip: trip, timeout: timeout}
 				require.Zero(t, p.offer(pathCapacity/2, 1000*ms).rejected)
-				p.offer(factor*pathCapacity, 4*patience)
+				p.offer(factor*pathCapacity, 4*timeout)
 				o := p.offer(factor*pathCapacity, 1000*ms)
-				require.Zero(t, o.late, "trip %v, patience %v, ×%d", trip, patience, factor)
+				require.Zero(t, o.late, "trip %v, timeout %v, ×%d", trip, timeout, factor)
 				require.Equal(t, 1000*pathCapacity, o.inTime)
 				p.offer(pathCapacity/2, 100*ms)
 				o = p.offer(pathCapacity/2, 1000*ms)
@@ -84,7 +84,7 @@ func TestFlowRejectsNothingThatIsAnsweredInTime(t *testing.T) {
 		"a longer way":       func(p *path) tally { p.trip = 150 * ms; return p.offer(pathCapacity/2, 3000*ms) },
 		"a pause":            func(p *path) tally { p.paused = true; return p.offer(pathCapacity/2, 90*ms) },
 	} {
-		p := path{trip: ms, patience: 250 * ms}
+		p := path{trip: ms, timeout: 250 * ms}
 		p.offer(pathCapacity/2, 1000*ms)
 		require.Zero(t, disturb(&p).rejected, name)
 		p.paused = false
@@ -94,10 +94,10 @@ func TestFlowRejectsNothingThatIsAnsweredInTime(t *testing.T) {
 }
 
 func TestUnreadConnectionGetsLittleOnceCallersHaveLeft(t *testing.T) {
-	p := path{trip: ms, patience: 250 * ms}
+	p := path{trip: ms, timeout: 250 * ms}
 	p.offer(1, 1000*ms)
 	p.paused = true
-	require.Zero(t, p.offer(4, p.patience).rejected)
+	require.Zero(t, p.offer(4, p.timeout).rejected)
 	p.queue[0].abandon(p.now)
 	require.Equal(t, 400, p.offer(4, 100*ms).rejected)
 	_, ok := p.flows.join(flowSink{deadline: p.now + 5000*ms}, p.now)
@@ -105,10 +105,10 @@ func TestUnreadConnectionGetsLittleOnceCallersHaveLeft(t *testing.T) {
 }
 
 func TestBacklogRejectsOnlyThoseWhoWouldWaitForIt(t *testing.T) {
-	p := path{trip: ms, patience: 5000 * ms}
+	p := path{trip: ms, timeout: 5000 * ms}
 	p.offer(2*pathCapacity, 1000*ms)
-	join := func(f Flow, patience wheel.Time) (place, bool) {
-		return p.flows.join(flowSink{flow: f, deadline: p.now + patience}, p.now)
+	join := func(f Flow, timeout wheel.Time) (place, bool) {
+		return p.flows.join(flowSink{flow: f, deadline: p.now + timeout}, p.now)
 	}
 	_, ok := join(Flow{}, 250*ms)
 	require.False(t, ok)
@@ -124,7 +124,7 @@ func TestBacklogRejectsOnlyThoseWhoWouldWaitForIt(t *testing.T) {
 }
 
 func TestIdleFlowsAreForgotten(t *testing.T) {
-	p := path{trip: ms, patience: 250 * ms}
+	p := path{trip: ms, timeout: 250 * ms}
 	p.offer(1, ms)
 	p.flows.forgetIdle(p.now + 1000*ms)
 	require.Len(t, p.flows.all, 1, "a request is pending")

@@ -25,8 +25,8 @@ import (
 const (
 	testTick     = 50 * time.Millisecond
 	testElection = 10 * testTick
-	// patience is how long a test waits for anything, in virtual time.
-	patience = 20 * time.Second
+	// waitTimeout is how long a test waits for anything, in virtual time.
+	waitTimeout = 20 * time.Second
 )
 
 // cluster is some hosts on a network and on disks in memory, in virtual time. When the test ends, it
@@ -118,7 +118,7 @@ func (c *cluster) await(what string, holds func() bool) time.Duration {
 	c.t.Helper()
 	began := time.Now()
 	for synctest.Wait(); !holds(); synctest.Wait() {
-		require.Less(c.t, time.Since(began), patience, "waited in vain until %s", what)
+		require.Less(c.t, time.Since(began), waitTimeout, "waited in vain until %s", what)
 		time.Sleep(testTick / 10)
 	}
 	return time.Since(began)
@@ -399,7 +399,7 @@ func (m *member) add(n uint64) uint64 {
 
 // change adds, promotes or removes the replica on a node.
 func (m *member) change(kind proto.ChangeKind, n *node) error {
-	ctx, cancel := context.WithTimeout(m.node.c.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(m.node.c.t.Context(), waitTimeout)
 	defer cancel()
 	return m.ChangeMembers(ctx, Change{Kind: kind, ReplicaID: n.id, Target: NodeTarget(int64(n.id)), After: m.Members().Index})
 }

@@ -82,13 +82,13 @@ type outbound struct {
 	// round.
 	awaiting, heard atomic.Bool
 	// silence counts the consecutive rounds in which an expected receipt did not arrive.
-	silence  atomic.Int32
-	patience int32
-	signals  chan struct{}
+	silence    atomic.Int32
+	maxSilence int32
+	signals    chan struct{}
 }
 
 // connect dials a peer at its current address. The connection is closed when ctx is done.
-func (p *peerLinks) connect(ctx context.Context, kind byte, patience int32) (*outbound, error) {
+func (p *peerLinks) connect(ctx context.Context, kind byte, maxSilence int32) (*outbound, error) {
 	h := p.host
 	generation := h.book.generation.Load() // load before the lookup, so that a concurrent change is detected later
 	address := h.book.Lookup(p.target)
@@ -98,7 +98,7 @@ func (p *peerLinks) connect(ctx context.Context, kind byte, patience int32) (*ou
 	}
 	c := &outbound{
 		Conn: conn, direct: socket.NewWriter(conn), peer: p, address: address, generation: generation,
-		patience: patience, signals: make(chan struct{}, 1),
+		maxSilence: maxSilence, signals: make(chan struct{}, 1),
 	}
 	c.sent.Store(uint64(frameHeader + len(h.self)))
 	c.life, c.close = context.WithCancelCause(ctx)
@@ -183,7 +183,7 @@ func (c *outbound) round() {
 		c.silence.Store(0)
 		return
 	}
-	if c.silence.Add(1) != c.patience {
+	if c.silence.Add(1) != c.maxSilence {
 		return
 	}
 	h := c.peer.host

@@ -91,7 +91,7 @@ func New(o Options) *Gate {
 		strangers: obs.NewThrottle(strangerInterval),
 		closing:   make(chan struct{}),
 
-		feedPatience: cmp.Or(o.FeedPatience, defaultFeedPatience),
+		feedPatience: cmp.Or(o.FeedPatience, defaultFeedTimeout),
 	}
 	o.Registerer.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "arion_replica_failed_requests_total",

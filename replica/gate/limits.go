@@ -22,9 +22,9 @@ type Stage uint8
 const (
 	// Fresh is new work. It is rejected if it exceeds a limit.
 	Fresh Stage = iota
-	// Patient is new work from a client that never retries. It is delayed instead of rejected, unless the delay
+	// NeverRetried is new work from a client that never retries. It is delayed instead of rejected, unless the delay
 	// would be too long.
-	Patient
+	NeverRetried
 	// Resumed is a call with which a client continues earlier work, such as fetching the next page of a scan.
 	// It is delayed instead of rejected.
 	Resumed
@@ -54,7 +54,7 @@ func (s Stage) Demand(write bool, requests, bytes int) quota.Demand {
 	switch s {
 	case Fresh:
 		d.Credit = 0
-	case Patient:
+	case NeverRetried:
 		d.Credit = throttle.MaxHold - time.Second // the limit adds its burst allowance to this
 	case Resumed:
 		d.Credit = maxResumedDebt

@@ -14,9 +14,9 @@ import (
 // nobody had written. A read of just the fingerprint, as for Redis's WATCH, therefore waits for the feed to
 // catch up, like a write. If that takes too long, the read proceeds anyway.
 
-// defaultFeedPatience is the maximum time that a fingerprint read waits for the change feed. A read with a
+// defaultFeedTimeout is the maximum time that a fingerprint read waits for the change feed. A read with a
 // deadline spends at most half of its timeout waiting.
-const defaultFeedPatience = 3 * time.Second
+const defaultFeedTimeout = 3 * time.Second
 
 var fingerprintOps = object.AppendOp(nil, object.Fingerprint, 0, 0)
 
@@ -33,23 +33,24 @@ func (p *Pass) awaitsFeed() bool {
 	if !ok || !bytes.Equal(q.Ops, fingerprintOps) || !p.replica.RenewsVersionsOf(q.HashKey) {
 		return false
 	}
-	patience := p.gate.feedPatience
+	timeout := p.gate.feedPatience
 	if !p.Deadline.IsZero() {
-		patience = min(patience, p.Deadline.Sub(p.begin)/2)
+		timeout = min(timeout, p.Deadline.Sub(p.begin)/2)
 	}
-	if patience -= time.Since(p.begin); patience > 0 {
-		go p.resumeAfterFeed(q.HashKey, patience)
+	timeout -= time.Since(p.begin)
+	if timeout > 0 {
+		go p.resumeAfterFeed(q.HashKey, timeout)
 	}
-	return patience > 0
+	return timeout > 0
 }
 
-func (p *Pass) resumeAfterFeed(hashKey []byte, patience time.Duration) {
+func (p *Pass) resumeAfterFeed(hashKey []byte, timeout time.Duration) {
 	defer panics.Contain("read", p.abort)
-	timeout, late := time.After(patience), false
+	expired, late := time.After(timeout), false
 	for applied := p.replica.Applied(); !late && p.replica.RenewsVersionsOf(hashKey); applied = p.replica.Applied() {
 		select {
 		case <-applied:
-		case <-timeout:
+		case <-expired:
 			late = true
 		case <-p.gate.closing:
 			p.refuse(kv.ErrNotLeader)

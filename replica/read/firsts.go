@@ -30,13 +30,13 @@ type firsts struct {
 	prefix  []byte
 	skips   expr.Span
 	skipped int
-	// patience is the number of skipped rows at which the iterator seeks. After a seek it is 1, because the next hash key
+	// seekAt is the number of skipped rows at which the iterator seeks. After a seek it is 1, because the next hash key
 	// is probably large too.
-	patience int
+	seekAt int
 }
 
 func newFirsts(records stream, judge func(*candidate) (bool, error)) *firsts {
-	return &firsts{stream: records, judge: judge, rows: firstPageRows, patience: seekAfter}
+	return &firsts{stream: records, judge: judge, rows: firstPageRows, seekAt: seekAfter}
 }
 
 // planFirsts changes the plan of a range so that it returns only the first record of each hash key.
@@ -94,7 +94,7 @@ func (s *selection) judgeRecord(c *candidate) (bool, error) {
 
 func (f *firsts) fetch(batch []candidate, _, size int) ([]candidate, error) {
 	for len(batch) == 0 {
-		if f.skipped >= f.patience {
+		if f.skipped >= f.seekAt {
 			f.seek()
 		}
 		if err := f.fill(f.rows, size); err != nil || f.page.Len() == 0 {
@@ -108,7 +108,7 @@ func (f *firsts) fetch(batch []candidate, _, size int) ([]candidate, error) {
 				continue
 			}
 			if len(batch) > 0 { // a seek would not have saved these rows
-				f.patience = seekAfter
+				f.seekAt = seekAfter
 			}
 			batch = append(batch, candidate{position: k, stored: k, row: f.page.Value(i), shard: f.shard})
 			if err := f.examine(&batch[len(batch)-1]); err != nil {
@@ -152,7 +152,7 @@ func (f *firsts) seek() {
 	f.moveTo(rest)
 	f.shard.work.Lookups++
 	f.rows, f.skipped = firstPageRows, 0
-	f.patience = 1
+	f.seekAt = 1
 }
 
 // describeHashKey sets the expiry of a hash key's first record to the expiry of the whole hash key.

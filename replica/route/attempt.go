@@ -193,7 +193,7 @@ func (a *attempt) sharesWith(places int) (shares []*share) {
 // attempt, it contacts all shards in parallel, and does not wait for locks that other transactions hold. On
 // later attempts, it contacts the shards one at a time, and waits for such locks.
 func (a *attempt) lockAll(ctx context.Context, shares []*share) (kv.Verdict, error) {
-	if len(shares) > 1 && !a.patient {
+	if len(shares) > 1 && !a.serial {
 		return a.lockAtOnce(ctx, shares)
 	}
 	for _, g := range shares {
@@ -435,7 +435,7 @@ func (a *attempt) commit(ctx context.Context) (kv.Verdict, error) {
 			a.abandon()
 			return kv.Verdict{}, InDoubt(err)
 		}
-		if r.status != kv.OK && (time.Since(sent) > maxPatience || txn.Overdue(a.Deadline, r.nowSec)) {
+		if r.status != kv.OK && (time.Since(sent) > maxTxnTimeout || txn.Overdue(a.Deadline, r.nowSec)) {
 			a.doubtful = append(a.doubtful, a.ID) // its monitor may have been created and already deleted
 			if a.receipt == nil {
 				a.release(kv.KeyRollBack)

@@ -60,7 +60,7 @@ type Call struct {
 	Combined kv.CombinedRequests
 
 	// Deadline limits how long the call waits in queues, for a leader, and for another server's reply. If it is
-	// zero, Patience and AnswerTimeout apply. A write that this server has already proposed is awaited even
+	// zero, RetryTimeout and AnswerTimeout apply. A write that this server has already proposed is awaited even
 	// past the deadline.
 	Deadline time.Time
 	// Trace, if set, is the client's trace ID and span ID.
@@ -78,7 +78,7 @@ type Call struct {
 	Stopped func() bool
 	// Once is set if the write is idempotent and can be resent unchanged when its outcome is unknown, so the
 	// router does not give it an ID. With either Once or an ID, an unknown outcome extends the retry period to
-	// DoubtPatience.
+	// InDoubtTimeout.
 	Once bool
 	// Busy makes the router also retry when the server is busy, not just when there is no leader. It is for
 	// clients that never retry themselves.
@@ -276,7 +276,7 @@ func (c *Call) renewRetry(now time.Time) {
 	case !c.Until.IsZero() && (s.deadline.IsZero() || c.Until.Before(s.deadline)):
 		s.retry.Until = c.Until
 	case s.deadline.IsZero():
-		s.retry.Until = now.Add(Patience)
+		s.retry.Until = now.Add(RetryTimeout)
 	}
 	c.noteDoubt(c.Rejection)
 }

@@ -31,7 +31,7 @@ func TestLimitsRefuseOnlyWhatHasNotBegun(t *testing.T) {
 			bothWays(t, gatetest.Options{Envs: envs}, func(t *testing.T, p pair) {
 				p.origin.Must(t, gatetest.PutCall(user, "a", strings.Repeat("v", 20_000)))
 				for stage, want := range map[gate.Stage]error{
-					gate.Fresh: kv.ErrBusy, gate.Patient: kv.ErrBusy,
+					gate.Fresh: kv.ErrBusy, gate.NeverRetried: kv.ErrBusy,
 					gate.Resumed: kv.ErrBusy, // which any client may claim
 					gate.Locking: nil, gate.Free: nil,
 				} {

@@ -13,7 +13,7 @@ import (
 
 // NewID returns an ID for a write that is first sent at the given time.
 func (rt *Router) NewID(now time.Time) kv.WriteID {
-	return rt.ids.Next(rt.gate.NowMS(now), DoubtPatience+AnswerTimeout)
+	return rt.ids.Next(rt.gate.NowMS(now), InDoubtTimeout+AnswerTimeout)
 }
 
 // identify assigns an ID to a write that has none, so that it can be retried safely after a timeout. It also
@@ -71,7 +71,7 @@ func (c *Call) noteDoubt(err error) {
 		return
 	}
 	s.doubt, s.request.ID.Retry = true, true
-	s.retry.Until = s.retry.Until.Add(DoubtPatience - Patience)
+	s.retry.Until = s.retry.Until.Add(InDoubtTimeout - RetryTimeout)
 	if s.request.ID.IsZero() {
 		return
 	}

@@ -26,9 +26,9 @@ const (
 	rehearsalsAtOnce = 4
 	// After maxRehearsals rehearsals have failed, the walks are run in apply instead.
 	maxRehearsals = 2
-	// largePatience replaces Patience for transactions on large hash keys. It is long enough for one attempt
+	// largeTxnTimeout replaces RetryTimeout for transactions on large hash keys. It is long enough for one attempt
 	// with each lock duration.
-	largePatience = 20 * time.Second
+	largeTxnTimeout = 20 * time.Second
 )
 
 func anyLarge(parts []kv.Part) bool {

@@ -59,7 +59,7 @@ func (c *Call) forward(now time.Time, nearest string) {
 		c.failed(kv.ErrNotLeader, false)
 		return
 	}
-	timeout := max(AnswerTimeout, rt.patience)
+	timeout := max(AnswerTimeout, rt.txnTimeout)
 	if !s.deadline.IsZero() {
 		timeout = s.deadline.Sub(now)
 	}

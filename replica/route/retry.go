@@ -13,19 +13,19 @@ import (
 )
 
 const (
-	// Patience is the longest that a request waits for its shard to have a leader. It is enough for a few
+	// RetryTimeout is the longest that a request waits for its shard to have a leader. It is enough for a few
 	// elections.
-	Patience = 5 * time.Second
-	// DoubtPatience replaces Patience for a write with an ID once its outcome is unknown. It is longer because
+	RetryTimeout = 5 * time.Second
+	// InDoubtTimeout replaces RetryTimeout for a write with an ID once its outcome is unknown. It is longer because
 	// the server can still determine the outcome by retrying, whereas the client cannot.
-	DoubtPatience = 15 * time.Second
+	InDoubtTimeout = 15 * time.Second
 	// OnceMS is how long a write ID remains valid, in milliseconds. It includes a margin for clock skew.
-	OnceMS = uint64(2 * DoubtPatience / time.Millisecond)
+	OnceMS = uint64(2 * InDoubtTimeout / time.Millisecond)
 	// AnswerTimeout is the timeout for a leader's reply.
 	AnswerTimeout = 10 * time.Second
-	// scanPatience is how long a read that continues an earlier step of the same call keeps retrying while the
+	// scanRetryTimeout is how long a read that continues an earlier step of the same call keeps retrying while the
 	// leader is busy.
-	scanPatience = 30 * time.Second
+	scanRetryTimeout = 30 * time.Second
 	// The pause between attempts starts at minPause and doubles up to maxPause.
 	minPause, maxPause = 5 * time.Millisecond, 25 * time.Millisecond
 	// When the retry budget is exhausted, the pause keeps doubling up to maxUnbudgetedPause.
@@ -125,7 +125,7 @@ type pacer struct {
 	stop     <-chan struct{} // closed when the server closes; may be nil
 	pause    time.Duration
 	taken    int  // tokens taken from the retry budget
-	extended bool // Until has been extended to scanPatience
+	extended bool // Until has been extended to scanRetryTimeout
 }
 
 // retryBudgets is the number of retry budgets in a router. Tables are mapped to them by ID, and may share
@@ -144,7 +144,7 @@ func (c *Call) awaitRetry(failure error) bool {
 	s := &c.state
 	busy := errors.Is(failure, kv.ErrBusy)
 	if busy && s.request.Stage >= gate.Further && !c.Op.Write() && s.deadline.IsZero() && !s.retry.extended {
-		s.retry.Until, s.retry.extended = time.Now().Add(scanPatience), true
+		s.retry.Until, s.retry.extended = time.Now().Add(scanRetryTimeout), true
 	}
 	if s.table == nil || (s.leader == "" && !busy) { // the attempt put no load on another server, so it needs no budget
 		return s.retry.wait(s.ctx)

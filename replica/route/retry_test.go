@@ -25,10 +25,10 @@ func TestRetryPolicy(t *testing.T) {
 }
 
 func TestRetryEnds(t *testing.T) {
-	for doubt, after := range map[error]time.Duration{kv.ErrNotLeader: Patience, kv.ErrTimeout: DoubtPatience} {
+	for doubt, after := range map[error]time.Duration{kv.ErrNotLeader: RetryTimeout, kv.ErrTimeout: InDoubtTimeout} {
 		synctest.Test(t, func(t *testing.T) {
 			begin, c := time.Now(), &Call{Op: load.Put}
-			for c.state.retry.Until = begin.Add(Patience); c.state.retry.wait(t.Context()); {
+			for c.state.retry.Until = begin.Add(RetryTimeout); c.state.retry.wait(t.Context()); {
 				c.noteDoubt(doubt)
 			}
 			require.WithinRange(t, time.Now(), begin.Add(after-maxPause), begin.Add(after))
@@ -37,7 +37,7 @@ func TestRetryEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
-		r := pacer{Until: time.Now().Add(Patience)}
+		r := pacer{Until: time.Now().Add(RetryTimeout)}
 		require.False(t, r.wait(ended), "the client has gone")
 		r.stop = ended.Done()
 		require.False(t, r.wait(t.Context()), "the server closes")
@@ -51,7 +51,8 @@ func TestRetriesBeyondTheBudgetBackOff(t *testing.T) {
 			for range retry.Burst {
 				require.True(t, c.state.router.retryBudget(c.state.table).Take())
 			}
-			if c.state.retry.Until = time.Now().Add(Patience); deadline {
+			c.state.retry.Until = time.Now().Add(RetryTimeout)
+			if deadline {
 				c.state.deadline = c.state.retry.Until
 			}
 			for c.awaitRetry(failure) {

@@ -30,7 +30,7 @@ import (
 	"github.com/arionkv/arion/replica/host"
 )
 
-// Options configures a Router. All fields except Patience are required.
+// Options configures a Router. All fields except TxnTimeout are required.
 type Options struct {
 	Gate       *gate.Gate
 	Host       *host.Host
@@ -39,29 +39,29 @@ type Options struct {
 	Cluster    Cluster
 	Peers      Peers
 	Registerer prometheus.Registerer
-	// Patience is how long a transaction without a deadline is retried. It is also a lower bound on how long a
-	// leader's reply is awaited. 0 means the package constant Patience.
-	Patience time.Duration
+	// TxnTimeout is how long a transaction without a deadline is retried. It is also a lower bound on how long a
+	// leader's reply is awaited. 0 means RetryTimeout.
+	TxnTimeout time.Duration
 }
 
 // A Router runs the calls of all fronts on a replica server, and the calls that other servers forward to it.
 // It is safe for concurrent use.
 type Router struct {
-	gate      *gate.Gate
-	host      *host.Host
-	retries   [retryBudgets]retry.Budget
-	directory directory
-	peers     Peers
-	tables    *catalog
-	delegates auth.Delegates
-	remotes   sync.Pool // of *remote
-	calls     sync.Pool // of *Call, for CallFor
-	topics    sync.Map  // see Answer
-	closing   chan struct{}
-	closeOnce sync.Once
-	forwarded prometheus.Counter
-	patience  time.Duration
-	ids       *kv.IDSource
+	gate       *gate.Gate
+	host       *host.Host
+	retries    [retryBudgets]retry.Budget
+	directory  directory
+	peers      Peers
+	tables     *catalog
+	delegates  auth.Delegates
+	remotes    sync.Pool // of *remote
+	calls      sync.Pool // of *Call, for CallFor
+	topics     sync.Map  // see Answer
+	closing    chan struct{}
+	closeOnce  sync.Once
+	forwarded  prometheus.Counter
+	txnTimeout time.Duration
+	ids        *kv.IDSource
 
 	coordinator *coordinator
 	workers     workers.Pool
@@ -70,8 +70,9 @@ type Router struct {
 // New returns a Router. Close it after the fronts and before the gate.
 func New(o Options) *Router {
 	rt := &Router{
-		gate: o.Gate, host: o.Host, peers: o.Peers, closing: make(chan struct{}), patience: cmp.Or(o.Patience, Patience),
-		directory: directory{self: o.Node, cluster: o.Cluster, local: o.Host.Each},
+		gate: o.Gate, host: o.Host, peers: o.Peers, closing: make(chan struct{}),
+		txnTimeout: cmp.Or(o.TxnTimeout, RetryTimeout),
+		directory:  directory{self: o.Node, cluster: o.Cluster, local: o.Host.Each},
 		forwarded: obs.Counter(o.Registerer, "arion_replica_forwarded_total",
 			"Attempts to forward a request to another server, across all protocols."),
 	}
@@ -89,8 +90,8 @@ func New(o Options) *Router {
 	return rt
 }
 
-// Patience returns how long a transaction without a deadline is retried.
-func (rt *Router) Patience() time.Duration { return rt.patience }
+// TxnTimeout returns how long a transaction without a deadline is retried.
+func (rt *Router) TxnTimeout() time.Duration { return rt.txnTimeout }
 
 // Go runs a task that coordinates a transaction. It uses a pooled goroutine, whose stack has already grown to
 // the necessary size.

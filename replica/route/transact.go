@@ -49,7 +49,7 @@ func (c Client) At(stage gate.Stage) Client {
 }
 
 // Transact runs a transaction on a table of model records, with this server as the coordinator. It retries
-// until ctx is done, but for at most a minute. If ctx has no deadline, it retries for Patience, or longer for
+// until ctx is done, but for at most a minute. If ctx has no deadline, it retries for RetryTimeout, or longer for
 // a large transaction. It does not retain t after returning.
 //
 // The error wraps kv.ErrTimeout if the outcome is unknown. Any other error means that this call changed
@@ -92,7 +92,7 @@ func (rt *Router) TransactionOutcome(ctx context.Context, c Client, id string) (
 	if id == "" || len(id) > kv.MaxTransactionIDLen {
 		return kv.Verdict{}, fmt.Errorf("%w: a transaction id must have 1 to %d bytes", kv.ErrInvalid, kv.MaxTransactionIDLen)
 	}
-	ctx, cancel := withPatience(ctx, rt.patience)
+	ctx, cancel := withTxnTimeout(ctx, rt.txnTimeout)
 	defer cancel()
 	to, err := rt.targetOf(ctx, c)
 	if err != nil {
@@ -101,7 +101,7 @@ func (rt *Router) TransactionOutcome(ctx context.Context, c Client, id string) (
 	cancelled := kv.Verdict{Status: kv.Late}
 	step := &kv.KeyStep{Do: kv.KeySettle, Home: kv.SlotOfID(id), Receipt: rt.receiptName(c.Who, id), Verdict: cancelled.AppendTo(nil)}
 	deadline, _ := ctx.Deadline()
-	giveUp := time.After(min(time.Until(deadline)*3/4, reportPatience))
+	giveUp := time.After(min(time.Until(deadline)*3/4, reportTimeout))
 	for ; ; c.stage = gate.Free { // charge only the first poll
 		r, err := to.sendAs(ctx, &c, acl.Write, step)
 		if err != nil || r.status != kv.Incomplete {
@@ -119,20 +119,20 @@ func (rt *Router) TransactionOutcome(ctx context.Context, c Client, id string) (
 // uses a log entry.
 const reportPoll = 500 * time.Millisecond
 
-// reportPatience is how long TransactionOutcome waits for the source table of an incoming duplication to confirm
+// reportTimeout is how long TransactionOutcome waits for the source table of an incoming duplication to confirm
 // that all its transaction receipts have been sent. A source table reports every five seconds.
-const reportPatience = 7 * time.Second
+const reportTimeout = 7 * time.Second
 
-// maxPatience is the longest that a transaction is retried. It is well below the retention time of receipts
+// maxTxnTimeout is the longest that a transaction is retried. It is well below the retention time of receipts
 // and finished monitors.
-const maxPatience = time.Minute
+const maxTxnTimeout = time.Minute
 
-func withPatience(ctx context.Context, patience time.Duration) (context.Context, context.CancelFunc) {
+func withTxnTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	switch deadline, ok := ctx.Deadline(); {
 	case !ok:
-		return context.WithTimeout(ctx, min(patience, maxPatience))
-	case time.Until(deadline) > maxPatience:
-		return context.WithTimeout(ctx, maxPatience)
+		return context.WithTimeout(ctx, min(timeout, maxTxnTimeout))
+	case time.Until(deadline) > maxTxnTimeout:
+		return context.WithTimeout(ctx, maxTxnTimeout)
 	}
 	return ctx, func() {}
 }
@@ -185,7 +185,7 @@ type coordination struct {
 	// State learnt from earlier attempts.
 	readsMuch bool   // the commit step must have no parts; see maxStoredResults
 	uneven    bool   // the results of one lock step exceeded its share of the size limit
-	patient   bool   // lock the shards one at a time
+	serial    bool   // lock the shards one at a time
 	fenced    int    // number of attempts that were too slow
 	clockSec  uint32 // the clock of a shard that is ahead of this server's
 	contended int    // number of attempts that found a lock
@@ -223,15 +223,15 @@ const maxConflictsWithoutWait = 2
 
 // run makes attempts until one produces a verdict or a final error, or time runs out.
 func (co *coordination) run(ctx context.Context) (v kv.Verdict, err error) {
-	patience := co.rt.patience
+	timeout := co.rt.txnTimeout
 	long := exceedsOneStep(co.parts)
 	if long { // the first locks must last until all the other steps are done
 		co.fenced = maxHoldDoublings
 	}
 	if long || anyLarge(co.parts) {
-		patience = max(patience, largePatience)
+		timeout = max(timeout, largeTxnTimeout)
 	}
-	ctx, cancel := withPatience(ctx, patience)
+	ctx, cancel := withTxnTimeout(ctx, timeout)
 	defer cancel()
 	pace := pacer{stop: co.rt.closing}
 	pace.Until, _ = ctx.Deadline()
@@ -244,7 +244,7 @@ func (co *coordination) run(ctx context.Context) (v kv.Verdict, err error) {
 			co.contended++
 		}
 		noWait := co.client.NoWait
-		co.patient = !noWait
+		co.serial = !noWait
 		pauses := !first || noWait // an immediate retry without waiting would conflict with its own locks
 		if (noWait && co.contended >= maxConflictsWithoutWait) || (pauses && !pace.wait(ctx)) ||
 			ctx.Err() != nil || time.Now().After(pace.Until) {

@@ -148,7 +148,7 @@ func (h *requestHead) decode(request []byte, now time.Time) (operand []byte, err
 	case h.Wait:
 		h.Stage = gate.Free
 	case h.retries&retryBusy != 0:
-		h.Stage = max(h.Stage, gate.Patient)
+		h.Stage = max(h.Stage, gate.NeverRetried)
 	}
 	h.Op, h.Set = opNamed(c.Field()), c.Field()
 	h.setting, h.value = c.Field(), c.Field()

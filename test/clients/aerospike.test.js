@@ -9,7 +9,7 @@ const { setTimeout: sleep } = require('node:timers/promises')
 const Aerospike = require('aerospike')
 
 const { hll, lists, operations, status } = Aerospike
-const patience = 60_000 // milliseconds; bounds every wait for a condition
+const waitTimeout = 60_000 // milliseconds; bounds every wait for a condition
 const rootDir = path.join(process.env.CLUSTER_DIR, 'certs', 'clients', 'root')
 
 function cluster (...args) {
@@ -26,7 +26,7 @@ function servers () {
 
 // eventually repeats an attempt until it does not throw, and returns its result.
 async function eventually (attempt) {
-  for (const until = Date.now() + patience; ; await sleep(50)) {
+  for (const until = Date.now() + waitTimeout; ; await sleep(50)) {
     try {
       return await attempt()
     } catch (error) {
@@ -42,12 +42,14 @@ async function connect (t, login) {
   if (!login) {
     Object.assign(tls, { certfile: path.join(rootDir, 'tls.crt'), keyfile: path.join(rootDir, 'tls.key') })
   }
-  const policy = { totalTimeout: patience, socketTimeout: patience }
+  const policy = { totalTimeout: waitTimeout, socketTimeout: waitTimeout }
   const client = await Aerospike.connect({
     hosts: [{ addr: '127.0.0.1', port: servers()[0].port, tlsname: 'replica1' }],
     tls,
     connTimeoutMs: 5000,
-    policies: { read: policy, write: policy, operate: policy, info: { timeout: patience }, admin: { timeout: patience } },
+    policies: {
+      read: policy, write: policy, operate: policy, info: { timeout: waitTimeout }, admin: { timeout: waitTimeout }
+    },
     ...(login ?? { authMode: Aerospike.auth.AUTH_PKI })
   })
   t.after(() => client.close(false))

@@ -28,7 +28,7 @@ func fill(t *testing.T, c *as.Client, set string, count int) {
 		rows = append(rows, as.NewBatchWrite(nil, keyOf(t, set, i), as.PutOp(as.NewBin("n", 0))))
 	}
 	policy := as.NewBatchPolicy()
-	policy.TotalTimeout, policy.SocketTimeout = patience, patience
+	policy.TotalTimeout, policy.SocketTimeout = waitTimeout, waitTimeout
 	require.NoError(t, c.BatchOperate(policy, rows))
 }
 
@@ -133,7 +133,8 @@ func TestJobOutlivesItsServer(t *testing.T) {
 	fill(t, c, "job", records)
 	// A transaction holds the job up at one record, so that it is under way when its server dies.
 	blocker := as.NewWritePolicy(0, 0)
-	blocker.TotalTimeout, blocker.SocketTimeout, blocker.Txn = patience, patience, as.NewTxn()
+	blocker.TotalTimeout, blocker.SocketTimeout = waitTimeout, waitTimeout
+	blocker.Txn = as.NewTxn()
 	blocker.Txn.SetTimeout(20 * time.Second) // if the abort is abandoned, the lock must end before the job gives up
 	require.NoError(t, c.Touch(blocker, keyOf(t, "job", 0)))
 	task, err := c.QueryExecute(nil, nil, as.NewStatement(namespace, "job"), as.AddOp(as.NewBin("n", 1)))

@@ -19,8 +19,8 @@ import (
 
 const (
 	namespace = "test"
-	// patience bounds every wait for a condition.
-	patience = time.Minute
+	// waitTimeout bounds every wait for a condition.
+	waitTimeout = time.Minute
 )
 
 func TestMain(m *testing.M) {
@@ -74,9 +74,9 @@ func connect(t *testing.T, user, password string) (*as.Client, as.Error) {
 		return nil, failure
 	}
 	t.Cleanup(c.Close)
-	c.DefaultPolicy.TotalTimeout, c.DefaultPolicy.SocketTimeout = patience, patience
-	c.DefaultWritePolicy.TotalTimeout, c.DefaultWritePolicy.SocketTimeout = patience, patience
-	c.DefaultInfoPolicy.Timeout, c.DefaultAdminPolicy.Timeout = patience, patience
+	c.DefaultPolicy.TotalTimeout, c.DefaultPolicy.SocketTimeout = waitTimeout, waitTimeout
+	c.DefaultWritePolicy.TotalTimeout, c.DefaultWritePolicy.SocketTimeout = waitTimeout, waitTimeout
+	c.DefaultInfoPolicy.Timeout, c.DefaultAdminPolicy.Timeout = waitTimeout, waitTimeout
 	return c, nil
 }
 
@@ -97,7 +97,7 @@ func root(t *testing.T) *as.Client {
 
 // info returns the answer to an info command, or the client's error in the same form.
 func info(node *as.Node, command string) string {
-	answers, err := node.RequestInfo(&as.InfoPolicy{Timeout: patience}, command)
+	answers, err := node.RequestInfo(&as.InfoPolicy{Timeout: waitTimeout}, command)
 	if err != nil {
 		return "ERROR::" + err.Error()
 	}
@@ -106,7 +106,7 @@ func info(node *as.Node, command string) string {
 
 func await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for until := time.Now().Add(patience); !holds(); time.Sleep(50 * time.Millisecond) {
+	for until := time.Now().Add(waitTimeout); !holds(); time.Sleep(50 * time.Millisecond) {
 		require.True(t, time.Now().Before(until), "waited in vain for %s", what)
 	}
 }

@@ -39,7 +39,7 @@ func TestACommitIsWholeUnderAThrottle(t *testing.T) {
 	c := root(t)
 	policy := *c.DefaultWritePolicy
 	policy.Txn = as.NewTxn()
-	policy.Txn.SetTimeout(patience)
+	policy.Txn.SetTimeout(waitTimeout)
 	for i := range records {
 		require.NoError(t, c.Put(&policy, keyOf(t, "committed", i), as.BinMap{"n": 1}))
 	}

@@ -86,7 +86,7 @@ type Options struct {
 	Peers route.Peers
 	// Engines, if set, replaces the engines in memory.
 	Engines engine.Opener
-	// Patience is route.Options.Patience and gate.Options.FeedPatience.
+	// Patience is route.Options.TxnTimeout and gate.Options.FeedPatience.
 	Patience time.Duration
 	// KeepsLeases starts each shard with a lease that outlasts any pause. Otherwise a lease lasts 20 ms. Without one, a
 	// read waits for apply, and a query asks that shard separately. It excludes Follows and DiskFull.
@@ -142,7 +142,7 @@ func Start(t testing.TB, o Options) *Node {
 	log, hook := test.NewNullLogger()
 	n.Log, n.Gate = hook, gate.New(gate.Options{Host: n.Host, Guard: n.Guard, Log: logrus.NewEntry(log), Registerer: n.Registry, FeedPatience: o.Patience})
 	t.Cleanup(n.Gate.Close)
-	n.Router = route.New(route.Options{Gate: n.Gate, Host: n.Host, Node: self, Cluster: n, Peers: o.Peers, Registerer: n.Registry, Patience: o.Patience})
+	n.Router = route.New(route.Options{Gate: n.Gate, Host: n.Host, Node: self, Cluster: n, Peers: o.Peers, Registerer: n.Registry, TxnTimeout: o.Patience})
 	t.Cleanup(n.Router.Close)
 	n.Inventory, n.Inbound = inventory.New(n.Host, n.Registry), inbound.New(n.Gate, n.Host)
 	for p := range o.Shards {

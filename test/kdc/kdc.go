@@ -22,8 +22,8 @@ import (
 // Service is the principal, without realm, that clients ask a ticket for.
 const Service = "pegasus/arion.test"
 
-// patience bounds the wait for the KDC to answer.
-const patience = time.Minute
+// waitTimeout bounds the wait for the KDC to answer.
+const waitTimeout = time.Minute
 
 // KDC is a running key distribution centre.
 type KDC struct {
@@ -122,7 +122,7 @@ func (k *KDC) Ticket(principal string) *Ticket {
 	require.NoError(k.t, err)
 	c := client.NewWithKeytab(principal, k.realm, keys, conf, client.DisablePAFXFAST(true))
 	defer c.Destroy()
-	for end := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(waitTimeout); ; time.Sleep(10 * time.Millisecond) {
 		if err = c.Login(); err == nil {
 			break
 		}

@@ -169,7 +169,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		case s.reading.passed(now):
 			return 0, os.ErrDeadlineExceeded
 		case !s.silenced.IsZero():
-			end := s.silenced.Add(c.patience())
+			end := s.silenced.Add(c.silenceTimeout())
 			if !now.Before(end) {
 				return 0, socketError("read", syscall.ETIMEDOUT)
 			}

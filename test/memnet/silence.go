@@ -14,8 +14,8 @@ const (
 	retransmissionLimit = 15 * time.Minute
 )
 
-// patience is how long a silenced connection stays open.
-func (c *conn) patience() time.Duration {
+// silenceTimeout is how long a silenced connection stays open.
+func (c *conn) silenceTimeout() time.Duration {
 	if c.unanswered.Load() {
 		return retransmissionLimit
 	}

@@ -97,7 +97,7 @@ func (s *site) info(c *client.Client, command string) string {
 }
 
 func (s *site) binRecords(c *client.Client, table string) (lines []string) {
-	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(s.t.Context(), waitTimeout)
 	defer cancel()
 	require.NoError(s.t, admin.New(c).WaitServing(ctx, table)) // a scan waits only briefly for an election
 	require.NoError(s.t, s.bins(c, table).Scan(s.t.Context(), "", 0, func(r *client.BinRecord) error {
@@ -150,7 +150,7 @@ func query(m *aerospike.Message) (digests []string, err error) {
 		return nil, err
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(patience)) // a failure shows in the write
+	_ = conn.SetDeadline(time.Now().Add(waitTimeout)) // a failure shows in the write
 	if _, err := conn.Write(m.Frame()); err != nil {
 		return nil, err
 	}

@@ -25,7 +25,7 @@ func (s *site) deleteDurably(name string, filter []byte) uint8 {
 	conn, err := net.Dial("tcp", replicaAddr)
 	require.NoError(s.t, err)
 	defer conn.Close()
-	require.NoError(s.t, conn.SetDeadline(time.Now().Add(patience)))
+	require.NoError(s.t, conn.SetDeadline(time.Now().Add(waitTimeout)))
 	_, err = conn.Write(m.Frame())
 	require.NoError(s.t, err)
 	body, err := readFrame(conn)

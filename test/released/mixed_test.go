@@ -34,7 +34,7 @@ func (s *site) changeTexts(c *client.Client) {
 // requireEqualReplicas compares the three replicas of each shard of a table that nobody writes to.
 func (s *site) requireEqualReplicas(c *client.Client, p *cluster.Processes, tableID int) {
 	type digest struct{ Shard, Checksum string }
-	cluster.Eventually(s.t, patience, "equal replicas", func() error {
+	cluster.Eventually(s.t, waitTimeout, "equal replicas", func() error {
 		copies := map[digest]int{}
 		for _, name := range p.Replicas() {
 			text, err := admin.New(c).RemoteCommand(s.t.Context(), p.Addr(name), "replica.checksum")

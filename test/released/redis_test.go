@@ -23,7 +23,7 @@ func (s *site) redis(database int, commands ...string) (lines []string) {
 			return nil, err
 		}
 		defer conn.Close()
-		_ = conn.SetDeadline(time.Now().Add(patience)) // a failure shows in the write
+		_ = conn.SetDeadline(time.Now().Add(waitTimeout)) // a failure shows in the write
 		if _, err := fmt.Fprintf(conn, "SELECT %d\n%s\nQUIT\n", database, text); err != nil {
 			return nil, err
 		}

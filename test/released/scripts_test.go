@@ -124,7 +124,7 @@ func TestCommandsOfTheLastRelease(t *testing.T) {
 	t.Parallel()
 	b := newScriptBox(t, cluster.Binary(t))
 	for _, want := range readScript(t, scriptOfLastRelease(t)) {
-		got, output := b.run(upgraded(want.command), patience)
+		got, output := b.run(upgraded(want.command), waitTimeout)
 		if !assert.Equal(t, want.status, got.status, "%s\n%s", got.command, output) {
 			continue
 		}

@@ -21,7 +21,7 @@ import (
 const (
 	metaPort    = ports.Fixtures
 	replicaPort = ports.Fixtures + 1
-	patience    = 2 * time.Minute
+	waitTimeout = 2 * time.Minute
 )
 
 var metaAddr, replicaAddr = fmt.Sprint("127.0.0.1:", metaPort), fmt.Sprint("127.0.0.1:", replicaPort)
@@ -93,7 +93,7 @@ func (s *site) connect(o ...client.Option) *client.Client {
 
 func (s *site) eventually(what string, check func() error) {
 	s.t.Helper()
-	cluster.Eventually(s.t, patience, what, check)
+	cluster.Eventually(s.t, waitTimeout, what, check)
 }
 
 // level returns the release level of the onebox, or 0 for the first release, which lacks the command.

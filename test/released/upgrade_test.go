@@ -69,7 +69,7 @@ func TestRollingUpgrade(t *testing.T) {
 		if slices.Contains(p.MetaNames(), name) {
 			require.NoError(t, p.Restart(name))
 		} else {
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 			defer cancel()
 			require.NoError(t, admin.New(c).RestartNode(ctx, p.Addr(name), func() error { return p.Restart(name) }))
 		}
@@ -95,7 +95,7 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	shell("cluster finalize")
 	load.awaitProgress("after cluster finalize")
-	cluster.Eventually(t, patience, "a computed update", double)
+	cluster.Eventually(t, waitTimeout, "a computed update", double)
 	query()
 	load.stop()
 	t.Log(shell("cluster versions"))
@@ -159,7 +159,7 @@ func (l *counting) awaitProgress(when string) {
 		wanted = append(wanted, c.acknowledged.Load()+100)
 	}
 	for i, c := range l.counters {
-		cluster.Eventually(l.t, patience, "writes "+when, func() error {
+		cluster.Eventually(l.t, waitTimeout, "writes "+when, func() error {
 			if c.acknowledged.Load() < wanted[i] {
 				return fmt.Errorf("counter %d stands still", i)
 			}

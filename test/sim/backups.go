@@ -158,7 +158,7 @@ func (r *run) judgeRestore(t *table, restored place, printed, due time.Time) (he
 	if when.to.Before(due) {
 		return nil, violated("restore", "the latest moment of %v is %s, though its archive must reach %s", t.place, clockText(when.to), clockText(due))
 	}
-	err = r.within(patience, "serves", func() (err error) {
+	err = r.within(commandTimeout, "serves", func() (err error) {
 		held, err = restored.read(r.ctx, t.model)
 		return err
 	})

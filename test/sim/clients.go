@@ -39,8 +39,8 @@ const (
 	callTimeout = 2 * time.Second
 	// shortTimeout lets one client reach a new leader while the old one still answers.
 	shortTimeout = 150 * time.Millisecond
-	// patientTimeout outlasts an election and the time for which the former leader keeps its entries.
-	patientTimeout = 6 * time.Second
+	// longTimeout outlasts an election and the time for which the former leader keeps its entries.
+	longTimeout = 6 * time.Second
 )
 
 // read scans the table at a place.

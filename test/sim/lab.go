@@ -78,7 +78,7 @@ func (l *lab) redis(at place, server string, commands ...string) []string {
 	for _, command := range commands {
 		split = append(split, strings.Fields(command))
 	}
-	ctx, cancel := context.WithTimeout(l.ctx, patience)
+	ctx, cancel := context.WithTimeout(l.ctx, commandTimeout)
 	defer cancel()
 	d := &redisDoor{site: at.site, server: server, database: l.databases[at], random: l.random}
 	defer d.close()

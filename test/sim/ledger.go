@@ -61,7 +61,7 @@ func (r *run) runFlurries(ctx context.Context, t *table, at place, random *rand.
 	l := ledger{at.site.clients[operator].Table(at.name), &t.bank, random}
 	for t.pace.awaitWarning(ctx) {
 		for end := time.Now().Add(flurryLead); time.Now().Before(end); time.Sleep(time.Duration(1 + random.Int64N(int64(flurryLead/10)))) {
-			ctx, cancel := context.WithTimeout(context.Background(), patientTimeout)
+			ctx, cancel := context.WithTimeout(context.Background(), longTimeout)
 			_ = l.transfer(ctx) // which judges nothing
 			cancel()
 		}

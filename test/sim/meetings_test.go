@@ -138,8 +138,8 @@ func TestDuplicateCannotTellOfTheFirstTransactionOfALostCluster(t *testing.T) {
 	})
 }
 
-func (x *crossing) takesWritesWithin(at place, k string, patience time.Duration) {
-	x.sleep(patience)
+func (x *crossing) takesWritesWithin(at place, k string, timeout time.Duration) {
+	x.sleep(timeout)
 	ctx, cancel := context.WithTimeout(x.ctx, 200*time.Millisecond)
 	defer cancel()
 	x.succeeds(at.table().Set(ctx, []byte(k), []byte("s"), nil))

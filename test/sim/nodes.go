@@ -105,7 +105,7 @@ func (r *run) replaceDisk(a args) error {
 			return err
 		}
 		r.sleep(s.Config(name).Meta.SuspectAfter)
-		return r.within(patience, "command succeeds", func() error {
+		return r.within(commandTimeout, "command succeeds", func() error {
 			// A server that held nothing has nothing to wait for.
 			if said := r.shell(s, "node replace %s", addr); !said.ok() && r.whole(s) != nil {
 				return fmt.Errorf("%v", said)
@@ -168,7 +168,7 @@ func (r *run) removeMeta(s *site, name string) error {
 }
 
 func (r *run) awaitMeta(s *site, addr, want string) error {
-	return r.within(patience, "success is true", func() error {
+	return r.within(commandTimeout, "success is true", func() error {
 		state, err := r.metaState(s, addr)
 		if err == nil && state != want {
 			err = fmt.Errorf("meta server %s is %q and not %s", addr, state, want)

@@ -69,7 +69,8 @@ var planted = []mutant{
 		{"internal/raft/core/lease.go", "lease = min(lease, o.lease)", "if !MUTANT {\n\t\t\tlease = min(lease, o.lease)\n\t\t}"},
 	}},
 	{"silent-connections-are-kept", []edit{
-		{"internal/raft/receipt.go", "if c.silence.Add(1) != c.patience {", "if MUTANT || c.silence.Add(1) != c.patience {"},
+		{"internal/raft/receipt.go", "if c.silence.Add(1) != c.maxSilence {",
+			"if MUTANT || c.silence.Add(1) != c.maxSilence {"},
 	}},
 	{"leader-stays-without-commits", []edit{
 		{"internal/raft/core/stall.go", "case lasted(&c.commitStall, c.unreached):", "case !MUTANT && lasted(&c.commitStall, c.unreached):"},

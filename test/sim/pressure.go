@@ -48,7 +48,7 @@ func (r *run) pipeline(t *table, a args) error {
 	endSlowness := r.inflict(t.site, map[string]func(strike) func() error{"slow-log": slowLog, "slow-apply": slowApply}[a[2]], pipelineDelay.String(), t.site.Replicas()...)
 	p := chaos.Pipeline{
 		Table: info.ID, Partitions: int32(info.Partitions), HashKey: chaos.KeyInLastPartition(), SortKey: []byte(cellName(linear.Counter)),
-		Batch: 1, Pause: pipelinePause, Linger: patientTimeout,
+		Batch: 1, Pause: pipelinePause, Linger: longTimeout,
 	}
 	var sums chaos.Sums
 	var sent int
@@ -110,7 +110,7 @@ func (r *run) burst(t *table, a args) error {
 	if err := cmp.Or(err, endSlowness()); err != nil {
 		return err
 	}
-	return r.within(patience, "serves", func() error {
+	return r.within(commandTimeout, "serves", func() error {
 		ctx, cancel := context.WithTimeout(r.ctx, callTimeout)
 		defer cancel()
 		counter.Kind = linear.Get

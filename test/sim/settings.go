@@ -42,8 +42,8 @@ func electionTimeout(c *config.Config) time.Duration {
 	return c.Raft.Tick * time.Duration(c.Raft.ElectionTicks)
 }
 
-// mostPatient returns the replica of a shard whose server has the longest election timeout, or 0 if none answers.
-func (s *site) mostPatient(status map[string]*arion.StatusResponse, l chaos.Leader) (replica int64) {
+// slowestToCampaign returns the replica of a shard whose server has the longest election timeout, or 0 if none answers.
+func (s *site) slowestToCampaign(status map[string]*arion.StatusResponse, l chaos.Leader) (replica int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var longest time.Duration

@@ -14,8 +14,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// patience is how long the operator waits for a command before interrupting it. It outlasts any fault.
-const patience = 5 * time.Minute
+// commandTimeout is how long the operator waits for a command before interrupting it. It outlasts any fault.
+const commandTimeout = 5 * time.Minute
 
 // A reply is what the shell says to a command.
 type reply struct {
@@ -54,7 +54,7 @@ func (s *site) ask(ctx context.Context, format string, args ...any) *reply {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer time.AfterFunc(patience, cancel).Stop()
+	defer time.AfterFunc(commandTimeout, cancel).Stop()
 	a.exit = session.Run(ctx, words)
 	a.output = strings.TrimSpace(out.String() + remarks.String())
 	if err := json.Unmarshal(out.Bytes(), a); err != nil && a.ok() {
@@ -112,7 +112,7 @@ func (r *run) judge(a *reply, done func() (bool, error)) (happened bool, err err
 			return false, err
 		}
 	}
-	err = r.within(patience, "serves", func() (err error) {
+	err = r.within(commandTimeout, "serves", func() (err error) {
 		happened, err = done()
 		return err
 	})

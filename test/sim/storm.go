@@ -59,7 +59,7 @@ func (r *run) rotate(s *site, view chaos.View, l chaos.Leader) chaos.Leader {
 	}
 	to := pick(r.random, l.Others)
 	if r.random.IntN(3) > 0 {
-		to = s.mostPatient(view.Status(r.ctx), l)
+		to = s.slowestToCampaign(view.Status(r.ctx), l)
 	}
 	if !slices.Contains(l.Others, to) || view.Transfer(r.ctx, l, to) != nil {
 		return l
@@ -120,14 +120,14 @@ func (r *run) depose(t *table, info admin.Table, view chaos.View, l chaos.Leader
 }
 
 // volley begins an increment of several keys at once. Nothing shows better that a call was applied twice.
-// The calls are patient, so that they get the answer of a leader that gives up.
+// The calls have a long timeout, so that they get the answer of a leader that gives up.
 func (r *run) volley(t *table, calls *crew) {
 	if t.model == ordered {
 		return
 	}
 	for _, i := range r.random.Perm(len(busyKeys))[:3] {
 		c := t.operatorCaller()
-		c.random, c.timeout = r.newRandom(), patientTimeout
+		c.random, c.timeout = r.newRandom(), longTimeout
 		calls.Go(func() {
 			defer c.door.close()
 			_ = c.call(linear.Input{Kind: linear.Incr, Hash: busyKeys[i], Cell: linear.Counter, By: c.amount()}) // the history has the outcome

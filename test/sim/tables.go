@@ -88,7 +88,7 @@ func (r *run) drop(t *table, a args) error {
 	if t.twoWay { // the standby would copy itself into the next table of that name
 		return errSkipped
 	}
-	err := r.within(patience, "serves", func() error {
+	err := r.within(commandTimeout, "serves", func() error {
 		info, err := t.describe(r.ctx)
 		t.id = info.ID
 		return err
@@ -221,7 +221,7 @@ func (r *run) index(t *table, _ args) error {
 	}
 	order := fmt.Sprintf("sindex-create:namespace=%s;set=%s;indexname=counters;bin=%s;type=NUMERIC", t.name, rowSet, cellName(linear.Counter))
 	t.indexed = true
-	return r.within(patience, "command succeeds", func() error {
+	return r.within(commandTimeout, "command succeeds", func() error {
 		return r.onBins(t.place, func(ctx context.Context, conn *client.Bins) error {
 			answer, err := conn.Info(ctx, order)
 			if r.note("  %s: %s, %v", order, answer, err); err == nil && answer != "ok" {

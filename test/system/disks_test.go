@@ -35,16 +35,19 @@ const server = "replica1"
 // rig is a cluster with the table t, which has four shards.
 type rig struct {
 	*cluster.Cluster
-	t        *testing.T
-	admin    *admin.Admin
-	table    *client.Table
-	written  map[string][]byte
-	patience time.Duration // of await
+	t       *testing.T
+	admin   *admin.Admin
+	table   *client.Table
+	written map[string][]byte
+	timeout time.Duration // of await
 }
 
 func newRig(t *testing.T, c *cluster.Cluster) *rig {
 	conn := c.Connect()
-	r := &rig{Cluster: c, t: t, admin: admin.New(conn), table: conn.Table("t"), written: map[string][]byte{}, patience: time.Minute}
+	r := &rig{
+		Cluster: c, t: t, admin: admin.New(conn), table: conn.Table("t"), written: map[string][]byte{},
+		timeout: time.Minute,
+	}
 	_, err := r.admin.CreateTable(t.Context(), "t", admin.CreateOptions{Partitions: 16, Replicas: len(c.Replicas()), Envs: map[string]string{setting.Shards: "4"}})
 	require.NoError(t, err)
 	return r
@@ -68,7 +71,7 @@ func simulated(t *testing.T, w *cluster.World, replicas int) (_ *rig, dirs [2]st
 	c.Restart(server)
 	c.WaitReady()
 	r := newRig(t, c)
-	r.patience = 3 * time.Minute // more than the repair delay
+	r.timeout = 3 * time.Minute // more than the repair delay
 	r.await("a=2 b=2")
 	r.write(40, 10)
 	return r, dirs, disks
@@ -133,7 +136,7 @@ func (r *rig) state() (string, error) {
 
 func (r *rig) await(want string) {
 	r.t.Helper()
-	cluster.Eventually(r.t, r.patience, want, func() error {
+	cluster.Eventually(r.t, r.timeout, want, func() error {
 		got, err := r.state()
 		if err == nil && got != want {
 			time.Sleep(200 * time.Millisecond)

@@ -98,7 +98,7 @@ class _AsyncConnection(asyncio.BufferedProtocol):
         self.transport.write(step.request)
 
     async def receive(self, step: Send) -> Response | None:
-        """Wait for the response. Return None if it is incomplete after `step.patience` seconds."""
+        """Wait for the response. Return None if it is incomplete after `step.probe_after` seconds."""
         if not self.reader.response and not self._error:
             self._wake_at = self._loop.time() + step.next_wait()
             self._waiter = self._loop.create_future()

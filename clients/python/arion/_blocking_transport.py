@@ -78,7 +78,7 @@ class _Connection:
             pass
 
     def receive(self, step: Send) -> Response | None:
-        """Wait for the response. Return None if no data arrives for `step.patience` seconds."""
+        """Wait for the response. Return None if no data arrives for `step.probe_after` seconds."""
         while not self.reader.response:
             self._limit(step.next_wait())
             try:
@@ -86,7 +86,7 @@ class _Connection:
             except TimeoutError as error:
                 raise_if_from_signal(error)
                 # An errno means that the kernel timed out the connection.
-                if step.patience == math.inf or error.errno:
+                if step.probe_after == math.inf or error.errno:
                     raise
                 return None
         return self.reader.take()

@@ -109,7 +109,7 @@ class Cluster:
             raise errors.InvalidArgument(f"max_batch_bytes must be between 1 and {MAX_BODY}")
         if self.authorization and not all(name.given.tls for name in self.servers.names):
             raise errors.InvalidArgument("passwords and tokens are sent only over TLS: pass tls= or https addresses")
-        self.patience = QUICK
+        self.quick_timeout = QUICK
         self.table_ids: dict[str, int] = {}  # keyed by the table's URL path
 
     def with_timeout(self, timeout: Duration) -> "Cluster":
@@ -243,18 +243,18 @@ class Call:
         several = cluster.servers.are_several()
         # With several servers, wait for at most a third of the call's timeout. That leaves time for a health
         # probe and for an attempt on another server.
-        quick = min(cluster.patience, cluster.timeout / (3 if several else 1))
-        patience = math.inf
+        quick = min(cluster.quick_timeout, cluster.timeout / (3 if several else 1))
+        probe_after = math.inf
         if timeout == QUICK:
             timeout = quick
         elif several:  # The request may legitimately be slow, so use a health probe to detect a hung server.
-            patience = quick * 2**self._timeouts
+            probe_after = quick * 2**self._timeouts
         if method != "GET":
             headers += f"Content-Length: {len(body)}\r\n"
         headers += cluster.authorization + cluster.servers.cluster_header
         head = f"{method} /api/v1/{target} HTTP/1.1\r\nHost: {self._server.address}\r\n{headers}\r\n"
         deadline = min(self.deadline, time.monotonic() + timeout * 2**self._timeouts)
-        return Send(self._server, head.encode() + body, deadline, patience, connect_timeout)
+        return Send(self._server, head.encode() + body, deadline, probe_after, connect_timeout)
 
     def _note_failure(self, cause: OSError) -> None:
         if isinstance(cause.__cause__, ssl.SSLCertVerificationError):

@@ -58,15 +58,16 @@ class Send:
     request: bytes
     deadline: float  # in time.monotonic() seconds
     # After this many seconds without data, a health probe is sent, with the same timeout.
-    patience: float = math.inf
+    probe_after: float = math.inf
     connect_timeout: float = CONNECT_TIMEOUT
 
     def probe(self) -> "Send":
         request = f"GET /healthz HTTP/1.1\r\nHost: {self.server.address}\r\n\r\n"
-        return replace(self, request=request.encode(), deadline=time.monotonic() + self.next_wait(), patience=math.inf)
+        deadline = time.monotonic() + self.next_wait()
+        return replace(self, request=request.encode(), deadline=deadline, probe_after=math.inf)
 
     def next_wait(self) -> float:
-        return min(self.patience, time_left(self.deadline))
+        return min(self.probe_after, time_left(self.deadline))
 
 
 @dataclass(slots=True)

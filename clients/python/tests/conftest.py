@@ -61,7 +61,7 @@ class Proxy(socketserver.ThreadingTCPServer):
     def connect(self) -> arion.Client:
         """Return a client that abandons no slow attempt, so that `meddle` alone decides which replies are lost."""
         client = arion.connect(self.address)
-        client._cluster.patience = client._cluster.timeout
+        client._cluster.quick_timeout = client._cluster.timeout
         return client
 
     def replace_reply(self, marker: bytes, replace: Callable[[], bytes] = bytes) -> list[bytes]:

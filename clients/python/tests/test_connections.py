@@ -46,7 +46,7 @@ def test_one_dead_connection_discards_the_idle_ones(module: ModuleType, arion_ta
 
     proxy.meddle = answer_once
     t = module.connect(proxy.address).table(arion_table.name)
-    t._cluster.patience = t._cluster.timeout
+    t._cluster.quick_timeout = t._cluster.timeout
     with asyncio.Runner() as loop, ThreadPoolExecutor(all_open.parties) as threads:
         for count in all_open.parties, 1:
             if module is arion:
@@ -72,7 +72,7 @@ def test_every_address_of_a_name_is_tried(
         if uvloop := sys.modules.get("uvloop"):  # It has its own resolver.
             monkeypatch.setattr(uvloop.Loop, "getaddrinfo", lambda *_, **__: asyncio.sleep(0, found))
         db = module.connect(f"localhost:{dead.getsockname()[1]}")
-        db._cluster.patience = 0.05
+        db._cluster.quick_timeout = 0.05
         assert run(db.table(arion_table.name).scan().count()) == 0
 
 

@@ -262,7 +262,7 @@ def test_a_long_call_leaves_a_server_that_hangs(
 ) -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:
         db = module.connect([f"127.0.0.1:{silent.getsockname()[1]}", arion_servers[0]])
-        db._cluster.servers.current, db._cluster.patience = 0, 0.05
+        db._cluster.servers.current, db._cluster.quick_timeout = 0, 0.05
         assert run(db.table(arion_table.name).scan().count()) == 0
 
 
@@ -285,7 +285,7 @@ def test_a_long_call_waits_while_probes_are_answered(
 
     proxy.meddle = hold_for_two_probes
     db = module.connect([proxy.address] * 2)
-    db._cluster.patience = 0.05
+    db._cluster.quick_timeout = 0.05
     assert run(db.table(arion_table.name).scan().count()) == 0
 
 

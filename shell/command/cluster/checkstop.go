@@ -24,17 +24,18 @@ func checkStopFlags(f *pflag.FlagSet) {
 // server is unsafe, the command exits with ExitNotFound, the status that is also used for a drain that cannot
 // finish. A script is then aborted before it stops the server.
 func runCheckStop(ctx context.Context, c *cli.Run) error {
-	addr, patience := c.Optional(0, ""), c.FlagDuration("wait_for")
+	addr, timeout := c.Optional(0, ""), c.FlagDuration("wait_for")
 	switch {
 	case len(c.Args) > 0 && addr == "":
 		return cli.Usagef("the address is empty; omit it to check every server")
-	case patience < 0:
+	case timeout < 0:
 		return cli.Usagef("--wait_for must not be negative")
-	case patience == 0 && c.FlagOn("wait"):
-		patience = cli.JobWait
+	case timeout == 0 && c.FlagOn("wait"):
+		timeout = cli.JobWait
 	}
-	return c.AdministerFor(ctx, patience+c.Session.Timeout+4*admin.ProbeTimeout, func(ctx context.Context, a *admin.Admin) error {
-		needs, err := needsAfter(ctx, a, addr, patience)
+	total := timeout + c.Session.Timeout + 4*admin.ProbeTimeout
+	return c.AdministerFor(ctx, total, func(ctx context.Context, a *admin.Admin) error {
+		needs, err := needsAfter(ctx, a, addr, timeout)
 		if err != nil {
 			return err
 		}
@@ -44,9 +45,9 @@ func runCheckStop(ctx context.Context, c *cli.Run) error {
 
 // needsAfter waits until the server at addr can be stopped or the given timeout expires. It returns the raft
 // groups that still need the server.
-func needsAfter(ctx context.Context, a *admin.Admin, addr string, patience time.Duration) ([]admin.Need, error) {
-	if patience > 0 {
-		waiting, cancel := context.WithTimeout(ctx, patience)
+func needsAfter(ctx context.Context, a *admin.Admin, addr string, timeout time.Duration) ([]admin.Need, error) {
+	if timeout > 0 {
+		waiting, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		if needs, err := a.WaitCanStop(waiting, addr); err == nil || !errors.Is(waiting.Err(), context.DeadlineExceeded) {
 			return needs, err

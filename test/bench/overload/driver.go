@@ -41,14 +41,16 @@ type goDriver struct {
 }
 
 func openGo(ctx context.Context, t *trial, table string, k kind) (driver, error) {
-	return t.openGoWithin(ctx, table, k, t.patience, t.goClients)
+	return t.openGoWithin(ctx, table, k, t.timeout, t.goClients)
 }
 
 // openGoWithin sets the deadline by the client's timeouts, which cost less than a context for each call.
-func (t *trial) openGoWithin(ctx context.Context, table string, k kind, patience time.Duration, clients int) (driver, error) {
+func (t *trial) openGoWithin(
+	ctx context.Context, table string, k kind, timeout time.Duration, clients int,
+) (driver, error) {
 	g := &goDriver{op: k.op, keys: k.keys(), value: k.value()}
 	for range clients {
-		c, err := t.open(ctx, client.WithTimeouts(client.Timeouts{Read: patience, Write: patience}),
+		c, err := t.open(ctx, client.WithTimeouts(client.Timeouts{Read: timeout, Write: timeout}),
 			client.WithMaxInFlight(1<<20, 512<<20, client.FailFast), client.WithCallbackWorkers(0))
 		if err != nil {
 			g.close()

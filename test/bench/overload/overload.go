@@ -32,7 +32,7 @@ type options struct {
 	*rig.Lab
 	memory      string
 	step        time.Duration
-	patience    time.Duration // how long a caller waits for an answer
+	timeout     time.Duration // how long a caller waits for an answer
 	pause       time.Duration
 	connections int
 	clients     int
@@ -66,7 +66,7 @@ func Case(l *rig.Lab) func(context.Context) error {
 	var cases []benchCase
 	l.StringVar(&o.memory, "memory", "1GB", "node.memory of each replica server")
 	l.DurationVar(&o.step, "step", 3*time.Second, "length of each of the four steps of a case, at least 1s")
-	l.DurationVar(&o.patience, "patience", 250*time.Millisecond, "how long a caller waits for an answer")
+	l.DurationVar(&o.timeout, "patience", 250*time.Millisecond, "how long a caller waits for an answer")
 	l.DurationVar(&o.pause, "pause", 10*time.Second, "how long the server is paused in the case herd")
 	l.IntVar(&o.connections, "connections", 256, "connections of Redis's protocol and of HTTP, with one call at a time on each")
 	l.IntVar(&o.clients, "clients", 2000, "clients in the case herd")

@@ -28,7 +28,7 @@ type pool struct {
 	reply   func(*bufio.Reader) error
 
 	keys [][]byte
-	// maxWait is how long a call may wait for a connection. If it were the caller's whole patience,
+	// maxWait is how long a call may wait for a connection. If it were the caller's whole timeout,
 	// every call of an overload would be late on account of this queue, whatever the server does.
 	maxWait time.Duration
 	queue   chan queuedCall
@@ -43,7 +43,8 @@ type queuedCall struct {
 }
 
 func (p *pool) open(ctx context.Context, t *trial, k kind) driver {
-	p.keys, p.maxWait, p.queue = k.keys(), t.patience/5, make(chan queuedCall, poolQueue)
+	p.keys, p.maxWait = k.keys(), t.timeout/5
+	p.queue = make(chan queuedCall, poolQueue)
 	ctx, p.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	servers := t.cluster.Addrs
 	for i := range t.connections {

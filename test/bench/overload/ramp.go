@@ -79,7 +79,7 @@ func (t *trial) ramp(ctx context.Context, k kind, p protocol) error {
 
 // bestCapacity returns the highest of three rates of answers, since too low a capacity would flatter every result:
 // with the usual callers, under an excess of calls, and with as many callers as are answered in a quarter of their
-// patience. More calls at once make larger batches, and a new server needs a moment to reach its speed.
+// timeout. More calls at once make larger batches, and a new server needs a moment to reach its speed.
 func (t *trial) bestCapacity(ctx context.Context, d driver, callers int) (float64, error) {
 	length := 2 * t.step / 3
 	best, err := capacity(ctx, d, callers, length/2)
@@ -87,14 +87,14 @@ func (t *trial) bestCapacity(ctx context.Context, d driver, callers int) (float6
 		return 0, err
 	}
 	best = max(best, answersAt(ctx, d, 3*best, length))
-	last, err := capacity(ctx, d, min(max(callers, int(best*t.patience.Seconds()/4)), poolQueue), length)
+	last, err := capacity(ctx, d, min(max(callers, int(best*t.timeout.Seconds()/4)), poolQueue), length)
 	return max(best, last), err
 }
 
 func (t *trial) offerSteps(ctx context.Context, d driver, r *ramp) error {
 	var diagnosing sync.WaitGroup
 	defer diagnosing.Wait()
-	line, n := newTimeline(time.Duration(len(factors))*t.step, t.patience), 0
+	line, n := newTimeline(time.Duration(len(factors))*t.step, t.timeout), 0
 	for i, factor := range factors {
 		if i == peakStep {
 			diagnosing.Go(func() { r.doctor = t.timeDoctor(ctx) })
@@ -106,7 +106,7 @@ func (t *trial) offerSteps(ctx context.Context, d driver, r *ramp) error {
 		})
 		r.cores[i] = (bench.ProcessCPU(os.Getpid()) - used).Seconds() / t.step.Seconds()
 	}
-	err := rig.Sleep(ctx, t.patience)
+	err := rig.Sleep(ctx, t.timeout)
 	var failure error
 	if r.slots, failure = line.result(); failure != nil {
 		log.Print("  first failure: ", failure)

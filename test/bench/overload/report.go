@@ -19,7 +19,7 @@ func (r *results) add(subject, format string, args ...any) {
 
 func (r *results) print(o options) {
 	if len(r.ramps) > 0 {
-		fmt.Printf("\nSteps of %v; callers wait %v. Rates are multiples of the capacity.\n", o.step, o.patience)
+		fmt.Printf("\nSteps of %v; callers wait %v. Rates are multiples of the capacity.\n", o.step, o.timeout)
 		if o.cpu > 0 {
 			fmt.Printf("In the cases get/go, range/go and put/go, the replica servers share %g processors.\n", o.cpu)
 		}

@@ -77,13 +77,13 @@ func fairness(ctx context.Context, t *trial) error {
 // openLight makes a table for light use, and a driver for each kind of call. The caller closes the drivers,
 // also after an error.
 func (t *trial) openLight(ctx context.Context, kinds []kind) (drivers []driver, err error) {
-	const name, patience = "light", 5 * time.Second
+	const name, timeout = "light", 5 * time.Second
 	table, err := t.createTable(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	for _, k := range kinds {
-		d, err := t.openGoWithin(ctx, name, k, patience, 1)
+		d, err := t.openGoWithin(ctx, name, k, timeout, 1)
 		if err != nil {
 			return drivers, err
 		}

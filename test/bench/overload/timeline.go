@@ -20,7 +20,7 @@ type tally struct {
 	untilBusy                             time.Duration // the sum over the busy calls
 }
 
-// timedOut is the number of calls that had no outcome within the caller's patience.
+// timedOut is the number of calls that had no outcome within the caller's timeout.
 func (t tally) timedOut() int { return t.offered - t.inTime - t.busy - t.unsent - t.failed }
 
 func sum(slots []tally) (total tally) {
@@ -43,16 +43,16 @@ func recovery(slots []tally) (time.Duration, bool) {
 
 // timeline counts each call in the slot of time in which it was offered.
 type timeline struct {
-	begin    time.Time
-	patience time.Duration
+	begin   time.Time
+	timeout time.Duration
 
 	mu      sync.Mutex
 	slots   []tally
 	failure error // the first that was counted as failed
 }
 
-func newTimeline(length, patience time.Duration) *timeline {
-	return &timeline{begin: time.Now(), patience: patience, slots: make([]tally, length/slotLength)}
+func newTimeline(length, timeout time.Duration) *timeline {
+	return &timeline{begin: time.Now(), timeout: timeout, slots: make([]tally, length/slotLength)}
 }
 
 // offered counts a call that starts at the given time, and returns the function that takes its outcome.
@@ -67,9 +67,9 @@ func (l *timeline) offered(at time.Time) func(error) {
 		case errors.Is(err, errBusy):
 			slot.busy++
 			slot.untilBusy += took
-		case took > l.patience && err == nil:
+		case took > l.timeout && err == nil:
 			slot.late++
-		case took > l.patience || errors.Is(err, errTimedOut):
+		case took > l.timeout || errors.Is(err, errTimedOut):
 		case err == nil:
 			slot.inTime++
 		case errors.Is(err, errUnsent):

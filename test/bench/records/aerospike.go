@@ -129,7 +129,7 @@ func (r aerospikeRow) run(ctx context.Context, conns []aerospikeConn, length tim
 }
 
 func aerospikeRequest(table string) aerospike.Message {
-	m := aerospike.Message{Timeout: uint32(patience.Milliseconds())}
+	m := aerospike.Message{Timeout: uint32(waitTimeout.Milliseconds())}
 	m.AddField(aerospike.FieldNamespace, []byte(table))
 	m.AddField(aerospike.FieldSet, []byte(tableName))
 	return m

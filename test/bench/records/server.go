@@ -18,8 +18,8 @@ import (
 	"github.com/arionkv/arion/test/bench/rig"
 )
 
-// patience limits a call, and the wait for a server.
-const patience = 2 * time.Minute
+// waitTimeout limits a call, and the wait for a server.
+const waitTimeout = 2 * time.Minute
 
 // server is the processes and the data of one store.
 type server struct {
@@ -95,18 +95,18 @@ const shortRest = 100 * time.Millisecond
 // rest waits until the server has been nearly idle for so long.
 func (s *server) rest(ctx context.Context, quiet time.Duration) error {
 	const idleCores = 0.15
-	for end := time.Now().Add(patience); time.Now().Before(end); {
+	for end := time.Now().Add(waitTimeout); time.Now().Before(end); {
 		if cores, err := s.IdleCPU(ctx, quiet); err != nil || cores < idleCores {
 			return err
 		}
 	}
-	return fmt.Errorf("%s is still busy after %s without calls", s.name, patience)
+	return fmt.Errorf("%s is still busy after %s without calls", s.name, waitTimeout)
 }
 
 // awaitMerges waits until the server has stopped writing files.
 func (s *server) awaitMerges(ctx context.Context) error {
 	const quiet = 5 * time.Second // Arion merges for its readers after three seconds without a put
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	watch := s.Watch(false)
 	defer watch.Stop()
@@ -165,7 +165,7 @@ func (s *socket) flush() error {
 
 // eventually repeats f until it succeeds, for a server that is starting.
 func eventually(ctx context.Context, f func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	for {
 		if err := f(); err == nil || rig.Sleep(ctx, 100*time.Millisecond) != nil {

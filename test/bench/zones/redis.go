@@ -33,7 +33,7 @@ func (s *site) withRedis(ctx context.Context, v *server, use func(exchange) erro
 			out = load.AppendCommand(out, words...)
 		}
 		_, err := nc.Write(out)
-		err = cmp.Or(err, nc.SetDeadline(time.Now().Add(patience)))
+		err = cmp.Or(err, nc.SetDeadline(time.Now().Add(waitTimeout)))
 		for range commands {
 			err = cmp.Or(err, load.ReadReply(in))
 		}

@@ -20,8 +20,8 @@ import (
 
 var zoneNames = []string{"a", "b", "c"}
 
-// patience bounds the wait for anything that should take seconds.
-const patience = 90 * time.Second
+// waitTimeout bounds the wait for anything that should take seconds.
+const waitTimeout = 90 * time.Second
 
 // site has a meta server, two replica servers and a client in each zone. The operator is in c.
 type site struct {
@@ -160,7 +160,7 @@ func (s *site) create(ctx context.Context, table string, shards int, settings ..
 func until(ctx context.Context, check func() error) (float64, error) {
 	for began := time.Now(); ; {
 		err := check()
-		if err == nil || time.Since(began) > patience || rig.Sleep(ctx, 200*time.Millisecond) != nil {
+		if err == nil || time.Since(began) > waitTimeout || rig.Sleep(ctx, 200*time.Millisecond) != nil {
 			return time.Since(began).Seconds(), err
 		}
 	}

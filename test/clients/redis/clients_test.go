@@ -22,7 +22,7 @@ func TestGoRedis(t *testing.T) {
 		require.ErrorIs(t, c.Get(ctx, "lock").Err(), goredis.Nil)
 		require.True(t, c.SetNX(ctx, "lock", "me", time.Hour).Val())
 		require.False(t, c.SetNX(ctx, "lock", "you", time.Hour).Val())
-		require.InDelta(t, time.Hour, c.PTTL(ctx, "lock").Val(), float64(patience))
+		require.InDelta(t, time.Hour, c.PTTL(ctx, "lock").Val(), float64(waitTimeout))
 
 		require.NoError(t, c.Watch(ctx, func(tx *goredis.Tx) error {
 			_, err := tx.TxPipelined(ctx, func(p goredis.Pipeliner) error {
@@ -58,7 +58,7 @@ func TestLogins(t *testing.T) {
 	o = options(t, 0)
 	o.Username, o.Password = "", tokenPattern.FindString(arion(t, "token", "create", "viewer"))
 	viewer := connect(t, o)
-	require.Eventually(t, func() bool { return viewer.Exists(ctx, "k").Err() == nil }, patience, 50*time.Millisecond)
+	require.Eventually(t, func() bool { return viewer.Exists(ctx, "k").Err() == nil }, waitTimeout, 50*time.Millisecond)
 	require.ErrorContains(t, viewer.Set(ctx, "k", "v", 0).Err(), "NOPERM")
 }
 

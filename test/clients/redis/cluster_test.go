@@ -16,8 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// patience bounds every wait for a condition.
-const patience = time.Minute
+// waitTimeout bounds every wait for a condition.
+const waitTimeout = time.Minute
 
 var tokenPattern = regexp.MustCompile(`arion_[\w-]+`)
 
@@ -69,7 +69,7 @@ func options(t *testing.T, db int) *goredis.Options {
 	require.True(t, secure.RootCAs.AppendCertsFromPEM(authority))
 	return &goredis.Options{
 		Addr: "127.0.0.1:" + os.Getenv("REDIS_PORT"), Username: os.Getenv("REDIS_USER"), Password: os.Getenv("REDIS_PASSWORD"),
-		DB: db, TLSConfig: secure, MaxRetries: -1, ReadTimeout: patience,
+		DB: db, TLSConfig: secure, MaxRetries: -1, ReadTimeout: waitTimeout,
 	}
 }
 

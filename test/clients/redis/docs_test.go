@@ -26,7 +26,7 @@ func TestTheProgramsOfThePageOnClients(t *testing.T) {
 	o := options(t, 1)
 	o.Username, o.Password = "", tokenPattern.FindString(printed)
 	c := connect(t, o)
-	require.Eventually(t, func() bool { return c.Exists(t.Context(), "k").Err() == nil }, patience, 50*time.Millisecond)
+	require.Eventually(t, func() bool { return c.Exists(t.Context(), "k").Err() == nil }, waitTimeout, 50*time.Millisecond)
 	for name, value := range map[string]string{
 		"ARION_HOST": "127.0.0.1", "ARION_PORT": os.Getenv("REDIS_PORT"), "ARION_TOKEN": o.Password,
 		"ARION_CA": rootFile("ca.crt"), "NODE_EXTRA_CA_CERTS": rootFile("ca.crt"),

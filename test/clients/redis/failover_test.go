@@ -101,7 +101,7 @@ func TestAllClientsCountThroughTheDeathOfTheLeader(t *testing.T) {
 	awaitProgress := func() {
 		for name := range programs {
 			from := value(name)
-			require.Eventually(t, func() bool { return value(name) > from+20 }, patience, 20*time.Millisecond, name)
+			require.Eventually(t, func() bool { return value(name) > from+20 }, waitTimeout, 20*time.Millisecond, name)
 		}
 	}
 	awaitProgress()

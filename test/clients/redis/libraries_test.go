@@ -200,7 +200,7 @@ func TestLibrariesThroughTheDeathOfTheLeader(t *testing.T) {
 			from := progress.Load()
 			require.Eventually(t, func() bool {
 				return progress.Load() > from+5 || l.purpose != lock && progress.Load() > limit/2 && !died.Load() || l.purpose == limiter && l.denied.Load() > 0
-			}, patience, 20*time.Millisecond, l.name)
+			}, waitTimeout, 20*time.Millisecond, l.name)
 		}
 	}
 	awaitProgress()
@@ -209,7 +209,8 @@ func TestLibrariesThroughTheDeathOfTheLeader(t *testing.T) {
 	died.Store(true)
 	awaitProgress()
 	for _, l := range libraries {
-		require.Eventually(t, func() bool { return l.denied.Load() > 0 || l.purpose != limiter }, patience, 20*time.Millisecond, l.name)
+		require.Eventually(t, func() bool { return l.denied.Load() > 0 || l.purpose != limiter },
+			waitTimeout, 20*time.Millisecond, l.name)
 	}
 	stop()
 	running.Wait()
@@ -244,7 +245,7 @@ func TestFiftyCallersOfOneScriptAtAllServers(t *testing.T) {
 		c := connect(t, o)
 		require.Eventually(t, func() bool { // a server that has just come back is not asked for scripts at once
 			return c.Exists(ctx, "n").Err() == nil && slices.Contains(c.ScriptExists(ctx, digest).Val(), true)
-		}, patience, 50*time.Millisecond)
+		}, waitTimeout, 50*time.Millisecond)
 		running.Go(func() {
 			<-start
 			for range calls {

@@ -17,7 +17,7 @@ func TestWhoseTimeoutIsBelieved(t *testing.T) {
 		"Arion's client without a limit": {frame.Header{Reroutes: true}, false},
 		"a client of Pegasus":            {frame.Header{TimeoutMS: 3}, false},
 	} {
-		ctx := withPatience(t.Context(), &tc.header)
+		ctx := noteSenderDeadline(t.Context(), &tc.header)
 		_, cutShort := ctx.Deadline()
 		require.False(t, cutShort, name)
 		awaited, cancel := withSenderDeadline(ctx)

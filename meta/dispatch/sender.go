@@ -18,17 +18,17 @@ func WithSender(ctx context.Context, req *rpc.Request) context.Context {
 	if req.Unjoined() {
 		ctx = context.WithValue(ctx, unjoinedKey{}, true)
 	}
-	return withPatience(ctx, &req.Header)
+	return noteSenderDeadline(ctx, &req.Header)
 }
 
-// withPatience returns a context that records when the sender of a request will stop waiting for the reply.
+// noteSenderDeadline returns a context that records when the sender of a request will stop waiting for the reply.
 // OnLeader starts no further attempt after that time. By then the sender may have retried on another server and
 // sent a newer request, and a late attempt could undo the effect of that newer request.
 //
-// withPatience does not set a deadline on the context, so a request that the leader has started is not
+// noteSenderDeadline does not set a deadline on the context, so a request that the leader has started is not
 // interrupted between two steps. It uses the request's timeout only if the sender is Arion's own client, because
 // Pegasus's Go client sends its timeout modulo 4.3 seconds.
-func withPatience(ctx context.Context, h *frame.Header) context.Context {
+func noteSenderDeadline(ctx context.Context, h *frame.Header) context.Context {
 	if !h.Reroutes || h.TimeoutMS <= 0 {
 		return ctx
 	}
