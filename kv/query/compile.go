@@ -24,8 +24,8 @@ type Options struct {
 	// MaxBytes is the size of keys and values at which a page ends. 0 means 16 MiB. About the same amount again
 	// may be buffered for merging.
 	MaxBytes int
-	// Backlog, if not nil, holds the rest of a sorted result between the calls to Run.Page.
-	Backlog *Backlog
+	// ExternalSort, if not nil, holds the rest of a sorted result between the calls to Run.Page.
+	ExternalSort *ExternalSort
 }
 
 // New validates a query and returns a Run for it. It does not retain any memory of q. Any error is a Refusal.

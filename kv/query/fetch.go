@@ -94,7 +94,7 @@ func (r *Run) fetch(ctx context.Context, streams []*shardStream, due *shardStrea
 		if !r.planned {
 			r.settle(a)
 		}
-		if r.fillsBacklog() && len(a.Rows) >= r.keep { // the shard may have discarded rows, so ask for a shorter page
+		if r.fillsExternalSort() && len(a.Rows) >= r.keep { // the shard may have discarded rows, so ask for a shorter page
 			r.maxReply = max(min(requests[i].MaxBytes, reducedPageBytes)/2, 1)
 			continue
 		}
@@ -137,8 +137,8 @@ func (r *Run) requestsFor(streams []*shardStream, due *shardStream) []kv.Select 
 	if r.order != nil {
 		o := *r.order
 		o.keep, o.ranks = r.top.maxRows+1, r.top.ranks // the extra row shows whether a cursor is needed
-		if r.fillsBacklog() {
-			o.keep, o.ranks = MaxSorted+1, r.options.Backlog.ranks
+		if r.fillsExternalSort() {
+			o.keep, o.ranks = MaxSorted+1, r.options.ExternalSort.ranks
 		}
 		r.request.Order, r.keep = o.encode(), o.keep
 	}
@@ -159,7 +159,7 @@ func (r *Run) requestsFor(streams []*shardStream, due *shardStream) []kv.Select 
 		if r.sortsByTime() && !r.perShard {
 			q.MaxRows = s.shareOf(r.top.maxRows, float64(s.width())/float64(width))
 		}
-		if r.fillsBacklog() {
+		if r.fillsExternalSort() {
 			q.MaxBytes = min(q.MaxBytes, r.maxReply)
 		}
 		if q.MaxRows > math.MaxInt32/2 {
@@ -252,8 +252,8 @@ func (r *Run) take(s *shardStream, a *Answer) error {
 		s.rows = a.Rows
 		return nil
 	}
-	if r.fillsBacklog() {
-		return r.options.Backlog.add(a.Rows)
+	if r.fillsExternalSort() {
+		return r.options.ExternalSort.add(a.Rows)
 	}
 	reply := decodeOrdering(a.Ordering)
 	r.sortsAll = r.sortsAll || !reply.has(resumesSort)

@@ -38,7 +38,7 @@ func (r *Run) Page(ctx context.Context) (records []Record, cursor string, err er
 
 // buffered estimates the number of rows that have been fetched but not delivered.
 func (r *Run) buffered() int {
-	if r.options.Backlog.isComplete() {
+	if r.options.ExternalSort.isComplete() {
 		return MaxSorted
 	}
 	rows := len(r.top.rows)

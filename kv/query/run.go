@@ -157,7 +157,7 @@ type Run struct {
 	top      topList
 	sortsAll bool // some shard reads all its matches for every pass of a sort
 	keep     int  // the most rows that the shards were last asked to keep in a sorted reply
-	maxReply int  // the size at which a shard must end a reply for the backlog
+	maxReply int  // the size at which a shard must end a reply for the external sort
 	grouping *grouping
 	count    int64
 	built    uint32             // number of slots for which the index is built
@@ -192,7 +192,7 @@ func (r *Run) start(ctx context.Context, mode kv.SelectMode) error {
 	}
 	q.HideParameters()
 	r.restart()
-	if r.options.Backlog.isComplete() {
+	if r.options.ExternalSort.isComplete() {
 		return nil
 	}
 	return r.open(ctx)

@@ -51,7 +51,7 @@ func (r *Run) restart() {
 		r.top = topList{
 			maxRows: min(r.wanted, MaxSorted), maxBytes: r.options.MaxBytes, reverse: r.request.Reverse, ranks: r.order.ranks,
 		}
-		if b := r.options.Backlog; b != nil && !b.isComplete() {
+		if b := r.options.ExternalSort; b != nil && !b.isComplete() {
 			b.reset(r.order.ranks, r.request.Reverse)
 			r.maxReply = reducedPageBytes
 		}

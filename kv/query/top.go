@@ -128,12 +128,12 @@ func (t *topReducer) Rows(emit func(key []byte, r *kv.Record)) error {
 }
 
 // sorted implements Run.inOrder for a sort order that no index provides. It makes repeated passes over all
-// matching records. Each pass finds the next N records in the sort order, or all of them if it fills a Backlog.
+// matching records. Each pass finds the next N records in the sort order, or all of them if it fills an ExternalSort.
 func (r *Run) sorted(ctx context.Context, visit func(Record) bool) (more bool, err error) {
 	r.order.mustSort = true // even if the query switches to another index
 	for r.wanted > 0 {
-		if r.options.Backlog.isComplete() {
-			return r.deliverBacklog(visit)
+		if r.options.ExternalSort.isComplete() {
+			return r.deliverExternalSort(visit)
 		}
 		if err := r.open(ctx); err != nil {
 			return false, err
@@ -141,11 +141,11 @@ func (r *Run) sorted(ctx context.Context, visit func(Record) bool) (more bool, e
 		if err := r.drain(ctx, nil); err != nil {
 			return false, err
 		}
-		if r.fillsBacklog() {
-			r.options.Backlog.complete(r.Index)
+		if r.fillsExternalSort() {
+			r.options.ExternalSort.complete(r.Index)
 			continue
 		}
-		if b := r.options.Backlog; b != nil {
+		if b := r.options.ExternalSort; b != nil {
 			b.needed = r.sortsAll
 		}
 		if more, err = r.deliverSorted(visit); err != nil || !more {
@@ -156,17 +156,17 @@ func (r *Run) sorted(ctx context.Context, visit func(Record) bool) (more bool, e
 	return true, nil
 }
 
-// fillsBacklog reports whether the shards' replies go to the backlog instead of the top list. A sort that the shards
-// can resume is cheaper in many passes, because its first pages need not wait for the last records.
-func (r *Run) fillsBacklog() bool {
+// fillsExternalSort reports whether the shards' replies go to the external sort instead of the top list. A sort
+// that the shards can resume is cheaper in many passes, because its first pages need not wait for the last records.
+func (r *Run) fillsExternalSort() bool {
 	sorts := r.planned && r.ordering.has(needsSort) && r.order.paths != nil
-	b := r.options.Backlog
+	b := r.options.ExternalSort
 	return sorts && b != nil && (b.needed || !r.ordering.has(resumesSort))
 }
 
-// deliverBacklog calls visit for the next records of a complete backlog.
-func (r *Run) deliverBacklog(visit func(Record) bool) (more bool, err error) {
-	b := r.options.Backlog
+// deliverExternalSort calls visit for the next records of a complete external sort.
+func (r *Run) deliverExternalSort(visit func(Record) bool) (more bool, err error) {
+	b := r.options.ExternalSort
 	r.Index = b.index
 	var row kv.Row
 	for err == nil && r.wanted > 0 && b.merge.More() {

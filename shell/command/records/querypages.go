@@ -18,8 +18,8 @@ const (
 	// within quickPage, so that the rows of a slow query still appear promptly.
 	firstPage, longestPage = 1000, 4000
 	quickPage              = 100 * time.Millisecond
-	// sortedPage is the size of all pages of a sorted query that has no backlog, because without an index the servers
-	// read every match again for each page. They also limit the bytes of a page.
+	// sortedPage is the size of all pages of a sorted query that has no external sort, because without an index
+	// the servers read every match again for each page. They also limit the bytes of a page.
 	sortedPage = 100_000
 )
 
@@ -44,7 +44,7 @@ type queryPages struct {
 	started       bool         // a read has been started whose page next has not returned
 	page          client.QueryPage
 	err           error
-	spoolErr      error // why the backlog was abandoned, until next has reported it
+	spoolErr      error // why the external sort was abandoned, until next has reported it
 }
 
 func newQueryPages(ctx context.Context, c *cli.Run, t *client.Table, q client.Query) *queryPages {
@@ -60,10 +60,10 @@ func newQueryPages(ctx context.Context, c *cli.Run, t *client.Table, q client.Qu
 	switch {
 	case len(q.OrderBy) == 0:
 	case isLong && c.Session.Allow == nil: // the web console must not create files on its server
-		p.options.Backlog = &query.Backlog{Spool: &p.spool}
+		p.options.ExternalSort = &query.ExternalSort{Spool: &p.spool}
 		p.size, p.maxSize = query.MaxSorted, query.MaxSorted
 		if !hides {
-			p.options.Backlog.Limit = p.limit
+			p.options.ExternalSort.Limit = p.limit
 		}
 	default:
 		p.size, p.maxSize = sortedPage, sortedPage
@@ -100,7 +100,7 @@ func (p *queryPages) read(shown int) {
 	ctx, q := p.ctx, &p.query
 	began := time.Now()
 	p.page, p.err = client.QueryPage{}, ctx.Err()
-	if p.err != nil { // a backlog sends no request that would fail
+	if p.err != nil { // an external sort sends no request that would fail
 		return
 	}
 	if len(q.OrderBy) == 0 {
@@ -113,8 +113,8 @@ func (p *queryPages) read(shown int) {
 		q.Limit = min(p.size, p.limit-shown)
 	}
 	p.page, p.err = toolapi.OfQuerier(p.table).QueryWith(ctx, *q, p.options)
-	if p.options.Backlog != nil && errors.Is(p.err, query.ErrSpool) { // without a temporary file, sort in passes
-		p.options.Backlog, p.spoolErr = nil, p.err
+	if p.options.ExternalSort != nil && errors.Is(p.err, query.ErrSpool) { // without a temporary file, sort in passes
+		p.options.ExternalSort, p.spoolErr = nil, p.err
 		_ = p.spool.Close() // frees the disk, which may be full
 		p.read(shown)
 		return

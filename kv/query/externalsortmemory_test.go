@@ -35,9 +35,9 @@ func liveBytes() int {
 	return int(stats.HeapAlloc)
 }
 
-func TestBacklogKeepsNoLargeValueOfAStoredRunInMemory(t *testing.T) {
+func TestExternalSortKeepsNoLargeValueOfAStoredRunInMemory(t *testing.T) {
 	const runs, size = 20, 2 << 20
-	b, value := &Backlog{Spool: newFileSpool(t), Memory: 1}, make([]byte, size)
+	b, value := &ExternalSort{Spool: newFileSpool(t), Memory: 1}, make([]byte, size)
 	b.reset(expr.Span{}, false)
 	before := liveBytes()
 	for i := range byte(runs) {
@@ -53,11 +53,11 @@ func TestBacklogKeepsNoLargeValueOfAStoredRunInMemory(t *testing.T) {
 	}
 }
 
-func BenchmarkBacklog(b *testing.B) {
+func BenchmarkExternalSort(b *testing.B) {
 	const replies, rows = 200, 5000
 	for b.Loop() {
-		backlog := &Backlog{Spool: newFileSpool(b)}
-		backlog.reset(expr.Span{}, false)
+		sorter := &ExternalSort{Spool: newFileSpool(b)}
+		sorter.reset(expr.Span{}, false)
 		for reply := range replies {
 			var encoded []byte
 			record, key := kv.Record{Value: make([]byte, 100), Version: 1 << 20, WriteTimeMS: 1 << 40}, make([]byte, 30)
@@ -67,11 +67,11 @@ func BenchmarkBacklog(b *testing.B) {
 			}
 			decoded, err := kv.DecodeRows(make([]kv.Row, 0, rows), encoded)
 			require.NoError(b, err)
-			require.NoError(b, backlog.add(decoded))
+			require.NoError(b, sorter.add(decoded))
 		}
-		backlog.complete("")
+		sorter.complete("")
 		for range replies * rows {
-			if _, err := backlog.next(); err != nil {
+			if _, err := sorter.next(); err != nil {
 				b.Fatal(err)
 			}
 		}

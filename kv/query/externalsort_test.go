@@ -22,10 +22,10 @@ func (s *memorySpool) Reader() *io.SectionReader {
 	return io.NewSectionReader(bytes.NewReader(s.Bytes()), 0, int64(s.Len()))
 }
 
-// throughBacklog reads all pages of q, or as many as the backlog's limit allows.
-func (tb *table) throughBacklog(q query.Query, b *query.Backlog) (all result) {
-	tb.options.Backlog = b
-	defer func() { tb.options.Backlog = nil }()
+// throughExternalSort reads all pages of q, or as many as the external sort's limit allows.
+func (tb *table) throughExternalSort(q query.Query, b *query.ExternalSort) (all result) {
+	tb.options.ExternalSort = b
+	defer func() { tb.options.ExternalSort = nil }()
 	for more := true; more; more = q.Cursor != "" && len(all.keys) != b.Limit {
 		if b.Limit > 0 {
 			q.Limit = min(q.Limit, b.Limit-len(all.keys))
@@ -37,7 +37,7 @@ func (tb *table) throughBacklog(q query.Query, b *query.Backlog) (all result) {
 	return all
 }
 
-func TestBacklogGivesTheSameRecordsAndCursorsAsPasses(t *testing.T) {
+func TestExternalSortGivesTheSameRecordsAndCursorsAsPasses(t *testing.T) {
 	r, spilled := seed.Rand(t), 0
 	tb := newTable(t, 2, "s n", "n", "tags[*] n")
 	tb.fill(150, func(i int) (string, string, string) {
@@ -58,9 +58,9 @@ func TestBacklogGivesTheSameRecordsAndCursorsAsPasses(t *testing.T) {
 		maxRead := pick(r, 0, 200)
 		tb.adjust = func(v *read.View) { v.MaxRead = maxRead }
 		spool := new(memorySpool)
-		b := &query.Backlog{Spool: spool, Limit: pick(r, 0, 0, 1+r.IntN(150)), Memory: pick(r, 0, 1, 3000)}
+		b := &query.ExternalSort{Spool: spool, Limit: pick(r, 0, 0, 1+r.IntN(150)), Memory: pick(r, 0, 1, 3000)}
 		q.Limit = pick(r, 1, 7, 1000)
-		got := tb.throughBacklog(q, b)
+		got := tb.throughExternalSort(q, b)
 		if got.cursor != "" {
 			require.Len(t, got.keys, b.Limit, "%+v", q)
 			q.Cursor, q.Limit = got.cursor, 1000
@@ -82,46 +82,46 @@ func numberedTable(t *testing.T, n int) (tb *table, descending []string) {
 	return tb, descending
 }
 
-func TestBacklogReadsEachRecordOnce(t *testing.T) {
+func TestExternalSortReadsEachRecordOnce(t *testing.T) {
 	tb, want := numberedTable(t, 3000)
 	tb.options.MaxBytes = 500 // enough replies for two levels of stored runs
 	q := query.Query{Scan: true, OrderBy: []string{"n desc"}, Limit: 100}
-	got := tb.throughBacklog(q, &query.Backlog{Spool: new(memorySpool), Memory: 1})
+	got := tb.throughExternalSort(q, &query.ExternalSort{Spool: new(memorySpool), Memory: 1})
 	require.Equal(t, want, got.keys)
 	require.Equal(t, len(want), got.examined)
 }
 
-func TestBacklogLosesNoRowOfAReplyThatExceedsTheServersList(t *testing.T) {
+func TestExternalSortLosesNoRowOfAReplyThatExceedsTheServersList(t *testing.T) {
 	tb, want := numberedTable(t, 2*query.MaxSorted+500)
 	q := query.Query{Scan: true, OrderBy: []string{"n desc"}, NoValue: true, Limit: query.MaxSorted}
-	got := tb.throughBacklog(q, &query.Backlog{Spool: new(memorySpool)})
+	got := tb.throughExternalSort(q, &query.ExternalSort{Spool: new(memorySpool)})
 	require.Equal(t, want, got.keys)
 	require.Greater(t, got.examined, len(want), "the first reply must have been discarded")
 }
 
-func TestBacklogStoresLittleMoreThanItsLimit(t *testing.T) {
+func TestExternalSortStoresLittleMoreThanItsLimit(t *testing.T) {
 	tb, want := numberedTable(t, 5000)
 	tb.options.MaxBytes = 2000
 	q := query.Query{Scan: true, OrderBy: []string{"n desc"}, Limit: 100}
 	var all, some memorySpool
-	tb.throughBacklog(q, &query.Backlog{Spool: &all, Memory: 1})
-	require.Equal(t, want[:100], tb.throughBacklog(q, &query.Backlog{Spool: &some, Limit: 100}).keys)
+	tb.throughExternalSort(q, &query.ExternalSort{Spool: &all, Memory: 1})
+	require.Equal(t, want[:100], tb.throughExternalSort(q, &query.ExternalSort{Spool: &some, Limit: 100}).keys)
 	require.Less(t, some.Len(), all.Len()/4)
 }
 
-func TestBacklogIsUsedForTimesOnlyIfSomeShardSortsAllMatches(t *testing.T) {
+func TestExternalSortIsUsedForTimesOnlyIfSomeShardSortsAllMatches(t *testing.T) {
 	tb := newTable(t, 2, "at")
 	tb.ServerOf = func(slot uint16) string { return fmt.Sprint(slot / (key.SlotCount / 2)) }
 	tb.measure(2000, time.RFC3339)
 	tb.scanForms(always)
 	q := query.Query{Where: `at >= "2032-03-01T00:00Z"`, OrderBy: []string{"at"}, Limit: 100}
-	require.Less(t, tb.throughBacklog(q, &query.Backlog{Spool: new(memorySpool), Limit: 100}).examined, 500)
+	require.Less(t, tb.throughExternalSort(q, &query.ExternalSort{Spool: new(memorySpool), Limit: 100}).examined, 500)
 
 	tb.store([]modelRecord{{"h", "late", 0, "2032-03-01T10:00:00+02:00"}})
 	tb.scanForms(always)
 	want := tb.pages(q, nil)
 	for range 2 { // each shard replies first once
-		got := tb.throughBacklog(q, &query.Backlog{Spool: new(memorySpool)})
+		got := tb.throughExternalSort(q, &query.ExternalSort{Spool: new(memorySpool)})
 		require.Equal(t, want.keys, got.keys)
 		require.Less(t, got.examined, 3*len(want.keys))
 	}
@@ -133,9 +133,9 @@ var errFull = errors.New("no space left")
 
 func (*fullSpool) Write([]byte) (int, error) { return 0, errFull }
 
-func TestBacklogReportsAFullSpool(t *testing.T) {
+func TestExternalSortReportsAFullSpool(t *testing.T) {
 	tb, _ := numberedTable(t, 10)
-	tb.options.Backlog = &query.Backlog{Spool: new(fullSpool), Memory: 1}
+	tb.options.ExternalSort = &query.ExternalSort{Spool: new(fullSpool), Memory: 1}
 	_, _, err := tb.run(query.Query{Scan: true, OrderBy: []string{"n"}}).Page(t.Context())
 	require.ErrorIs(t, err, errFull)
 	require.ErrorIs(t, err, query.ErrSpool)
