@@ -49,8 +49,9 @@ func (s *sending) checkCopy() error {
 	return nil
 }
 
-// cover says what the receiver of r does with its records in [from, to) that the copy lacks.
-func (s *sending) cover(r *request, from, to []byte) {
+// setCopyRange makes r cover the keys in [from, to), and sets what the receiver does with its records in that range
+// that the copy lacks.
+func (s *sending) setCopyRange(r *request, from, to []byte) {
 	c := &s.cursor
 	known := uint64(0)
 	if p := c.placeOf(r.Slots.From); p != nil {
@@ -88,8 +89,9 @@ func (s *sending) noteOrigin(ctx context.Context, change *feed.Change) error {
 	return s.note(ctx)
 }
 
-// doubt handles leftovers. The first time, it only has the part sent again, since nextPart may explain them.
-func (s *sending) doubt() error {
+// handleLeftovers returns the error that stops the copy. After the first report of leftovers, it returns nil so that
+// the part is sent again, because nextPart may explain them.
+func (s *sending) handleLeftovers() error {
 	switch {
 	case !s.doubts:
 		s.doubts = true

@@ -303,7 +303,7 @@ func (s *sending) copy(ctx context.Context) error {
 	}
 	err = s.send(ctx, part.Page, &part, tracking{})
 	if errors.Is(err, errLeftovers) {
-		return s.doubt()
+		return s.handleLeftovers()
 	}
 	if err != nil {
 		return err
@@ -524,7 +524,7 @@ func (s *sending) requests(part *shard.Part) []request {
 			upper = part.To
 		}
 		if bytes.Compare(lower, upper) < 0 {
-			s.cover(r, lower, upper)
+			s.setCopyRange(r, lower, upper)
 		}
 	}
 	return all
