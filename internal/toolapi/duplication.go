@@ -39,8 +39,8 @@ type Standing struct {
 	// Received is the highest version that a Progress has reported for the sender's history and slots.
 	Received uint64
 	Links
-	// Backlog is that of the opposite duplication.
-	Backlog
+	// Lateness describes the opposite duplication.
+	Lateness
 }
 
 // Links describes what a receiving shard exchanges with tables other than the sending one.
@@ -51,8 +51,8 @@ type Links struct {
 	HeardMS uint64 `json:",omitempty"`
 }
 
-// Backlog says whether a duplication is further behind than tombstones last.
-type Backlog struct {
+// Lateness says whether a duplication is further behind than tombstones last.
+type Lateness struct {
 	// Late is set if deletes of that age may be undelivered.
 	Late bool
 	// OldCopy is set if a full copy began that long ago, and the duplication has not caught up since.

@@ -20,7 +20,7 @@ import (
 var errCopyInterrupted = stopped("an outage or pause of about a day has interrupted a full copy, so records "+
 	"that were deleted since cannot be told from undelivered ones; %s", copyAfresh)
 
-// compareEvery is how often a copy asks for the opposite duplication's backlog. It is within the margin of maxOwed.
+// compareEvery is how often a copy asks for the opposite duplication's Lateness. It is within the margin of maxOwed.
 const compareEvery = time.Minute
 
 // outlastsTombstones reports whether deletes made at ms may have been forgotten. It is false if ms is 0.
@@ -28,8 +28,8 @@ func outlastsTombstones(ms uint64, now time.Time) bool {
 	return ms != 0 && now.Sub(time.UnixMilli(int64(ms))) > maxOwed
 }
 
-func (c *cursor) backlog(now time.Time) toolapi.Backlog {
-	return toolapi.Backlog{
+func (c *cursor) lateness(now time.Time) toolapi.Lateness {
+	return toolapi.Lateness{
 		Late:    outlastsTombstones(cmp.Or(c.OwedMS, c.UntilMS), now),
 		OldCopy: outlastsTombstones(c.BeyondMS, now),
 	}
@@ -44,23 +44,23 @@ func (c *cursor) passCopies() bool {
 	return true
 }
 
-// Backlog describes a shard's duplication to the table with the given number, if there is one. It uses the stored
-// cursor, because the sender may not have started yet.
-func Backlog(s CursorStore, all []setting.Duplication, table uint64, now time.Time) (toolapi.Backlog, error) {
+// Lateness reports whether a shard's duplication to the table with the given number, if there is one, is further
+// behind than tombstones last. It uses the stored cursor, because the sender may not have started yet.
+func Lateness(s CursorStore, all []setting.Duplication, table uint64, now time.Time) (toolapi.Lateness, error) {
 	for _, d := range all {
 		stored, err := s.Sent(d.ID)
 		if c := decodeCursor(stored); err != nil || cmp.Or(c.Table, c.Former) == table {
-			return c.backlog(now), err
+			return c.lateness(now), err
 		}
 	}
-	return toolapi.Backlog{}, nil
+	return toolapi.Lateness{}, nil
 }
 
 // checkOpposite returns errCopyInterrupted if the copy must not continue.
 func (s *sending) checkOpposite(ctx context.Context) error {
 	now := s.runner.now()
-	own := s.cursor.backlog(now)
-	if own == (toolapi.Backlog{}) || s.To.ToPegasus() || now.Sub(s.comparedAt) < compareEvery {
+	own := s.cursor.lateness(now)
+	if own == (toolapi.Lateness{}) || s.To.ToPegasus() || now.Sub(s.comparedAt) < compareEvery {
 		return nil
 	}
 	if err := s.ask(ctx); err != nil {

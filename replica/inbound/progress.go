@@ -60,6 +60,6 @@ func standingOf(r *host.Replica, sender uint64, p toolapi.Progress, now time.Tim
 	s.Received, errs[0] = r.Received(sender, p.History, p.Slots)
 	s.HeardMS, errs[1] = r.HeardFromOthers(sender)
 	s.Onward, errs[2] = duplicate.Onward(r.Shard, outgoing, sender)
-	s.Backlog, errs[3] = duplicate.Backlog(r.Shard, outgoing, sender, now)
+	s.Lateness, errs[3] = duplicate.Lateness(r.Shard, outgoing, sender, now)
 	return s, cmp.Or(errs[:]...)
 }
