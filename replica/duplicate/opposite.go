@@ -10,9 +10,13 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// A full copy delivers records beyond the version for which its cursor vouches. If the receiver deletes one of them,
-// only the tombstone tells it from a record that has yet to arrive. Once an outage has outlasted such tombstones, the
-// copy would bring the record back, and the opposite duplication would miss its delete.
+// A long outage during a full copy can make a deleted record return. Tables A and B duplicate to each other:
+//
+//  1. A's full copy delivers a record to B. The record is newer than the version that A's cursor has reached.
+//  2. An outage separates the clusters, and a client deletes the record in B.
+//  3. The outage lasts longer than B's tombstone.
+//  4. B cannot distinguish the deleted record from one that has yet to arrive. A's copy would therefore bring the
+//     record back, and B's duplication would never delete it in A.
 //
 // Both duplications therefore stop if one has an old copy while the other is late. Neither condition alone does harm.
 // The stop is stored, or removing one duplication would let the other write to the table that the operator keeps.
