@@ -83,8 +83,8 @@ func TestPackageOSRecognisesTheTimeoutOfEveryCall(t *testing.T) {
 	receivers := map[string]func(*client.Table) any{
 		"Client":         func(t *client.Table) any { return t.Client() },
 		"Admin":          func(t *client.Table) any { return admin.New(t.Client()) },
-		"toolapi.Client": func(t *client.Table) any { return toolapi.OfClient(t.Client()) },
-		"toolapi.Table":  func(t *client.Table) any { return toolapi.OfTable(t) },
+		"toolapi.Client": func(t *client.Table) any { return toolapi.Of(t.Client()) },
+		"toolapi.Table":  func(t *client.Table) any { return toolapi.Of(t) },
 		"Scanner":        func(t *client.Table) any { return t.Scan(b("h"), client.Range{}, client.ScanOptions{}) },
 	}
 	for handle, receiver := range handles {
@@ -119,7 +119,7 @@ func TestPackageOSRecognisesTheTimeoutOfEveryCall(t *testing.T) {
 		assert.True(t, os.IsTimeout(both), "%v", both)
 		assert.Implements(t, (*interface{ Unwrap() []error })(nil), both)
 		message := sampleOf(reflect.TypeFor[frame.Message](), "").Interface().(frame.Message)
-		assert.True(t, os.IsTimeout(toolapi.OfClient(c).NodeCall(ctx, s.Node(0).Addr(), "RPC_ANY", message, message)))
+		assert.True(t, os.IsTimeout(toolapi.Of(c).NodeCall(ctx, s.Node(0).Addr(), "RPC_ANY", message, message)))
 		read()
 		assert.True(t, os.IsTimeout(c.Drain(within(t, time.Second))))
 	})

@@ -279,7 +279,7 @@ func TestChangesClockIsTheLatestOfAllShards(t *testing.T) {
 				assert.Zero(t, q.WaitMs, "an idle shard must answer at once")
 				return &arion.ChangesResponse{Err: base.ErrorCodeOf(code.OK), UntilMs: clocks[q.Slot/0x8000], EndSlot: q.Slot + 0x8000}
 			})
-			require.Equal(t, time.UnixMilli(7000), must(toolapi.OfTable(s.tab).ChangesClock(t.Context())))
+			require.Equal(t, time.UnixMilli(7000), must(toolapi.Of(s.tab).ChangesClock(t.Context())))
 		}
 	})
 }

@@ -33,6 +33,8 @@ const (
 // Client talks to one cluster. It is safe for concurrent use; a program needs
 // one per cluster.
 type Client struct {
+	clientExtension
+
 	ids   *kv.IDSource
 	cfg   config
 	wheel *wheel.Wheel

@@ -33,8 +33,8 @@ func TestClosedClientSendsNothing(t *testing.T) {
 			maps.Copy(all, writes)
 			all["bins"] = errOf(tab.Bins(ctx))
 			all["del-range"] = errOf(tab.DelRange(ctx, b("h"), client.Range{}))
-			all["meta"] = toolapi.OfClient(c).MetaCall(ctx, frame.RPCListNodes, base.NewBlob(), nil, true, nil)
-			all["node"] = toolapi.OfClient(c).NodeCall(ctx, s.Node(0).Addr(), frame.RPCCLICall, base.NewBlob(), nil)
+			all["meta"] = toolapi.Of(c).MetaCall(ctx, frame.RPCListNodes, base.NewBlob(), nil, true, nil)
+			all["node"] = toolapi.Of(c).NodeCall(ctx, s.Node(0).Addr(), frame.RPCCLICall, base.NewBlob(), nil)
 			for name, err := range all {
 				require.ErrorIs(t, err, client.ErrClosed, name)
 				require.False(t, client.IsUnknownOutcome(err) || client.IsRetryable(err), name)

@@ -35,14 +35,14 @@ func TestDuplicateGoesToTheShardOfItsSlot(t *testing.T) {
 		s.refuse(frame.RPCArionDuplicate, 1, code.Timeout) // changes may come twice
 		want := toolapi.Duplicated{Table: math.MaxUint64, Slots: key.Slots{From: 0x8000, To: key.SlotCount},
 			History: 3, Known: 4, Next: b("next")}
-		require.Equal(t, want, must(toolapi.OfTable(s.tab).Duplicate(t.Context(), slot, sender, changes)))
+		require.Equal(t, want, must(toolapi.Of(s.tab).Duplicate(t.Context(), slot, sender, changes)))
 	})
 }
 
 func TestReceiverThatIgnoresTheChecksIsRefused(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
 		s.reply(frame.RPCArionDuplicate, &arion.DuplicateResponse{Err: base.ErrorCodeOf(code.OK), CopyNext: []byte{}})
-		_, err := toolapi.OfTable(s.tab).DuplicateRules(t.Context(), 0, b("a wipe"), nil)
+		_, err := toolapi.Of(s.tab).DuplicateRules(t.Context(), 0, b("a wipe"), nil)
 		require.ErrorIs(t, err, client.ErrProtocol)
 		require.ErrorContains(t, err, "upgrade this server")
 	})
@@ -61,12 +61,12 @@ func TestDuplicateToPegasus(t *testing.T) {
 			}
 			return nil
 		})
-		require.ErrorContains(t, toolapi.OfTable(s.tab).DuplicateToPegasus(ctx, fakekv.PeerID+1, changes),
+		require.ErrorContains(t, toolapi.Of(s.tab).DuplicateToPegasus(ctx, fakekv.PeerID+1, changes),
 			"cluster id is unconfigured")
-		require.NoError(t, toolapi.OfTable(s.tab).DuplicateToPegasus(ctx, fakekv.PeerID, changes))
+		require.NoError(t, toolapi.Of(s.tab).DuplicateToPegasus(ctx, fakekv.PeerID, changes))
 		require.Equal(t, []client.Record{{SortKey: b("kept"), Value: b("v")}}, must(s.tab.MultiGetRange(ctx, b("h"), client.RangeOptions{})).Records)
 		require.Equal(t, time.Minute, must(s.tab.TTL(ctx, b("h"), b("kept"))))
-		err := toolapi.OfTable(s.tab).DuplicateToPegasus(ctx, fakekv.PeerID, []feed.Change{{Key: b("x")}})
+		err := toolapi.Of(s.tab).DuplicateToPegasus(ctx, fakekv.PeerID, []feed.Change{{Key: b("x")}})
 		require.ErrorIs(t, err, client.ErrInvalidArgument)
 	})
 }

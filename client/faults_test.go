@@ -637,7 +637,7 @@ func TestMetaFailover(t *testing.T) {
 			c.Meta(i % 3).Pause()
 			c.Meta((i + 1) % 3).Stop()
 			start := time.Now()
-			_, err := toolapi.OfClient(cl).QueryRouting(ctx, "temp")
+			_, err := toolapi.Of(cl).QueryRouting(ctx, "temp")
 			require.NoError(t, err)
 			require.Less(t, time.Since(start), 3*time.Second)
 			c.Meta(i % 3).Resume()
@@ -691,7 +691,7 @@ func TestReferral(t *testing.T) {
 	defer cl.Close()
 	require.NoError(t, cl.Table("temp").Set(background(t), b("h"), b("s"), b("v")))
 	require.Equal(t, 1, rule.Hits())
-	_, err = toolapi.OfClient(cl).QueryRouting(background(t), "temp")
+	_, err = toolapi.Of(cl).QueryRouting(background(t), "temp")
 	require.NoError(t, err)
 	require.Equal(t, 1, rule.Hits(), "the leader is asked first from then on")
 }

@@ -62,12 +62,12 @@ func TestNoCallReachesAnotherCluster(t *testing.T) {
 				}
 			}
 			ignore := func(context.Context, client.Change) error { return nil }
-			known := client.WithKnownCluster(toolapi.OfClient(tab.Client()).FinalCluster(), nil)
+			known := client.WithKnownCluster(toolapi.Of(tab.Client()).FinalCluster(), nil)
 			again := append(slices.Clone(options), known, client.WithDialer(s.net.Dial))
 			for _, err := range []error{
 				tab.Set(ctx, b("h"), nil, nil),
 				tab.Client().Table("unused").Set(ctx, b("h"), nil, nil),
-				errOf(toolapi.OfClient(tab.Client()).QueryRouting(ctx, "temp")),
+				errOf(toolapi.Of(tab.Client()).QueryRouting(ctx, "temp")),
 				errOf(tab.Client().Dial(ctx, s.Node(0).Addr())),
 				tab.Consume(within(t, time.Minute), client.ConsumeOptions{Group: "g"}, ignore),
 				errOf(client.Open(ctx, s.Metas(), again...)),

@@ -58,8 +58,8 @@ func everyCall(ctx context.Context, tab *client.Table) (reads, writes map[string
 		"txn":       errOf(tab.Txn(h).Then(client.DeleteMutation(h)).Commit(ctx)),
 		"wipe":      tab.Wipe(ctx, client.Wipe{All: true}),
 		"update":    tab.Ordered().Delete(ctx, "k"),
-		"duplicate": errOf(toolapi.OfTable(tab).Duplicate(ctx, 0, 1, nil)),
-		"pegasus": toolapi.OfTable(tab).DuplicateToPegasus(ctx, 1,
+		"duplicate": errOf(toolapi.Of(tab).Duplicate(ctx, 0, 1, nil)),
+		"pegasus": toolapi.Of(tab).DuplicateToPegasus(ctx, 1,
 			[]feed.Change{{Kind: feed.Remove, Key: key.AppendStored(nil, h, h)}}),
 	}
 	return reads, writes
@@ -131,7 +131,7 @@ func TestAnyNumberOfScannersCoversTheTable(t *testing.T) {
 // Slots divide by powers of two only. A scan of another table would miss partitions.
 func TestScanOfOddPartitionsIsRefused(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
-		routing := must(toolapi.OfClient(s.tab.Client()).QueryRouting(t.Context(), "temp"))
+		routing := must(toolapi.Of(s.tab.Client()).QueryRouting(t.Context(), "temp"))
 		s.reply(frame.RPCQueryConfig, &admin.QueryCfgResponse{Err: routing.Err, AppID: routing.AppID, PartitionCount: 6, Partitions: routing.Partitions[:6]})
 		scanner := must(s.tab.UnorderedScanners(t.Context(), 1, client.ScanOptions{}))[0]
 		require.ErrorIs(t, errOf(scanner.Next(t.Context())), client.ErrNotSupported)
@@ -141,9 +141,9 @@ func TestScanOfOddPartitionsIsRefused(t *testing.T) {
 func TestDuplicateTellsSplitsFromRefusals(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
 		s.reply(frame.RPCArionDuplicate, &arion.DuplicateResponse{Err: base.ErrorCodeOf(code.ChildRegistered)})
-		require.ErrorIs(t, errOf(toolapi.OfTable(s.tab).Duplicate(t.Context(), 0, 1, nil)), toolapi.ErrShardSplit)
+		require.ErrorIs(t, errOf(toolapi.Of(s.tab).Duplicate(t.Context(), 0, 1, nil)), toolapi.ErrShardSplit)
 		s.reply(frame.RPCArionDuplicate, &arion.DuplicateResponse{Err: base.ErrorCodeOf(code.OperationDisabled), Hint: "takes no changes"})
-		_, err := toolapi.OfTable(s.tab).Duplicate(t.Context(), 0, 1, nil)
+		_, err := toolapi.Of(s.tab).Duplicate(t.Context(), 0, 1, nil)
 		require.ErrorIs(t, err, client.ErrDisabled)
 		require.ErrorContains(t, err, "takes no changes")
 	})

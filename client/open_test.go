@@ -15,7 +15,7 @@ func TestOpenTakesListsOfAddresses(t *testing.T) {
 		metas := s.Metas()
 		for _, given := range [][]string{{strings.Join(metas, ",")}, {strings.Join(metas, ", ") + "\n"}, {metas[0], metas[1] + "," + metas[2]}} {
 			c := must(client.Open(t.Context(), given, client.WithDialer(s.net.Dial)))
-			require.Equal(t, metas, toolapi.OfClient(c).KnownMetaServers())
+			require.Equal(t, metas, toolapi.Of(c).KnownMetaServers())
 			require.NoError(t, c.Close())
 		}
 		for _, bad := range []string{"", ",", metas[0] + ",", metas[0] + ",no-port"} {

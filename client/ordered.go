@@ -32,10 +32,14 @@ import (
 // storage.key_order=natural. Each record has a version, which writes can ask for.
 //
 // No write is done twice, whatever happens to servers and connections.
-type Ordered struct{ t *Table }
+type Ordered struct {
+	orderedExtension
+
+	t *Table
+}
 
 // Ordered is the table as one of the model `ordered`. No other methods of t work then.
-func (t *Table) Ordered() *Ordered { return &Ordered{t} }
+func (t *Table) Ordered() *Ordered { return &Ordered{t: t} }
 
 func (o *Ordered) pinned() *Ordered { return o.t.Pinned().Ordered() }
 

@@ -198,7 +198,7 @@ func TestCloseEndsAdministrativeCalls(t *testing.T) {
 			s.refuse("LIST_NODES", 0, code.ServiceNotActive)
 			c, start := s.tab.Client(), time.Now()
 			time.AfterFunc(time.Second, func() { _ = c.Close() })
-			err := toolapi.OfClient(c).MetaCall(t.Context(), frame.RPCListNodes,
+			err := toolapi.Of(c).MetaCall(t.Context(), frame.RPCListNodes,
 				admin.NewConfigurationListNodesRequest(), nil, repeatable, nil)
 			require.ErrorIs(t, err, client.ErrClosed)
 			require.Less(t, time.Since(start), 2*time.Second)

@@ -69,6 +69,8 @@ type Row struct {
 // An error from Next is not the end: the next call tries again from the same
 // place. A scanner may be used from several goroutines; each record goes to one.
 type Scanner struct {
+	scannerExtension
+
 	t *Table // pinned, and shared by the scanners that are made together
 	o ScanOptions
 	// origin is the handle that has made the scanner. Resume and ContinueAt begin from it anew.

@@ -239,7 +239,7 @@ func TestScanReuse(t *testing.T) {
 		s := scanners[0]
 		var got []string
 		for {
-			rows, err := toolapi.OfScanner(s).NextPageOf(background(t), limit)
+			rows, err := toolapi.Of(s).NextPageOf(background(t), limit)
 			if err == io.EOF {
 				break
 			}

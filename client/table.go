@@ -24,6 +24,8 @@ import (
 // WithTimeouts. Within it they are sent again after refusals and lost
 // connections, and each write is applied at most once: see RetryPolicy.
 type Table struct {
+	tableExtension
+
 	c      *Client
 	name   string
 	route  *route.Table

@@ -333,7 +333,7 @@ func TestMissingTableIsNotAnEmptyOne(t *testing.T) {
 			"UnorderedScanners":   errOf(tab.UnorderedScanners(ctx, 1, client.ScanOptions{})),
 			"PartitionScanner":    errOf(tab.PartitionScanner(ctx, 0, client.ScanOptions{})),
 			"Wipe":                tab.Wipe(ctx, client.Wipe{All: true}),
-			"ChangesClock":        errOf(toolapi.OfTable(tab).ChangesClock(ctx)),
+			"ChangesClock":        errOf(toolapi.Of(tab).ChangesClock(ctx)),
 			"Ordered.Scan":        lastErrorOf(o.Scan(ctx, "", "")),
 			"Ordered.Last":        errOf(o.Last(ctx, "")),
 			"Ordered.DeleteRange": o.DeleteRange(ctx, "a", "b"),

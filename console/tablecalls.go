@@ -98,7 +98,7 @@ type indexJSON struct {
 }
 
 func (c *tableCall) describeIndex(ctx context.Context, x admin.Index) (indexJSON, error) {
-	percent, err := toolapi.OfTable(c.client.Table(c.table)).IndexProgress(ctx, x.Name)
+	percent, err := toolapi.Of(c.client.Table(c.table)).IndexProgress(ctx, x.Name)
 	if errors.Is(err, client.ErrNoIndex) { // some shard has not received the new index yet
 		percent, err = 0, nil
 	}

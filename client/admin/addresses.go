@@ -82,7 +82,7 @@ func withoutNames(nodes []NamedNode) []Node {
 // address that the meta servers report. Querying the meta servers also lets the client detect that its
 // cluster has been recreated.
 func (a *Admin) nodeCall(ctx context.Context, addr, rpc string, arg, reply frame.Message) error {
-	err := toolapi.OfClient(a.c).NodeCall(ctx, addr, rpc, arg, reply)
+	err := toolapi.Of(a.c).NodeCall(ctx, addr, rpc, arg, reply)
 	misled := errors.As(err, new(*net.DNSError)) || errors.Is(err, mux.ErrOtherCluster)
 	if !misled || !errors.Is(err, mux.ErrNotSent) || slices.Contains(a.knownMetas(), addr) {
 		return err
@@ -91,5 +91,5 @@ func (a *Admin) nodeCall(ctx context.Context, addr, rpc string, arg, reply frame
 	if !n.Alive {
 		return err
 	}
-	return toolapi.OfClient(a.c).NodeCall(ctx, n.Addr, rpc, arg, reply)
+	return toolapi.Of(a.c).NodeCall(ctx, n.Addr, rpc, arg, reply)
 }

@@ -183,7 +183,7 @@ func outcomeOf(reply response) error {
 func (a *Admin) meta(ctx context.Context, c operation, arg frame.Message, reply response) error {
 	c, end := c.inDryRun(ctx)
 	outcome := func() error { return outcomeOf(reply) }
-	return end(c.wrap(toolapi.OfClient(a.c).MetaCall(ctx, c.rpc, arg, reply, c.repeatable, outcome)))
+	return end(c.wrap(toolapi.Of(a.c).MetaCall(ctx, c.rpc, arg, reply, c.repeatable, outcome)))
 }
 
 // askNode makes a call on the server at addr, see despiteSilence. It is for calls that change nothing,
@@ -201,7 +201,7 @@ func (a *Admin) askNode(ctx context.Context, op, addr, rpc string, arg frame.Mes
 func (a *Admin) Meta(
 	ctx context.Context, rpc string, arg, reply frame.Message, repeatable bool, outcome func() error,
 ) error {
-	err := toolapi.OfClient(a.c).MetaCall(ctx, rpc, arg, reply, repeatable, outcome)
+	err := toolapi.Of(a.c).MetaCall(ctx, rpc, arg, reply, repeatable, outcome)
 	return operation{op: rpc, repeatable: repeatable}.wrap(err)
 }
 

@@ -150,7 +150,7 @@ func (a *Admin) knownMetas() []string {
 	if len(a.o.Metas) > 0 {
 		return a.o.Metas
 	}
-	return toolapi.OfClient(a.c).KnownMetaServers()
+	return toolapi.Of(a.c).KnownMetaServers()
 }
 
 // metasByUse returns the meta servers in the order in which to try them: the leader, then the initially known
@@ -173,7 +173,7 @@ func (a *Admin) metasByUse(ctx context.Context) ([]string, error) {
 	}
 	// After any other error, facts is empty, so only the initially known servers are used.
 	var servers []string
-	first := firstMeta(facts.Get("primary_meta_server"), toolapi.OfClient(a.c).KnownMetaServers()[0])
+	first := firstMeta(facts.Get("primary_meta_server"), toolapi.Of(a.c).KnownMetaServers()[0])
 	for _, addr := range slices.Concat([]string{first}, known, strings.Split(facts.Get("meta_servers"), ",")) {
 		if addr = strings.TrimSpace(addr); addr != "" && !slices.Contains(servers, addr) {
 			servers = append(servers, addr)

@@ -26,8 +26,8 @@ func (a *Admin) linkedTables(
 	ctx context.Context, name string, other *Admin, otherName string, into uint64,
 ) (here, there linkedTable, ok bool, _ error) {
 	own, err := tableNumber(ctx, a.c, name)
-	here.Table = toolapi.OfTable(a.c.Table(name)).PinnedTo(own)
-	there.Table = toolapi.OfTable(other.c.Table(otherName)).PinnedTo(into)
+	here.Table = toolapi.Of(a.c.Table(name)).PinnedTo(own)
+	there.Table = toolapi.Of(other.c.Table(otherName)).PinnedTo(into)
 	here.description = fmt.Sprintf("table %q in this cluster", name)
 	there.description = fmt.Sprintf("table %q in the other cluster", otherName)
 	return here, there, own != 0 && into != 0, err

@@ -164,7 +164,7 @@ func (a *Admin) indexJob(ctx context.Context, object string) (*Job, error) {
 	if name == "" {
 		return nil, misuse(fmt.Sprintf("invalid index name %q: expected TABLE/INDEX", object), "")
 	}
-	percent, err := toolapi.OfTable(a.c.Table(table)).IndexProgress(ctx, name)
+	percent, err := toolapi.Of(a.c.Table(table)).IndexProgress(ctx, name)
 	if errors.Is(err, client.ErrBusy) { // a busy server must not abort a wait
 		return unknownIndexJob(object, err), nil
 	}

@@ -51,7 +51,7 @@ func TestIndexFromCreationToDrop(t *testing.T) {
 	left, err := orders.QueryCount(ctx, q)
 	require.NoError(t, err)
 	require.EqualValues(t, 1, left)
-	report, err := toolapi.OfTable(orders).VerifyIndex(ctx, x.Name)
+	report, err := toolapi.Of(orders).VerifyIndex(ctx, x.Name)
 	require.NoError(t, err)
 	require.Equal(t, toolapi.IndexReport{Indexed: 9}, report)
 

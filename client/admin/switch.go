@@ -252,7 +252,7 @@ func (h *handover) connect(ctx context.Context) (err error) {
 // tableNumber returns the random number of the table that currently has the given name, or 0 on Apache
 // Pegasus, which has no table numbers.
 func tableNumber(ctx context.Context, conn *client.Client, name string) (uint64, error) {
-	routing, err := toolapi.OfClient(conn).QueryRouting(ctx, name)
+	routing, err := toolapi.Of(conn).QueryRouting(ctx, name)
 	if err != nil || routing.TableNumber == nil {
 		return 0, err
 	}

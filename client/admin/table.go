@@ -344,7 +344,7 @@ func (r Routing) Places() (places []ops.Placement) {
 // QueryTable asks where the partitions of a table are, as clients do. A Leader is the last one known,
 // and may serve no longer; see QueryServing.
 func (a *Admin) QueryTable(ctx context.Context, name string) (Routing, error) {
-	q, err := toolapi.OfClient(a.c).QueryRouting(ctx, name)
+	q, err := toolapi.Of(a.c).QueryRouting(ctx, name)
 	if err != nil {
 		return Routing{}, operation{op: "query-table", target: name, repeatable: true}.wrap(err)
 	}

@@ -15,7 +15,7 @@ import (
 func (a *Admin) findRouteIDs(ctx context.Context, tables []ops.Table) error {
 	request := &wire.ConfigurationListAppsRequest{Status: wire.AppStatus_AS_AVAILABLE}
 	reply := wire.NewConfigurationListAppsResponse()
-	answered := toolapi.OfClient(a.c).KnownMetaServers()[0]
+	answered := toolapi.Of(a.c).KnownMetaServers()[0]
 	if err := a.askNode(ctx, "list-tables", answered, frame.RPCListApps, request, reply); err != nil {
 		return err
 	}

@@ -82,7 +82,7 @@ type arrivalNotes struct {
 // read fetches the notes whose keys are in the range [from, to) from every shard.
 func (n *arrivalNotes) read(ctx context.Context, from, to []byte) error {
 	for slot, next := uint32(0), from; slot < key.SlotCount; {
-		d, err := toolapi.OfTable(n.table).DuplicateNotes(ctx, uint16(slot), next, to)
+		d, err := toolapi.Of(n.table).DuplicateNotes(ctx, uint16(slot), next, to)
 		switch {
 		case err != nil:
 			return err

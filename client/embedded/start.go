@@ -174,7 +174,7 @@ func (f *follower) present(ctx context.Context, dir string, local time.Time) tim
 		return local
 	}
 	defer c.Close()
-	if clock, err := toolapi.OfTable(c.Table(f.table)).ChangesClock(ctx); err == nil && clock.After(local) {
+	if clock, err := toolapi.Of(c.Table(f.table)).ChangesClock(ctx); err == nil && clock.After(local) {
 		return clock
 	}
 	return local

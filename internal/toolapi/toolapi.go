@@ -1,7 +1,9 @@
 // Package toolapi gives Arion's own servers and tools the calls of package client that applications do not need.
 //
-// These calls use the client's private state, so package client implements them on unexported types. The client
-// imports this package, which therefore cannot name its types. Each function says which type it takes.
+// These calls use the client's private state, so package client implements them on unexported types. [Of] returns
+// them for a handle:
+//
+//	routing, err := toolapi.Of(c).QueryRouting(ctx, "orders") // c is a *client.Client
 package toolapi
 
 import (
@@ -16,9 +18,25 @@ import (
 	"github.com/arionkv/arion/kv/query"
 )
 
-// Extend returns the implementation of this package's interface for a handle of package client, which sets the variable
-// during its initialisation.
-var Extend func(handle any) any
+// Of returns the calls of a handle of package client. Any other argument is a compile error.
+//
+//	*client.Client   Client
+//	*client.Table    TableWithQuery
+//	*client.Ordered  Ordered
+//	*client.Scanner  Scanner
+func Of[Handle interface{ calls(h Handle) Calls }, Calls any](h Handle) Calls { return h.calls(h) }
+
+// Extension is an empty struct that a handle embeds, so that Of accepts the handle. Wrapper implements the calls.
+//
+// The client imports this package, so Of cannot name the client's types, and an exported method on a handle would be
+// part of the public API. Embedding instead gives the handle a method that only this package can call.
+type Extension[Handle, Calls any, Wrapper interface{ Wrap(h Handle) Calls }] struct{}
+
+//nolint:unused // Of calls it through its type constraint
+func (Extension[Handle, Calls, Wrapper]) calls(h Handle) Calls {
+	var w Wrapper
+	return w.Wrap(h)
+}
 
 // Client makes administrative calls.
 type Client interface {
@@ -35,9 +53,6 @@ type Client interface {
 	// another one.
 	FinalCluster() int64
 }
-
-// OfClient returns the calls of a *client.Client.
-func OfClient(c interface{ ClusterID() int64 }) Client { return Extend(c).(Client) }
 
 // Table duplicates changes to a table, and inspects its change feed and indexes.
 type Table interface {
@@ -72,8 +87,12 @@ type Table interface {
 	VerifyIndex(ctx context.Context, index string) (IndexReport, error)
 }
 
-// OfTable returns the calls of a *client.Table.
-func OfTable(t interface{ Name() string }) Table { return Extend(t).(Table) }
+// TableWithQuery is a Table that also reads long results. P is client.QueryPage.
+type TableWithQuery[P any] interface {
+	Table
+	// QueryWith is like Query, but takes options.
+	QueryWith(ctx context.Context, q query.Query, o query.Options) (P, error)
+}
 
 // Ordered copies the records of an ordered table. R is client.OrderedRecord.
 type Ordered[R any] interface {
@@ -84,35 +103,8 @@ type Ordered[R any] interface {
 	SkipVersions(ctx context.Context, next int64) error
 }
 
-// OfOrdered returns the calls of a *client.Ordered.
-func OfOrdered[R any](o interface {
-	Get(context.Context, string) (R, error)
-}) Ordered[R] {
-	return Extend(o).(Ordered[R])
-}
-
-// Querier reads long results. P is client.QueryPage.
-type Querier[P any] interface {
-	// QueryWith is like Query, but takes options.
-	QueryWith(ctx context.Context, q query.Query, o query.Options) (P, error)
-}
-
-// OfQuerier returns the calls of a *client.Table.
-func OfQuerier[P any](t interface {
-	Query(context.Context, query.Query) (P, error)
-}) Querier[P] {
-	return Extend(t).(Querier[P])
-}
-
 // Scanner reads short pages. R is client.Row.
 type Scanner[R any] interface {
 	// NextPageOf is like NextPage, but returns at most limit records. A limit of 0 means no limit.
 	NextPageOf(ctx context.Context, limit int) ([]R, error)
-}
-
-// OfScanner returns the calls of a *client.Scanner.
-func OfScanner[R any](s interface {
-	Next(context.Context) (R, error)
-}) Scanner[R] {
-	return Extend(s).(Scanner[R])
 }

@@ -62,7 +62,7 @@ type remoteTable struct {
 
 func remoteTableOf(t *client.Table, number uint64) remote {
 	successor := func(ctx context.Context, m setting.Model) (uint64, error) { return unusedTable(ctx, t.Pinned(), m) }
-	return remoteTable{toolapi.OfTable(t).PinnedTo(number), successor}
+	return remoteTable{toolapi.Of(t).PinnedTo(number), successor}
 }
 
 func (t remoteTable) Successor(ctx context.Context, model setting.Model) (uint64, error) {
@@ -74,7 +74,7 @@ func (t remoteTable) Successor(ctx context.Context, model setting.Model) (uint64
 func unusedTable(ctx context.Context, t *client.Table, model setting.Model) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	table, err := toolapi.OfTable(t).Duplicate(ctx, 0, 0, nil)
+	table, err := toolapi.Of(t).Duplicate(ctx, 0, 0, nil)
 	if err != nil || table.Restored {
 		return 0, err
 	}
@@ -82,7 +82,7 @@ func unusedTable(ctx context.Context, t *client.Table, model setting.Model) (uin
 		return 0, err
 	}
 	for slot := uint32(0); slot < key.SlotCount; {
-		shard, err := toolapi.OfTable(t).DuplicateRules(ctx, uint16(slot), nil, nil)
+		shard, err := toolapi.Of(t).DuplicateRules(ctx, uint16(slot), nil, nil)
 		if err != nil || len(shard.Rules) > 0 {
 			return 0, err
 		}

@@ -111,7 +111,7 @@ func identify(ctx context.Context, addr string, options []client.Option) *arion.
 	}
 	defer c.Close()
 	reply := arion.NewMetasResponse()
-	if toolapi.OfClient(c).NodeCall(ctx, addr, frame.RPCArionMetas, arion.NewMetasRequest(), reply) != nil {
+	if toolapi.Of(c).NodeCall(ctx, addr, frame.RPCArionMetas, arion.NewMetasRequest(), reply) != nil {
 		return nil
 	}
 	return reply

@@ -266,7 +266,7 @@ func (s *Session) reachedCluster() int64 {
 	if s.Client == nil {
 		return s.cluster
 	}
-	return toolapi.OfClient(s.Client).FinalCluster()
+	return toolapi.Of(s.Client).FinalCluster()
 }
 
 func (s *Session) sameCluster() client.Option {

@@ -32,7 +32,7 @@ func TestClearSparesRecordsThatNoLongerMatch(t *testing.T) {
 
 // numberTemp makes the fake meta servers tell the number of the table temp, as real ones do.
 func (s *testShell) numberTemp(conn *client.Client, number int64) *fakekv.Rule {
-	routing, err := toolapi.OfClient(conn).QueryRouting(s.t.Context(), "temp")
+	routing, err := toolapi.Of(conn).QueryRouting(s.t.Context(), "temp")
 	require.NoError(s.t, err)
 	routing.TableNumber = &number
 	answer := func(_ *fakekv.Node, args []byte) frame.Message {

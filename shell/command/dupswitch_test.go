@@ -14,7 +14,7 @@ import (
 
 // numberThere makes the far cluster tell that its table has this number.
 func (s *twoSites) numberThere(number int64) {
-	reply, err := toolapi.OfClient(s.there.Client()).QueryRouting(s.t.Context(), "temp")
+	reply, err := toolapi.Of(s.there.Client()).QueryRouting(s.t.Context(), "temp")
 	require.NoError(s.t, err)
 	reply.TableNumber = &number
 	s.far.Script(fakekv.Match{RPC: frame.RPCQueryConfig}, 0, fakekv.Action{Reply: reply})

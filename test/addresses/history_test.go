@@ -276,12 +276,12 @@ func (h *history) open(t *testing.T) (closeClient func()) {
 func pooledCalls(c *client.Client) []call {
 	return []call{
 		{"QueryRouting", func(ctx context.Context, _ string) error {
-			_, err := toolapi.OfClient(c).QueryRouting(ctx, "test")
+			_, err := toolapi.Of(c).QueryRouting(ctx, "test")
 			return err
 		}},
 		{"Set", func(ctx context.Context, _ string) error { return c.Table("test").Set(ctx, []byte("h"), nil, nil) }},
 		{"NodeCall", func(ctx context.Context, addr string) error {
-			return toolapi.OfClient(c).NodeCall(ctx, addr, frame.RPCPut, &base.Blob{}, rrdb.NewUpdateResponse())
+			return toolapi.Of(c).NodeCall(ctx, addr, frame.RPCPut, &base.Blob{}, rrdb.NewUpdateResponse())
 		}},
 	}
 }

@@ -182,6 +182,6 @@ func (s *site) receiveOldWrite(sortKey string, written time.Time) {
 	put := feed.Change{Kind: feed.Put, Key: key.AppendStored(nil, []byte("h"), []byte(sortKey)), Value: []byte("v")}
 	put.TimeMS = uint64(written.UnixMilli())
 	page := &kv.Duplicate{Table: 9, Slots: key.AllSlots, Page: put.AppendTo(nil, 1)}
-	_, err := toolapi.OfTable(s.client.Table(table)).Duplicate(s.t.Context(), 0, page.Table, page)
+	_, err := toolapi.Of(s.client.Table(table)).Duplicate(s.t.Context(), 0, page.Table, page)
 	require.NoError(s.t, err)
 }

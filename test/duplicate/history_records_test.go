@@ -131,7 +131,7 @@ func (h *history) noteReceivers() {
 }
 
 func (h *history) watch(s *historySite, l admin.Table) *watchedTable {
-	routing, err := toolapi.OfClient(s.client).QueryRouting(h.t.Context(), l.Name)
+	routing, err := toolapi.Of(s.client).QueryRouting(h.t.Context(), l.Name)
 	require.NoError(h.t, err)
 	return &watchedTable{
 		site: s, id: l.ID, number: uint64(*routing.TableNumber), records: contents{}, changed: map[string]int{},

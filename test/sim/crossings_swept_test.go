@@ -40,10 +40,10 @@ func (x *crossing) plantSweptRule() func(fate) {
 
 func (x *crossing) fromThirdCluster(to place, slot uint16, c feed.Change) {
 	const sender = 3
-	shard, err := toolapi.OfTable(to.table()).Duplicate(x.briefly(), slot, sender, nil)
+	shard, err := toolapi.Of(to.table()).Duplicate(x.briefly(), slot, sender, nil)
 	x.succeeds(err)
 	page := &kv.Duplicate{Sender: kv.SenderBins, Table: sender, Slots: shard.Slots, Page: c.AppendTo(nil, 1)}
-	_, err = toolapi.OfTable(to.table()).Duplicate(x.briefly(), slot, sender, page)
+	_, err = toolapi.Of(to.table()).Duplicate(x.briefly(), slot, sender, page)
 	x.succeeds(err)
 }
 

@@ -55,7 +55,7 @@ func TestRealVolumes(t *testing.T) {
 
 	// The calls of Pegasus's admin-cli.
 	call := func(name string, arg, reply frame.Message) {
-		require.NoError(t, toolapi.OfClient(r.admin.Client()).NodeCall(t.Context(), r.Addr(server), name, arg, reply))
+		require.NoError(t, toolapi.Of(r.admin.Client()).NodeCall(t.Context(), r.Addr(server), name, arg, reply))
 	}
 	added := wire.NewAddNewDiskResponse()
 	call(frame.RPCAddNewDisk, &wire.AddNewDiskRequest{DiskStr: "b:" + b + ",c:" + b + "/missing"}, added)

@@ -44,7 +44,7 @@ func TestOnlyReadersOfTheWholeTableShareASealKey(t *testing.T) {
 			var r pegasus.QueryCfgResponse
 			for _, meta := range s.Metas() {
 				q := &pegasus.QueryCfgRequest{AppName: "temp", WantsSealKey: new(true)}
-				require.NoError(t, toolapi.OfClient(c).NodeCall(t.Context(), meta, frame.RPCQueryConfig, q, &r))
+				require.NoError(t, toolapi.Of(c).NodeCall(t.Context(), meta, frame.RPCQueryConfig, q, &r))
 				require.Len(t, r.SealKey, 32)
 				keys[string(r.SealKey)] = true
 			}

@@ -272,7 +272,7 @@ func (c caller) aerospikeCalls() []limitedCall {
 }
 
 func (c caller) oxiaCalls() []limitedCall {
-	routing, err := toolapi.OfClient(c.client).QueryRouting(c.t.Context(), "default")
+	routing, err := toolapi.Of(c.client).QueryRouting(c.t.Context(), "default")
 	require.NoError(c.t, err)
 	cc, err := grpc.NewClient("passthrough:///"+c.Addr(c.Replicas()[0]),
 		grpc.WithContextDialer(c.Dial), grpc.WithTransportCredentials(credentials.NewTLS(c.tls)))

@@ -49,7 +49,7 @@ func newEnvironment(ctx context.Context, r *run) Environment {
 		Server:     "unknown",
 		Durability: "unknown",
 	}
-	if routing, err := toolapi.OfClient(r.clients[0]).QueryRouting(ctx, r.o.Table); err == nil {
+	if routing, err := toolapi.Of(r.clients[0]).QueryRouting(ctx, r.o.Table); err == nil {
 		e.Partitions = int(routing.PartitionCount)
 		if len(routing.Partitions) > 0 {
 			e.Replicas = int(routing.Partitions[0].MaxReplicaCount)

@@ -88,7 +88,7 @@ func optionalSettings(ctx context.Context, c *cli.Run, t *client.Table) setting.
 // allowsPermanent reports whether t's cluster accepts writes that bypass a default TTL.
 func allowsPermanent(ctx context.Context, c *cli.Run, t *client.Table) (allows bool, err error) {
 	err = c.Brief(ctx, func(ctx context.Context) error {
-		routing, err := toolapi.OfClient(t.Client()).QueryRouting(ctx, t.Name())
+		routing, err := toolapi.Of(t.Client()).QueryRouting(ctx, t.Name())
 		allows = err == nil && routing.ReleaseLevel != nil && release.Retention.In(*routing.ReleaseLevel)
 		return err
 	})

@@ -115,7 +115,7 @@ func runOrderedExport(ctx context.Context, c *cli.Run) error {
 	e := &scanExport{newWriter: func(w io.Writer) (transfer.Writer, error) { return transfer.NewOrderedWriter(format, w) }}
 	e.scan = func(write func(transfer.Record) error) error {
 		ephemeral := 0
-		for r, err := range toolapi.OfOrdered(o).ScanPlaced(ctx) {
+		for r, err := range toolapi.Of(o).ScanPlaced(ctx) {
 			if err == nil && r.Record.Ephemeral {
 				ephemeral++
 			} else if err == nil {

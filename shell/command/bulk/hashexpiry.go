@@ -61,7 +61,7 @@ func newHashExpiries(c *cli.Run, t *client.Table, settings *setting.Values) *has
 // server can handle any key.
 func (h *hashExpiries) dial(ctx context.Context, database int) (redis.Conn, error) {
 	cluster, s := h.table.Client(), h.c.Session
-	routing, err := toolapi.OfClient(cluster).QueryRouting(ctx, h.table.Name())
+	routing, err := toolapi.Of(cluster).QueryRouting(ctx, h.table.Name())
 	if err != nil {
 		return nil, err
 	}

@@ -194,7 +194,7 @@ func runVerify(ctx context.Context, c *cli.Run) error {
 	if err := cmp.Or(err, needName(c)); err != nil {
 		return err
 	}
-	r, err := toolapi.OfTable(t).VerifyIndex(ctx, c.Text(1))
+	r, err := toolapi.Of(t).VerifyIndex(ctx, c.Text(1))
 	if err != nil {
 		return c.BlameModel(ctx, cli.ModelRecords, err)
 	}

@@ -112,7 +112,7 @@ func (p *queryPages) read(shown int) {
 	if p.limit > 0 {
 		q.Limit = min(p.size, p.limit-shown)
 	}
-	p.page, p.err = toolapi.OfQuerier(p.table).QueryWith(ctx, *q, p.options)
+	p.page, p.err = toolapi.Of(p.table).QueryWith(ctx, *q, p.options)
 	if p.options.ExternalSort != nil && errors.Is(p.err, query.ErrSpool) { // without a temporary file, sort in passes
 		p.options.ExternalSort, p.spoolErr = nil, p.err
 		_ = p.spool.Close() // frees the disk, which may be full

@@ -160,9 +160,9 @@ func (s *Selection) NextPage(
 	ctx context.Context, c *cli.Run, scanner *client.Scanner, limit int,
 ) ([]client.Row, error) {
 	if s.where != nil {
-		return toolapi.OfScanner(scanner).NextPageOf(ctx, limit)
+		return toolapi.Of(scanner).NextPageOf(ctx, limit)
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
 	defer cancel()
-	return toolapi.OfScanner(scanner).NextPageOf(ctx, limit)
+	return toolapi.Of(scanner).NextPageOf(ctx, limit)
 }

@@ -355,7 +355,7 @@ func (o *Oxia) skipPast(ctx context.Context, version int64) error {
 	if o.VersionsMayRecur || version+versionGap <= o.skipped {
 		return nil
 	}
-	switch err := toolapi.OfOrdered(o.To).SkipVersions(ctx, version+2*versionGap); {
+	switch err := toolapi.Of(o.To).SkipVersions(ctx, version+2*versionGap); {
 	case errors.Is(err, client.ErrInvalidArgument), errors.Is(err, client.ErrDenied):
 		o.VersionsMayRecur = true
 	case err != nil:
