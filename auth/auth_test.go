@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/auth/secrets"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // all has every right.
@@ -149,6 +150,7 @@ func TestAddresses(t *testing.T) {
 }
 
 func TestSecrets(t *testing.T) {
+	skip.IfShort(t)
 	credential, err := secrets.Credential("correct horse")
 	require.NoError(t, err)
 	require.Len(t, credential, 60)

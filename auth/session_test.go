@@ -15,6 +15,7 @@ import (
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/secrets"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // cheapHash is a valid hash of a credential that takes no time to check.
@@ -77,6 +78,7 @@ func TestSessionsEndWithTheirPassword(t *testing.T) {
 }
 
 func TestOwnChangeSparesOnlyTheClientsAerospikeLogins(t *testing.T) {
+	skip.IfShort(t)
 	old, err := secrets.Credential("old")
 	require.NoError(t, err)
 	r := with(t, password("ada", old), password("bob", old))

@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // keepCalling lets callers put in a loop, each call with the given timeout, until stop is called.
@@ -45,6 +46,7 @@ func exhaustBudget(t *testing.T, s *sim) *fakekv.Rule {
 }
 
 func TestRouteQueriesBackOffDuringAnOutage(t *testing.T) {
+	skip.IfShort(t)
 	for name, fail := range map[string]func(*sim){
 		"paused":    func(s *sim) { s.Node(0).Pause() },
 		"stopped":   func(s *sim) { s.Node(0).Stop() },
@@ -128,6 +130,7 @@ func TestRecoveryEndsTheBackoffOfRouteQueries(t *testing.T) {
 }
 
 func TestManyClientsRecoverFromAPause(t *testing.T) {
+	skip.IfShort(t)
 	simulate(t, func(t *testing.T, s *sim) {
 		s.leadAll(0)
 		var puts []*client.Deferred[struct{}]

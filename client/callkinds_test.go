@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // factsOf returns what a program can learn from an error without reading its text.
@@ -62,6 +63,7 @@ func TestBothFormsOfEveryCallReturnTheSameError(t *testing.T) {
 }
 
 func TestBlockPacesEveryCall(t *testing.T) {
+	skip.IfShort(t)
 	const limit = 2
 	forEachAsyncCall(t, func(t *testing.T, s *sim, call publicCall) {
 		s.Script(fakekv.Match{}, 0, fakekv.Action{Delay: 50 * time.Millisecond})
@@ -80,6 +82,7 @@ func TestBlockPacesEveryCall(t *testing.T) {
 }
 
 func TestPackageOSRecognisesTheTimeoutOfEveryCall(t *testing.T) {
+	skip.IfShort(t)
 	receivers := map[string]func(*client.Table) any{
 		"Client":         func(t *client.Table) any { return t.Client() },
 		"Admin":          func(t *client.Table) any { return admin.New(t.Client()) },
@@ -136,6 +139,7 @@ func (s *sim) isWrite(t *testing.T, call publicCall) bool {
 }
 
 func TestEveryWriteOutlivesTheFunctionThatIssuedIt(t *testing.T) {
+	skip.IfShort(t)
 	writes := 0
 	forEachAsyncCall(t, func(t *testing.T, s *sim, call publicCall) {
 		if !s.isWrite(t, call) {

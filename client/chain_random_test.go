@@ -18,13 +18,13 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var errApplication = errors.New("the application's own error")
 
 func TestRandomChainsAgainstALoop(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	t.Run("callbacks", func(t *testing.T) {
 		rnd := seed.Rand(t)
 		for range 300 {

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // becomeCluster lets all servers restart as members of a cluster with this id.
@@ -42,6 +43,7 @@ func TestOpenChecksThePinnedClusterID(t *testing.T) {
 }
 
 func TestNoCallReachesAnotherCluster(t *testing.T) {
+	skip.IfShort(t)
 	for want, options := range map[string][]client.Option{
 		"its id is 222, but the client is pinned to 111":  {client.WithClusterID(111)},
 		"if that cluster was replaced, reopen the client": nil,

@@ -24,6 +24,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // fill stores n records under one hash key, s0000 and so on.
@@ -226,6 +227,7 @@ func TestUnorderedScanners(t *testing.T) {
 // Rows that serve again stay as they are until the scanner is asked for more,
 // whatever it fetches meanwhile.
 func TestScanReuse(t *testing.T) {
+	skip.IfShort(t)
 	c, tab := setup(t)
 	want := unordered(t, c, 1000)
 	value := func(key string) string { return strings.Repeat(key, len(key)%5*1000) } // pages with memory of their own, and without
@@ -312,6 +314,7 @@ func TestScanThroughFaults(t *testing.T) {
 
 // Partitions split under a scan, once or twice, at any point.
 func TestScanThroughSplits(t *testing.T) {
+	skip.IfShort(t)
 	for _, at := range [][]int{{0}, {1}, {250}, {999}, {100, 600}, {0, 0}, {300, 300}, {999, 999}} {
 		for _, prefetch := range []bool{false, true} {
 			t.Run(fmt.Sprint(at, prefetch), func(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // putCarts stores n records with one value, under the hash keys "0", "1" and so on.
@@ -62,6 +63,7 @@ func TestUpdateWhereMovesEachRecordOnceWithinItsIndex(t *testing.T) {
 
 // HTTP pauses a change after each request's time.
 func TestPausedUpdateGoesOnWithTheOtherRecords(t *testing.T) {
+	skip.IfShort(t)
 	simulate(t, func(t *testing.T, s *sim) {
 		index := admin.Index{Name: "by_n", Paths: []string{"n"}}
 		require.NoError(t, admin.New(s.tab.Client()).CreateIndex(t.Context(), "temp", index))

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/shell/command"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestKeptLoginConfirmsNoGuess(t *testing.T) {
@@ -81,6 +82,7 @@ func TestNothingWithoutALogin(t *testing.T) {
 }
 
 func TestEndOfALogin(t *testing.T) {
+	skip.IfShort(t)
 	scenario(t, "logout", secured, func(t *testing.T, s *site) {
 		here, elsewhere := s.login(), s.login()
 		s.request(API+"logout", "{}", here)

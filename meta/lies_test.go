@@ -7,11 +7,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // A term that only gossip, or a report in somebody else's name, speaks of never gets into the catalog, where it would hide
 // the real leaders for ever.
 func TestLiesAboutTerms(t *testing.T) {
+	skip.IfShort(t)
 	withCluster(t, 1, 3, func(t *testing.T, c *cluster) {
 		c.leader()
 		_, id := c.create(0, "temp", 1, 3, true)

@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // command runs a remote command through a meta server.
@@ -164,6 +165,7 @@ func TestLogLost(t *testing.T) {
 
 // TestRecover: two of three meta servers are gone, the third goes on alone with the catalog, and others are added to it.
 func TestRecover(t *testing.T) {
+	skip.IfShort(t)
 	withCluster(t, 3, 3, func(t *testing.T, c *cluster) {
 		leader := c.leader()
 		_, id := c.create(leader, "t", 4, 3, true)

@@ -11,11 +11,11 @@ import (
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/meta/catalog"
 	metaraft "github.com/arionkv/arion/meta/raft"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestOldClusterAcceptsChangesOnlyAfterItsLastOldNodeHasStopped(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	version.Level = release.Minimum - 1
 	t.Cleanup(func() { version.Level = release.Latest })
 	withCluster(t, 3, 1, func(t *testing.T, c *cluster) {

@@ -9,11 +9,13 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // TestRefused: a node that another catalog gave its data to, or a later one, is told why it is turned away; no table is made
 // while the catalog may have lost what the node holds.
 func TestRefused(t *testing.T) {
+	skip.IfShort(t)
 	data := []*arion.ReplicaReport{{TableID: 77, TableNumber: 5, Group: 5, ReplicaID: 1, State: arion.ReplicaState_KEPT}}
 	for name, tc := range map[string]struct {
 		tables  bool // the catalog has some

@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // putBack replaces the directory of a stopped meta server.
@@ -43,6 +44,7 @@ func (c *cluster) copyMeta(i int) (copied string) {
 
 // TestOlderMeta: the directory of a meta server is put back from a copy, while the others run.
 func TestOlderMeta(t *testing.T) {
+	skip.IfShort(t)
 	withCluster(t, 3, 1, func(t *testing.T, c *cluster) {
 		copied := c.copyMeta(2)
 		c.stop(2, c.metas[2])
@@ -64,6 +66,7 @@ func TestOlderMeta(t *testing.T) {
 // TestEmptyMajority: two of three directories are lost, and those servers start first. They must not form a group of their own
 // and give the third one an empty catalog.
 func TestEmptyMajority(t *testing.T) {
+	skip.IfShort(t)
 	withCluster(t, 3, 1, func(t *testing.T, c *cluster) {
 		c.leader()
 		created, _ := c.create(0, "kept", 1, 1, true)
@@ -88,6 +91,7 @@ func TestEmptyMajority(t *testing.T) {
 
 // TestOlderMetaAtAColdStart: nobody can warn the one that starts first. It waits with its vote, and leaves when they can.
 func TestOlderMetaAtAColdStart(t *testing.T) {
+	skip.IfShort(t)
 	withCluster(t, 3, 1, func(t *testing.T, c *cluster) {
 		copied := c.copyMeta(0)
 		for i, s := range c.metas {

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func wordsOf(t *testing.T, line string) []parse.Word {
@@ -42,6 +43,7 @@ func randomBytes(r *rand.Rand) []byte {
 // Random keys and values survive set, get, and pasting back what was printed, in
 // every form that can be pasted; and nothing printed is a control byte.
 func TestRandomBytesSurvive(t *testing.T) {
+	skip.IfShort(t)
 	r := rand.New(rand.NewSource(seed.Rand(t).Int64()))
 	st := newStage(t)
 	st.session.Printer.Quiet = true

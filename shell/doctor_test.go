@@ -14,11 +14,13 @@ import (
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/memnet"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // Everything the doctor looks for is found where it is, and not elsewhere, with
 // evidence and with a command that exists.
 func TestDoctorFinds(t *testing.T) {
+	skip.IfShort(t)
 	const slow = "arion_raft_log_sync_seconds_bucket{le=\"0.0512\"} 90\n" +
 		"arion_raft_log_sync_seconds_bucket{le=\"+Inf\"} %d\narion_raft_log_sync_seconds_count %d\n"
 	hot := func(kind string) string {

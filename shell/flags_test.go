@@ -12,7 +12,7 @@ import (
 
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/test/memnet"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // eachExample calls f with every verb, and a function that runs its first example with more flags on a new cluster.
@@ -46,8 +46,7 @@ func exampleOf(t *testing.T, v *cli.Verb) string {
 }
 
 func TestFlagsOfRowsAreHeededRefusedOrWarnedOf(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	eachExample(t, func(t *testing.T, v *cli.Verb, run func(string) (int, string)) {
 		if v.Name() == "watch" { // which passes its flags on
 			return
@@ -68,8 +67,7 @@ func TestFlagsOfRowsAreHeededRefusedOrWarnedOf(t *testing.T) {
 
 // A warning after the change would come too late.
 func TestChangesReadOrRefuseEachOfTheirFlags(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	samples := map[string]string{"bool": "true", "duration": "1h"}
 	eachExample(t, func(t *testing.T, v *cli.Verb, run func(string) (int, string)) {
 		if !v.Writes && !v.Copies && !v.Deletes && !v.Changes || v.Flags == nil {

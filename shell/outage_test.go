@@ -14,11 +14,13 @@ import (
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/repl"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // The cluster dies under a running verb: it ends by itself, with the right status
 // and advice, and long work says how to go on.
 func TestClusterDiesUnderAVerb(t *testing.T) {
+	skip.IfShort(t)
 	for _, tc := range []struct {
 		line  string
 		shows string

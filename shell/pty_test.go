@@ -24,7 +24,7 @@ import (
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // promptEnv makes the test binary a shell: the tests below run it in a
@@ -249,7 +249,7 @@ func TestLargePasteIsNotDrawnForEachCharacter(t *testing.T) {
 
 func TestPromptUnderExpect(t *testing.T) {
 	if _, err := exec.LookPath("expect"); err != nil {
-		t.Skip("expect is not installed")
+		skip.Missing(t, "expect")
 	}
 	const script = `set timeout 60
 		spawn $env(PROGRAM)
@@ -292,6 +292,7 @@ func (x *terminal) ends(status int) {
 
 // Ctrl-C stops a verb, also when it comes often; at an empty line two leave.
 func TestInterruptsInATerminal(t *testing.T) {
+	skip.IfShort(t)
 	cluster := fakekv.Start(t, fakekv.Options{})
 	cluster.CreateTable("temp", 8)
 	x := openTerminal(t, cluster, "NO_COLOR=1")
@@ -349,7 +350,7 @@ func TestEndOfInputLeaves(t *testing.T) {
 
 // Without meta servers the prompt says so and nothing hangs.
 func TestStalePrompt(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	cluster := fakekv.Start(t, fakekv.Options{})
 	cluster.CreateTable("temp", 8)
 	x := openTerminal(t, cluster)

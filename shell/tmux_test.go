@@ -17,7 +17,7 @@ import (
 
 	"github.com/arionkv/arion/shell/lineedit"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // echoEnv makes the test binary run echoLines.
@@ -46,7 +46,7 @@ type pane struct {
 
 func openPane(t *testing.T, width, height int, program ...string) pane {
 	if _, err := exec.LookPath("tmux"); err != nil {
-		t.Skip("tmux is not installed")
+		skip.Missing(t, "tmux")
 	}
 	p := pane{t, filepath.Join(t.TempDir(), "s")}
 	p.tmux(append([]string{"new-session", "-d", "-x", strconv.Itoa(width), "-y", strconv.Itoa(height)}, program...)...)
@@ -110,11 +110,13 @@ func randomKeys(random *rand.Rand) (keys []string) {
 	return keys
 }
 
-func TestEditingAsInBash(t *testing.T) { compareWithBash(t, seed.Rand(t), 2) }
+func TestEditingAsInBash(t *testing.T) {
+	skip.IfShort(t)
+	compareWithBash(t, seed.Rand(t), 2)
+}
 
 func TestEditingAsInBashAtLength(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	random := seed.Rand(t)
 	for n := range 10 {
 		t.Run(strconv.Itoa(n), func(t *testing.T) { compareWithBash(t, random, 5) })
@@ -149,6 +151,7 @@ func compareWithBash(t *testing.T, random *rand.Rand, lines int) {
 }
 
 func TestResizingKeepsEarlierOutput(t *testing.T) {
+	skip.IfShort(t)
 	p := openEditor(t, 40, 10)
 	above := "earlier output\n"
 	for n := range 5 { // so that the prompt is in the last row

@@ -21,7 +21,7 @@ import (
 	"github.com/arionkv/arion/shell/repl"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/memnet"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // a stage is a session on a fake cluster with what the examples work on.
@@ -112,7 +112,6 @@ const duplicated = `envs set duplicate.to '[{"id":7,"metas":["10.0.1.1:34601"],"
 // Every verb has two or three examples, and all of them run: none is a mistake,
 // whatever the fake server makes of it.
 func TestExamplesRun(t *testing.T) {
-	tier.NoRace(t, "a long test with one caller")
 	stageExamples(t, func(t *testing.T, st *stage, line string) {
 		require.NotEqual(t, command.ExitUsage, st.run(t, line), "%s\n%s", line, st.out.String())
 		require.NotContains(t, st.out.String(), "panic", line)
@@ -187,6 +186,7 @@ var changing = []string{
 }
 
 func TestDryRunSendsNothing(t *testing.T) {
+	skip.IfShort(t)
 	command.Each(func(group, name, use, short, example string) {
 		for _, line := range strings.Split(example, "\n") {
 			if !strings.Contains(line, "--dry-run") || name == "cluster settings" { // the fake meta server has none

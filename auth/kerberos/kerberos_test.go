@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/kdc"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var loopback = netip.MustParseAddr("127.0.0.1")
@@ -29,7 +29,7 @@ func prove(a *Acceptor, c *kdc.Client) (user string, err error) {
 }
 
 func TestTicketsOfARealKDC(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	k := kdc.Start(t, "ARION.TEST", "alice/host")
 	ticket := k.Ticket("alice/host")
 	open := func() *Acceptor {

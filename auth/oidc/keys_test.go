@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth/oidc/oidctest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // brokenKeys is a provider whose discovery works while its key server answers as told.
@@ -33,6 +34,7 @@ func (b *brokenKeys) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestLoginsOutlastAnOutageOfTheKeyServerAlone(t *testing.T) {
+	skip.IfShort(t)
 	for name, tc := range map[string]struct {
 		keys  *brokenKeys
 		valid bool

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // becomeCluster restarts the servers as members of the cluster with this id.
@@ -34,6 +35,7 @@ func (s *source) replaceCluster() {
 }
 
 func TestRunningCopyStaysWithItsCluster(t *testing.T) {
+	skip.IfShort(t)
 	withSource(t, func(t *testing.T, s *source) {
 		s.becomeCluster(111)
 		errs := make(chan error, 1000)

@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func openTest(t testing.TB, dir string) (*writer, *Reader) {
@@ -66,11 +66,7 @@ func TestReadsAndScans(t *testing.T) {
 
 // TestRandom compares a copy with a map, over growth, restarts, and a torn end of the log.
 func TestRandom(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "a long test with one caller")
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	skip.IfShort(t)
 	dir := t.TempDir()
 	rnd := seed.Rand(t)
 	want := map[string]string{}
@@ -123,10 +119,7 @@ func TestRandom(t *testing.T) {
 
 // TestReadersDuringGrowth: whoever reads finds a record that is there all the time.
 func TestReadersDuringGrowth(t *testing.T) {
-	tier.Deep(t)
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	skip.IfShort(t)
 	w, r := openTest(t, t.TempDir())
 	put(t, w, "always", "s", "here", 0)
 	var readers sync.WaitGroup

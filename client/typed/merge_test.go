@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/client/typed"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func withRawTable(t *testing.T, test func(*testing.T, *client.Table)) {
@@ -283,7 +283,7 @@ func exactly(t *testing.T, text string) (doc map[string]any) {
 }
 
 func TestUpdatesOfGeneratedDocumentsAndTypes(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	r := seed.Rand(t)
 	withRawTable(t, func(t *testing.T, raw *client.Table) {
 		for range 200 {

@@ -7,13 +7,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/skip"
 )
 
 // Readline parts words at = and :, which addresses and flags have in them.
 func TestBashFallbackJoinsWords(t *testing.T) {
 	bash, err := exec.LookPath("bash")
 	if err != nil {
-		t.Skip("no bash")
+		skip.Missing(t, "bash")
 	}
 	for _, tc := range []struct{ line, words, want string }{
 		{"arion --meta h:1 node drain ", `arion --meta h : 1 node drain ""`, "[arion][--meta][h:1][node][drain][] cword=5 prev=drain cur="},
@@ -57,7 +59,7 @@ func TestCompletionOffersWhatMakesSenseOutsideThePrompt(t *testing.T) {
 func TestBashScriptCompletesTheWordAtTheCursor(t *testing.T) {
 	bash, err := exec.LookPath("bash")
 	if err != nil {
-		t.Skip("no bash")
+		skip.Missing(t, "bash")
 	}
 	isolate(t)
 	_, script := runLine(t, "completion bash")

@@ -11,6 +11,8 @@ import (
 	"testing/fstest"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/skip"
 )
 
 type files = map[string]string
@@ -49,6 +51,7 @@ func noticesOf(t *testing.T, module files) (string, error) {
 }
 
 func TestNoticesCoverWhatIsLinked(t *testing.T) {
+	skip.IfShort(t)
 	apache := read(t, "../../LICENSE")
 	text, err := noticesOf(t, files{
 		"LICENSE.txt":    apache,
@@ -67,6 +70,7 @@ func TestNoticesCoverWhatIsLinked(t *testing.T) {
 }
 
 func TestUnknownLicenceFails(t *testing.T) {
+	skip.IfShort(t)
 	apache := read(t, "../../LICENSE")
 	for name, tc := range map[string]struct {
 		module files

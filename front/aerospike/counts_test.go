@@ -12,9 +12,11 @@ import (
 	background "github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/setcount"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestCountsFollowWritesWithoutARecount(t *testing.T) {
+	skip.IfShort(t)
 	s, c := alone(t)
 	c.fill(20)
 	require.Equal(t, "20", c.counted("objects"))

@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // where adds a filter as FieldQueryText.
@@ -156,7 +156,7 @@ func TestPlansWaitUntilAllServersHaveBuiltTheIndex(t *testing.T) {
 // Records 0 to stable-1 keep the bins that filters read, while a writer changes them otherwise, and
 // moves further records in and out of the indexes.
 func TestPlannedQueriesEqualScansBesideAWriter(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	s, c := alone(t)
 	const stable, moving = 60, 20
 	r := seed.Rand(t)

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/replica/inventory"
 	"github.com/arionkv/arion/replica/setcount"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // counted is ask for a command that needs a census. A busy machine may take long for one, and the server
@@ -74,6 +75,7 @@ func TestSlowCensusIsNotRepeatedAtOnce(t *testing.T) {
 }
 
 func TestPartitionsAsAFollowerSeesThem(t *testing.T) {
+	skip.IfShort(t)
 	leader, follower := pair(t)
 	for s, want := range map[*server]string{leader: "t:4095:S:3:0:%X", follower: "t:4095:[SA]:3:-?1:%X"} {
 		c := s.dial("root")

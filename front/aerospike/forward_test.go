@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // intercept stands between a server and the leader. f gets the number of each call, from 1.
@@ -151,6 +152,7 @@ func TestAttemptsInVainCostNoQuota(t *testing.T) {
 }
 
 func TestFrozenLeaderIsLeftOnceAnotherIsKnown(t *testing.T) {
+	skip.IfShort(t)
 	leader, follower := pair(t)
 	all := leader.dial("root").fill(10)
 	follower.SetLeader(frozen(t, func() { follower.SetLeader(leader.self.Address) }))
@@ -188,6 +190,7 @@ func TestForwardedQueriesResume(t *testing.T) {
 
 // The leader's page ends among records that only this server can tell to be unwanted.
 func TestForwardedQueriesGoOnBehindPagesWithoutAMatch(t *testing.T) {
+	skip.IfShort(t)
 	leader, follower := pair(t)
 	c := leader.dial("root")
 	for i := range 24 {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestWhoSeesANamespace(t *testing.T) {
@@ -63,6 +64,7 @@ func TestDeadPeerIsLeftOutBeforeGossipKnows(t *testing.T) {
 }
 
 func TestEachQuestionGetsOneLine(t *testing.T) {
+	skip.IfShort(t)
 	s, c := alone(t)
 	c.expect(aerospike.OK, add("a\nb", 1, 1))
 	c.expect(aerospike.OK, inSet("a\nb").adding(1).asJob(1))

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // resumedRecords are enough for several rounds of writes.
@@ -46,6 +47,7 @@ func (s *server) restartJobs() {
 }
 
 func TestRestartedJobWritesNoRecordTwice(t *testing.T) {
+	skip.IfShort(t)
 	for name, tc := range map[string]struct {
 		job   request
 		added int

@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestAServerKnowsANamespaceOfWhichItHoldsNothing(t *testing.T) {
@@ -37,6 +38,7 @@ func TestAServerKnowsANamespaceOfWhichItHoldsNothing(t *testing.T) {
 }
 
 func TestRecordsMayBeAsLargeAsTheTableAllows(t *testing.T) {
+	skip.IfShort(t)
 	s, c := alone(t)
 	writing := func(kind byte, size int) request {
 		return about("s", 1).flags(0, aerospike.Info2Write, 0, 0).op(kind, bins.ParticleString, "b", strings.Repeat("v", size))

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // countedReads stands between a scan and the gate.
@@ -82,6 +83,7 @@ func TestCostOfAPageFollowsItsRecords(t *testing.T) {
 
 // Skipping large records would cost more than a read for each cursor. Either way, later writes are found.
 func TestScanFindsRecordsAfterLowerCursors(t *testing.T) {
+	skip.IfShort(t)
 	for _, size := range []int{1, seekCost} {
 		t.Run("", func(t *testing.T) {
 			leader, follower := pair(t)

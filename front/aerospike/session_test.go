@@ -24,6 +24,7 @@ import (
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestBrokenFramesEndTheConnection(t *testing.T) {
@@ -111,6 +112,7 @@ func TestStopAnswersARequestThatWaitsForALeader(t *testing.T) {
 
 // Bytes of sound requests are changed at random.
 func TestDamagedRequests(t *testing.T) {
+	skip.IfShort(t)
 	s, _ := alone(t)
 	s.createIndex()
 	random, few := rand.New(rand.NewPCG(3, 4)), "\x00\x00\xff\x0f"

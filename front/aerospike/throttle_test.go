@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestTheEndOfATransactionPassesThrottles(t *testing.T) {
@@ -38,6 +39,7 @@ func TestTheEndOfATransactionPassesThrottles(t *testing.T) {
 }
 
 func TestThrottlesOnlySlowScansAndQueries(t *testing.T) {
+	skip.IfShort(t)
 	leader, follower := pair(t)
 	all := leader.dial("root").fill(200)
 	leader.createIndex()

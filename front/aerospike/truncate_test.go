@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestTruncateThroughAFollower(t *testing.T) {
@@ -52,6 +53,7 @@ func TestTruncateStaysWithinTheRights(t *testing.T) {
 }
 
 func TestTruncateGoesOnUntilEveryShardIsDone(t *testing.T) {
+	skip.IfShort(t)
 	leader, empty := pair(t)
 	empty.Drain()
 	direct, c := leader.dial("root"), empty.dial("root")

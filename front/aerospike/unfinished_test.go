@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 	background "github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/test/gatetest"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestAJobWithAnInvalidExpressionIsRejected(t *testing.T) {
@@ -63,7 +63,7 @@ func TestAQueryWaitsForAnIndexThatIsBeingFinished(t *testing.T) {
 }
 
 func TestUnknownCountsAreNotReported(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	s := serve(t, gatetest.Options{})
 	c := s.dial("root")
 	c.fill(20)

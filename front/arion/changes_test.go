@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func (p peer) changes(q *arion.ChangesRequest) *arion.ChangesResponse {
@@ -90,6 +91,7 @@ func TestCopyAndChangesAddUpToTheTable(t *testing.T) {
 }
 
 func TestPageIsBoundedWhateverTheClientAsks(t *testing.T) {
+	skip.IfShort(t)
 	p, _ := connect(t, gatetest.Options{})
 	q := p.present()
 	for range 5 {

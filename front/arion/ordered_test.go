@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // ordered is a server with an ordered table of two partitions.
@@ -135,6 +136,7 @@ func TestOnlyTextIsStored(t *testing.T) {
 }
 
 func TestAThrottleOnlySlowsAListing(t *testing.T) {
+	skip.IfShort(t)
 	s := serveOrdered(t, gatetest.Options{})
 	s.Set("replica.read_throttling", "6*reject*0")
 	for i := range int32(8) {

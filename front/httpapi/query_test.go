@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/replica/table"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func withParams(request string, pairs ...string) string {
@@ -142,6 +143,7 @@ func TestChangesByFilter(t *testing.T) {
 }
 
 func TestPagesGetShorterWhenMemoryIsShort(t *testing.T) {
+	skip.IfShort(t)
 	s := numbered(t, 10, strings.Repeat("x", 900<<10))
 	const free = 8 << 20
 	require.NoError(t, s.handler.memory.Acquire(t.Context(), s.handler.maxBytes-free))

@@ -14,9 +14,11 @@ import (
 	"github.com/arionkv/arion/replica/gateway"
 	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestAThrottleOnlySlowsAListing(t *testing.T) {
+	skip.IfShort(t)
 	s := newSite(t, gatetest.Options{Shards: 4})
 	for i := range 8 {
 		s.ok("PUT "+inQuery(fmt.Sprint(i), "s"), "v")

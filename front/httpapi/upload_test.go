@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/replica/gateway"
+	"github.com/arionkv/arion/test/skip"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
@@ -63,6 +64,7 @@ func TestAnnouncedBodiesHoldNoMemory(t *testing.T) {
 }
 
 func TestLargeBodiesAllArriveAndDelayNoSmallRequest(t *testing.T) {
+	skip.IfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		h := smallestHandler()
 		finish := h.stall(5, strings.Repeat("x", maxBody*2/3), -1)

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/internal/cached"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestClientsAreSentToTheLeader(t *testing.T) {
@@ -65,6 +66,7 @@ func TestWhoIsReassigned(t *testing.T) {
 }
 
 func TestProbeTellsHowAServerIs(t *testing.T) {
+	skip.IfShort(t)
 	n, _ := alone(t)
 	p := &probes{router: n.Router}
 	require.Equal(t, serving, p.probe(n.address))
@@ -108,6 +110,7 @@ func (c client) assignments(name string) grpc.ServerStreamingClient[wire.ShardAs
 }
 
 func TestAssignmentsFollowTheMetas(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	n := serve(t, gatetest.Options{Shards: 4, Follows: true})
 	n.service.probes.last["127.0.0.1:2"] = &cached.Value[condition]{Fetch: func() (condition, error) { return serving, nil }}

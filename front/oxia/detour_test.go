@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestWhichAddressesNameOneServer(t *testing.T) {
@@ -46,6 +47,7 @@ func TestDetourFollowsTheLossOfFollowers(t *testing.T) {
 }
 
 func TestPingTellsAFrozenServerFromADeadOne(t *testing.T) {
+	skip.IfShort(t)
 	n, _ := alone(t)
 	frozen, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

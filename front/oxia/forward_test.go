@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // loseAnswer drops the reply to the next call that the node forwards, and calls then.
@@ -40,7 +40,7 @@ func TestWriteWhoseAnswerIsLostIsDoneOnce(t *testing.T) {
 }
 
 func TestLostAnswerStaysUnknownIfTheRetryIsDenied(t *testing.T) {
-	tier.Deep(t) // waits for route.DoubtPatience
+	skip.IfShort(t) // waits for route.InDoubtTimeout
 	leader, other := pair(t, gatetest.Options{})
 	c := other.dial("root")
 	other.loseAnswer(func() { leader.Set(setting.DenyClients, "timeout*write") })
@@ -119,7 +119,7 @@ func TestForwardedBatchIsAuditedWithItsKeys(t *testing.T) {
 
 // The server that forwards still has the old name in its cache, and ada has rights on that only.
 func TestRightsOnAFormerNameAreNotForwarded(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	leader, empty := pair(t, gatetest.Options{Envs: map[string]string{setting.AuditName: "all"}})
 	follower := serve(t, gatetest.Options{Follows: true})
 	follower.SetLeader(leader.address)

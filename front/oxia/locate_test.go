@@ -12,6 +12,7 @@ import (
 
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // Of four partitions, the Go client has the key a in partition 0 and the Python client in 1.
@@ -67,6 +68,7 @@ func TestCopiedRecordIsWrittenWhereItLies(t *testing.T) {
 }
 
 func TestRecordThatAnEarlierReleaseDoubledIsOne(t *testing.T) {
+	skip.IfShort(t)
 	_, c := fourPartitions(t)
 	for _, write := range []*wire.WriteRequest{deletes("a"), puts("a")} {
 		c.at(pythonHome).write(under("", "a", "copied", nil))
@@ -89,6 +91,7 @@ func TestRefusedWriteLeavesALockAlone(t *testing.T) {
 }
 
 func TestKeyWithSeveralRecordsIsRefused(t *testing.T) {
+	skip.IfShort(t)
 	_, c := fourPartitions(t)
 	c.at(goHome).write(puts("a"))
 	c.at(neitherHome).write(puts("a"))

@@ -16,6 +16,7 @@ import (
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // model is a shard as Oxia's protocol describes it. It shares no code with the server.
@@ -288,6 +289,7 @@ func (d dice) look(c client) {
 
 // Every field of every answer and notification is compared, whichever server is asked.
 func TestShardAgainstModel(t *testing.T) {
+	skip.IfShort(t)
 	for seed, order := range []string{"hierarchical", "natural"} {
 		t.Run(order, func(t *testing.T) {
 			leader, other := pair(t, gatetest.Options{Envs: map[string]string{setting.KeyOrderName: order}})

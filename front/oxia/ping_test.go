@@ -11,9 +11,11 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestClientThatAnswersNoPingIsDropped(t *testing.T) {
+	skip.IfShort(t)
 	n, _ := alone(t)
 	front := New(Options{Gate: n.Gate, Router: n.Router, Inventory: n.Inventory, Clock: n.Clock, MaxBytes: 64 << 20, Log: obs.Discard(), pingAfter: time.Second})
 	c, err := net.Dial("tcp", n.Listen(n.Port(rpc.NewMux(), front), "root"))

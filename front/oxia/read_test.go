@@ -14,6 +14,7 @@ import (
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // nearestIn is the model of a get among sorted keys.
@@ -35,6 +36,7 @@ func nearestIn(sorted []string, k string, c wire.KeyComparisonType) string {
 
 // Four shards that are shown as one answer as one sorted list does, by key and by index.
 func TestWholeNamespaceAgainstModel(t *testing.T) {
+	skip.IfShort(t)
 	for order, probes := range map[string][]string{
 		"hierarchical": {"a", "b", "b\x00", "b\x01", "ba", "c", "d", "e", "f", "g", "é"},
 		"natural":      {"/", "/a", "/a/b", "/a/b/c", "/b", "a", "a.", "a/", "a//", "a0", "é"},
@@ -95,6 +97,7 @@ func TestGetsKeepTheirPlacesAcrossPages(t *testing.T) {
 }
 
 func TestRequestsThatNameNoShardOfOurs(t *testing.T) {
+	skip.IfShort(t)
 	_, c := alone(t)
 	require.Equal(t, codes.InvalidArgument, status.Code(errorOf(c.Write(c.ctx, puts("k")))))
 	require.Equal(t, codes.InvalidArgument, status.Code(errorOf(c.tryRead(&wire.GetRequest{ComparisonType: 9}))))

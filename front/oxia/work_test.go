@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/test/gatetest"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // throttleAnew gives the table new throttles that one request uses up.
@@ -28,6 +28,7 @@ func (n *node) throttleAnew() {
 }
 
 func TestOneCallCountsOnceAndWatchingIsFree(t *testing.T) {
+	skip.IfShort(t)
 	leader, other := pair(t, gatetest.Options{Shards: 4})
 	for _, n := range []*node{leader, other} {
 		c, python := n.dial("root").at(wholePartition), n.dialPython("root")
@@ -65,6 +66,7 @@ func TestTheEndOfASessionPassesAThrottle(t *testing.T) {
 }
 
 func TestClientsWithADeadlineWaitForTheirTurn(t *testing.T) {
+	skip.IfShort(t)
 	leader, other := pair(t, gatetest.Options{Envs: map[string]string{"replica.write_throttling": "100*reject*0"}})
 	ctx, cancel := context.WithTimeout(t.Context(), gatetest.Patience)
 	defer cancel()
@@ -95,7 +97,7 @@ func TestARejectedCallSendsNoOtherWrite(t *testing.T) {
 }
 
 func TestARangeDeleteThatBreaksOffIsInDoubt(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	_, other := pair(t, gatetest.Options{Shards: 2})
 	var sent atomic.Int32
 	other.intercept.Store(new(func(send func() error) error {

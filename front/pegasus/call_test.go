@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // everyCall has valid arguments about the hash key "h" for each call that is answered.
@@ -35,6 +36,7 @@ func everyCall() (reads, writes map[string]frame.Message) {
 }
 
 func TestFrameErrorsOfEveryCall(t *testing.T) {
+	skip.IfShort(t)
 	for name, tc := range map[string]struct {
 		gatetest.Options
 		backup      bool

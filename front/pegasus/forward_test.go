@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // moved returns a server that has handed its shard over, a client of that time for each user, and one
@@ -34,6 +35,7 @@ func moved(t *testing.T, users ...string) (former *server, old []*peer, direct *
 }
 
 func TestFormerLeaderForwards(t *testing.T) {
+	skip.IfShort(t)
 	_, old, direct := moved(t, "root")
 	large := strings.Repeat("\x00", 300<<10) // ends as a frame does
 	for _, sortKey := range []string{"1", "2", "3"} {
@@ -54,6 +56,7 @@ func TestFormerLeaderForwards(t *testing.T) {
 }
 
 func TestClientLearnsOfTheMove(t *testing.T) {
+	skip.IfShort(t)
 	former, old, _ := moved(t, "root", "root")
 	var asked time.Time
 	former.Await("the refusal", func() bool {

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestHashOfEveryCallForOneKey(t *testing.T) {
@@ -37,6 +38,7 @@ func TestHashOfEveryCallForOneKey(t *testing.T) {
 }
 
 func TestRefusalsOfAClientWithoutHashes(t *testing.T) {
+	skip.IfShort(t)
 	standby := map[string]string{setting.DenyClients: "standby*write"}
 	for name, tc := range map[string]struct {
 		gatetest.Options

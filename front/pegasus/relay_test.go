@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // scanner reads as Python's client does, which cannot open a scan again.
@@ -120,6 +121,7 @@ func TestStoppingServerHandsItsScansOver(t *testing.T) {
 }
 
 func TestScanKeepsItsPlaceWhenAPageFails(t *testing.T) {
+	skip.IfShort(t)
 	former, leader, want := twins(t)
 	p := former.dial("bob")
 	s := openScan(p, filtered())
@@ -137,6 +139,7 @@ func TestScanKeepsItsPlaceWhenAPageFails(t *testing.T) {
 }
 
 func TestLeavingServerTellsAScanOnceAndKeepsItsPlace(t *testing.T) {
+	skip.IfShort(t)
 	former, leader, want := twins(t)
 	require.True(t, former.records.HasRoutedClients())
 	p := former.dial("bob")

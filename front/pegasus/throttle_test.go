@@ -8,9 +8,11 @@ import (
 
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestAThrottleOnlySlowsAScan(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	s := serve(t, "here", gatetest.Options{})
 	p := s.dial("root")

@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // pipeline sends the commands together, and returns their replies.
@@ -49,7 +49,7 @@ func renewingCounts(pairs int) (commands [][]string) {
 }
 
 func TestAHundredExpiriesOfALargeHashSucceed(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	t.Parallel()
 	const pairs = 100
 	const source = `for i = 1, 100 do
@@ -108,8 +108,7 @@ func TestAnExpiryThatACommandNoticesIsApplied(t *testing.T) {
 }
 
 func TestNoLimitAppliesATransactionInPart(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	t.Parallel()
 	s := start(t, gatetest.Options{})
 	c, long := s.dial(), strings.Repeat("v", 1<<20+1)
@@ -184,7 +183,6 @@ func TestMGetSeesOneMoment(t *testing.T) {
 }
 
 func TestAnMSetAboveTheLimitIsRefused(t *testing.T) {
-	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	s := start(t, gatetest.Options{Shards: 2})
 	c, tooMany := s.dial(), "MSET"+numbered(kv.MaxBatchKeys+1, " k%d v")
@@ -196,8 +194,7 @@ func TestAnMSetAboveTheLimitIsRefused(t *testing.T) {
 }
 
 func TestLargeCommandsFinishInLittleMemory(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	t.Parallel()
 	const keys = 30_000 // their units would need more than the whole budget
 	s := start(t, gatetest.Options{Shards: 2})

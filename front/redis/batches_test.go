@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func (s *server) incidents(i incident) float64 {
@@ -57,7 +57,7 @@ func uniform(t *testing.T, n int, r reply) string {
 }
 
 func TestTheLargestBatch(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	t.Parallel()
 	n := kv.MaxBatchKeys
 	if raceDetector { // which could make the batch outlast its locks; the run without it has the full size
@@ -97,7 +97,6 @@ func TestOneChangedKeyUndoesAWholeBatch(t *testing.T) {
 }
 
 func TestOneKeyTakesWhatSeveralTake(t *testing.T) {
-	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	fields := numbered(1500, " f%d "+strings.Repeat("v", 1000))
 	for _, mode := range []string{"strict", "key_by_key"} {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // largeHash has more fields than a command changes one by one.
@@ -44,8 +44,7 @@ func (g *generator) largeCommand() (args []string) {
 
 // With a feed, the fields are changed by later entries, for which the next write waits.
 func TestRepliesOnLargeHashesAreThoseOfRedis(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	t.Parallel()
 	socket, version := startRedis(t)
 	for _, keep := range []string{"0", "60"} {
@@ -79,8 +78,7 @@ func TestRepliesOnLargeHashesAreThoseOfRedis(t *testing.T) {
 }
 
 func TestExpiryOfALargeHash(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	t.Parallel()
 	s := start(t, gatetest.Options{Envs: map[string]string{setting.MaxValueSize: "2MB"}})
 	c := s.dial()
@@ -98,8 +96,7 @@ func TestExpiryOfALargeHash(t *testing.T) {
 }
 
 func TestALargeHashAmongOtherKeys(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	t.Parallel()
 	s := start(t, gatetest.Options{Shards: 2, Envs: map[string]string{setting.MaxValueSize: "2MB"}})
 	c := s.dial()

@@ -18,7 +18,7 @@ import (
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // transaction sends commands, which commas separate, between MULTI and EXEC. want is as in a script.
@@ -59,8 +59,7 @@ func TestTransactionsOverSeveralKeys(t *testing.T) {
 }
 
 func TestBeyondTheLimitsOfATransaction(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	t.Parallel()
 	s := start(t, gatetest.Options{Shards: 2})
 	c, tooMany := s.dial(), numbered(kv.MaxBatchKeys+1, " k%d")
@@ -94,6 +93,7 @@ func TestBeyondTheLimitsOfATransaction(t *testing.T) {
 }
 
 func TestATransactionAddsManyFieldsOneByOne(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	const fields = 3000
 	c := start(t, gatetest.Options{Shards: 4}).dial()
@@ -120,7 +120,7 @@ func TestEachKeyOfATransactionNeedsItsRights(t *testing.T) {
 
 // All keys always have the same value or none, whichever way they are written and read.
 func TestNobodySeesAPartOfAWrite(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	t.Parallel()
 	for _, s := range []*server{start(t, gatetest.Options{}), startRemote(t, gatetest.Options{Shards: 4})} {
 		var writing, reading sync.WaitGroup
@@ -241,6 +241,7 @@ func TestTransactionsThatHaveWaitedGoOnTogether(t *testing.T) {
 
 // Each client takes one from its own key if the sum allows it, which needs the watch of the others.
 func TestWatchesOfSeveralKeysPreventWriteSkew(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	s := startRemote(t, gatetest.Options{Shards: 4})
 	s.dial().script("MSET a 10 b 10 c 10 -> +OK")
@@ -335,7 +336,7 @@ func TestABadSubcommandSpoilsATransaction(t *testing.T) {
 }
 
 func TestATransactionThatReadsFieldsDoesNotCopyTheHash(t *testing.T) {
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	t.Parallel()
 	c, value := start(t, gatetest.Options{}).dial(), strings.Repeat("v", 1<<20)
 	for i := range 33 { // more than a copy may have

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // orderKeys is the number of keys that countInTurn counts up.
@@ -102,6 +103,7 @@ func TestCommandsThatArriveTogetherShareEntries(t *testing.T) {
 }
 
 func TestPipelinesThatContendForKeysKeepTheirOrder(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	const writers, rounds = 4, 30
 	s := startRemote(t, gatetest.Options{Shards: 4})
@@ -135,6 +137,7 @@ func TestLargeRepliesDoNotFailAPipeline(t *testing.T) {
 }
 
 func TestTransactionsDoNotStoreWhatTheyRead(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	for _, shards := range []int32{1, 4} {
 		s, page := start(t, gatetest.Options{Shards: shards}), strings.Repeat("v", 20<<10)

@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestRenameAndCopyKeepExpiries(t *testing.T) {
@@ -63,7 +63,7 @@ func TestARenameThatFailsLosesNothing(t *testing.T) {
 }
 
 func TestRenameAndCopyOfTheLargestHash(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	t.Parallel()
 	const each = 10_000
 	fields := 100_000

@@ -18,7 +18,7 @@ import (
 	"github.com/arionkv/arion/front/redis/script"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // scriptCases are compared with Redis, one on each line. They get the key k and the arguments 10 and 3.5.
@@ -84,6 +84,7 @@ return redis.call('get')
 `
 
 func TestScriptsAnswerAsInRedis(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	socket, _ := startRedis(t)
 	redis, arion := dial(t, "unix", socket), start(t, gatetest.Options{}).dial()
@@ -113,7 +114,7 @@ func TestScriptsAnswerAsInRedis(t *testing.T) {
 
 // Each script runs random commands on the keys that the earlier ones have left.
 func TestCommandsInScriptsAnswerAsInRedis(t *testing.T) {
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	t.Parallel()
 	const source = `local replies, at = {}, 1
 		while ARGV[at] do
@@ -140,7 +141,7 @@ func TestCommandsInScriptsAnswerAsInRedis(t *testing.T) {
 }
 
 func TestAScriptThatIsStoppedWritesNothing(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	t.Parallel()
 	s := start(t, gatetest.Options{})
 	c := s.dial()
@@ -176,6 +177,7 @@ func TestScriptsAndExpiries(t *testing.T) {
 }
 
 func TestCallersOfOneScriptQueue(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	const callers, calls = 50, 10
 	const source = `local n = (redis.call('get', KEYS[1]) or 0) + 1 redis.call('set', KEYS[1], n) return n`
@@ -198,6 +200,7 @@ func TestCallersOfOneScriptQueue(t *testing.T) {
 
 // Each script rewrites a large value by a small operation, so that a group of them would be beyond the limit of one.
 func TestScriptsOfAGroupHaveTheirOwnLimits(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	const callers, size = 12, 1_000_000
 	const source = `for i = 1, 5 do redis.call('append', KEYS[1], 'x') end return 1`
@@ -273,6 +276,7 @@ func TestScriptsInTransactions(t *testing.T) {
 
 // The scripts are slow enough to lose every race with the plain writes, and each front has a queue of its own.
 func TestScriptsOnSeveralKeysDoNotStarve(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	const fronts, callers, calls = 3, 12, 5
 	const source = `local n = redis.call('get', KEYS[1]) for i = 1, 1e5 do end
@@ -335,8 +339,7 @@ func TestScriptsAreBoundedAndThoseInUseStay(t *testing.T) {
 }
 
 func TestAScriptUsesAHashThatIsTooLargeForACopy(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	t.Parallel()
 	c := start(t, gatetest.Options{}).dial()
 	for i := range 18 {

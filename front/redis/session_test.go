@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestWhatClientsSendOnConnecting(t *testing.T) {
@@ -61,6 +61,7 @@ func secured(t *testing.T) (o gatetest.Options, token string) {
 }
 
 func TestChangedPasswordClosesItsConnections(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	o, _ := secured(t)
 	s := start(t, o)
@@ -185,8 +186,7 @@ func TestAClientMayWriteAllBeforeItReads(t *testing.T) {
 }
 
 func TestTheLargestValue(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	t.Parallel()
 	c := startRemote(t, gatetest.Options{Envs: map[string]string{setting.MaxValueSize: "16MB"}}).dial()
 	value := strings.Repeat("x", setting.LargestValue)

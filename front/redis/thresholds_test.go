@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/test/gatetest"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // A shape gives the sizes of a generated transaction and of its data.
@@ -104,8 +104,7 @@ func requireAlike(t *testing.T, commands [][]string, want, got []reply, about st
 
 // Each transaction has the replies and the effects that it has in Redis, or is refused and has no effect.
 func TestTransactionsAroundEachThresholdAreThoseOfRedis(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	t.Parallel()
 	compareShapes(t, shapes())
 }

@@ -9,10 +9,11 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/test/gatetest"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestAThrottleCutsNoCommandOrScanShort(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	s := start(t, gatetest.Options{Shards: 4})
 	c, hset := s.dial(), []string{"HSET", "h"}
@@ -54,7 +55,7 @@ func TestACommandIsNotRefusedForTheBytesThatItHasRead(t *testing.T) {
 }
 
 func TestATransactionWithUnevenResultsPassesOnceAndIsCharged(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	t.Parallel()
 	s := start(t, gatetest.Options{Shards: 8})
 	c := s.dial()
@@ -79,7 +80,7 @@ func TestATransactionWithUnevenResultsPassesOnceAndIsCharged(t *testing.T) {
 }
 
 func TestAWritingTransactionOnALargeHashPassesOnceAndIsCharged(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	t.Parallel()
 	s := start(t, gatetest.Options{Shards: 4})
 	c := s.dial()

@@ -18,7 +18,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/test/gatetest"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // hugeHash has so many fields that its walks are rehearsed.
@@ -63,8 +63,7 @@ func (it countedIter) Next(rows, bytes int, p *engine.Page) error {
 }
 
 func TestWalksOfAHugeHashStayOutOfApply(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	t.Parallel()
 	for shards, begin := range []func(testing.TB, gatetest.Options) *server{startRemote, start} {
 		engines := &applyRows{Opener: mem.Opener{}}
@@ -96,6 +95,7 @@ func TestWalksOfAHugeHashStayOutOfApply(t *testing.T) {
 }
 
 func TestWalksStayOutOfApplyWithAnExpiryAndKeyByKey(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	for _, envs := range []map[string]string{nil, {setting.RedisTransactions: "key_by_key"}} {
 		engines := &applyRows{Opener: mem.Opener{}}
@@ -117,8 +117,7 @@ func TestWalksStayOutOfApplyWithAnExpiryAndKeyByKey(t *testing.T) {
 }
 
 func TestKeyByKeyStopsLockingHugeHashesWhenMemoryIsUsedUp(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	t.Parallel()
 	s := start(t, gatetest.Options{Envs: map[string]string{setting.RedisTransactions: "key_by_key"}})
 	s.front.budget = admission.NewBudget(4 << 20)
@@ -158,8 +157,7 @@ func TestEachCountOfAHugeHashSeesOneMoreField(t *testing.T) {
 }
 
 func TestTransactionsOnAHugeHashAgreeWithRedis(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	t.Parallel()
 	socket, _ := startRedis(t)
 	redis, arion := dial(t, "unix", socket), start(t, gatetest.Options{Shards: 2}).dial()
@@ -183,6 +181,7 @@ func TestTransactionsOnAHugeHashAgreeWithRedis(t *testing.T) {
 }
 
 func TestAFieldThatExpiresBetweenTheLockAndTheWalk(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	engines := &applyRows{Opener: mem.Opener{}}
 	s := start(t, gatetest.Options{Engines: engines})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestATransactionAddsManyFieldsAfterALargeOne(t *testing.T) {
@@ -27,7 +27,7 @@ func TestATransactionAddsManyFieldsAfterALargeOne(t *testing.T) {
 }
 
 func TestATransactionOnOneKeyIsWholeUpToTheLimitOfAnEdit(t *testing.T) {
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	s := start(t, gatetest.Options{})
 	c := s.dial()
 	appends := func(n int) [][]string { return slices.Repeat([][]string{{"APPEND", "s", "x"}}, n) }
@@ -53,7 +53,6 @@ func TestManyExpiriesOfAMediumHashFallBackToATransaction(t *testing.T) {
 }
 
 func TestWholeEditsAroundEachThresholdAreThoseOfRedis(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	compareShapes(t, slices.DeleteFunc(shapes(), func(s shape) bool { return s.keys > 0 }))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/skip"
 	"github.com/arionkv/arion/test/thrifttest"
 )
 
@@ -84,6 +85,7 @@ func TestJoinedPutsFailOneByOne(t *testing.T) {
 }
 
 func TestAPipelineOfLargeAnswersWaitsForMemory(t *testing.T) {
+	skip.IfShort(t)
 	s := newSite(t, gatetest.Options{})
 	s.pipeline(putting(h, k, make([]byte, 1<<20)))
 	const elsewhere = smallestBudget - 16<<20

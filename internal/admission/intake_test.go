@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/skip"
 )
 
 // source has all it will ever have.
@@ -34,6 +36,7 @@ func TestIntakeTakesWhatArrives(t *testing.T) {
 
 // Half messages fill no more than the budget, and who belongs here gets through.
 func TestHalfMessages(t *testing.T) {
+	skip.IfShort(t)
 	const size, peers = 4 * stepBytes, 14
 	b := NewBudget(2 * size)
 	failures := make(chan error, peers)

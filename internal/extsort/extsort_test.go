@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 type memorySpool struct {
@@ -54,7 +54,7 @@ func TestSorterReturnsAllKeysInOrder(t *testing.T) {
 }
 
 func TestMergeEqualsASortInMemory(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	r := seed.Rand(t)
 	valueOf := func(key string) []byte { return bytes.Repeat([]byte(key), len(key)%4*min(len(key), 20)) }
 	for range 40 {

@@ -20,7 +20,7 @@ import (
 	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/test/memnet"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // message is what a stream carries: a label and memberlist's bytes.
@@ -41,7 +41,7 @@ func claim(nodes, user uint32) []byte {
 // Strangers that say nothing, half or too much are cut off, hold no more than the budget
 // meanwhile, and keep no node from joining.
 func TestStrangersOnTheGossipPort(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	g, _ := open(t, 1, 1, arion.NodeRole_META, nil, nil)
 	port := g.transport
 	half := append([]byte{0, 0xff, 0, 0}, make([]byte, 4<<20)...)

@@ -6,9 +6,12 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestCompilingObeysTheTimeLimit(t *testing.T) {
+	skip.IfShort(t)
 	chain := func(terms int) []byte { return []byte("local x = false return x" + strings.Repeat(" or x", terms)) }
 	checker := MustCompile(`local host = ...
 		function host.check(source) host.load(source, "test") end`)

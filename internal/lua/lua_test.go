@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/skip"
 )
 
 var small = Limits{Steps: 200_000, CPU: time.Hour, Bytes: 4 << 20, StringBytes: 1 << 20}
@@ -77,6 +79,7 @@ func TestNoWayOut(t *testing.T) {
 
 // TestSameAsLua compares what the sandbox replaces with Lua's own library.
 func TestSameAsLua(t *testing.T) {
+	skip.IfShort(t)
 	plain, err := open(small, evaluator)
 	require.NoError(t, err)
 	defer plain.Close()

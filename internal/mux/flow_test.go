@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/mux/wheel"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const ms = wheel.Time(time.Millisecond)
@@ -60,6 +61,7 @@ func (p *path) offer(perMS int, length wheel.Time) (o tally) {
 }
 
 func TestFlowRejectsTheExcessAndRecovers(t *testing.T) {
+	skip.IfShort(t)
 	for _, trip := range []wheel.Time{ms, 100 * ms} {
 		for _, timeout := range []wheel.Time{250 * ms, 5000 * ms} {
 			for _, factor := range []int{2, 4} {

@@ -27,7 +27,7 @@ import (
 	"github.com/arionkv/arion/internal/raft/snapfile"
 	"github.com/arionkv/arion/internal/raft/wal"
 	"github.com/arionkv/arion/test/ports"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // The raft directories of the cluster "arion" that testdata/format1/README.md describes.
@@ -214,7 +214,7 @@ func TestConversionKeepsEverything(t *testing.T) {
 
 // After a crash a directory is either as the earlier release left it, or opens without further consent.
 func TestConversionSurvivesACrashAtEveryStep(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	for _, name := range []string{formerMetaReceived, formerReplica} {
 		t.Run(name, func(t *testing.T) {
 			original := unpackFormer(t, name, t.TempDir())
@@ -263,6 +263,7 @@ func TestOpenRefusesAnUnconvertedDirectory(t *testing.T) {
 }
 
 func TestDamagedDirectoryIsNotConverted(t *testing.T) {
+	skip.IfShort(t)
 	flip := func(at int) func(string) error {
 		return func(path string) error {
 			content, err := os.ReadFile(path)

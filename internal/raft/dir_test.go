@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/internal/raft/wal"
 	"github.com/arionkv/arion/test/memdisk"
 	"github.com/arionkv/arion/test/ports"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // openFiles returns a host that has opened its directory and does nothing else. Close its wal.
@@ -92,7 +92,7 @@ func TestAddressMayChange(t *testing.T) {
 }
 
 func TestFirstStartCanBeRepeatedAfterACrash(t *testing.T) {
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	start := func(t *testing.T, dir string) {
 		h, err := openFiles(dir, "test", NodeTarget(5))
 		require.NoError(t, err)

@@ -19,7 +19,6 @@ import (
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/internal/raft/proto"
 	"github.com/arionkv/arion/test/memnet"
-	"github.com/arionkv/arion/test/tier"
 )
 
 // stranger writes bytes to the port of a node.
@@ -226,7 +225,6 @@ func TestStrangerCannotFloodTheLog(t *testing.T) {
 // A leader repeats what is refused, so the checks of a port must accept all that one sends. The densest
 // messages consist of the empty entries that elections leave behind, and here there are more than one takes.
 func TestDensestRealTrafficIsAccepted(t *testing.T) {
-	tier.NoRace(t, "a long test with one caller")
 	withCluster(t, 2, func(t *testing.T, c *cluster) {
 		a := c.found(Spec{ShardID: 1}, c.nodes[0])[0]
 		require.NoError(t, a.change(AddNonVoter, c.nodes[1]))

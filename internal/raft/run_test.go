@@ -11,7 +11,6 @@ import (
 	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/raft/core"
 	"github.com/arionkv/arion/internal/workers"
-	"github.com/arionkv/arion/test/tier"
 )
 
 func TestLeaderSendsWhileItSyncs(t *testing.T) {
@@ -185,7 +184,6 @@ func TestLargeEntriesHoldUpNoHeartbeats(t *testing.T) {
 }
 
 func TestLargestCommandIsReplicated(t *testing.T) {
-	tier.NoRace(t, "a long test with one caller")
 	withCluster(t, 2, func(t *testing.T, c *cluster) {
 		members := c.found(Spec{ShardID: 1}, c.nodes...)
 		require.NoError(t, c.answer(members[0].propose(padded(core.MaxCommandBytes))).err)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/skip"
 )
 
 // listen returns the address "db1:PORT" of a listener on 127.0.0.1.
@@ -21,6 +23,7 @@ func listen(t *testing.T) string {
 }
 
 func TestDialUsesTheLastAddressUntilTheNameMoves(t *testing.T) {
+	skip.IfShort(t)
 	address := listen(t)
 	c, server := newCache(behaviour{ip: "127.0.0.1"})
 	confirmed, err := c.Dial(t.Context(), "tcp", address, 0)

@@ -7,11 +7,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/listen"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // Idle connections, framed, silent or of HTTP, make room for new ones, and busy ones do
 // not.
 func TestRestingConnectionsMakeRoom(t *testing.T) {
+	skip.IfShort(t)
 	const room = 20
 	r := newRig(t, func(o *Options) { o.MaxConns = 2 * room }) // half of them for one address
 	busy := r.dial(t)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // sizedText is a text that knows its size.
@@ -66,6 +67,7 @@ func TestLargeBuffersAreUsedAgain(t *testing.T) {
 // A peer that does not read gets no more than its share of the memory, and loses its
 // connection; the rig checks that the budget gets all back.
 func TestLargeRepliesToNobody(t *testing.T) {
+	skip.IfShort(t)
 	page := sizedText{text(strings.Repeat("x", 900<<10))}
 	held := make(chan *Request, 40)
 	r := newRig(t, func(o *Options) {

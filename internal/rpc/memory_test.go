@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/admission"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const (
@@ -50,7 +50,7 @@ func (r *rig) within(t *testing.T, conns int, what string, ok func() bool) {
 // Peers that ask and do not read fill no more than the budget, are cut off, and leave
 // room for others all the time.
 func TestDeafPeers(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	const peers = 20
 	for _, name := range []string{rpcPage, rpcBig, rpcEcho} { // sized, not sized, small
 		t.Run(name, func(t *testing.T) {
@@ -70,6 +70,7 @@ func TestDeafPeers(t *testing.T) {
 
 // Peers that begin large requests and stop hold memory for a moment only.
 func TestHalfSentRequests(t *testing.T) {
+	skip.IfShort(t)
 	simulate(t, func(o *Options) { o.MaxInFlightBytes, o.frameTimeout = 16<<20, time.Second }, testHalfSentRequests)
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/sasl"
 	"github.com/arionkv/arion/test/kdc"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func (p *peer) negotiate(step admin.NegotiationStatus, message []byte) *admin.NegotiationResponse {
@@ -46,7 +46,7 @@ func (p *peer) authenticate(c *kdc.Client) admin.NegotiationStatus {
 }
 
 func TestKerberosPrincipalBecomesAUser(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	k := kdc.Start(t, "ARION.TEST", "ada/host", "bob", "root/host")
 	tickets, err := kerberos.NewAcceptor(k.Keytab(kdc.Service))
 	require.NoError(t, err)

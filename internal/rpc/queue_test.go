@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestQueueKeepsItsOrderThroughPanics(t *testing.T) {
@@ -34,6 +36,7 @@ func TestQueueKeepsItsOrderThroughPanics(t *testing.T) {
 // A connection that its peer has reset still runs its queued work. Close must wait for that work,
 // which holds memory and may use what the caller closes next.
 func TestCloseWaitsForQueuedWorkOfAClosedConnection(t *testing.T) {
+	skip.IfShort(t)
 	const name = "RPC_TEST_QUEUE"
 	begun, proceed := make(chan struct{}), make(chan struct{})
 	r := newRig(t, func(o *Options) {

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/skip"
 )
 
 type (
@@ -97,6 +99,7 @@ func TestManyBins(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
+	skip.IfShort(t)
 	stored := storedRecord(t, map[string]value{"b": {ParticleString, make([]byte, MaxBytes-10)}})
 	one := Op{Code: OpAppend, Name: "b", Particle: ParticleString, Value: make([]byte, 10)}
 	_, _, code := Apply(stored, []Op{one}, Env{})

@@ -7,10 +7,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/skip"
 )
 
 // The documents touch pages that cannot be read, so a load beyond either end crashes the test.
 func TestVectorScanStaysWithinItsDocument(t *testing.T) {
+	skip.IfShort(t)
 	size := os.Getpagesize()
 	pages, err := syscall.Mmap(-1, 0, 3*size, syscall.PROT_NONE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
 	require.NoError(t, err)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // everyToken takes each branch of the vector scan that a valid document can take.
@@ -123,6 +124,7 @@ func TestVectorScanCompletesUsualDocuments(t *testing.T) {
 }
 
 func TestLocatorsAgreeOnEachByteAtEachPlace(t *testing.T) {
+	skip.IfShort(t)
 	tree := sampleTree(t)
 	for i := range len(everyToken) {
 		for c := range 256 {

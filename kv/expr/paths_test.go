@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // pathsOf returns paths that have been through their texts and their encoded form.
@@ -104,6 +105,7 @@ func randomFilter(r *rand.Rand, paths, values []string, depth int) string {
 }
 
 func TestSpansHoldEveryMatch(t *testing.T) {
+	skip.IfShort(t)
 	r, narrowed := seed.Rand(t), 0
 	for range 5000 {
 		paths := []string{pick(r, "a", "$value", "$sort_key", "nocase(a)"), pick(r, "b", "$value", "$sort_key")}

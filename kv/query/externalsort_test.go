@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/skip"
 )
 
 type memorySpool struct{ bytes.Buffer }
@@ -38,6 +39,7 @@ func (tb *table) throughExternalSort(q query.Query, b *query.ExternalSort) (all 
 }
 
 func TestExternalSortGivesTheSameRecordsAndCursorsAsPasses(t *testing.T) {
+	skip.IfShort(t)
 	r, spilled := seed.Rand(t), 0
 	tb := newTable(t, 2, "s n", "n", "tags[*] n")
 	tb.fill(150, func(i int) (string, string, string) {

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/replica/read"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const busyRecords = 120
@@ -74,6 +75,7 @@ func (b *busyTable) change(c query.Change, q query.Query) (total query.Tally) {
 }
 
 func TestChangesReachRecordsThatWritersMove(t *testing.T) {
+	skip.IfShort(t)
 	const shortPages = 300
 	update, err := expr.ParseUpdate("n += 1")
 	require.NoError(t, err)

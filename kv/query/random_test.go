@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func pick[T any](r *rand.Rand, list ...T) T { return list[r.IntN(len(list))] }
@@ -96,8 +96,7 @@ func matches(t *testing.T, q query.Query, rows map[string]expr.Row) (keys []stri
 }
 
 func TestRandomQueriesByIndexEqualThoseByScan(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	r, rows := seed.Rand(t), map[string]expr.Row{}
 	tb := newTable(t, 2, "s n", "n", "tags[*] n", "s tags[*]", "nocase(s)", "size(tags)", "$hash_key n")
 	tb.fill(80, func(i int) (string, string, string) {

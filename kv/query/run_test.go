@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/read"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // ticket returns the ith of some records, of which a fifth have the hash key "big".
@@ -90,6 +91,7 @@ func TestCountOutlastsTheDropOfItsIndex(t *testing.T) {
 }
 
 func TestCursorKeepsProgressAndHidesIt(t *testing.T) {
+	skip.IfShort(t)
 	const n = 6000
 	tb := newTable(t, 4, "email")
 	tb.fill(n, ticket)

@@ -18,7 +18,7 @@ import (
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/timeforms"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 	"github.com/arionkv/arion/test/timemodel"
 )
 
@@ -109,7 +109,7 @@ func generateRecords(g *timemodel.Generator, n int) (records []modelRecord) {
 }
 
 func TestGeneratedTimeQueriesAgreeWithModel(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	random := seed.Rand(t)
 	for range 16 {
 		g := timemodel.NewGenerator(random)

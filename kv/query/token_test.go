@@ -9,7 +9,7 @@ import (
 
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/replica/read"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestProgressOpensOnlyWithItsKey(t *testing.T) {
@@ -34,8 +34,7 @@ func TestProgressOpensOnlyWithItsKey(t *testing.T) {
 }
 
 func TestPagesEndAlthoughTheirKeysDiffer(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	tb := newTable(t, 2, "email")
 	tb.fill(3000, ticket)
 	tb.adjust = func(v *read.View) { v.MaxRead = 500 }

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/text/language"
 	"golang.org/x/text/unicode/norm"
 
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // samples has every code point below end. Those in the two planes with case and accents also stand beside sigmas and
@@ -42,7 +42,7 @@ func samples(end rune, yield func(string)) {
 }
 
 func TestTextsOfAllCodePoints(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	checkTexts(t, unicode.MaxRune+1, map[string]uint32{
 		"upper": 0x8da06e78, "lower": 0xa81e02fb, "fold": 0xc431ea56,
 		"NFC": 0xa54afe27, "NFD": 0x55806662, "quote": 0x5d9a389f,
@@ -50,6 +50,7 @@ func TestTextsOfAllCodePoints(t *testing.T) {
 }
 
 func TestTextsOfTheFirstCodePoints(t *testing.T) {
+	skip.IfShort(t)
 	checkTexts(t, 0x2000, map[string]uint32{
 		"upper": 0x990fb7fd, "lower": 0x5eb9ef6a, "fold": 0xd2f45699,
 		"NFC": 0x09b7268d, "NFD": 0x52c7c7b4, "quote": 0x257f8887,

@@ -21,6 +21,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func (n *nodes) schedule(p plan.Plan) {
@@ -34,6 +35,7 @@ func (n *nodes) schedule(p plan.Plan) {
 }
 
 func TestPlanBacksUpANameThatChangedHands(t *testing.T) {
+	skip.IfShort(t)
 	withNodes(t, func(t *testing.T, n *nodes) {
 		n.schedule(plan.Plan{Name: "nightly", Tables: []string{"a"}, Every: 1200, Keep: 1})
 		first, due, before := n.ids(), n.plan(t, "nightly").Next, time.Now().UnixMilli()

@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func (n *nodes) put(name, content string) {
@@ -36,6 +37,7 @@ func (n *nodes) overdue() (names []string) {
 }
 
 func TestRetentionBesideALongBackup(t *testing.T) {
+	skip.IfShort(t)
 	for url, samePlace := range map[string]bool{"file:y": false, "file:x": true, "file:link": true} {
 		withNodes(t, func(t *testing.T, n *nodes) {
 			var finished atomic.Bool

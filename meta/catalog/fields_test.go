@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // Commands and snapshots are encoded by hand. These tests find the fields by reflection, so that a new one cannot be
@@ -104,6 +105,7 @@ func TestEveryFieldIsInTheSnapshot(t *testing.T) {
 // A command that panics stops all meta servers at once, and one that leaves a state without a readable snapshot stops
 // them at their next start.
 func TestNoCommandBreaksTheCatalog(t *testing.T) {
+	skip.IfShort(t)
 	numbers := []int64{0, 0, 0, 1, 1, 1, 1, 2, 2, 3, 4, -1, math.MaxInt32}
 	r := rand.New(rand.NewPCG(1, 1))
 	taken := map[kind]bool{}

@@ -23,6 +23,7 @@ import (
 	"github.com/arionkv/arion/meta/reconcile"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/test/metatest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // withLostTable is a leader whose catalog has lost a table, and what the node that holds it answers.
@@ -93,6 +94,7 @@ func syncHolding(h *arion.HoldingsResponse) *arion.SyncRequest {
 }
 
 func TestOnlyAServerMissedByTheRebuildIsMergedUnasked(t *testing.T) {
+	skip.IfShort(t)
 	for _, missing := range []bool{false, true} {
 		l, h := withLostTable(t)
 		l.Catalog.Node(1).Missing = missing
@@ -108,6 +110,7 @@ func TestOnlyAServerMissedByTheRebuildIsMergedUnasked(t *testing.T) {
 }
 
 func TestLateServerIsAskedAgainAfterAFailure(t *testing.T) {
+	skip.IfShort(t)
 	l, h := withLostTable(t)
 	l.Catalog.Node(1).Missing = true
 	for _, c := range []code.Code{code.Busy, code.OK} {

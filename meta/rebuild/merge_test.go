@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/reconcile"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // stages are changes of a catalog, one after the other, none of which may be lost whatever copy there is.
@@ -87,6 +88,7 @@ func TestNothingIsForgotten(t *testing.T) {
 
 // TestLateServers: the same when some servers were not there and are merged into the catalog in use, one by one.
 func TestLateServers(t *testing.T) {
+	skip.IfShort(t)
 	for _, missing := range [][]int64{{1}, {2}, {3}, {4}, {1, 2}, {2, 1}, {2, 3}, {3, 4}, {4, 2}, {1, 2, 3}, {4, 3, 2}} {
 		for copied := -1; copied < len(stages); copied += 2 {
 			w := newWorld(t, 4)
@@ -106,6 +108,7 @@ func TestLateServers(t *testing.T) {
 
 // TestOldAnswer: a server that was down when the last things happened tells what it knew then, and what lies on its disk.
 func TestOldAnswer(t *testing.T) {
+	skip.IfShort(t)
 	for stopped := int64(1); stopped <= 4; stopped++ {
 		for since := range stages {
 			w := newWorld(t, 4)

@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/placement"
 	"github.com/arionkv/arion/meta/track"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestReadsSplitAShardOnlyIfThatHelps(t *testing.T) {
@@ -110,8 +110,7 @@ func TestLargeReplicaIsCopiedFromItsOwnZone(t *testing.T) {
 
 // TestSimulateSkewedLoad gives nodes of three sizes equal numbers of shards, whose loads follow a power law.
 func TestSimulateSkewedLoad(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	s := simulation{newFleet(t, *simNodes), t}
 	s.populate(*simNodes)
 	for i, n := range s.servers {

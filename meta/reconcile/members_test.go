@@ -7,7 +7,7 @@ import (
 
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/placement"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // spread places shards as a creation would.
@@ -273,11 +273,7 @@ func TestLively(t *testing.T) {
 // TestAnyTrouble: whatever happens to nodes, replicas, requests and answers, memberships change by the rules (checked at
 // every step), and the cluster is whole once the trouble ends.
 func TestAnyTrouble(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "a long test with one caller")
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	skip.IfShort(t)
 	for seed := int64(1); seed <= 40; seed++ {
 		w := newWorld(t, seed, 5)
 		w.create("a", w.spread(8, 3))

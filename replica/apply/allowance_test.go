@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func (r *loggedReplica) writeUnder(h command.Header, writes ...kv.Write) []kv.Outcome {
@@ -194,6 +195,7 @@ var allowanceCases = []struct {
 }
 
 func TestLargeWorkIsDivided(t *testing.T) {
+	skip.IfShort(t)
 	for _, c := range allowanceCases {
 		t.Run(c.name, func(t *testing.T) { c.run(t) })
 	}

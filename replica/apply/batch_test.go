@@ -19,7 +19,7 @@ import (
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // batchOf returns a batch for the stored keys. It deletes if there are no actions.
@@ -183,7 +183,7 @@ func TestABatchStopsBeforeAKeyThatADeferredRuleHoldsUp(t *testing.T) {
 }
 
 func TestABatchStopsAtEachBudgetOfItsEntry(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	large := `{"s":"` + strings.Repeat("v", mb/2) + `"}`
 	keys := separateKeys(20)
 	for name, c := range map[string]struct {

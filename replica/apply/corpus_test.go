@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // The replay corpus has logs that released builds have applied, with what each entry gave. Replicas of two releases
@@ -108,8 +108,7 @@ func corpusFiles(t *testing.T, pattern string) []string {
 }
 
 func TestCorpusReplays(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "apply is sequential")
+	skip.IfShort(t)
 	for _, path := range corpusFiles(t, "*.gz") {
 		t.Run(strings.TrimPrefix(path, corpusDir+"/"), func(t *testing.T) { replay(t, readRecordings(t, path)) })
 	}
@@ -117,7 +116,6 @@ func TestCorpusReplays(t *testing.T) {
 
 // The sample is the first log of each file of the oldest and the newest level.
 func TestCorpusSampleReplays(t *testing.T) {
-	tier.NeverRace(t, "apply is sequential")
 	for _, folder := range []string{"b1cd5b32", fmt.Sprint("level-", release.Latest)} {
 		paths, err := filepath.Glob(filepath.Join(corpusDir, folder, "*.gz"))
 		require.NoError(t, err)
@@ -140,8 +138,7 @@ func replay(t *testing.T, recordings []recording) {
 }
 
 func TestCorpusReplaysInLongerRuns(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "apply is sequential")
+	skip.IfShort(t)
 	for _, path := range corpusFiles(t, "random-*.gz") {
 		for n, rec := range readRecordings(t, path) {
 			r := rec.replica(t)
@@ -161,7 +158,6 @@ func TestCorpusReplaysInLongerRuns(t *testing.T) {
 
 // A new kind of entry or write fails this test until a recording has it.
 func TestCorpusHasEveryKind(t *testing.T) {
-	tier.NeverRace(t, "apply is sequential")
 	entries, writes := map[command.Kind]bool{}, map[kv.Kind]bool{}
 	for _, path := range corpusFiles(t, "random-*.gz") {
 		for _, rec := range readRecordings(t, path) {

@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const bothDetails = command.OldValues | command.Expiries
@@ -202,8 +202,7 @@ func TestDetailsKeepACopyExactAndChangeNothingElse(t *testing.T) {
 }
 
 func TestReplicasAgreeOnDetailsWhateverTheyHaveCompacted(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "apply is sequential")
+	skip.IfShort(t)
 	for tiny, logs := range map[bool][][][]byte{false: detailLogs(t), true: lazyDetailLogs(t)} {
 		for n, log := range logs {
 			rec := recording{Tiny: tiny}

@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // history makes a random log with every kind of entry that a table of some model gets.
@@ -188,8 +188,7 @@ func (r *replica) restart() {
 // One replica applies entry by entry, caches nothing and keeps all that has expired. The other has a
 // cache, applies in runs, and is compacted and restarted in between.
 func TestReplicasAgreeWhateverTheyHaveCached(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "apply is sequential")
+	skip.IfShort(t)
 	for model, write := range map[string]func(*history) kv.Write{
 		"records": (*history).ofRecords, "transactions": (*history).ofTransactions, "bins": (*history).ofBins, "ordered": (*history).ofOrdered,
 		"expressions": (*history).ofExpressions, "unhashed": (*history).ofUnhashed,

@@ -18,7 +18,7 @@ import (
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // sender is how far one table has sent its changes to another, as package duplicate does it.
@@ -245,11 +245,7 @@ func TestExpiredPutCountsAsDelete(t *testing.T) {
 // TestDuplicatesEndEqual: whatever is written where, sent late, again, or not for longer than deletes
 // are kept, all tables have the same records once everything is sent.
 func TestDuplicatesEndEqual(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "apply is sequential")
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	skip.IfShort(t)
 	t.Run("records", func(t *testing.T) { endEqual(t, kv.SenderRecords, 600, 0) })
 	t.Run("bins", func(t *testing.T) { endEqual(t, kv.SenderBins, 300, 0) })
 	t.Run("records, forgetting rules", func(t *testing.T) { endEqual(t, kv.SenderRecords, 300, release.Latest) })
@@ -452,7 +448,6 @@ func TestDeleteInTheFirstSecond(t *testing.T) {
 
 // The sender must learn that a wipe was not taken over, or the two sides stay different.
 func TestForeignWipeBeyondTheLimit(t *testing.T) {
-	tier.NeverRace(t, "apply is sequential")
 	c := newClusters(t, 1, 1)
 	wipe := func(from, to int) kv.Status {
 		d := &kv.Duplicate{Table: 9, Slots: key.AllSlots}

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func edit(hashKey string, code object.Code, flags object.Flags, number int64, args ...string) *kv.Edit {
@@ -76,6 +77,7 @@ func TestAWriteOfManyFieldsLooksForTheirExpiryOnce(t *testing.T) {
 }
 
 func TestAnEditThatIsTooLargeChangesNothing(t *testing.T) {
+	skip.IfShort(t)
 	r, large := newReplica(t), strings.Repeat("x", 13<<20)
 	for i := range 5 {
 		r.do(put("h", fmt.Sprint(i), large, 0))

@@ -8,7 +8,6 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
-	"github.com/arionkv/arion/test/tier"
 )
 
 func patchOf(sortKey, actions string, maxValue uint32) kv.Mutation {
@@ -106,7 +105,6 @@ func TestMalformedExpressionsNeverEnterTheLog(t *testing.T) {
 }
 
 func TestWorkOfExpressionsIsBounded(t *testing.T) {
-	tier.NeverRace(t, "apply is sequential")
 	r := newReplica(t)
 	r.do(put("h", "s", `{"a":1,"b":"`+strings.Repeat("x", mb)+`"}`, 0))
 	for n, want := range map[int]kv.Status{21: kv.OK, 22: kv.Invalid} {

@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func fieldIndex(t *testing.T, prefix string, texts ...string) *fieldindex.Index {
@@ -86,8 +86,7 @@ func indexedTwins(t *testing.T, seed uint64) *lazyTwins {
 }
 
 func TestFieldIndexesMirrorTheStoredRows(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "apply is sequential")
+	skip.IfShort(t)
 	for seed := range uint64(18) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { indexedTwins(t, seed).finish() })
 	}

@@ -20,7 +20,7 @@ import (
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // arrayIndexes returns the steps that make so many indexes on the array of withIDs.
@@ -256,7 +256,7 @@ var indexBudgetCases = []struct {
 }
 
 func TestIndexEntriesCountInEveryBudget(t *testing.T) {
-	tier.NeverRace(t, "apply is sequential")
+	skip.IfShort(t)
 	for _, c := range indexBudgetCases {
 		t.Run(c.name, func(t *testing.T) { c.run(t) })
 	}
@@ -270,8 +270,7 @@ func indexBudgetLogs(t *testing.T) (logs [][][]byte) {
 }
 
 func TestLargestWriteCanBeRepeatedAndDeletedAtOnce(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "apply is sequential")
+	skip.IfShort(t)
 	r, largeRuns := indexedReplica(t, 16), 0
 	r.OnLargeRun(func() { largeRuns++ })
 	largest := mutate(longKey, documents(longKeysPerWrite, 1)...)
@@ -300,6 +299,7 @@ func TestRetryOfARefusedWriteIsRefusedAlike(t *testing.T) {
 }
 
 func TestEarlierLevelsCountNoIndexEntries(t *testing.T) {
+	skip.IfShort(t)
 	r := indexedReplica(t, 16)
 	h := command.Header{Level: release.CountedEntries.Level() - 1, StampMS: stampAt(now)}
 	r.run(entry(h, mutate("h", documents(3, stepIDs)...), lazyRanges(1)))

@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/deferred"
 	"github.com/arionkv/arion/replica/eval"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // transact commits random operations at once, or locks with them and rolls after some time, in which passes are tried.
@@ -46,8 +46,7 @@ func (w *lazyTwins) transact() (revived bool) {
 }
 
 func TestLazyStepsDoWhatEagerOnesDo(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "apply is sequential")
+	skip.IfShort(t)
 	revivals := 0
 	for seed := range uint64(twinSeeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -99,7 +98,6 @@ func TestAReservationEndsWithItsLockOrWithTheSplitThatTakesIt(t *testing.T) {
 }
 
 func TestALazyStepTakesAsManyExpiriesAsAnEagerOne(t *testing.T) {
-	tier.NeverRace(t, "apply is sequential")
 	for _, fields := range []int{EagerLimits.Records + 1, 2*EagerLimits.Records + 1} {
 		r := newReplica(t)
 		r.fill("h", fields)

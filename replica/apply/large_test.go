@@ -14,14 +14,13 @@ import (
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // Large writes take shortcuts that small ones do not. The digest is that of a release which had none, and must never
 // change: replicas of different releases apply the same entries.
 func TestLargeWritesKeepTheirResults(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "apply is sequential")
+	skip.IfShort(t)
 	digest := sha256.New()
 	for seed := range uint64(12) {
 		h, r := &history{Rand: rand.New(rand.NewPCG(seed, 0)), ms: stampAt(now)}, newReplica(t)

@@ -19,7 +19,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/gaps"
 	"github.com/arionkv/arion/replica/record"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // tinyLimits make a hash key of a few records large.
@@ -371,8 +371,7 @@ func levelOfSeed(seed uint64) int32 {
 }
 
 func TestLazyWritesDoWhatEagerOnesDo(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "apply is sequential")
+	skip.IfShort(t)
 	for seed := range uint64(twinSeeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := newLazyTwins(t, rand.New(rand.NewPCG(seed, 0)), levelOfSeed(seed))
@@ -403,7 +402,7 @@ func (c writeCounter) Apply(b *engine.Batch) error {
 }
 
 func TestLazyWritesDoNotGrowWithTheHashKey(t *testing.T) {
-	tier.NeverRace(t, "apply is sequential")
+	skip.IfShort(t)
 	const fields = 20_000
 	hset := func(ops []byte) []byte { return object.AppendOp(ops, object.SetFields, 0, 0, []byte("new"), nil) }
 	expire := object.AppendOp(nil, object.Expire, object.Timed, 5000)

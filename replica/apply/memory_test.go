@@ -13,7 +13,6 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/test/tier"
 )
 
 var megabyte = strings.Repeat("v", 1<<20)
@@ -47,7 +46,6 @@ func TestTxnThatReadsTooMuchChangesNothing(t *testing.T) {
 }
 
 func TestTxnThatRemovesTooMuchChangesNothing(t *testing.T) {
-	tier.NeverRace(t, "apply is sequential")
 	all := []kv.Mutation{{Kind: kv.KindRemoveRange}}
 	for sortKey, ranges := range map[string]int{megabyte: maxTxnRemoved >> 20, "short": 2000} {
 		r := newReplica(t)

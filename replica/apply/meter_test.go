@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // Each shard here holds data that would take at least storedBytes to change at once. No command names more than a few
@@ -135,7 +135,7 @@ func (r *replica) try(log [][]byte, follow bool, tried map[string]bool) {
 
 // A new kind of entry or write fails this test until it is tried here.
 func TestNoCommandGrowsWithTheStoredData(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	tried := map[string]bool{command.KindRestamp.String(): true} // the exception; see checkCeiling
 	for _, x := range extremes(t) {
 		t.Run(x.name, func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func idAt(sec uint32, sender, sequence uint64, retry bool) kv.WriteID {
@@ -98,7 +98,7 @@ func TestUntimelyIDsNeverRun(t *testing.T) {
 }
 
 func TestOutcomesTakeLittleRoomAndNoMemory(t *testing.T) {
-	tier.NeverRace(t, "apply is sequential")
+	skip.IfShort(t)
 	r, w := newReplica(t), put("h", "s", "v", 0)
 	ids := make([]kv.WriteID, 1000)
 	for i := range ids {

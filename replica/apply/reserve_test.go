@@ -9,12 +9,12 @@ import (
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // A deleted key lies once in the overlay, once in the feed, and twice in the batch. That is twice the batch's size.
 func TestLargeOrderedDeleteAllocatesItsBuffersOnce(t *testing.T) {
-	tier.NeverRace(t, "slices.Grow allocates twice under the detector")
+	skip.IfShort(t)
 	r := indexedReplica(t, 0)
 	r.write(steps(ownedRecords(longKey, 1, 200)...))
 	for _, removal := range orderedRemovals(longKey, 1) {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/test/tier"
 )
 
 // commitAlone runs operations on the hash key h as a transaction of one step.
@@ -40,7 +39,6 @@ func TestOnlyAMeteredStepAddsThousandsOfFieldsOneByOne(t *testing.T) {
 }
 
 func TestAMeteredWalkCountsTheRecordsThatItStepsOver(t *testing.T) {
-	tier.NeverRace(t, "apply is sequential")
 	const fields = 2000
 	var fill, ops []byte
 	for i := range fields {

@@ -30,7 +30,7 @@ import (
 	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/record"
 	"github.com/arionkv/arion/replica/shard"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // row is a record of a file. Files are JSON here; test/duplicate has those of RocksDB.
@@ -302,8 +302,7 @@ func TestOnlyTheLogRemovesStagedFiles(t *testing.T) {
 }
 
 func TestDamagedFiles(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	good := rowsOf(1)
 	for want, damage := range map[string]func(*fixture){
 		"size or checksum":             func(f *fixture) { f.write("1/1.sst", "[]") },

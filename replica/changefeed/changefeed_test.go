@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/changefeed"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestChangesOfAPart(t *testing.T) {
@@ -120,6 +121,7 @@ func TestFeedBeginsWithoutAWriteOnceItIsTurnedOn(t *testing.T) {
 
 // Embedded readers measure their lag by UntilMS. It has to advance while nobody writes.
 func TestTimeOfAnIdleFeedAdvances(t *testing.T) {
+	skip.IfShort(t)
 	n := node(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600"}})
 	first, err := changefeed.Read(t.Context(), n.Gate, gatetest.Follow("bob", feed.Position{}))
 	require.NoError(t, err)

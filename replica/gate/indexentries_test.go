@@ -11,12 +11,14 @@ import (
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // Each index entry repeats this hash key, so a log entry has room for only a few of its writes.
 var longHashKey = strings.Repeat("k", 30<<10)
 
 func TestWritesWithManyIndexEntriesKeepTheirOrder(t *testing.T) {
+	skip.IfShort(t)
 	gatetest.Virtual(t, gatetest.Options{}, func(t *testing.T, n *gatetest.Node) {
 		n.AddIndexes(16)
 		var waits []func() *route.Call
@@ -33,6 +35,7 @@ func TestWritesWithManyIndexEntriesKeepTheirOrder(t *testing.T) {
 }
 
 func TestSweepGetsThroughRecordsWithManyIndexEntries(t *testing.T) {
+	skip.IfShort(t)
 	n := node(t, gatetest.Options{})
 	n.AddIndexes(16)
 	for i := range 30 {

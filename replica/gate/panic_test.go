@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // buggyFront panics when it is given a result.
@@ -28,6 +29,7 @@ func (f buggyFront) at(t *testing.T, n *gatetest.Node) error {
 }
 
 func TestPanicEndsOneRequestOnEachKindOfWorker(t *testing.T) {
+	skip.IfShort(t)
 	blocking := func(d *stalledDisk) {
 		d.stalled.Store(true)
 		d.release()

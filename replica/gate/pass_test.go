@@ -23,6 +23,7 @@ import (
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func node(t *testing.T, o gatetest.Options) *gatetest.Node {
@@ -282,6 +283,7 @@ func TestWritesKeepTheirOrderThroughASplit(t *testing.T) {
 }
 
 func TestParentNeverAnswersForAChildThatDoesNotCome(t *testing.T) {
+	skip.IfShort(t)
 	n := node(t, gatetest.Options{})
 	put("root", upper(), "v").at(t, n)
 	n.Split()

@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/changefeed"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // At a byte a second, one spree uses up the rate of the table for hours.
@@ -71,6 +72,7 @@ func TestCopyIsThrottledAndChangesAreNot(t *testing.T) {
 }
 
 func TestLaterPagesOfACopyAreOnlySlowed(t *testing.T) {
+	skip.IfShort(t)
 	n := node(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600", "replica.read_throttling": "6*reject*0"}})
 	begin, err := changefeed.Read(t.Context(), n.Gate, gatetest.Follow("bob", feed.Position{}))
 	require.NoError(t, err)

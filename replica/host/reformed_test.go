@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/rocks"
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/replica/storage"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const (
@@ -31,6 +32,7 @@ const (
 // TestSurvivorAppliesItsLog: a replica that was killed, with its writes in the raft log
 // only, has them in its engine before the new one begins with that.
 func TestSurvivorAppliesItsLog(t *testing.T) {
+	skip.IfShort(t)
 	dir := t.TempDir()
 	nodeHost := openRaft(t, dir)
 	opener, err := rocks.NewOpener(rocks.DefaultConfig())

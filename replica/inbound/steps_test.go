@@ -12,9 +12,11 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestPageWithManyIndexEntriesArrivesWhole(t *testing.T) {
+	skip.IfShort(t)
 	const records = 30
 	n := node(t, gatetest.Options{})
 	n.AddIndexes(16)

@@ -21,7 +21,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/record"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // orderTable has orders 0 to n-1 in one engine, which all of its shards share as they do after a split.
@@ -140,7 +140,7 @@ func (o *orderTable) pages(q query.Query, between func()) (found []int) {
 }
 
 func TestPagesKeepTheirOrderThroughSplits(t *testing.T) {
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	const n = 300
 	o, random := newOrderTable(t, n), seed.Rand(t)
 	byStatus := func(a, b int) int { return cmp.Or(a%3-b%3, a-b) }
@@ -249,6 +249,7 @@ func TestQueriesJudgeByTheRecordAndFindMissingEntries(t *testing.T) {
 }
 
 func TestPagesAreBoundedAndNameNoHiddenRecord(t *testing.T) {
+	skip.IfShort(t)
 	const n = 23 * 400
 	o := newOrderTable(t, n)
 	o.bounds = []uint32{0, key.SlotCount}

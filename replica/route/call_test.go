@@ -28,6 +28,7 @@ import (
 	"github.com/arionkv/arion/replica/peer"
 	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func node(t *testing.T, o gatetest.Options) *gatetest.Node {
@@ -249,6 +250,7 @@ func TestCallsAreCheckedAndAuditedOnce(t *testing.T) {
 }
 
 func TestCallHeldPastItsDeadlineIsNotApplied(t *testing.T) {
+	skip.IfShort(t)
 	bothWays(t, gatetest.Options{Envs: map[string]string{"replica.write_throttling_by_size": "1*delay*400,100M*reject*0"}}, func(t *testing.T, p pair) {
 		p.origin.Must(t, gatetest.PutCall("root", "first", string(make([]byte, 1000))))
 		late := gatetest.PutCall("root", "late", "v")
@@ -266,6 +268,7 @@ func shed(c *route.Call) bool {
 }
 
 func TestPipelinedCalls(t *testing.T) {
+	skip.IfShort(t)
 	bothWays(t, gatetest.Options{Shards: 2}, func(t *testing.T, p pair) {
 		var done sync.WaitGroup
 		calls := make([]*route.Call, 3000) // more than one connection takes at a time

@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/test/gatetest"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // At a byte a second, one put uses up a limit for hours.
@@ -52,6 +53,7 @@ func TestAWipeReachesAllShardsUnderAThrottle(t *testing.T) {
 }
 
 func TestAQuotaSlowsAScanInShortPages(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	n := gatetest.Start(t, gatetest.Options{Rules: strings.Replace(gatetest.Users, `"bytes": 1`, `"bytes": 100000`, 1)})
 	for i := range 15 {
@@ -123,6 +125,7 @@ func interrupted(t *testing.T, o gatetest.Options, failures map[int32]error) (le
 }
 
 func TestATransactionThatHasMetALockPaysOnce(t *testing.T) {
+	skip.IfShort(t)
 	var many []kv.Part
 	for i := range kv.MaxTransactionKeys - 1 {
 		many = append(many, adding(keyIn(2, fmt.Sprint(i, "-")), 1))
@@ -147,6 +150,7 @@ func TestATransactionThatHasMetALockPaysOnce(t *testing.T) {
 }
 
 func TestAWriteInDoubtOutlastsAFullDiskAndADenial(t *testing.T) {
+	skip.IfShort(t)
 	for _, refusal := range []error{kv.ErrNoSpace, kv.ErrDenied, gate.ErrStandby} {
 		t.Run(refusal.Error(), func(t *testing.T) {
 			leader, origin := interrupted(t, gatetest.Options{}, map[int32]error{1: refusal, 2: kv.ErrTimeout, 3: refusal, 4: refusal})

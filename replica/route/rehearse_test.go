@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/test/gatetest"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func randomOp(random *rand.Rand) []byte {
@@ -39,8 +39,7 @@ func randomOp(random *rand.Rand) []byte {
 
 // Two hash keys get the same operations. Where the one that is called large has no field, apply takes over.
 func TestRehearsedWalksGiveTheResultsOfApply(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	b, random := newBank(t, gatetest.Options{}), rand.New(rand.NewPCG(1, 2))
 	plain, large := []byte(keyIn(0, "plain")), []byte(keyIn(2, "large"))
 	for round := range 60 {

@@ -27,7 +27,7 @@ import (
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const bankShards = 4
@@ -417,7 +417,7 @@ func (b bank) audit(all []kv.Part) {
 }
 
 func TestContendedTransfersAllEnd(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	b := newBank(t, gatetest.Options{})
 	for account, want := range b.transfer(30, 15) {
 		require.Equal(t, want, number([]byte(b.get(account))))
@@ -458,6 +458,7 @@ func TestTransfersSurviveLostMessages(t *testing.T) {
 }
 
 func TestLockedPlansLoseNoUpdate(t *testing.T) {
+	skip.IfShort(t)
 	b := newBank(t, gatetest.Options{})
 	x, y, unused := keyIn(0, "x"), keyIn(2, "y"), keyIn(1, "unused")
 	hashKeys := [][]byte{[]byte(y), []byte(unused), []byte(x)}
@@ -524,6 +525,7 @@ func TestATableThatDeniesWritesServesTransactionsThatRead(t *testing.T) {
 
 // A part must mean what the same operations mean in an Edit or a Txn, also after a stay in a lock.
 func TestPartsEqualPlainWrites(t *testing.T) {
+	skip.IfShort(t)
 	b, random := newBank(t, gatetest.Options{}), rand.New(rand.NewPCG(1, 2))
 	plain, locked, direct := keyIn(1, "plain"), keyIn(0, "locked"), keyIn(3, "direct")
 	name := func() []byte { return []byte{byte('a' + random.IntN(6))} }

@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/test/gatetest"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func (b bank) pipeline(parts ...kv.Part) (kv.Verdict, error) {
@@ -63,7 +63,7 @@ func TestAPipelineDoesNotRewriteALargeHash(t *testing.T) {
 }
 
 func TestManyHashesAreDeletedInOneStep(t *testing.T) {
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	b := newBank(t, gatetest.Options{})
 	var parts []kv.Part
 	for i := range 70 { // whose records are more than the changes that a step may have
@@ -78,7 +78,7 @@ func TestManyHashesAreDeletedInOneStep(t *testing.T) {
 }
 
 func TestTheLargestTransactionsAreForwarded(t *testing.T) {
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	leader := newBank(t, gatetest.Options{})
 	b := bank{Node: gatetest.Start(t, gatetest.Options{Shards: bankShards, Follows: true, Peers: gatetest.NewLinks(t)}), t: t}
 	b.SetLeader(leader.Listen(leader.Port(leader.Mux()), gatetest.Server))

@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // manyFields are too many for one step of a pass.
@@ -82,6 +83,7 @@ func kinds(t *testing.T, page []byte) (all []feed.Kind) {
 }
 
 func TestEveryMomentOfALargeChangeCanBeRestored(t *testing.T) {
+	skip.IfShort(t)
 	for name, change := range map[string]kv.Write{"delete": lazily("h", object.Delete, 0, 0), "expire": lazily("h", object.Expire, object.Timed, 3_600_000)} {
 		t.Run(name, func(t *testing.T) {
 			s := newSolo(t)
@@ -184,6 +186,7 @@ func TestRuleOfTheOtherHalfStaysUntilTheSplitIsOver(t *testing.T) {
 }
 
 func TestLaterWriteFollowsTheRemovesInTheFeed(t *testing.T) {
+	skip.IfShort(t)
 	virtual(t, func(t *testing.T) {
 		c := newCluster(t, mem.Opener{}, 3)
 		c.openAll(0)

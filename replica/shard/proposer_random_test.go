@@ -19,14 +19,14 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/record"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // Clients repeat a write that was refused. So whatever raft and elections do, a refused write never takes effect, an
 // acknowledged one does exactly once, and each gets one answer. The writes of a line take effect in their order,
 // although apply postpones some, and others wait for locks. In half of the histories, rounds begin and end.
 func TestAnswersAreTrueWhateverRaftDoes(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	random, seen := seed.Rand(t), map[any]bool{}
 	for i := range 24 {
 		t.Run(strconv.Itoa(i), func(t *testing.T) {

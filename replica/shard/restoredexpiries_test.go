@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/eval"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // lifetimes returns the seconds after soloStartMS at which the records with an empty sort key expire, by hash key. It
@@ -111,6 +112,7 @@ func TestRestoreShiftsTheExpiryOfAPendingRule(t *testing.T) {
 }
 
 func TestRestoreShiftsOnceAfterAnyCrash(t *testing.T) {
+	skip.IfShort(t)
 	s := newSolo(t)
 	s.SetReleaseLevel(release.Latest)
 	s.KeepChanges(true)

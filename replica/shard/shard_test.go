@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/engine/rocks"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // onEngines runs a test over both engines.
@@ -110,7 +111,10 @@ func TestRestartWithoutFlush(t *testing.T) {
 	})
 }
 
-func TestRestartInOrder(t *testing.T) { onEngines(t, testRestartInOrder) }
+func TestRestartInOrder(t *testing.T) {
+	skip.IfShort(t)
+	onEngines(t, testRestartInOrder)
+}
 
 func testRestartInOrder(t *testing.T, opener engine.Opener) {
 	c := newCluster(t, opener, 3)
@@ -126,7 +130,10 @@ func testRestartInOrder(t *testing.T, opener engine.Opener) {
 	require.Equal(t, "v", v)
 }
 
-func TestSnapshotToLaggingReplica(t *testing.T) { onEngines(t, testSnapshotToLaggingReplica) }
+func TestSnapshotToLaggingReplica(t *testing.T) {
+	skip.IfShort(t)
+	onEngines(t, testSnapshotToLaggingReplica)
+}
 
 func testSnapshotToLaggingReplica(t *testing.T, opener engine.Opener) {
 	c := newCluster(t, opener, 3)
@@ -319,6 +326,7 @@ func TestRemovedLogIsFinal(t *testing.T) {
 
 // Few large entries truncate the log as many small ones do.
 func TestLargeEntriesTruncateLog(t *testing.T) {
+	skip.IfShort(t)
 	virtual(t, func(t *testing.T) {
 		c := newCluster(t, mem.Opener{}, 1)
 		c.openAll(0)

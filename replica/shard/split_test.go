@@ -25,6 +25,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/engine/rocks"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const half = key.SlotCount / 2
@@ -284,6 +285,7 @@ func TestJoinerOfAnUntouchedChildGetsItsBase(t *testing.T) {
 // TestAdoptionGoesOn: a crash at any point of the adoption of a base is followed
 // by its completion, or by a refusal if the base is gone.
 func TestAdoptionGoesOn(t *testing.T) {
+	skip.IfShort(t)
 	for _, crash := range []string{"nowhere", "after the move", "after the reset", "base gone", "base gone after the start"} {
 		t.Run(crash, func(t *testing.T) {
 			virtual(t, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -63,9 +64,7 @@ func load(t *testing.T, rules setting.Throttling, rate, callers int, do func(*Ta
 }
 
 func TestRates(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	skip.IfShort(t)
 	write := func(t *Table) Pass { return t.Write(100) }
 	for _, rate := range []int{50, 400, 2000} {
 		for _, callers := range []int{16, 256} {

@@ -11,9 +11,11 @@ import (
 
 	"github.com/arionkv/arion/test/oddtext"
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestQuickTestsAndCellsAgreeWithThePlainRules(t *testing.T) {
+	skip.IfShort(t)
 	r := seed.Rand(t)
 	isControl := func(r rune) bool { return r < ' ' && !strings.ContainsRune("\t\n\r", r) }
 	for range 30_000 {

@@ -14,9 +14,11 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/bulk"
 	"github.com/arionkv/arion/shell/transfer/live"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestCursorOfACopyFromAerospike(t *testing.T) {
+	skip.IfShort(t)
 	s := newShell(t)
 	line := "copy_aerospike " + s.kv.Node(0).Addr() + " test --cursor_file c --since 2h"
 	s.ok(line)

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestClearSparesRecordsThatNoLongerMatch(t *testing.T) {
@@ -45,6 +46,7 @@ func (s *testShell) numberTemp(conn *client.Client, number int64) *fakekv.Rule {
 }
 
 func TestBulkCommandsStayWithTheirTables(t *testing.T) {
+	skip.IfShort(t)
 	for _, line := range []string{
 		"clear_data -f --hash_prefix k -l 1", "clear_data -f --value_equals v -l 1", "count_data -l 1",
 		"export x --overwrite -l 1", "copy_data -a other -l 1", "copy_data -a temp --table other -l 1", "import x -b 1",

@@ -12,9 +12,11 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestTableThatIsSlowToComeUp(t *testing.T) {
+	skip.IfShort(t)
 	creating := func(s *testShell) {
 		s.kv.SetLeader("temp", 0, -1)
 		s.kv.Script(fakekv.Match{RPC: frame.RPCListApps}, 0, fakekv.Action{Reply: &wire.ConfigurationListAppsResponse{Err: codeOK,

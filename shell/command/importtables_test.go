@@ -14,7 +14,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // A generatedTable is a table as its author means it, and as a person or a spreadsheet writes it.
@@ -149,7 +149,7 @@ func (g *generatedTable) write(t *testing.T) string {
 // Either the table equals the author's, or the file is ambiguous and the import has written nothing and
 // names the cause.
 func TestGeneratedTablesAreImportedOrRefused(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	random := seed.Rand(t)
 	simulate(t, func(t *testing.T, s *testShell) {
 		for range 300 {

@@ -9,10 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/query"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestLongResultsKeepTheirOrderLimitAndCursor(t *testing.T) {
+	skip.IfShort(t)
 	const records, limit = query.MaxSorted + 2000, query.MaxSorted + 1000
 	simulate(t, func(t *testing.T, s *testShell) {
 		var numbers []string
@@ -36,7 +37,7 @@ func TestLongResultsKeepTheirOrderLimitAndCursor(t *testing.T) {
 }
 
 func TestLongSortWorksWithoutATemporaryDirectory(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	const records = 80 // exceed the memory of a backlog
 	simulate(t, func(t *testing.T, s *testShell) {
 		missing := filepath.Join(t.TempDir(), "missing")

@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/secrets"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestSlipsInAGrantGetANote(t *testing.T) {
@@ -38,6 +39,7 @@ func TestSlipsInAGrantGetANote(t *testing.T) {
 }
 
 func TestPasswordFromAPipe(t *testing.T) {
+	skip.IfShort(t)
 	t.Setenv(passwordEnv, "")
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.Secret, s.More, s.Stdin = nil, nil, strings.NewReader("correct horse\r\nsomething else\n")

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/launch"
 	"github.com/arionkv/arion/test/ports"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // startRedis runs the redis-server or valkey-server on PATH, whose password is "secret". It returns its address and a
@@ -23,7 +24,7 @@ func startRedis(t *testing.T) (address string, do func(command string, args ...a
 	program, err := exec.LookPath("redis-server")
 	if err != nil {
 		if program, err = exec.LookPath("valkey-server"); err != nil {
-			t.Skip("neither redis-server nor valkey-server is on PATH")
+			skip.Missing(t, "redis-server or valkey-server")
 		}
 	}
 	address = ports.Address(t)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/arionkv/arion/test/oddtext"
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func plainIsHidden(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp) }
@@ -57,6 +58,7 @@ func TestRuneSetsEqualUnicodesTables(t *testing.T) {
 }
 
 func TestEscapesAgreeWithThePlainRules(t *testing.T) {
+	skip.IfShort(t)
 	r := seed.Rand(t)
 	for range 10_000 {
 		b, text := oddtext.Bytes(r), oddtext.Text(r)

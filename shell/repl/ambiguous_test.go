@@ -9,11 +9,13 @@ import (
 
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/parse"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const twoRecords = "multi_set h 1 one 2 two"
 
 func TestAmbiguousWriteStopsAScriptAndAsksAPerson(t *testing.T) {
+	skip.IfShort(t)
 	for line, warning := range map[string]string{
 		`multi_set h 1 { "id": 1 } 2 { "id": 2 }`: "separate arguments",
 		`multi_set h 1 [1, 2, 3]`:                 "separate arguments",

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestSecretsStayOutOfTheHistory(t *testing.T) {
@@ -89,6 +91,7 @@ func TestWhenTheHistoryFileIsReplaced(t *testing.T) {
 }
 
 func TestNoMistypedPasswordIsSaved(t *testing.T) {
+	skip.IfShort(t)
 	for keys, recalled := range map[string]bool{
 		"auth hunter2":                                false,
 		"HELLO 3 AUTH bob hunter2":                    false,

@@ -17,6 +17,7 @@ import (
 
 	"github.com/arionkv/arion/internal/textfile"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func pick[T any](random *rand.Rand, all ...T) T { return all[random.IntN(len(all))] }
@@ -75,6 +76,7 @@ func randomRecords(random *rand.Rand, text func() string) (records []Record) {
 }
 
 func TestRandomExportsSurviveBeingSavedAgain(t *testing.T) {
+	skip.IfShort(t)
 	random := rand.New(rand.NewPCG(3, 4))
 	for range 600 {
 		format, model := pick(random, JSONL, CSV, TSV), pick(random, setting.ModelRecords, setting.ModelOrdered)
@@ -101,6 +103,7 @@ func TestRandomExportsSurviveBeingSavedAgain(t *testing.T) {
 }
 
 func TestRandomRecordsSurviveEveryDialect(t *testing.T) {
+	skip.IfShort(t)
 	random := rand.New(rand.NewPCG(7, 8))
 	for range 1000 {
 		records := randomRecords(random, func() string { return randomText(random) })

@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var errInjected = errors.New("injected failure")
@@ -124,7 +124,7 @@ func balances(transactions int) map[string]string {
 
 // Whichever request to the store fails, a backup or a restore is right, or ends with that error.
 func TestEachRequestFailsInTurn(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	var faults failures
 	sound := newBucket()
 	serveBuckets(t, map[string]store.Store{"sound": sound, "faulty": bucket{sound.objects, faults.step}})

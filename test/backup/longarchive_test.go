@@ -23,7 +23,7 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var busyShards = flag.Int("archive.busy", 2, "how many of the 64 shards in TestLongArchive have a page every five seconds; the others have one an hour")
@@ -163,7 +163,7 @@ func (a *longArchive) grow(f *fixture, near bucket) (oldest string, busy *longSe
 
 // TestLongArchive measures, in virtual time, how long commands take and how many requests they make.
 func TestLongArchive(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	near := newBucket()
 	far := &longArchive{bucket: near, series: map[string]*longSeries{}}
 	far.step = far.request

@@ -23,7 +23,7 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // folder is a backup as Apache Pegasus makes it.
@@ -88,7 +88,7 @@ func (f *folder) partition(name string, rows []byte, version ...string) {
 
 // TestPegasusFolder: a backup made by Apache Pegasus is restored to the last record.
 func TestPegasusFolder(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	f := start(t)
 	const partitions = 4
 	b := newFolder(t, f.c.BackupDir())

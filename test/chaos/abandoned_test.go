@@ -13,13 +13,13 @@ import (
 	"github.com/arionkv/arion/meta/dispatch"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/memnet"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // The leading meta server falls silent without closing its connections, while a follower passes a
 // request on to it. The follower must turn to the new leader instead of waiting for the old one.
 func TestRequestFollowsTheMetaLeader(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
 		c := w.Start(cluster.Options{Metas: 3, Replicas: 1})
 		a := admin.New(c.Connect())
@@ -41,7 +41,7 @@ func TestRequestFollowsTheMetaLeader(t *testing.T) {
 // A meta server that is cut off gets two requests, and their sender gives up. When the network has
 // healed, it must not carry them out behind the operator's back.
 func TestAbandonedRequestsAreDropped(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
 		c := w.Start(cluster.Options{Metas: 3, Replicas: 3})
 		a, err := admin.Open(t.Context(), c.Metas(), c.ClientOptions()...)

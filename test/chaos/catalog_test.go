@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // drawers keeps directories of servers that do not run.
@@ -47,8 +47,7 @@ func (d drawers) put(drawer string, names ...string) {
 // theirs, or have an older copy. They keep everything and say so, no table takes the
 // name of another, and with the right meta servers back all goes on.
 func TestForeignCatalogs(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Metas: 3})
 	d := drawers{t, p, t.TempDir()}
 	everybody := append(p.MetaNames(), p.Replicas()...)

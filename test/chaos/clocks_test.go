@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // clockPartitions suit hashIn.
@@ -50,7 +50,7 @@ func (l *lasting) check(when string) {
 
 // No clock that leaps costs a record, or a table that was dropped.
 func TestClocksLeap(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	cluster.Virtual(t, cluster.Options{}, func(t *testing.T, c *cluster.Cluster) {
 		conn := c.Connect()
 		ctx, a := context.Background(), admin.New(conn)
@@ -108,7 +108,7 @@ func TestClocksLeap(t *testing.T) {
 
 // A meta server whose clock leaps does not think that nodes have been away for a week.
 func TestMetaClockLeapsWhileANodeIsAway(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	cluster.Virtual(t, cluster.Options{Replicas: 4}, func(t *testing.T, c *cluster.Cluster) {
 		conn := c.Connect()
 		makeTable(t, conn, "clocks", clockPartitions)

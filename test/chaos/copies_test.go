@@ -25,7 +25,7 @@ import (
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/launch"
 	"github.com/arionkv/arion/test/ports"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // copyTree copies the directory of a server as an operator would, while the server runs or not. A raft log that
@@ -79,8 +79,7 @@ var olderCopies = []olderCopy{
 // has what was written since, and that one is away. The server must not speak for what
 // it has forgotten: nothing acknowledged is lost, and the replicas are equal in the end.
 func TestOlderCopies(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	for _, o := range olderCopies {
 		t.Run(o.name, func(t *testing.T) { o.run(t) })
 	}
@@ -135,8 +134,7 @@ func (o olderCopy) run(t *testing.T) {
 // All replica servers are put back from copies of one evening, the metas are not. Nothing
 // serves until an operator says so; then everything is as it was that evening.
 func TestAllServersPutBack(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Env: []string{giveUp}})
 	c := cluster.Connect(t, p.Metas())
 	v := View{System: p, Admin: admin.New(c)}
@@ -179,8 +177,7 @@ func TestAllServersPutBack(t *testing.T) {
 // A copy of a server's directory is started beside the server, and gets nothing. The
 // server goes on.
 func TestCopyBesideTheServer(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Env: []string{giveUp}})
 	c := cluster.Connect(t, p.Metas())
 	v := View{System: p, Admin: admin.New(c)}
@@ -220,8 +217,7 @@ func TestCopyBesideTheServer(t *testing.T) {
 // A server that is killed again and again while the metas are away is still itself when
 // they return.
 func TestKilledWhileTheMetasAreAway(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Env: []string{giveUp}})
 	c := cluster.Connect(t, p.Metas())
 	v := View{System: p, Admin: admin.New(c)}
@@ -273,8 +269,7 @@ func spoil(t *testing.T, dir string) {
 
 // A replica that holds something else than the others is found and replaced.
 func TestReplicaThatDiffers(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Env: []string{giveUp}})
 	c := cluster.Connect(t, p.Metas())
 	v := View{System: p, Admin: admin.New(c)}

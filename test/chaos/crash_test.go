@@ -15,13 +15,12 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // Every process is killed at once under load: nothing acknowledged is lost.
 func TestEverythingKilled(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Metas: 3})
 	c := cluster.Connect(t, p.Metas())
 	v := View{System: p, Admin: admin.New(c)}
@@ -158,8 +157,7 @@ func overwrite(t *testing.T, path string, at int64, content []byte) {
 // One server is killed and its files are damaged. The cluster has everything with
 // it or without it, and with it in the place of a healthy one if it came back.
 func TestDamagedFiles(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	for _, d := range damages {
 		t.Run(d.name, func(t *testing.T) {
 			if d.long {

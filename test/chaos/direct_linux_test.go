@@ -19,13 +19,13 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // The other runs are answered by the row cache and the memtables. Here the cache is off, and each truncation of
 // the log flushes, so gets read the table files while those come and go.
 func TestDirectGetsUnderFlushes(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	rng := seed.Rand(t)
 	c := cluster.Start(t, cluster.Options{Change: func(_ string, cfg *config.Config) {
 		cfg.Raft.SnapshotEntries = snapshotEntries

@@ -14,12 +14,11 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestPowerCutLosesNothing(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	for _, kind := range []string{"ext4", "xfs"} {
 		t.Run(kind, func(t *testing.T) {
 			onImage(t, kind, func(m *image) { require.NoError(t, lossInPowerCuts(m)) })
@@ -57,8 +56,7 @@ func lossInPowerCuts(m *image, env ...string) error {
 }
 
 func TestPowerCutKeepsTheFilesOfTools(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	onImage(t, "xfs", func(m *image) {
 		p := cluster.StartProcesses(t, cluster.ProcessOptions{})
 		table := makeTable(t, cluster.Connect(t, p.Metas()), "t", 2)
@@ -89,8 +87,7 @@ func (m *image) checksums() []string {
 
 // The operator needs nothing but doctor to find a bad sector, and nothing at all to be rid of it.
 func TestBadSectorIsReportedAndHeals(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	onImage(t, "btrfs", func(m *image) {
 		p := cluster.StartProcesses(t, cluster.ProcessOptions{Dir: m.dir, Env: []string{"ARION_META_REPLACE_AFTER=10s"}})
 		c := cluster.Connect(t, p.Metas())

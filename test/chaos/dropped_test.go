@@ -11,15 +11,14 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // While a table is dropped, the directories of all servers are replaced by older copies,
 // one after the other, and then a server goes for good. All of its records are there when
 // it is recalled.
 func TestDroppedTableIsLookedAfter(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Replicas: 4, Env: []string{giveUp}})
 	c := cluster.Connect(t, p.Metas())
 	v, ctx := View{System: p, Admin: admin.New(c)}, context.Background()

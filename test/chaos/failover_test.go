@@ -18,7 +18,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // failover measures how long writes to a partition fail when its leader's server
@@ -40,8 +40,7 @@ const failoverPartitions = 8
 // TestFailoverTimes prints distributions; it judges nothing, since it measures
 // the machine and its other users too.
 func TestFailoverTimes(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	if *runsFlag == 0 {
 		t.Skip("a measurement; run it with make bench-failover")
 	}

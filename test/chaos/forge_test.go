@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const forgedCluster = "forged"
@@ -23,8 +23,7 @@ const forgedCluster = "forged"
 // group, while clients write. Nothing acknowledged is lost, and no process ends, not
 // even of what a machine would make up.
 func TestForgedRaft(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	r := seed.Rand(t)
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Metas: 3, Env: []string{"ARION_NODE_CLUSTER=" + forgedCluster}})
 	c := cluster.Connect(t, p.Metas())

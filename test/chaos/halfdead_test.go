@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // These tests have networks that half work. Each logs the time that the cluster takes to recover.
@@ -26,8 +26,7 @@ const recoveryBound = 15 * time.Second
 // TestLeaseWithUnequalTimeouts cuts off a leader whose election timeout is ten times that of its
 // followers. Once they have overwritten a record, it must not answer with the former value.
 func TestLeaseWithUnequalTimeouts(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	s := newScene(t, cluster.StartNetworked(t, cluster.ProcessOptions{}))
 	const patient = "replica1"
 	s.Configure(patient, "ARION_RAFT_ELECTION_TICKS=50")
@@ -79,8 +78,7 @@ func TestLeaseWithUnequalTimeouts(t *testing.T) {
 // when TCP retransmits only once a minute. After the heal the other follower is killed, so that
 // every write needs the first.
 func TestReturnAfterALongCut(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	onlyLong(t)
 	s := newLossyScene(t)
 	s.awaitWrite(100)
@@ -101,8 +99,7 @@ func TestReturnAfterALongCut(t *testing.T) {
 // TestReturnAtAnotherAddress moves a server as a pod moves: it keeps its name and its disk, and its
 // peers are not told that the former address is gone.
 func TestReturnAtAnotherAddress(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	onlyLong(t)
 	for _, role := range []string{"follower", "leader"} {
 		t.Run(role, func(t *testing.T) {
@@ -133,8 +130,7 @@ const (
 
 // TestLeaderLosesLargePackets lets a leader's heartbeats through, and none of its entries.
 func TestLeaderLosesLargePackets(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	s := newLossyScene(t)
 	s.awaitWrite(largeValue)
 	s.must(s.Drop(s.leader().Server, s.Replicas(), smallPacket))

@@ -19,15 +19,14 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var incrementsFlag = flag.Int64("chaos.increments", 0, "increments to make through kills, cuts and splits; 0 = none")
 
 // Servers and client have their default settings. Each caller has a counter of its own, and so knows every sum.
 func TestIncrementsAreExact(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	if *incrementsFlag == 0 {
 		t.Skip("its deadlines need a quiet machine; run it with make chaos")
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // These tests have a replica that takes a long time to catch up.
@@ -46,8 +46,7 @@ func (s *scene) leaveBehind(follower string) (missed int64) {
 
 // TestRollingRestartWaitsForASnapshot restarts two followers by the runbook.
 func TestRollingRestartWaitsForASnapshot(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	onlyLong(t)
 	s := newSlowScene(t, 300)
 	followers := s.others(s.leader().Server)
@@ -67,8 +66,7 @@ func TestRollingRestartWaitsForASnapshot(t *testing.T) {
 // TestFewerReplicasKeepTheHealthyFollower lowers the replica count while a follower takes a snapshot.
 // Each follower has its turn, since the choice may rest on their order.
 func TestFewerReplicasKeepTheHealthyFollower(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	onlyLong(t)
 	for i := range 2 {
 		t.Run(fmt.Sprint("follower ", i+1), func(t *testing.T) {
@@ -96,8 +94,7 @@ func TestFewerReplicasKeepTheHealthyFollower(t *testing.T) {
 // TestFollowerCatchesUp has a follower take a snapshot under steady writes, which are far slower than
 // the snapshot is sent.
 func TestFollowerCatchesUp(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	onlyLong(t)
 	t.Run("short log", func(t *testing.T) {
 		s := newSlowScene(t, 100)

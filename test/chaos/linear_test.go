@@ -19,7 +19,7 @@ import (
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/mishap"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const (
@@ -34,7 +34,7 @@ const (
 
 // Servers are cut off from each other, in one process; clients reach them all.
 func TestLinearizableUnderCuts(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	rng := seed.Rand(t)
 	c := cluster.Start(t, cluster.Options{Change: func(_ string, cfg *config.Config) {
 		cfg.Raft.SnapshotEntries = snapshotEntries
@@ -49,7 +49,6 @@ func TestLinearizableUnderCuts(t *testing.T) {
 // Servers of both roles are killed, paused, restarted, cut off, filled up, wiped
 // and replaced; every server is a process, on a host of its own where root allows.
 func TestLinearizableUnderKills(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	rng := seed.Rand(t)
 	n := cluster.StartHosts(t, cluster.ProcessOptions{Metas: 3, Replicas: 4, OwnDisk: []string{"replica1"}, Env: []string{
 		fmt.Sprintf("ARION_RAFT_SNAPSHOT_ENTRIES=%d", snapshotEntries),

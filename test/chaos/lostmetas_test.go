@@ -11,14 +11,13 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // TestMetasRebuilt: all meta servers lose their disks. What docs/operating/recovery.md says brings the tables back as they were, from what
 // the replica servers know: while they run, and when they were restarted and one of them comes later.
 func TestMetasRebuilt(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	t.Run("one", func(t *testing.T) { metasRebuilt(t, 1, false) })
 	t.Run("three, servers restarted", func(t *testing.T) { metasRebuilt(t, 3, true) })
 }

@@ -9,14 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // A release runs this test on the packaged program. Go's monitor thread prints the scheduler's trace, so the thread
 // that the server has slowed must be the one that writes.
 func TestServerSlowsOnlyTheMonitorThread(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	for _, enabled := range []bool{true, false} {
 		p := cluster.StartProcesses(t, cluster.ProcessOptions{Metas: 1, Replicas: 1, Env: []string{
 			"GODEBUG=schedtrace=20", "ARION_LOG_LEVEL=debug", "ARION_LOG_FORMAT=json",

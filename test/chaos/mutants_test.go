@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // A mutant is this store with a mistake in it. The sources are replaced while the
@@ -164,10 +164,9 @@ func TestMutantsFit(t *testing.T) {
 // TestMutantsAreCaught shows that the checks can fail: each broken build must be
 // found out by the test named.
 func TestMutantsAreCaught(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	if !*mutants {
-		t.Skip("builds the store many times; run it with make mutants")
+		t.Skip("builds the store many times; needs -chaos.mutants")
 	}
 	for _, m := range brokenBuilds {
 		t.Run(m.name, func(t *testing.T) {

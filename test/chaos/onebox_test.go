@@ -14,13 +14,11 @@ import (
 	"github.com/arionkv/arion/test/launch"
 	"github.com/arionkv/arion/test/ports"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
 )
 
 // The onebox is killed under a write load, again and again. After each restart
 // every acknowledged write is there and counters are exact.
 func TestOneboxKilled(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	rng := seed.Rand(t)
 	port := ports.Reserve(t, 4)
 	args := launch.OneboxArgs(t.TempDir(), port, "--table", "chaos:8")

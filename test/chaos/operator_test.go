@@ -13,7 +13,7 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // runArion runs the program, and gives what it says.
@@ -26,8 +26,7 @@ func runArion(t *testing.T, args ...string) (string, error) {
 // docs/operating/recovery.md says brings the third back to work with all tables and data,
 // and then others beside it.
 func TestMetasRecovered(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Metas: 3})
 	c := cluster.Connect(t, p.Metas())
 	ledger := NewLedger(makeTable(t, c, "kept", partitions), 8)
@@ -123,8 +122,7 @@ func (v View) recoverAll(t *testing.T) {
 // TestTwoOfThreeLost: the partitions refuse writes with a code that says so, the
 // shell names the remedy, and the remedy of docs/operating/recovery.md works.
 func TestTwoOfThreeLost(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{})
 	c := cluster.Connect(t, p.Metas())
 	table := makeTable(t, c, "third", partitions)

@@ -11,11 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestSumsInOrder(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	require.NoError(t, Sums{1: 5, 2: 6, 9: 8}.InOrder())
 	require.ErrorContains(t, Sums{1: 6, 2: 7, 3: 5}.InOrder(), "increment 2 of a connection made the sum 7, and the later increment 3 made it 5")
 	require.Error(t, Sums{1: 5, 2: 5}.InOrder())
@@ -24,8 +23,7 @@ func TestSumsInOrder(t *testing.T) {
 // TestSplitKeepsPipelinedWritesInOrder splits the shard of one key again and again, under increments
 // that do not wait for each other.
 func TestSplitKeepsPipelinedWritesInOrder(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	s := newScene(t, cluster.StartHosts(t, cluster.ProcessOptions{}))
 	splits := 2
 	if *killsFlag >= longKills {

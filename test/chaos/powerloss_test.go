@@ -13,15 +13,14 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // A server whose log is synced at intervals loses power: the end of its log is
 // gone, on which leaders count. The others have everything, and replace its
 // replicas by themselves.
 func TestPowerLossBetweenSyncs(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Env: []string{"ARION_RAFT_SYNC_INTERVAL=10s"}})
 	c := cluster.Connect(t, p.Metas())
 	v := View{System: p, Admin: admin.New(c)}
@@ -48,8 +47,7 @@ func TestPowerLossBetweenSyncs(t *testing.T) {
 // One server is down, and another forgets a write. When these two elect a leader, the third has the only copy.
 // doctor says where that is, and the steps of docs/operating/recovery.md read it.
 func TestDoctorNamesTheCopyWithLostWrites(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	onlyLong(t)
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Env: []string{"ARION_META_REPLACE_AFTER=20s"}})
 	table := makeTable(t, cluster.Connect(t, p.Metas()), "power", 2)

@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/cmd/arion/replica"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/env/fsys"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // copyDirectory copies the directory of a server at one instant. putBack needs the server to be stopped.
@@ -45,7 +45,7 @@ func copyDirectory(t *testing.T, c *Cluster, name string) (putBack func()) {
 // A server is copied after its last SYNC, acknowledges a write and stops. The copy returns while the only other
 // server with that write is away, and must not form a majority with the third.
 func TestCopyFromJustBeforeAStopIsRecognised(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	const copied, knows, lags = "replica1", "replica2", "replica3"
 	for name, stop := range map[string]func(*Cluster){
 		"the meta servers run on": func(c *Cluster) { c.Stop(copied) },

@@ -16,7 +16,7 @@ import (
 
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/env/fsys"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // seeds runs a simulation once, or with as many seeds as ARION_SEEDS says.
@@ -94,7 +94,7 @@ func TestPowerFailuresLoseNothingAcknowledged(t *testing.T) {
 }
 
 func TestPowerFailsDuringTheFirstStart(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	Simulate(t, 1, func(t *testing.T, w *World) {
 		c := w.Start(Options{Replicas: 1, Log: quiet()})
 		for step := 1; ; step++ {

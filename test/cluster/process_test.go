@@ -10,11 +10,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestEndedServerHoldsNeitherPortNorDirectory(t *testing.T) {
-	tier.NoRace(t, "drives other processes")
+	skip.IfShort(t)
 	const name = "replica1"
 	p := StartProcesses(t, ProcessOptions{Replicas: 1})
 	requireReleased := func() {
@@ -45,7 +45,7 @@ func TestEndedServerHoldsNeitherPortNorDirectory(t *testing.T) {
 }
 
 func TestMetaServersStopLast(t *testing.T) {
-	tier.NoRace(t, "drives other processes")
+	skip.IfShort(t)
 	p := StartProcesses(t, ProcessOptions{Replicas: 1})
 	p.must("stop")
 	lastLogged := func(name string) time.Time {

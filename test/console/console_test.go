@@ -32,6 +32,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/memdisk"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // patience bounds the wait for something to show on a page. It allows for a request that runs into its timeout.
@@ -87,7 +88,7 @@ func stageOf(t *testing.T, o cluster.Options, authority string, options ...clien
 	_, err := exec.LookPath("chromium")
 	axe, noAxe := os.ReadFile("../../.build/axe.min.js")
 	if err != nil || noAxe != nil {
-		t.Skip("needs Chromium and axe, which make test-console installs")
+		skip.Missing(t, "Chromium and axe")
 	}
 	s := serve(t, o, authority, options...)
 	s.browser, s.axe = newWindow(t), string(axe)

@@ -24,6 +24,7 @@ import (
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const (
@@ -267,7 +268,7 @@ func (s *stage) asRoot(line string) string {
 func (s *stage) checkSamples() {
 	cluster.DependOnCheckout()
 	if _, err := os.Stat(sampleClients); err != nil {
-		s.Skip("needs the clients that make test-console installs")
+		skip.Missing(s.T, "the Python clients of Aerospike and Oxia")
 	}
 	s.open("")
 	evaluate[bool](s, `window.names = null; import('./models.js').then(m => names = Object.keys(m.models)), true`)

@@ -18,8 +18,8 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/thrift/dialect"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/skip"
 	"github.com/arionkv/arion/test/thrifttest"
-	"github.com/arionkv/arion/test/tier"
 )
 
 // records maps the sort keys of one hash key to their values.
@@ -93,7 +93,7 @@ var agreementCases = []agreementCase{
 type runCases func(t *testing.T, c *cluster.Cluster, prefix string) (failed []bool)
 
 func TestInterfacesAgree(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Replicas: 1})
 	conn := c.Connect()

@@ -11,14 +11,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var citation = regexp.MustCompile(`\b(docs/[\w./-]+\.md)(?:#([\w-]+))?`)
 
 // Messages, comments, charts and scripts cite pages by their path, and no redirect catches a page that has moved.
 func TestCitedPagesExist(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	sources := []string{".go", ".sh", ".yaml", ".yml", ".service", ".toml", ".thrift"}
 	skipped := []string{"testdata", "node_modules", "bin", "data"}
 	cited := 0

@@ -16,12 +16,11 @@ import (
 	"github.com/arionkv/arion/test/launch"
 	"github.com/arionkv/arion/test/ports"
 	"github.com/arionkv/arion/test/released"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestGoExamplesOfTheLastRelease(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	runGoExamples(t, released.Page)
 }
 
@@ -44,8 +43,7 @@ func startOnebox(t *testing.T) string {
 }
 
 func TestPythonExamplesOfTheLastRelease(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	for _, page := range []string{"clients/python/README.md", "docs/guides/python.md", "docs/reference/python.md"} {
 		t.Run(page, func(t *testing.T) {
 			server, programs := startOnebox(t), 0
@@ -68,8 +66,7 @@ func TestPythonExamplesOfTheLastRelease(t *testing.T) {
 
 // The recorded script in test/released runs each command by itself, and so lacks those that need the tour's variables.
 func TestShellTourOfTheLastRelease(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	script := launch.BashArion
 	for _, block := range shellBlock.FindAllStringSubmatch(released.Page(t, "docs/start/shell-tour.md"), -1) {
 		script += block[1]

@@ -10,13 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // TestMovingInNeedsTheWholeProgram checks the parts of moving-to-arion.md that the shell's own tests cannot: those
 // that need Redis's protocol on the servers, or the readers that the program registers.
 func TestMovingInNeedsTheWholeProgram(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	c := cluster.Start(t, cluster.Options{Replicas: 3})
 	dir := t.TempDir()
 	arion := func(input, line string) (string, error) {

@@ -12,14 +12,14 @@ import (
 
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/launch"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
 
 // TestCommandsOfPagesSucceed runs the blocks of each page as one script, which stops at the first failure.
 func TestCommandsOfPagesSucceed(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	bin := t.TempDir()
 	require.NoError(t, os.Symlink(cluster.Binary(t), filepath.Join(bin, "arion")))
 	c := cluster.Start(t, cluster.Options{Replicas: 4})

@@ -4,11 +4,11 @@ import (
 	"testing"
 
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestOtherSetups(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	t.Setenv("ARION_BIN", cluster.Binary(t))
 	cluster.RunIn(t, cluster.Named, "TestExamplesPrintWhatIsShown", "TestCommandsOfPagesSucceed")
 	cluster.RunIn(t, cluster.IPv6, "TestExamplesPrintWhatIsShown")

@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var goBlock = regexp.MustCompile("(?s)```go\n(.*?)```")
@@ -97,7 +97,7 @@ func strict(t *testing.T, snippet string) string {
 }
 
 func TestGoExamplesRun(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	runGoExamples(t, func(t *testing.T, page string) string { return read(t, root+page) })
 }
 

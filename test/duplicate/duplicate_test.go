@@ -22,7 +22,7 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/ops/metrics"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // patience is generous: no test decides by time.
@@ -260,7 +260,7 @@ func (s *side) sent() error {
 // TestAwayForLong: who was away for longer than changes are kept has the same records afterwards, also
 // where they were deleted meanwhile.
 func TestAwayForLong(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
 		a, b := startIn(t, w, "a", 1, 1), startIn(t, w, "b", 1, 1)
 		require.NoError(t, a.admin.SetEnvs(t.Context(), table, map[string]string{"changes.max_bytes": "1048576"}))

@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // A history is a random sequence of an operator's commands on two clusters, with a writer between them. Any command may
@@ -44,8 +44,7 @@ const (
 )
 
 func TestHistories(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // each simulation collects its garbage when it ends
 	counts := map[string]int{}
 	for seed := *firstHistory; seed < *firstHistory+*historyCount; seed++ {

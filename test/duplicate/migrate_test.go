@@ -21,7 +21,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/fakekv"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // guide has the commands of a page that were not run yet.
@@ -68,7 +68,7 @@ func duplicatePut(t *testing.T, meta, hashKey, value string) {
 
 // TestMigrationGuide follows docs/guides/migrate-from-pegasus.md, there and back.
 func TestMigrationGuide(t *testing.T) {
-	tier.NoRace(t, "drives other processes")
+	skip.IfShort(t)
 	t.Parallel()
 	fake, c := fakekv.Start(t, fakekv.Options{}), cluster.Start(t, cluster.Options{})
 	fake.CreateTable("users", 16)

@@ -8,12 +8,10 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // These tests send late copies among three tables, where a record or its delete can take more than one route.
-
-const variants = "repeats the paths of the unmarked tests with other links"
 
 // A link is a duplication, given as the indexes of its sender and its receiver.
 type link [2]int
@@ -78,8 +76,7 @@ func relayAndDelete(t *testing.T, links []link, beforeOutage func(a, b, c *site)
 }
 
 func TestLateCopyStopsAtARecordThatMayHaveTakenAnotherRoute(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, variants)
+	skip.IfShort(t)
 	t.Run("mesh", func(t *testing.T) {
 		relayAndDelete(t, mesh, func(a, b, _ *site) { b.pauseTo(a) }) // or its copy might delete the records in time
 	})
@@ -97,8 +94,7 @@ func TestLateCopyStopsAtARecordThatMayHaveTakenAnotherRoute(t *testing.T) {
 }
 
 func TestLateCopyStopsAtARecordThatItsOriginInARingMayHaveDeleted(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, variants)
+	skip.IfShort(t)
 	withLinks(t, ring, func(_ *testing.T, a, b, c *site) {
 		keys := spreadKeys("relayed")
 		a.pause()
@@ -114,8 +110,7 @@ func TestLateCopyStopsAtARecordThatItsOriginInARingMayHaveDeleted(t *testing.T) 
 
 // The copy continues once the record that has stopped it is gone. By then, later records can be as old.
 func TestCopyThatHasWaitedForDaysStopsAtLaterRecordsToo(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, variants)
+	skip.IfShort(t)
 	withLinks(t, []link{{0, 1}, {0, 2}, {1, 2}}, func(_ *testing.T, a, b, c *site) {
 		a.pauseTo(c)
 		a.put(table, "first")
@@ -148,8 +143,7 @@ func TestLateCopyKeepsTheDeletesOfAnotherSender(t *testing.T) {
 }
 
 func TestClusterThatHadDeliveredEverythingReturnsToAMesh(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, variants)
+	skip.IfShort(t)
 	withLinks(t, mesh, func(t *testing.T, a, b, c *site) {
 		deleted := spreadKeys("deleted")
 		a.putAll(deleted)
@@ -177,8 +171,7 @@ func TestLateCopyInARingRestoresNoDeletedRecord(t *testing.T) {
 }
 
 func TestLateCopyDeliversOldWritesThatHaveOnlyOneRoute(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, variants)
+	skip.IfShort(t)
 	for name, links := range map[string][]link{
 		"chain":       {{0, 1}, {1, 2}},
 		"ring":        ring,
@@ -200,8 +193,7 @@ func TestLateCopyDeliversOldWritesThatHaveOnlyOneRoute(t *testing.T) {
 }
 
 func TestReceiverThatWasAwayGetsRelayedWritesThatHaveOnlyOneRoute(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, variants)
+	skip.IfShort(t)
 	for name, links := range map[string][]link{
 		"chain":    {{2, 0}, {0, 1}},
 		"fed pair": {{2, 0}, {0, 1}, {1, 0}},
@@ -224,8 +216,7 @@ func TestReceiverThatWasAwayGetsRelayedWritesThatHaveOnlyOneRoute(t *testing.T) 
 
 // The records that the dropped table wrote keep it as their origin, but it is no route any more.
 func TestTableThatWasCopiedAfreshIsNoThirdTable(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, variants)
+	skip.IfShort(t)
 	withLinks(t, []link{{0, 1}}, func(_ *testing.T, a, b, c *site) {
 		a.put(table, "early")
 		a.run("dup switch %s", table)

@@ -19,14 +19,13 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // The test runs the daily routines of three years, and compares what the clusters hold after the first year and after
 // the third. docs/design/0075-what-accumulates.md lists what may grow.
 func TestThreeYears(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	const year = 365
 	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
 		active, standby := startMeasuredSite(t, w, "active"), startMeasuredSite(t, w, "standby")

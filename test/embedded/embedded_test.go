@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func table(t *testing.T, c *cluster.Cluster, name string) *client.Table {
@@ -119,7 +119,7 @@ func TestCopy(t *testing.T) {
 // TestManyWipes: a shard remembers them until the records are deleted, so that more than it has
 // room for go through. A copy goes on.
 func TestManyWipes(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	cluster.Virtual(t, cluster.Options{}, func(t *testing.T, c *cluster.Cluster) {
 		users := table(t, c, "users")
 		r, err := embedded.Open(t.Context(), c.Metas(), "users", t.TempDir(), embedded.Options{Client: c.ClientOptions()})

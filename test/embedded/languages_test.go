@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/client/embedded/ikvclient"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // library gives a directory with the program and the C library, as a wheel has them.
@@ -56,7 +56,7 @@ func TestInstall(t *testing.T) {
 // TestLanguages runs the quick start of docs/reference/ikv.md and the tests of the packages, with
 // Python, C and Go readers over one copy.
 func TestLanguages(t *testing.T) {
-	tier.NoRace(t, "drives other processes")
+	skip.IfShort(t)
 	c := cluster.Start(t, cluster.Options{})
 	users := documents(t, c)
 	lib, mount := library(t), t.TempDir()

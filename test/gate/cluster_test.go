@@ -25,7 +25,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // world is a cluster with a client of it.
@@ -107,10 +107,7 @@ func getter(t *client.Table) func(context.Context, int) error {
 
 // Three rates at once, over 8 partitions on 3 nodes, for ten seconds.
 func TestThrottleRates(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
-	if testing.Short() {
-		t.Skip("takes ten seconds")
-	}
+	skip.IfShort(t)
 	w := start(t)
 	aPut := frame.AppendMessage(nil, &rrdb.UpdateRequest{
 		Key: &base.Blob{Data: key.Append(nil, keyOf(1), []byte("s"))}, Value: &base.Blob{Data: []byte("value")},
@@ -383,7 +380,7 @@ func TestConsole(t *testing.T) {
 // Rules delete and change the same records on every replica, while clients write
 // and a leader goes away.
 func TestCompactionRules(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	w := start(t)
 	table, _ := w.create("t", 2, nil)
 	const n = 3000

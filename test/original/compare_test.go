@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/bins"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const filteredOut = 27
@@ -85,7 +85,7 @@ func TestSample(t *testing.T) {
 
 // A query may use an index of an earlier release level only if its expression has the same values at the latest.
 func TestIndexesKnowWhichExpressionsWereCorrected(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	corrected := 0
 	for n := range uint64(20_000) {
 		c := Generate(1, n)

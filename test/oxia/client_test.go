@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/client"
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func connect(t *testing.T, c *cluster.Cluster) *client.Ordered {
@@ -138,6 +139,7 @@ func TestNewerFields(t *testing.T) {
 
 // TestNaturalOrder: the client works on a table in the order of bytes without being told.
 func TestNaturalOrder(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	o, ctx := connect(t, startInOrder(t, 1, 4, "natural")), bounded(t)
 	for _, k := range []string{"b", "ab/x", "a/x/y", "a/z", "/"} {

@@ -14,11 +14,13 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/transfer/live"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // TestCopyOfNamespace: a copy has the records, versions and indexes of a namespace, and
 // follows what becomes of it.
 func TestCopyOfNamespace(t *testing.T) {
+	skip.IfShort(t)
 	c := start(t, 1, 4)
 	k := cluster.Connect(t, c.Metas())
 	_, err := admin.New(k).CreateTable(t.Context(), "copy", admin.CreateOptions{Partitions: 4, Replicas: 1, Envs: map[string]string{setting.ModelName: "ordered"}})

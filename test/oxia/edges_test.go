@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // atFollower is a client of a server that does not lead the only shard.
@@ -56,6 +57,7 @@ func next(sequence string) *wire.PutRequest {
 }
 
 func TestAtFollower(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	k := startAtFollower(t)
 	t.Run("large values", k.testLargeValues)

@@ -16,7 +16,7 @@ import (
 
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // placeOf asks one server where the only shard is.
@@ -78,7 +78,7 @@ func TestLeaderDies(t *testing.T) {
 // TestClientsThatNeverRetry: whoever asks a server that does not lead the shard hears
 // nothing of the leader's death, and no write is lost or done twice.
 func TestClientsThatNeverRetry(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	c := start(t, 3, 1)
 	place := placeOf(t, c, c.Replicas()[0])
 	var leader, follower string

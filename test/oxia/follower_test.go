@@ -14,13 +14,13 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	wire "github.com/arionkv/arion/idl/oxia"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // TestClientsDependOnTheLeaderAlone: all are sent to it, and when it has become a follower it sends
 // them on.
 func TestClientsDependOnTheLeaderAlone(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	c := start(t, 3, 1)
 	place := placeOf(t, c, c.Replicas()[0])
 	c.Eventually("all replicas are listed", func() error {

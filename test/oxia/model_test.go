@@ -15,14 +15,14 @@ import (
 
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // TestAgainstModel sends random requests to a namespace that the client sees as one shard, and
 // compares every answer with that of a map. The model follows the protocol's description and
 // shares no code with the server.
 func TestAgainstModel(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	for _, tc := range []struct {
 		agent   string
 		shards  int

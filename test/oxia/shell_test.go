@@ -15,13 +15,14 @@ import (
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/repl"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var varying = regexp.MustCompile(`,"(elapsed_ms|node)":[^,}]+`)
 
 // TestShell runs the transcripts of ordered tables. Rewrite them with -rewrite.
 func TestShell(t *testing.T) {
+	skip.IfShort(t)
 	t.Parallel()
 	s := &command.Session{Metas: start(t, 1, 4).Metas(), Table: "default", Timeout: patience}
 	defer s.Close()
@@ -41,8 +42,7 @@ func TestShell(t *testing.T) {
 }
 
 func TestExample(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "drives other processes")
+	skip.IfShort(t)
 	t.Parallel()
 	cluster.DependOnCheckout()
 	out, err := exec.CommandContext(t.Context(), "go", "run", "-trimpath", "../../client/examples/ordered", "-meta", start(t, 1, 4).Metas()[0]).CombinedOutput()

@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/record"
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // uncached walks over the stored rows, with no help from a cache or from gaps.
@@ -30,6 +31,7 @@ func (s uncached) NewIter(o engine.IterOptions) (engine.Iter, error) {
 
 // Only RocksDB keeps deleted entries, which end the reading of a bundle, and seeks across the sections of a count.
 func TestCachedReadsEqualUncachedOnRocks(t *testing.T) {
+	skip.IfShort(t)
 	c := rocks.DefaultConfig()
 	c.BlockCacheBytes, c.MemtablesBytes, c.MemtableBytes = 16<<20, 8<<20, 1<<20
 	base, err := rocks.NewOpener(c)

@@ -27,7 +27,7 @@ import (
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/record"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // Each read of these tests runs twice at one moment: in place and compiled, and then plainly over RocksDB's iterator.
@@ -336,7 +336,7 @@ func (r replaying) Next(_, maxBytes int, p *engine.Page) error {
 }
 
 func TestReadsInPlaceEqualPlainReads(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	s := newShop(t, seed.Rand(t), 1)
 	for round := range 250 {
 		s.awaitView()

@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/record"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // getMany gives the answers in the order of the keys, copied.
@@ -39,8 +39,7 @@ func describe(s kv.Status, r *kv.Record) string {
 
 // TestGetManyIsManyGets: whatever the keys, the answers are those of single gets.
 func TestGetManyIsManyGets(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	n := newNode(t, mem.Opener{}, 1000)
 	p := n.part(1, 0)
@@ -113,7 +112,7 @@ func TestGetManySparesTheOthersOfADamagedRecord(t *testing.T) {
 }
 
 func TestGetManyDoesNotAllocate(t *testing.T) {
-	tier.NeverRace(t, "the race detector makes pools drop items at random")
+	skip.IfShort(t)
 	n := newNode(t, mem.Opener{}, 1000)
 	p := n.part(1, 0)
 	source := broken{value: record.Append(nil, record.Header{}, []byte("value"))}

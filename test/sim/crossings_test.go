@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // The table of crossings has a row for each kind of state that a shard stores beside its records, and a column for each
@@ -111,7 +111,7 @@ var withoutCrossings = map[string]string{
 }
 
 func TestCrossings(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	for column, way := range ways {
 		t.Run(way.name, func(t *testing.T) {
 			var journal strings.Builder
@@ -147,7 +147,7 @@ var storedNames = []*regexp.Regexp{
 }
 
 func TestEveryStoredStateHasItsCrossings(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	var declared []string
 	files, err := filepath.Glob("../../replica/*/*.go")
 	require.NoError(t, err)

@@ -17,7 +17,7 @@ import (
 
 	"github.com/arionkv/arion/test/memdisk"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var fileFaultsFlag = flag.String("sim.file-faults", "",
@@ -100,8 +100,7 @@ func (i *injector) attach(s *site, server string) {
 // without a restart, and from an I/O error with at most one. No acknowledged write may be lost, even if the power
 // fails afterwards.
 func TestEachFileOperationFails(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "repeats one scenario in many variants")
+	skip.IfShort(t)
 	const sample = 12
 	ops := runFileWorkload(t, fileFault{}).ops
 	for _, file := range workloadFiles {

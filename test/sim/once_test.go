@@ -21,7 +21,7 @@ import (
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/memnet"
 	"github.com/arionkv/arion/test/mishap"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var aHashKey, aSortKey = []byte(keysIn("key", upperHalf, 1)[0]), []byte(cellName(0))
@@ -159,7 +159,7 @@ func TestRetriesUndoNoLaterWrite(t *testing.T) {
 }
 
 func TestRetriesFindTheOutcomeOrSayUnknown(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	onStage(t, cluster.Options{}, func(t *testing.T, s *stage) {
 		for i, c := range []struct {
 			name      string
@@ -189,7 +189,7 @@ func TestRetriesFindTheOutcomeOrSayUnknown(t *testing.T) {
 }
 
 func TestRetriesOutlastAStandby(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	onStage(t, cluster.Options{Metas: 1, Replicas: 3}, func(t *testing.T, s *stage) {
 		// refused returns the result of a write whose reply is lost, and whose retries meet a standby.
 		refused := func(write func(context.Context, *client.Table) error) <-chan error {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var (
@@ -28,7 +28,7 @@ var twinsFlag = flag.Uint64("sim.twins", 3, "how many seeds TestTwins runs")
 
 // TestTwins compares lazy and eager runs for the seeds after TestShort's.
 func TestTwins(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	for i := range *twinsFlag {
 		seed := shortSeed + 1 + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -40,7 +40,7 @@ func TestTwins(t *testing.T) {
 
 // TestRegressions replays the schedules that have failed before.
 func TestRegressions(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	files, err := filepath.Glob(filepath.Join(regressions, "*.txt"))
 	require.NoError(t, err)
 	for _, file := range files {

@@ -13,12 +13,12 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // A new cluster of real processes grows from three nodes to five under load, and nobody tells it to balance.
 func TestGrowFromThreeNodesToFive(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	t.Parallel() // it mostly waits for the balancer's pause
 	const shards, writers = 8, 4
 	servers := cluster.StartProcesses(t, cluster.ProcessOptions{Spare: 2})

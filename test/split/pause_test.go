@@ -10,13 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // In virtual time, disks and processors cost nothing. What is left of the pause of a split is round
 // trips and timers, and no step may wait for a tick, a heartbeat or the next regular report.
 func TestSplitWaitsForNoTimer(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	cluster.Virtual(t, cluster.Options{}, func(t *testing.T, c *cluster.Cluster) {
 		f := setUp(t, c, 1)
 		keys := names("k", 8)

@@ -27,7 +27,7 @@ import (
 	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/test/chaos"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // patience bounds waits for conditions; no test decides by time.
@@ -233,7 +233,7 @@ func TestSplit(t *testing.T) {
 // the meta leader with it; in the third one is paused until its partitions have
 // other leaders, and wakes up with what it believed.
 func TestLinearizableDuringSplit(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{Metas: 3})
 	f := setUp(t, p, 2)
 	other := cluster.Connect(t, p.Metas(), client.WithKeepalive(time.Minute, time.Minute))
@@ -438,7 +438,7 @@ func (f *fixture) reads(all []string) {
 // TestSpaceComesBack: after the split each half gives the other's space back
 // without being asked.
 func TestSpaceComesBack(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	c := cluster.Start(t, cluster.Options{Replicas: 1})
 	f := setUpCopies(t, c, 2, 1)
 	value := make([]byte, 10_000)

@@ -21,7 +21,7 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // addressCases run in this order, on four nodes and a table t of one shard. In a line, LEADER, FOLLOWER and SPARE stand
@@ -111,7 +111,7 @@ func TestEveryCommandWithAnAddressHasACase(t *testing.T) {
 }
 
 func TestAddressesInOtherSetups(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	for _, setup := range []cluster.Setup{cluster.Named, cluster.IPv6, cluster.Container} {
 		cluster.RunIn(t, setup, "TestCommandsTakeEachFormOfAnAddress")
 	}

@@ -7,11 +7,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestBatchedChangesCountExactlyThroughFailoversAndThrottles(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	const records = 1200
 	run(t, func(t *testing.T, s scene) {
 		ctx := t.Context()

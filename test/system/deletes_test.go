@@ -29,7 +29,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // store is a cluster with something of every kind that can be deleted.
@@ -102,7 +102,7 @@ func (s *store) contents() string {
 type attempt func(ctx context.Context) error
 
 func TestNoArgumentMeansAll(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	s := fillStore(t)
 	before := s.contents()
 	refused, harmless := s.goCalls()

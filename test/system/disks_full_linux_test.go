@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // These tests follow "A disk is full" in docs/operating/alerts.md.
@@ -200,7 +200,7 @@ func TestAFeedThatIsShortenedDuringAStopGivesItsSpaceBack(t *testing.T) {
 }
 
 func TestADeleteWithOldValuesFreesAFullDisk(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	r := newSmallRig(t, 1)
 	for n := range 60 {
 		r.set("large", n, noise(500<<10))
@@ -213,7 +213,7 @@ func TestADeleteWithOldValuesFreesAFullDisk(t *testing.T) {
 }
 
 func TestABuildWaitsForTheDiskOfAFollower(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	r := newSmallRig(t, 3)
 	r.shell("node", "drain", r.Addr(server), "--leaders", "--wait", "--yes")
 	r.writeDocuments()
@@ -230,7 +230,7 @@ func TestABuildWaitsForTheDiskOfAFollower(t *testing.T) {
 }
 
 func TestAPassLeavesTheReserveOfAFollowerAlone(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	r := newSmallRig(t, 3)
 	r.shell("node", "drain", r.Addr(server), "--leaders", "--wait", "--yes")
 	r.run("envs set changes.keep 86400")
@@ -258,7 +258,7 @@ func TestAPassLeavesTheReserveOfAFollowerAlone(t *testing.T) {
 }
 
 func TestARestoreWaitsForSpace(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	r := newSmallRig(t, 1)
 	r.write(40, 500<<10)
 	r.shell("backup", "create", "file:saved", "t", "--wait", "--yes")
@@ -272,7 +272,7 @@ func TestARestoreWaitsForSpace(t *testing.T) {
 }
 
 func TestASnapshotLeavesTheReserveAlone(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	r := newSmallRig(t, 3, func(cfg *config.Config) { cfg.Raft.SnapshotEntries = 100 })
 	r.await("a=4")
 	r.Stop(server)

@@ -12,12 +12,12 @@ import (
 
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // Another program takes every block that becomes free, both on the meta server and on the replica server.
 func TestWayOutOfCompletelyFullDisks(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	t.Parallel()
 	dirs := map[string]string{"meta1": volume(t, "meta"), server: volume(t, "replica")}
 	change := func(name string, cfg *config.Config) {

@@ -26,7 +26,7 @@ import (
 	"github.com/arionkv/arion/ops/metrics"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/memdisk"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // server is the one that has several disks.
@@ -169,7 +169,7 @@ func replicasIn(dir string) (names []string) {
 func shardIn(dir string) string { return "t." + strings.Split(replicasIn(dir)[0], ".")[1] }
 
 func TestUnmountedDiskCostsOnlyItsReplicasAndOnlyUntilItReturns(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
 		r, dirs, _ := simulated(t, w, 1)
 		r.Stop(server)
@@ -226,7 +226,7 @@ func TestReplicasOfAFailedDiskAreRebuiltOnAnother(t *testing.T) {
 }
 
 func TestMoveSurvivesAPowerFailureAtEachStep(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
 		r, dirs, _ := simulated(t, w, 1)
 		name := replicasIn(dirs[0])[0]
@@ -277,7 +277,7 @@ func TestDisksAreAddedAndRemovedAndSplitsStayOnTheirs(t *testing.T) {
 }
 
 func TestFreeSpaceIsEvenedOut(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
 		r, dirs, disks := simulated(t, w, 1)
 		r.write(160, 50<<10)

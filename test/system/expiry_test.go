@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // awaitFinding waits until doctor reports a finding with this code.
@@ -32,7 +32,7 @@ func awaitFinding(t *testing.T, c *cluster.Cluster, a *admin.Admin, code string)
 }
 
 func TestDoctorWatchesTheCertificateOfAPausedDuplication(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	c := cluster.Start(t, cluster.Options{})
 	dir := t.TempDir()
 	require.NoError(t, cert.Init(dir))

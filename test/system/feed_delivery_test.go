@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/fakekv"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // consumeUntil runs a worker until a record gets a value, and returns its changes. It does not commit the last.
@@ -163,10 +163,7 @@ func TestWipeIsNotRepeatedOnceALaterChangeHasCome(t *testing.T) {
 }
 
 func TestWriteThatExceedsAFrameIsConsumed(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
-	if testing.Short() {
-		t.Skip("it moves hundreds of megabytes")
-	}
+	skip.IfShort(t)
 	cluster.Virtual(t, cluster.Options{Metas: 1, Replicas: 2, Log: io.Discard}, func(t *testing.T, c *cluster.Cluster) {
 		const fields = 1000
 		shell(t, c, createForRedis+",storage.shards=1")
@@ -185,10 +182,7 @@ func TestWriteThatExceedsAFrameIsConsumed(t *testing.T) {
 }
 
 func TestWriteThatExceedsAFrameIsDuplicatedAndArchived(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
-	if testing.Short() {
-		t.Skip("it moves hundreds of megabytes")
-	}
+	skip.IfShort(t)
 	cluster.Virtual(t, oneServer, func(t *testing.T, c *cluster.Cluster) {
 		const fields = 1000 // of 60 KB of keys and 10 KB of values
 		const shape = " -r 1 -e storage.shards=1,changes.keep=3600,replica.max_value_size=16MB"

@@ -19,7 +19,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // redisConn is a client of Redis's protocol.
@@ -147,7 +147,7 @@ func TestPipelinedWritesKeepTheirOldValues(t *testing.T) {
 }
 
 func TestRedisCommandsStayWithOneTable(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	cluster.Virtual(t, cluster.ThreeZones(20*time.Millisecond), func(t *testing.T, c *cluster.Cluster) {
 		r := dialRedis(t, c, c.Replicas()[0])
 		for database, name := range []string{"a", "b"} {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // startWithTable starts a cluster whose only replica server holds the table t.
@@ -32,7 +32,7 @@ func putThrough(t *testing.T, addr string) int {
 }
 
 func TestServerWithoutReplicasForwardsOnlyWithinItsCluster(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	prod, staging := startWithTable(t, "prod"), startWithTable(t, "staging")
 	empty := prod.AddReplica()
 	prod.Restart(empty)
@@ -50,7 +50,7 @@ func TestServerWithoutReplicasForwardsOnlyWithinItsCluster(t *testing.T) {
 }
 
 func TestRejectedServerForwardsNothing(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	staging := startWithTable(t, "staging")
 	stranger := staging.AddReplica()
 	staging.Config(stranger).Node.Cluster = "prod"

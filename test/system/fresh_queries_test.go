@@ -19,12 +19,12 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/rocks"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // Queries share a shard's snapshot, which must not hide an acknowledged write.
 func TestIndexQueriesSeeEveryAcknowledgedWrite(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	const records = 3000
 	c := cluster.Start(t, cluster.Options{Replicas: 1, Log: quiet()}) // RocksDB behind the row cache
 	s, ctx := scene{Cluster: c, t: t, admin: admin.New(c.Connect())}, t.Context()

@@ -12,12 +12,12 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	hooks "github.com/arionkv/arion/cmd/arion/server"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // All three hooks of a role start together. Two of them must wait for the server whose hook is first.
 func TestSimultaneousStopHooksTakeTurns(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	c := cluster.Start(t, cluster.Options{Metas: 3})
 	_, err := admin.New(c.Connect()).CreateTable(t.Context(), "t", admin.CreateOptions{Partitions: 2})
 	require.NoError(t, err)

@@ -23,7 +23,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const outcomeTrip = 4 * time.Millisecond
@@ -198,7 +198,7 @@ func interrupt(
 }
 
 func TestErrorsOfInterruptedWritesAreTrue(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	const mostTrips = 12
 	for _, write := range clientWrites() {
 		t.Run(write.name, func(t *testing.T) {

@@ -9,11 +9,11 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestRemedyForAPausedPurgeWorksWhenPasted(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	c := cluster.Start(t, cluster.Options{Replicas: 4})
 	a := admin.New(c.Connect())
 	shell := func(line string) string {

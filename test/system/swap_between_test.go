@@ -19,7 +19,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/memnet"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // The tables "users" and "other" have the same keys: half of them under the hash key "h", and half with hash keys of
@@ -231,7 +231,7 @@ func (tr *trial) slowly(call func() (string, error)) (string, error) {
 }
 
 func TestEventsBetweenTheRequestsOfAnOperation(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	events := map[string]func(*trial){"rewrite": (*trial).rewrite, "swap": (*trial).swap, "split": (*trial).split}
 	for _, op := range operations {
 		t.Run(op.name, func(t *testing.T) {

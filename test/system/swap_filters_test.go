@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/memnet"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // counted is more records than a change by filter reads in one page.
@@ -99,7 +99,7 @@ func TestFilteredScanThroughSplitAndFailover(t *testing.T) {
 
 // A long scan requests segments of its shard ahead.
 func TestLongScanThroughSplitAndFailover(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	run(t, func(t *testing.T, s scene) {
 		s.shell("table create users --partitions 4 --shards 1")
 		users, value := s.Connect().Table("users"), make([]byte, 16<<10)

@@ -11,13 +11,13 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // A change by filter sends a Txn for each record with an empty hash key. Unlike other Txns, it lies in the slot of its
 // sort key, and so must the change that it leaves in the feed.
 func TestTxnsOnTheEmptyHashKeyAreRestoredAndDuplicated(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	const records, deleted = 24, 8
 	run(t, func(t *testing.T, s scene) {
 		ctx := t.Context()

@@ -22,7 +22,7 @@ import (
 	"github.com/arionkv/arion/meta"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/memnet"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const (
@@ -132,7 +132,7 @@ func (s zoned) fromMetaLeader() []string {
 }
 
 func TestEveryZoneIsServedWhileALinkIsCut(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	for name, middle := range map[string]int{"the meta leader reaches both": 0, "the meta leader is at one end": 1} {
 		t.Run(name, func(t *testing.T) {
 			runZoned(t, cluster.ThreeZones(trip), func(t *testing.T, s zoned) {
@@ -158,7 +158,7 @@ func TestEveryZoneIsServedWhileALinkIsCut(t *testing.T) {
 }
 
 func TestNoRecoveryIsAdvisedForShardsBeyondACutLink(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	o := cluster.ThreeZones(trip)
 	o.Metas = 1
 	runZoned(t, o, func(t *testing.T, s zoned) {
@@ -192,14 +192,14 @@ func TestSlowServerHandsItsLeadersOverOnce(t *testing.T) {
 }
 
 func TestDistantZonesAreHealthy(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	runZoned(t, cluster.ThreeZones(140*time.Millisecond), func(t *testing.T, s zoned) {
 		require.NotRegexp(t, "slow|zone", s.doctor())
 	})
 }
 
 func TestLeadersFollowThePreferredZone(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	runZoned(t, cluster.ThreeZones(trip), func(t *testing.T, s zoned) {
 		s.must("cluster level steady")
 		s.must("table create near --envs placement.leader_zones=c,storage.shards=4")
@@ -219,7 +219,7 @@ func TestLeadersFollowThePreferredZone(t *testing.T) {
 }
 
 func TestSpreadIsRepairedAndMissedMeanwhile(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	runZoned(t, cluster.ThreeZones(trip), func(t *testing.T, s zoned) {
 		const warning = "its loss would leave shards without a majority"
 		s.must("cluster level steady")
@@ -234,7 +234,7 @@ func TestSpreadIsRepairedAndMissedMeanwhile(t *testing.T) {
 }
 
 func TestLostZoneIsNoCutLink(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	runZoned(t, cluster.ThreeZones(trip), func(t *testing.T, s zoned) {
 		s.must("cluster level steady")
 		s.Net().CutZones("a", "c")
@@ -251,7 +251,7 @@ func TestLostZoneIsNoCutLink(t *testing.T) {
 
 // These are the steps of docs/operating/zones.md.
 func TestRunbookForTwoLostZones(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	runZoned(t, cluster.ThreeZones(trip), func(t *testing.T, s zoned) {
 		const survivor = "meta3"
 		time.Sleep(time.Second) // c has all writes

@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // secretValue is too large for a shard to keep with a commit, so transactions take their second way too.
@@ -46,7 +46,7 @@ func limitsOnCalls() map[string]limitOnCalls {
 }
 
 func TestLimitsFollowTheEffectOfEveryCall(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	for name, limit := range limitsOnCalls() {
 		t.Run(name, func(t *testing.T) {
 			cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {

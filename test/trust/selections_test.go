@@ -26,7 +26,7 @@ import (
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/memnet"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var (
@@ -277,7 +277,7 @@ func (r reader) create(all []record) {
 }
 
 func TestSelectionsAgreeInAllInterfaces(t *testing.T) {
-	tier.NoRace(t, "a long scenario whose paths shorter tests cover")
+	skip.IfShort(t)
 	random := seed.Rand(t)
 	var all []record
 	for _, hashKey := range selectedHashKeys {

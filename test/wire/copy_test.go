@@ -13,10 +13,12 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/shell/transfer/live"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // TestCopyAerospike copies a namespace of two nodes, which Arion plays, with an interruption.
 func TestCopyAerospike(t *testing.T) {
+	skip.IfShort(t)
 	c := cluster.Start(t, cluster.Options{Replicas: 2})
 	_, from := createBins(t, c, "old")
 	table, to := createBins(t, c, "new")

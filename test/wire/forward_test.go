@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func digest(i int) []byte { d := sha1.Sum([]byte(fmt.Sprint(i))); return d[:] }
@@ -40,6 +41,7 @@ func dialAll(t *testing.T, c *cluster.Cluster) (conns []*Aerospike) {
 // TestForwarded: every server answers for all records, whoever leads their shards, before and
 // after a leader has died.
 func TestForwarded(t *testing.T) {
+	skip.IfShort(t)
 	c, _ := startBins(t, 3, 4)
 	conns := dialAll(t, c)
 	const records = 60
@@ -94,6 +96,7 @@ func checkBatch(t *testing.T, conn *Aerospike, records int) {
 
 // TestServerWithoutTable: one that has nothing of a namespace lists it, and passes commands on.
 func TestServerWithoutTable(t *testing.T) {
+	skip.IfShort(t)
 	c, _ := startBins(t, 1, 1)
 	require.Len(t, c.Replicas(), 3, "two servers have no replica")
 	for i, name := range c.Replicas() {

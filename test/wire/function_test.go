@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const counterModule = `
@@ -65,7 +65,7 @@ type functionTest struct {
 }
 
 func TestFunctions(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	c, _ := startBins(t, 3, 4)
 	f := functionTest{Cluster: c, t: t, conns: dialAll(t, c)}
 	await(c, f.conns[0], "udf-put:filename=counter.lua;content="+base64.StdEncoding.EncodeToString([]byte(counterModule)), "ok")

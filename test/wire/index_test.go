@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // between is a field that asks for records whose number n is in a range.
@@ -29,7 +29,7 @@ func between(from, to uint64) []byte {
 // TestQueries: an index gives the same records at every server, while it is made, after the shard has
 // been split, and after a restart.
 func TestQueries(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	c, a := startBins(t, 3, 1)
 	conns := dialAll(t, c)
 	const records = 900 // more than one step of the building takes
@@ -84,6 +84,7 @@ func TestQueries(t *testing.T) {
 
 // TestIndexesMadeAtOnce through different servers are all there.
 func TestIndexesMadeAtOnce(t *testing.T) {
+	skip.IfShort(t)
 	c := cluster.Start(t, cluster.Options{})
 	a := admin.New(cluster.Connect(t, c.Metas()))
 	_, err := a.CreateTable(context.Background(), "test", admin.CreateOptions{Replicas: 3, Partitions: 16, Envs: map[string]string{setting.ModelName: "bins"}})

@@ -10,10 +10,12 @@ import (
 
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // TestBackground: a write to all records of a set, which each server does for its own.
 func TestBackground(t *testing.T) {
+	skip.IfShort(t)
 	c, _ := startBins(t, 3, 4)
 	conns := dialAll(t, c)
 	const records = 200

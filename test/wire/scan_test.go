@@ -11,12 +11,12 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // The shard splits after the first page of a slow scan, which must still return each record once.
 func TestScanAcrossASplit(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	c, a := startBins(t, 3, 1)
 	b, err := a.Client().Table("test").Bins(t.Context())
 	require.NoError(t, err)

@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func createBins(t *testing.T, c *cluster.Cluster, name string) (*client.Table, *client.Bins) {
@@ -55,7 +55,7 @@ func requireCount(t *testing.T, in counters, name string, want int64) {
 }
 
 func TestTransactionsOverRecords(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	c := cluster.Start(t, cluster.Options{Replicas: 2})
 	_, b := createBins(t, c, "test")
 	ctx := t.Context()

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // scriptedS3 opens a bucket whose requests are all answered by handle.
@@ -90,6 +91,7 @@ func TestListingIsCompleteOrFails(t *testing.T) {
 
 // The hash of what has arrived would be wrong, and the backup be called damaged.
 func TestInterruptedDownloadIsNotTheEndOfTheObject(t *testing.T) {
+	skip.IfShort(t)
 	s := scriptedS3(t, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", "100")
 		w.Header().Set("Last-Modified", "Thu, 17 Dec 2026 03:00:00 GMT")

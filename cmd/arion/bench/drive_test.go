@@ -10,12 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/fakekv"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // TestWorkloads makes each workload's calls for real, and checks what it reads.
 func TestWorkloads(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	cluster := fakekv.Start(t, fakekv.Options{})
 	cluster.CreateTable("temp", 4)
 	o := Defaults()

@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func withRecords(t *testing.T) *Node {
@@ -26,8 +26,7 @@ func withRecords(t *testing.T) *Node {
 
 // A walk over the records does not read filters, for one.
 func TestVerifyReadsEveryBlockOfATable(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	const footerBytes = 53 // partly padding
 	n := withRecords(t)
 	path := durable.Glob(n.Dir, "shards/*/db-*/*.sst")[0]
@@ -42,6 +41,7 @@ func TestVerifyReadsEveryBlockOfATable(t *testing.T) {
 }
 
 func TestVerifyReadsEveryKindOfFile(t *testing.T) {
+	skip.IfShort(t)
 	const replica = "shards/2.7.1-4000000000001007/"
 	for name, want := range map[string]string{
 		"node.json":                  "node.json",

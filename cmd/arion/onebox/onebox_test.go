@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/ports"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // startLimit is generous: the race detector and a busy machine slow elections
@@ -74,6 +75,7 @@ func (r *running) table(t *testing.T, name string) *client.Table {
 }
 
 func TestDataSurvivesARestart(t *testing.T) {
+	skip.IfShort(t)
 	ctx := context.Background()
 	o := onFreePorts(t, &Options{
 		Dir: t.TempDir(), Metas: 1, Replicas: 3,

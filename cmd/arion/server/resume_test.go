@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/listing"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // drainedNode is the catalog's state of one node.
@@ -57,6 +58,7 @@ func (n *drainedNode) swap(state string) string {
 }
 
 func TestStartEndsOnlyTheDrainOfTheStopHook(t *testing.T) {
+	skip.IfShort(t)
 	for name, c := range map[string]struct {
 		beforeHook, duringHook, beforeStart, want string
 		failingResumes                            int

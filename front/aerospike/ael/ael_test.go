@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // mistakes holds filters in which ‸ marks the position of the error, with a part of its message.
@@ -135,7 +135,7 @@ func TestErrorsNameLineAndColumn(t *testing.T) {
 }
 
 func TestLimitsAndMemory(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	repeat := strings.Repeat
 	variables := func(n int) string {
 		var text strings.Builder
@@ -207,6 +207,7 @@ func TestRefusedReservationEndsTheCompilation(t *testing.T) {
 }
 
 func TestPatternsShareOneBudget(t *testing.T) {
+	skip.IfShort(t)
 	different := func(terms int) string {
 		text := "false"
 		for i := range terms {

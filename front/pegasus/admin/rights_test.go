@@ -20,7 +20,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/rights"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const (
@@ -132,8 +132,7 @@ func (r trial) expect(what string, n need, call func() error) {
 }
 
 func TestEverySettingAndCallAsEveryRole(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	for role, held := range acl.BuiltIn {
 		for tables, has := range map[string]need{"*": {held, held}, "shop*": {table: held}} {
 			t.Run(role+" "+tables, func(t *testing.T) {

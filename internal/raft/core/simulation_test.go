@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/raft/proto"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var (
@@ -264,10 +264,7 @@ func (s *simulation) requireLevel(leader *node) {
 
 // TestSeeds runs a minute of random faults and requests for each seed. See world for what is checked.
 func TestSeeds(t *testing.T) {
-	tier.Deep(t)
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	skip.IfShort(t)
 	total := map[string]int{}
 	for seed := *firstSeed; seed < *firstSeed+uint64(*seeds); seed++ {
 		trace := func(string, ...any) {}

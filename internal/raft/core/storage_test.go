@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/raft/proto"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // countingDisk returns all entries that it is asked for, and counts them.
@@ -21,6 +22,7 @@ func (d *countingDisk) Entries(low, high, _ uint64) ([]proto.Entry, error) {
 }
 
 func TestAFollowerCatchesUpInShortStepsAndFewRoundTrips(t *testing.T) {
+	skip.IfShort(t)
 	const missed = 30 * maxEntriesPerDiskRead
 	s := settledGroup(t)
 	leader, follower := s.nodes[0], s.nodes[2]

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/raft/proto"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // smallLog makes a log of a few segments that was closed properly.
@@ -47,11 +47,7 @@ func openAny(d *memDisk, m model) error {
 // Of a log that was closed, a changed byte is harmless or noticed, and so is
 // a file that is cut. Bytes of all kinds are tried.
 func TestChangedBytes(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "a long test with one caller")
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	skip.IfShort(t)
 	d, m := smallLog(t)
 	require.NoError(t, openAny(d.clone(), m))
 	refused := 0
@@ -219,7 +215,6 @@ func TestLargeUpdate(t *testing.T) {
 // Where large writes come, the disk is not given zeros as well; what it holds is
 // found again after a crash all the same.
 func TestBulkyLogIsNotFilled(t *testing.T) {
-	tier.NeverRace(t, "a long test with one caller")
 	for name, size := range map[string]int{"small": 16 << 10, "large": 2 * bulkyWrite} {
 		t.Run(name, func(t *testing.T) {
 			d := newMemDisk()
@@ -262,6 +257,7 @@ func TestBulkyLogIsNotFilled(t *testing.T) {
 // Idle replicas do not keep the whole log: their entries are moved, and disk use
 // stays within twice the live bytes and a few segments.
 func TestIdleReplicasAreMoved(t *testing.T) {
+	skip.IfShort(t)
 	d := newMemDisk()
 	s := testStore(t, d, false)
 	var idle []proto.Update

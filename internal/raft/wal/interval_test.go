@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/raft/proto"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // never is an interval after which the tests sync by themselves.
@@ -27,6 +28,7 @@ func openInterval(t *testing.T, d *memDisk) *Store {
 // again: what was synced is there, of the rest the begin, and nothing that a
 // former crash took comes back. A crash of the process alone takes nothing.
 func TestIntervalCrash(t *testing.T) {
+	skip.IfShort(t)
 	for seed := range int64(40) {
 		rnd := rand.New(rand.NewSource(seed))
 		a := &actor{rnd: rnd}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/internal/raft/proto"
 	"github.com/arionkv/arion/internal/raft/wal"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // updates are those of one step: an entry and a commit index per replica.
@@ -69,6 +70,7 @@ func BenchmarkSave(b *testing.B) {
 
 // Saving allocates nothing but, now and then, a page of the index.
 func TestSaveDoesNotAllocate(t *testing.T) {
+	skip.IfShort(t)
 	syncs := 0
 	s := open(t, &syncs)
 	u := updates(8, 100)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const startMS = (key.EpochUnix + 1000) * 1000
@@ -125,7 +125,7 @@ func transfers(r *rand.Rand) (marks []marked, balances map[marked]int) {
 }
 
 func TestSumIsRightAtEveryMoment(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	for seed := range uint64(10) {
 		marks, balances := transfers(rand.New(rand.NewPCG(seed, 0)))
 		for until := range uint64(400) {

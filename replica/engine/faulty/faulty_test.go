@@ -12,11 +12,13 @@ import (
 	"github.com/arionkv/arion/replica/engine/enginetest"
 	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/engine/mem"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var errTest = errors.New("injected")
 
 func TestHarmlessWithoutFaults(t *testing.T) {
+	skip.IfShort(t)
 	enginetest.Run(t, faulty.Opener{Base: mem.Opener{}, Plan: &faulty.Plan{}})
 }
 

@@ -19,7 +19,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/engine/rocks"
 	"github.com/arionkv/arion/replica/record"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -132,10 +132,14 @@ func (o opener) Open(dir string, options engine.Options) (engine.Engine, error) 
 	return Over(e), nil
 }
 
-func TestConformance(t *testing.T) { enginetest.Run(t, opener{mem.Opener{}}) }
+func TestConformance(t *testing.T) {
+	skip.IfShort(t)
+	enginetest.Run(t, opener{mem.Opener{}})
+}
 
 // No read comes before the one that is measured, as on a follower that has just been elected.
 func TestWritesAloneRevealTheGaps(t *testing.T) {
+	skip.IfShort(t)
 	const n = 20_000
 	for name, history := range map[string]func(f *fixture){
 		"queue": func(f *fixture) {
@@ -188,6 +192,7 @@ func TestWritesAloneRevealTheGaps(t *testing.T) {
 
 // The dead entries were there before the index, as after a restart.
 func TestOneReadRevealsAGap(t *testing.T) {
+	skip.IfShort(t)
 	const n = 10_000
 	for _, reverse := range []bool{false, true} {
 		f := newFixture(t)
@@ -218,8 +223,7 @@ func TestIngestedRecordsAreNotSkipped(t *testing.T) {
 }
 
 func TestRandomWritesChangeNoResult(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	const n = 2000
 	f, rnd := newFixture(t), rand.New(rand.NewPCG(1, 2))
 	for range 1500 {

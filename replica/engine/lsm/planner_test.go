@@ -9,7 +9,7 @@ import (
 
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const gigabyte = 1 << 10 // entries
@@ -31,10 +31,7 @@ func (m *model) compact() uint64 {
 func ratio(a, b uint64) float64 { return float64(a) / float64(b) }
 
 func TestLoadIsMergedFewTimesInLittleRoom(t *testing.T) {
-	tier.Deep(t)
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	skip.IfShort(t)
 	m := newModel(t)
 	for size := 1; size <= 10; size++ {
 		m.write(gigabyte, func(i int) entry { return put((size-1)*gigabyte + i) })
@@ -98,6 +95,7 @@ func TestPlannerTellsWhenALaterClockMakesAMergeDue(t *testing.T) {
 }
 
 func TestFewChangesRewriteLittleHoweverMuchIsRead(t *testing.T) {
+	skip.IfShort(t)
 	m := loaded(t, 4*gigabyte)
 	m.compact()
 	before := m.merged
@@ -111,10 +109,7 @@ func TestFewChangesRewriteLittleHoweverMuchIsRead(t *testing.T) {
 }
 
 func TestOverwritesTakeBoundedRoom(t *testing.T) {
-	tier.Deep(t)
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	skip.IfShort(t)
 	const size = 4 * gigabyte
 	m := loaded(t, size)
 	m.flushed, m.merged, m.peak = 0, 0, 0
@@ -129,7 +124,7 @@ func TestOverwritesTakeBoundedRoom(t *testing.T) {
 }
 
 func TestGarbageGoesWithoutFurtherWrites(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	const size = 3 * gigabyte
 	t.Run("expired", func(t *testing.T) {
 		m := newModel(t)
@@ -165,6 +160,7 @@ func TestGarbageGoesWithoutFurtherWrites(t *testing.T) {
 }
 
 func TestReadsPayForFewerRuns(t *testing.T) {
+	skip.IfShort(t)
 	for scenario, merges := range map[setting.Scenario]bool{setting.ScenarioNormal: true, setting.ScenarioPreferWrite: false} {
 		m := loaded(t, 3*gigabyte+500)
 		m.view.Scenario = scenario
@@ -225,7 +221,7 @@ func TestTablesOfAnEarlierReleaseAreMergedInPieces(t *testing.T) {
 
 // Jobs last, fail and run beside each other, while flushes, reads and orders come in.
 func TestJobsBesideEachOther(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	m := newModel(t)
 	var running []*Job
 	for range 2500 {

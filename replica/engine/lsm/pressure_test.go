@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // running is a job of the model that takes time.
@@ -82,10 +82,7 @@ func (m *model) overwrite(records, seconds int, offered float64) (rates []float6
 
 // Without regard to the backlog, the rate swings between 2 and 60, and the database takes three times its size.
 func TestOverloadIsSlowedEvenly(t *testing.T) {
-	tier.Deep(t)
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	skip.IfShort(t)
 	const size = 6 * gigabyte
 	m := loaded(t, size)
 	m.planner.speed = speed{} // the jobs of the load took no time

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // writeBesideJobs is write with jobs that take time: each reads three bytes while one is written. Writes pause while
@@ -40,10 +40,7 @@ func (m *model) writeBesideJobs(n int, pick func(int) entry) (sizes []uint64) {
 }
 
 func TestJobsStaySmallWhenALoadIsOverwrittenWithoutRest(t *testing.T) {
-	tier.Deep(t)
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	skip.IfShort(t)
 	for _, size := range []int{1600, 3 * gigabyte} {
 		m := newModel(t)
 		m.writeBesideJobs(size, put)

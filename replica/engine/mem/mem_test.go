@@ -11,13 +11,13 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/enginetest"
 	"github.com/arionkv/arion/replica/engine/mem"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestConformance(t *testing.T) { enginetest.Run(t, mem.Opener{}) }
 
 func TestMetamorphic(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	enginetest.Metamorphic(t, mem.Opener{}, enginetest.Disturb{Flush: 5, Compact: 2, Reopen: 1, Checkpoint: 1}, 2000)
 }
 

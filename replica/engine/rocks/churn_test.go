@@ -19,7 +19,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/lsm"
 	"github.com/arionkv/arion/replica/record"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var churnSteps = goflag.Int("rocks.churn", 600, "steps of TestNoOldValueShowsThroughMerges")
@@ -40,7 +40,7 @@ const churnKeys = 5000
 // new one, or drop a delete too early. Tables are tiny here, so that all levels fill, and merges are
 // slowed, so that they overlap each other, flushes, ingestions, orders and restarts.
 func TestNoOldValueShowsThroughMerges(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	cfg := tiny()
 	cfg.TableBytes, cfg.CompactionBytesPerSec = 8<<10, 4<<20
 	cfg.DirectAfter = 1

@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/lsm"
 	"github.com/arionkv/arion/replica/record"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // A scaled database has tables of 256 KB instead of 64 MB, and flushes of half a table.
@@ -83,8 +83,7 @@ func compacted(o *Opener) (bytes uint64) {
 }
 
 func TestLoadIsCompactedFewTimesAndThenRests(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	const records = 165 * perFlush // five tables stay in level 0
 	s := openScaled(t)
 	load(t, s, records, 0)
@@ -128,7 +127,7 @@ func TestLevel0IsMergedWhenWritingHasStopped(t *testing.T) {
 }
 
 func TestGarbageIsFoundByTheSummaries(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	const records = 30 * perFlush
 	for name, tc := range map[string]struct {
 		expire uint32

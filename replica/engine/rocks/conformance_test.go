@@ -7,7 +7,7 @@ import (
 
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/enginetest"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // tiny makes a few hundred keys reach several levels and many files.
@@ -45,7 +45,7 @@ func TestConformance(t *testing.T) {
 }
 
 func TestMetamorphic(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	for _, c := range []struct {
 		name string
 		cfg  Config

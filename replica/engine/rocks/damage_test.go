@@ -12,7 +12,7 @@ import (
 
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // TestDamageNeverCrashes opens and reads databases with random damage in random
@@ -41,8 +41,7 @@ func TestDamageNeverCrashes(t *testing.T) {
 
 // What everything else in a table hangs on is at its end: each byte of it is damaged.
 func TestDamagedTails(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	o := newOpener(t, tiny())
 	base := t.TempDir()
 	whole := filepath.Join(base, "whole")
@@ -119,9 +118,7 @@ func readAll(o *Opener, dir string, reverse bool) error {
 
 // TestFullDiskHeals fills a small file system, and gives it room again.
 func TestFullDiskHeals(t *testing.T) {
-	if testing.Short() {
-		t.Skip("RocksDB looks for free space every five seconds")
-	}
+	skip.IfShort(t)
 	dir := smallDisk(t, "12m")
 	s := open(t, newOpener(t, DefaultConfig()), filepath.Join(dir, "db"))
 	incompressible(t, s, 6<<20)

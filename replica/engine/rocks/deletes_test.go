@@ -8,10 +8,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // Until they are compacted, each range read steps over all of them.
 func TestManyDeletesAreCompactedWithoutFurtherWrites(t *testing.T) {
+	skip.IfShort(t)
 	t.Run("records on disk", func(t *testing.T) { testManyDeletes(t, true) })
 	t.Run("records in the memtable", func(t *testing.T) { testManyDeletes(t, false) })
 }

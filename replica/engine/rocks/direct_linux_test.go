@@ -22,7 +22,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/sst"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // openDirect creates a database that merges only by order, and makes its first view only when the test does.
@@ -88,6 +88,7 @@ func flushForView(t *testing.T, s *store, written []byte) {
 }
 
 func TestDirectGetsDecideEveryFlushedKey(t *testing.T) {
+	skip.IfShort(t)
 	const keys = 9000
 	for name, keyOf := range map[string]func(int) []byte{
 		"many hash keys":      spreadKey,
@@ -318,7 +319,7 @@ func numberIn(rows []string, k []byte) (n uint64) {
 
 // Each batch gives a pair of keys its number, while flushes and merges follow each other. Walks read beside the gets.
 func TestGetsFromMemoryNeverGoBackInTime(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	const pairs, batches = 40, 1500
 	c := tiny()
 	c.DirectAfter, c.DirectCheckEvery = 1, 2

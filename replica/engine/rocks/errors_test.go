@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // The other codes are provoked where they belong: damaged tables, full disks,
@@ -28,6 +29,7 @@ func TestOpenTwiceIsRefused(t *testing.T) {
 // TestBackgroundErrorSurfaces makes the directory vanish: the flush fails, and
 // so does what follows, until a new Open.
 func TestBackgroundErrorSurfaces(t *testing.T) {
+	skip.IfShort(t)
 	o := newOpener(t, DefaultConfig())
 	dir := filepath.Join(t.TempDir(), "db")
 	e, err := o.Open(dir, engine.Options{})

@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/rocks/faultfs"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // A faultRun is a database whose file operations may fail. It tracks which numbered batches must survive a restart.
@@ -203,7 +203,7 @@ func TestRestartAfterAFailedManifestUpdate(t *testing.T) {
 }
 
 func TestResumeAfterAnExceededQuota(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	for _, pattern := range []string{"write db/*.sst", "sync db/MANIFEST-*"} {
 		t.Run(pattern, func(t *testing.T) {
 			t.Parallel()

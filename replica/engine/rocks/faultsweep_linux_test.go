@@ -11,7 +11,7 @@ import (
 
 	"github.com/arionkv/arion/replica/engine/rocks/faultfs"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var allFaults = goflag.Bool("all-faults", false, "make TestEachFileOperationFails run all cases instead of a sample")
@@ -56,7 +56,7 @@ func (c faultCase) run(t *testing.T) {
 // Each write, sync, rename, link and mkdir of RocksDB fails once. After a restart, the database must have all flushed
 // writes. After a lack of space or quota, it must also resume without a restart.
 func TestEachFileOperationFails(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	const sample = 12
 	r := newFaultRun(t)
 	counter := faultfs.Inject(t, r.root, faultfs.Fault{Pattern: "*"})

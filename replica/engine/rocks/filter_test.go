@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestFilterTwins(t *testing.T) {
@@ -84,6 +85,7 @@ func TestExpiredSpaceComesBackByCompact(t *testing.T) {
 // TestExpiredSpaceComesBackAlone: an idle database gives expired space back
 // without an operator.
 func TestExpiredSpaceComesBackAlone(t *testing.T) {
+	skip.IfShort(t)
 	s := open(t, newOpener(t, DefaultConfig()), t.TempDir())
 	fill(t, s, 20_000, 100)
 	require.NoError(t, s.Flush())

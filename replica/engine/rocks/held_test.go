@@ -9,11 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestPinnedTablesSlowWritersUntilTheyAreReleased(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	const records = 9000
 	for name, pin := range map[string]func(*testing.T, *store) (release func()){
 		"two checkpoints": func(t *testing.T, s *store) func() {

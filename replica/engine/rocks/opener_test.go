@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func TestConfigValidate(t *testing.T) {
@@ -42,7 +42,7 @@ func TestOpenerCloseNamesDatabases(t *testing.T) {
 }
 
 func TestMemtablesStayInBudget(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	cfg := DefaultConfig()
 	cfg.MemtablesBytes = 4 << 20
 	o := newOpener(t, cfg)
@@ -136,8 +136,7 @@ func residentBytes(t *testing.T) int {
 
 // TestNoLeak repeats everything that allocates in C and watches the process.
 func TestNoLeak(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "the resident size would include the detector's memory")
+	skip.IfShort(t)
 	o := newOpener(t, tiny())
 	dir := t.TempDir()
 	round := func() {
@@ -177,6 +176,7 @@ func TestNoLeak(t *testing.T) {
 }
 
 func TestIdleDatabaseIsSmall(t *testing.T) {
+	skip.IfShort(t)
 	o := newOpener(t, DefaultConfig())
 	base := t.TempDir()
 	before := residentBytes(t)

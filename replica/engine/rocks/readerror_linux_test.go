@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const tableRecords = 20_000
@@ -74,6 +75,7 @@ func largeDirectory(t *testing.T) string {
 
 // A directory stands in for a bad sector: it opens, and every read fails.
 func TestFailedReadsAreReportedAndMayPass(t *testing.T) {
+	skip.IfShort(t)
 	for name, read := range map[string]func(s *store, table string) error{
 		"get": func(s *store, _ string) error {
 			_, _, err := s.Get(fillKey(50), nil)
@@ -126,6 +128,7 @@ func TestOnlyFailedReadsNameAFile(t *testing.T) {
 }
 
 func TestTableThatShrinksWhileOpenIsCorruption(t *testing.T) {
+	skip.IfShort(t)
 	for _, o := range []engine.IterOptions{{}, {Direct: true}, {Bulk: true}, {Reverse: true}} {
 		s, table, reports := oneTable(t)
 		info, err := os.Stat(table)

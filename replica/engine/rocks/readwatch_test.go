@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // layered is a closed database with several tables in its last level, and above them tables with
@@ -155,8 +155,7 @@ func (l *layered) readDamaged(t *testing.T, name string, content []byte, what st
 // TestDamageIsRightOrLoud flips a bit in each part of each file that a database is read from: every data
 // block, the filter, index, range deletions and properties, the footer, and the records of the manifest.
 func TestDamageIsRightOrLoud(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	l := newLayered(t)
 	for _, path := range slices.Concat(tablesIn(l.dir), durable.Glob(l.dir, manifestPrefix+"*"), durable.Glob(l.dir, "CURRENT")) {
 		sound, err := os.ReadFile(path)

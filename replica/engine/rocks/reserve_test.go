@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // crowded is a database of about 12 MB on a file system of its own, in tables of 1 MB: some in the last
@@ -70,7 +70,7 @@ func (c *crowded) requireWhole(t *testing.T) {
 }
 
 func TestGradualCompactionNeedsRoomForOneTable(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	c := newCrowded(t, func(row int) bool { return row%3 == 0 })
 	c.leave(t, 1800<<10)
 	require.ErrorIs(t, c.Compact(t.Context(), engine.CompactOptions{}), engine.ErrNoSpace)
@@ -81,6 +81,7 @@ func TestGradualCompactionNeedsRoomForOneTable(t *testing.T) {
 }
 
 func TestCompactionWithoutRoomLeavesTheDatabaseAtWork(t *testing.T) {
+	skip.IfShort(t)
 	c := newCrowded(t, func(row int) bool { return row%3 == 0 })
 	c.leave(t, 0)
 	require.ErrorIs(t, c.Compact(t.Context(), engine.CompactOptions{Gradual: true}), engine.ErrNoSpace)
@@ -101,6 +102,7 @@ func TestCompactionWithoutRoomLeavesTheDatabaseAtWork(t *testing.T) {
 }
 
 func TestFailedCompactionCountsNothingAsDropped(t *testing.T) {
+	skip.IfShort(t)
 	s := open(t, newOpener(t, DefaultConfig()), t.TempDir())
 	fill(t, s, 20_000, 0)
 	require.NoError(t, s.Flush())

@@ -18,7 +18,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/sst"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // nextRows appends at least some further rows of an iterator, as far as it has them, in pages of any size.
@@ -210,8 +210,7 @@ func (h *history) run(steps int) {
 }
 
 func TestDirectWalksAgreeWithRocksDB(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	h := newHistory(t, seed.Rand(t), 7, nil)
 	h.run(1000)
 	require.NoError(t, h.s.Tune(setting.Tuning{})) // from now on, merges run beside the walks
@@ -238,8 +237,7 @@ func withTables(edit func([]sst.Member) []sst.Member) func(*snapshot) {
 }
 
 func TestPlantedFaultsOfDirectWalksAreFound(t *testing.T) {
-	tier.Deep(t)
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	for name, fault := range map[string]func(*snapshot){
 		"no memtables":       func(sn *snapshot) { sn.moment.memtables = 0 },
 		"no range deletions": func(sn *snapshot) { sn.moment.ranges = 0 },

@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/enginetest"
 	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/engine/mem"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // memory is mem as a Base.
@@ -59,7 +59,7 @@ func warm(t testing.TB, o *Opener, e engine.Engine, key string) {
 func TestConformance(t *testing.T) { enginetest.Run(t, newOpener(t, mem.Opener{}, 1<<20)) }
 
 func TestMetamorphic(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	o := newOpener(t, mem.Opener{}, SmallestBytes)
 	enginetest.Metamorphic(t, o, enginetest.Disturb{Flush: 5, Compact: 2, Reopen: 1, Checkpoint: 1}, 2000)
 	require.Greater(t, o.Stats().Hits, uint64(20), "the run must go through the cache")

@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/record"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const startMS = (record.EpochUnix + 1000) * 1000
@@ -204,8 +204,7 @@ func (h *history) read() {
 }
 
 func TestCachedRangesEqualUncached(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	o := newOpener(t, mem.Opener{}, SmallestBytes)
 	o.cache.sectionRows = 4
 	h := &history{Rand: seed.Rand(t), t: t, e: open(t, o), nowMS: startMS}

@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/arionkv/arion/test/tier"
 )
 
 func newShard(chunks int) *shard {
@@ -58,7 +56,6 @@ func checkShard(t *testing.T, s *shard) {
 
 // Random work on a shard that is far too small: what is found is what was put last.
 func TestShardAgreesWithAMap(t *testing.T) {
-	tier.NeverRace(t, "a long test with one caller")
 	s := newShard(shardChunks)
 	rng := rand.New(rand.NewPCG(1, 2))
 	want := map[string]string{}

@@ -22,6 +22,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // aerospikeEnds plays both ends of a copy: scans read its records, batches are noted as written.
@@ -149,6 +150,7 @@ func TestFailedWriteLeavesItsPartitionOpen(t *testing.T) {
 }
 
 func TestPartitionThatMovesIsReadAgain(t *testing.T) {
+	skip.IfShort(t)
 	e := &aerospikeEnds{sets: []string{"a", "b"}, moving: true}
 	require.NoError(t, startAerospikeCopy(t, e).Records(t.Context()))
 	require.Equal(t, []int{0, 1}, e.written)

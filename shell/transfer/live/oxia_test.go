@@ -19,7 +19,7 @@ import (
 	"github.com/arionkv/arion/client"
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/test/fakekv"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // oxiaSource is the server of one shard. Its keys have no slashes, so that both orders agree.
@@ -229,7 +229,7 @@ func TestInterruptedOxiaCopyIsNotComplete(t *testing.T) {
 }
 
 func TestSilenceEndsAnOxiaCopyOnlyIfTheSourceAnswers(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	for positions, complete := range map[int64]bool{2: false, 3: true} {
 		source, o := startOxiaCopy(t, "a")
 		source.onFollow = func(stream context.Context) { <-stream.Done() }

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/shell/transfer"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 func init() { transfer.Register(transfer.Libraries{Parquet: Open}) }
@@ -212,7 +212,7 @@ func TestRepeatedPrefixesAreCounted(t *testing.T) {
 }
 
 func TestEveryChangedByteGivesRowsOrAnError(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	bothWays(func() { changeEveryByte(t) })
 }
 
