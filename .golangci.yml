@@ -1,7 +1,5 @@
 # golangci-lint v2. scripts/lint.sh runs it on code added after the first release.
 version: "2"
-run:
-  timeout: 3h # make test-deep gives it only the time that the tests leave idle
 linters:
   default: none
   enable:

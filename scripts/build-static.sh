@@ -7,8 +7,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 static_arch=${1:-}
-source scripts/static-env.sh
+source scripts/release/static-env.sh
 
 GOWORK=off go build -trimpath -tags "$static_tags" \
-  -ldflags "-w $static_ldflags $(scripts/link-flags.sh) -X github.com/arionkv/arion/internal/version.linked=$(scripts/commit.sh)" \
+  -ldflags "-w $static_ldflags $(scripts/setup/link-flags.sh)" \
   -o "bin/static$(arch_suffix "$static_arch")/arion" ./cmd/arion

@@ -21,7 +21,7 @@ set -euo pipefail
 umask 077 # records and settings are nobody else's business
 
 # Processes are started with setsid, and watched through /proc.
-[[ $(uname -s) == Linux ]] || exec "$(dirname "$0")/require-linux.sh" scripts/cluster.sh
+[[ $(uname -s) == Linux ]] || exec "$(dirname "$0")/setup/require-linux.sh" scripts/cluster.sh
 
 arion=${ARION:-$(cd "$(dirname "$0")/.." && pwd)/bin/arion}
 ready_timeout=60 # seconds until every server must be ready

@@ -6,6 +6,6 @@ set -euo pipefail
 out=$(realpath "${1:-$(dirname "$0")/../bin/packages}")
 cd "$(dirname "$0")/.."
 
-version=$(scripts/version.sh)
+version=$(scripts/release/version.sh)
 GOWORK=off go run -C deploy/image -trimpath . --name "arion:$version" --out "$out/arion_${version}_multiarch.image.tar" --combine \
   "$PWD/bin/packages/arion_${version}_amd64.image.tar" "$PWD/bin/packages-arm64/arion_${version}_arm64.image.tar"

@@ -1,13 +1,13 @@
 #!/bin/sh
-# Regenerates the Go packages of idl/ from idl/thrift. The result is committed;
-# this script reproduces it byte for byte with the compiler version below.
+# Regenerates the Go packages of idl/ from idl/thrift and idl/oxia. The result is committed;
+# this script reproduces it byte for byte with the compiler versions below.
 set -eu
 
-want="Thrift version 0.17.0"
+want="Thrift version 0.17.0, libprotoc 3.21.12"
 root=$(cd "$(dirname "$0")/.." && pwd)
 module=github.com/arionkv/arion
 
-have=$(thrift --version)
+have="$(thrift --version), $(protoc --version)"
 if [ "$have" != "$want" ]; then
 	echo "gen: need $want, have $have" >&2
 	exit 1
@@ -67,3 +67,10 @@ done
 gofmt -w "$out/store"
 mkdir -p "$root/idl/thrift/store"
 cp "$out/store/store.go" "$root/idl/thrift/store"
+
+# Oxia's protocol.
+GOBIN=$out/bin go install google.golang.org/protobuf/cmd/protoc-gen-go@v1.36.12
+GOBIN=$out/bin go install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.5.1
+cd "$root/idl/oxia"
+PATH=$out/bin:$PATH protoc --go_out=. --go_opt=paths=source_relative \
+	--go-grpc_out=. --go-grpc_opt=paths=source_relative oxia.proto

@@ -29,7 +29,7 @@ rm -rf "$out" bin/manual
 mkdir -p "$out"
 # What the program is made of. With -trimpath, the tools share compiled packages with it and with other checkouts.
 go run -trimpath "$cyclonedx" bin -version "v$VERSION" -json -output "$out/arion.cdx.json" "$program"
-scripts/notices.sh "$program" "$out" "$out/arion.cdx.json"
+scripts/release/notices.sh "$program" "$out" "$out/arion.cdx.json"
 notices=THIRD-PARTY-NOTICES.txt
 "${emulator[@]}" "$program" manual bin/manual
 gzip -9nf bin/manual/*.1

@@ -1,71 +1,26 @@
 #!/usr/bin/env bash
-# Runs Go tests for the Makefile. The flags and packages are passed to go test.
+# Runs go test in a known environment, with the invariant checks enabled. Go repeats only the tests whose code or inputs
+# have changed.
 #
-#   test.sh first|deep|drivers|quick [FLAG]...    make test, test-race, test-drivers and test-quick
-#   test.sh skipped [FLAG]...                     make test-skipped
-#   test.sh compile-first|compile-deep            only fill the build cache for first or deep
-#   test.sh spared [FLAG]...                      make test-spared, without cached results
-#   test.sh short [FLAG]... PACKAGE...            make check
-#   test.sh uncached NAME PACKAGE [FLAG]...       one package, with verbose output and without cached results
-#   test.sh program NAME PACKAGE [FLAG]...        the same for tests that start $ARION_BIN, by default a new build
+#   test.sh [--strict] ARGUMENT...    the arguments of go test; a group of scripts/test/packages.sh stands for its packages
 #
-#   SKIPS=ci|release    fail on skipped tests that test/skips/allowed.txt does not list for this kind of run
-#   LINK=static         link the tests like the release binary, with the same RocksDB and Lua
+# --strict is for tests that are selected by flags. It prints their output, and uses no cached result. In CI, it fails
+# if a test is skipped or none runs. Only such a run obeys these variables:
+#
+#   ARION_BIN      the program that the tests start, instead of a new build
+#   LINK=static    link the tests like the release binary, with the same RocksDB and Lua
 set -euo pipefail
 cd "$(dirname "$0")/.."
-source scripts/test-env.sh
+source scripts/versions.sh
+source scripts/test/env.sh
+source scripts/test/packages.sh
 
-# These packages are slow and spend much of their time waiting. They start first so that other packages run
-# alongside them; if they ran last, the processors would be idle.
-waiting=(./test/chaos ./test/split ./test/released ./test/system ./test/docs ./test/wire ./test/oxia)
+strict=
+if [[ ${1:-} == --strict ]]; then strict=yes && shift; fi
 
-# Exclude the password hashes from race detection. They are slow by design and use only their own memory, and
-# with instrumentation each login takes seconds.
-uninstrumented=(-gcflags=golang.org/x/crypto/argon2=-race=false -gcflags=golang.org/x/crypto/blowfish=-race=false)
-
-# A larger heap reduces the time that tests spend on garbage collection.
-export GOGC=${GOGC:-300}
-tools="-toolexec='$PWD/scripts/test-tool.sh'"
-
-# Go's test cache is keyed on PATH for tests that look up a program. Remove duplicate and missing
-# directories, so that PATH is the same however make was invoked.
-PATH=$(tr : '\n' <<<"$PATH" | awk '!seen[$0]++' | while read -r dir; do [[ ! -d $dir ]] || echo "$dir"; done | paste -sd : -)
-
-# The packages that `quick` skips: those that use whole clusters or RocksDB, or wait on real sockets. With
-# -short, the other packages skip their longest generated tests.
-slow='/arion/(test/|cmd/|client/admin/clustercopy$|meta$|replica/(engine/rocks|gate|host|read|shard)$|internal/(raft|gossip|rpc)$|front/(aerospike|httpapi|oxia|pegasus|redis)$|shell(/command)?$)'
-
-linker="-ldflags=$(scripts/link-flags.sh --test)"
+linker="-ldflags=$(scripts/setup/link-flags.sh --test)"
 # This makes a test in internal/invariant verify that the linker flags have enabled the invariant checks.
 export ARION_INVARIANTS=expected
-
-# The test events and build timings of the last runs are stored here for scripts/test-times.py.
-events=.build/test/events
-
-format=pkgname
-
-# run NAME FLAG... runs go test. With -trimpath, all checkouts and make build share cached builds and
-# results.
-run() {
-  local status=0
-  mkdir -p "$events"
-  scripts/tool.sh gotestsum --format "$format" --format-hide-empty-pkg --format-icons text --hide-summary skipped \
-    --jsonfile "$events/$1" -- -debug-actiongraph="$events/$1.actions" -vet=off -trimpath "$tools" "$linker" "${@:2}" || status=$?
-  go run -trimpath ./test/skips -check "${SKIPS:-}" "$events/$1" || status=$?
-  return $status
-}
-
-# run_uncached NAME PACKAGE FLAG...
-run_uncached() {
-  local flags=(-count=1)
-  format=standard-verbose
-  if [[ ${LINK:-} == static ]]; then
-    source scripts/static-env.sh
-    linker="-ldflags=$static_ldflags $(scripts/link-flags.sh --invariants)"
-    flags+=(-tags "$static_tags")
-  fi
-  run "$1" "${flags[@]}" "${@:2}"
-}
 
 # read_by_children lists the files that the tests' child processes read: scripts, charts, and the clients and small
 # programs that they compile. It does not ask git, because a source archive has no repository.
@@ -96,75 +51,37 @@ build_program() {
   echo "$dir/arion"
 }
 
-plan() { go run -trimpath ./test/plan "$1"; }
+if [[ -n $strict && -n ${ARION_BIN:-} ]]; then ARION_BIN=$(realpath "$ARION_BIN"); else ARION_BIN=$(build_program); fi
+export ARION_BIN
 
-# run_tier LIST FLAG... tests the packages in one of the lists that test/plan prints.
-run_tier() {
-  local packages filter
-  echo 'Building the program with invariant checks enabled.'
-  ARION_BIN=$(build_program)
-  export ARION_BIN
-  packages=$(plan "$1")
-  packages=$({ printf '%s\n' "${waiting[@]}" | grep -xF "$packages"; echo "$packages"; } | awk '!seen[$0]++')
-  filter=$(plan "$1-filter")
-  echo "Testing $(grep -c . <<<"$packages") packages. Each prints a line when it is done."
-  # shellcheck disable=SC2086 # one word for each package
-  ARION_TIER=$1 run "$1" "$filter" "${@:2}" $packages
-}
+# Tests of clusters wait for half of their time, so one package per processor leaves the machine idle. Many more starve
+# their elections. Later flags override these.
+flags=(-p "$(scripts/setup/jobs.sh 4)" -timeout 25m)
+output=(--format pkgname)
+if [[ " $* " == *' -short '* ]]; then output+=(--hide-summary skipped); fi
+if [[ -n $strict ]]; then
+  echo "Testing $ARION_BIN: $("$ARION_BIN" version)"
+  flags+=(-count=1)
+  output=(--format standard-verbose)
+  if [[ ${LINK:-} == static ]]; then
+    source scripts/release/static-env.sh
+    linker="-ldflags=$static_ldflags $(scripts/setup/link-flags.sh --invariants)"
+    flags+=(-tags "$static_tags")
+  fi
+fi
+for argument; do
+  expanded=$(expand_group "$argument")
+  mapfile -t -O "${#flags[@]}" flags <<<"$expanded"
+done
 
-# run_tier_with_detector LIST FLAG...
-run_tier_with_detector() {
-  # Otherwise the race detector makes each test binary sleep for a second before it exits.
-  export GORACE=atexit_sleep_ms=0
-  run_tier "$1" -race "${uninstrumented[@]}" "${@:2}"
-}
+mkdir -p .build/test
+events=.build/test/events.$$
+trap 'mv -f "$events" .build/test/events.json 2>/dev/null || true' EXIT
+# With -trimpath, all checkouts and make build share cached builds and results.
+scripts/setup/tool.sh gotestsum "${output[@]}" --format-hide-empty-pkg --format-icons text --jsonfile "$events" -- \
+  -vet=off -trimpath "-toolexec='$PWD/scripts/test/toolexec.sh'" "$linker" "${flags[@]}"
 
-# compile LIST FLAG... fills the build cache for run_tier, and links and runs nothing. The compiler flags must be the
-# same as there.
-compile() {
-  local packages
-  packages=$(plan "$1")
-  # shellcheck disable=SC2086 # one word for each package
-  go list -export -test -trimpath "$tools" "${@:2}" $packages >/dev/null
-}
-
-# run_skipped FLAG... runs the tests that the last make test skipped for lack of root or of a disk.
-run_skipped() {
-  local selection arguments
-  selection=$(go run -trimpath ./test/skips -rerun "$events/first")
-  [[ -n $selection ]] || { echo 'No test was skipped for lack of root or of a disk.' && return; }
-  mapfile -t arguments <<<"$selection"
-  ARION_BIN=$(build_program)
-  export ARION_BIN
-  format=testname
-  ARION_TIER=first run skipped -count=1 "$@" "${arguments[@]}"
-}
-
-mode=${1:-}
-shift || true
-case $mode in
-  first) run_tier first "$@" ;;
-  deep) run_tier_with_detector race "$@" ;;
-  skipped) run_skipped "$@" ;;
-  compile-first) compile first ;;
-  compile-deep) compile race -race "${uninstrumented[@]}" ;;
-  spared) run_tier_with_detector spared -count=1 "$@" ;;
-  drivers) run_tier drivers "$@" ;;
-  quick)
-    # shellcheck disable=SC2046 # one word for each package
-    run quick "$@" -short $(go list work | grep -vE "$slow")
-    ;;
-  short) run short -short "$@" ;;
-  uncached) run_uncached "$@" ;;
-  program)
-    ARION_BIN=${ARION_BIN:-$(build_program)}
-    ARION_BIN=$(realpath "$ARION_BIN")
-    export ARION_BIN
-    echo "Testing $ARION_BIN: $("$ARION_BIN" version)"
-    run_uncached "$@"
-    ;;
-  *)
-    echo "usage: test.sh first|skipped|deep|compile-first|compile-deep|drivers|spared|quick|short|uncached|program [ARGUMENT]..." >&2
-    exit 2
-    ;;
-esac
+if [[ -n $strict && -n ${CI:-} ]]; then
+  ! grep -q '"Action":"skip".*"Test":' "$events" || fail 'a test was skipped; provide what it needs'
+  grep -q '"Action":"pass".*"Test":' "$events" || fail 'no test has run'
+fi

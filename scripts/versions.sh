@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2034
-# The dependency versions that Arion is tested and released with. Other scripts source this file.
+# The dependency versions that Arion is tested and released with, and the functions that several scripts share.
 
 go_oldest=1.26.8
 go_newest=1.27.5
@@ -11,8 +11,8 @@ go_oldest_sum_arm64='h1:sYL/O6MqS68ML0kjsQ36WoYIpJqkw60TxizWUYUKQMc='
 # The Go version used for the packages, the images and the wheel. It is the newest patch release of the oldest
 # tested series. Keep deploy/docker/Dockerfile in sync with it.
 go_release=1.26.12
-# RocksDB comes from conda-forge, because Debian's build has assertions enabled. Run `make test-rocksdb
-# ROCKSDB=VERSION` before changing the version.
+# RocksDB comes from conda-forge, because Debian's build has assertions enabled. Run
+# scripts/release/test-rocksdb.sh with a new version before changing this one.
 rocksdb_release=11.8.1
 # conda-forge's build number for that RocksDB version, and the version of the C++ library that it is linked
 # with.
@@ -21,8 +21,27 @@ libstdcxx_release=16.2.0
 lua_release=5.4.9
 lua_release_sha256=2335b6c582a52654f94612bf10d2f4672805d05329aa6568b1d8cd9e5c6fb8e6
 
+# The commit of the last release. The tests upgrade from it, and run its manual.
+last_release=e34aa2d7
+
+# fail MESSAGE ends the script with an error.
+fail() {
+  printf 'error: %s\n' "$1" >&2
+  exit 1
+}
+
 # go_series prints the major and minor version of the Go on PATH, such as 1.26.
 go_series() { go env GOVERSION | sed -E 's/^[^0-9]*([0-9]+\.[0-9]+).*/\1/'; }
+
+# use_go oldest|newest|other selects a tested Go series for the rest of the script. "other" is whichever of the two is
+# not on PATH. Go downloads the toolchain if necessary.
+use_go() {
+  case $1:$(go_series) in
+    "oldest:${go_oldest%.*}") ;;
+    newest:* | "other:${go_oldest%.*}") export GOTOOLCHAIN=go$go_newest ;;
+    *) export GOTOOLCHAIN=go$go_oldest ;;
+  esac
+}
 
 # is_cross ARCH succeeds if ARCH is neither empty nor this machine's architecture.
 is_cross() { [[ -n $1 && $1 != "$(go env GOHOSTARCH)" ]]; }

@@ -18,7 +18,7 @@ trap 'rm -rf "$stage"' EXIT
 scripts/bootstrap.sh python3 python3-setuptools python3-wheel
 make -s -C clients/c libarion_embedded.so
 cp -r clients/python-ikv/. "$stage"
-[[ -n $for_tests ]] || scripts/notices.sh "$program" "$stage"
+[[ -n $for_tests ]] || scripts/release/notices.sh "$program" "$stage"
 mkdir "$stage/ikvpy/lib"
 install -m 755 -s "$program" "$stage/ikvpy/lib/arion"
 install -m 755 clients/c/libarion_embedded.so "$stage/ikvpy/lib/"

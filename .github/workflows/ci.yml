@@ -1,4 +1,4 @@
-# The checks of .ci/run in parallel jobs, but all as root. Both compilers run every test, which covers make test-other-go.
+# The checks of .ci/run in parallel jobs, as root. make test also runs with the newest Go, and on arm64.
 name: CI
 
 on:
@@ -19,21 +19,15 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - {targets: test, go: oldest}
-          - {targets: test, go: newest}
-          - {targets: test-drivers, go: oldest}
-          - {targets: test-drivers, go: newest}
-          - {targets: test-race, go: oldest}
-          - {targets: test-race, go: newest}
-          - {targets: lint purego, go: oldest}
-    uses: ./.github/workflows/make.yml
+          - {command: make test}
+          - {command: make lint}
+          - {command: make test-cluster}
+          - {command: make test-race PACKAGES='./client/... ./internal/raft/...'}
+          - {command: make test, go: newest}
+          # Real arm64 processors order memory accesses more weakly than the emulator of a release does.
+          - {command: make test, runner: ubuntu-24.04-arm}
+    uses: ./.github/workflows/run.yml
     with:
-      arguments: ${{ matrix.targets }} SKIPS=ci
-      go: ${{ matrix.go }}
-
-  # Real arm64 processors order memory accesses more weakly than the emulator of make test-arm64.
-  arm64:
-    uses: ./.github/workflows/make.yml
-    with:
-      arguments: test SKIPS=ci
-      runner: ubuntu-24.04-arm
+      command: ${{ matrix.command }}
+      go: ${{ matrix.go || 'oldest' }}
+      runner: ${{ matrix.runner || 'ubuntu-24.04' }}

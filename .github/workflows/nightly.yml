@@ -1,4 +1,4 @@
-# The long runs with new seeds, and the checks whose result can change without a commit.
+# Every part of make test-full, the long searches with new seeds, and the check for vulnerabilities, in parallel jobs.
 name: Nightly
 
 on:
@@ -10,19 +10,32 @@ permissions:
   contents: read
 
 jobs:
-  check:
+  list:
+    runs-on: ubuntu-24.04
+    outputs:
+      parts: ${{ steps.list.outputs.parts }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - id: list
+        run: echo "parts=$(scripts/test-full.sh --list | jq -Rc 'split(" ")')" >>"$GITHUB_OUTPUT"
+
+  full:
+    needs: list
     strategy:
       fail-fast: false
       matrix:
-        targets:
-          - vulnerabilities
-          - chaos
-          - sim soak
-          - fuzz
-          - test-failover test-upgrade test-migration
-          - test-spared
-          - test-clients
-          - test-engine test-asan
-    uses: ./.github/workflows/make.yml
+        part: ${{ fromJSON(needs.list.outputs.parts) }}
+    uses: ./.github/workflows/run.yml
     with:
-      arguments: ${{ matrix.targets }} SKIPS=release
+      command: make test-full PART=${{ matrix.part }}
+
+  search:
+    strategy:
+      fail-fast: false
+      matrix:
+        command: [make chaos, make sim, make fuzz, scripts/release/stages.sh vulnerabilities]
+    uses: ./.github/workflows/run.yml
+    with:
+      command: ${{ matrix.command }}

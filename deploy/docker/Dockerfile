@@ -14,7 +14,7 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 ARG ROCKSDB
-RUN scripts/build-static.sh && scripts/notices.sh bin/static/arion /skeleton/usr/share/doc/arion
+RUN scripts/build-static.sh && scripts/release/notices.sh bin/static/arion /skeleton/usr/share/doc/arion
 # The shell needs /tmp for workbooks and for standard input.
 RUN mkdir /data && mkdir -m 1777 /skeleton/tmp
 

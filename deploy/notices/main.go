@@ -1,5 +1,5 @@
 // Command notices writes the licences and notices of all third-party components in an Arion build. It fails
-// if a library's licence is not on the allowed list. It is run by scripts/notices.sh.
+// if a library's licence is not on the allowed list. It is run by scripts/release/notices.sh.
 package main
 
 import (

@@ -30,7 +30,7 @@ type library struct {
 // origin says where the native libraries of a program came from. The zero value means this system's packages.
 type origin struct {
 	conda   string // the directory of conda-forge's RocksDB
-	sysroot string // the directory that scripts/fetch-sysroot.sh has filled
+	sysroot string // the directory that scripts/release/fetch-sysroot.sh has filled
 }
 
 var libraries = []library{

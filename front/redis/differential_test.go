@@ -20,7 +20,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 	"github.com/arionkv/arion/test/launch"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var (
@@ -36,7 +36,7 @@ func startRedis(t *testing.T) (socket string, version int) {
 		program, err = exec.LookPath("valkey-server")
 	}
 	if err != nil {
-		t.Skip("redis-server is not installed; scripts/bootstrap.sh names the package")
+		skip.Missing(t, "redis-server or valkey-server")
 	}
 	dir, err := os.MkdirTemp("", "redis") // the path of a socket must be short
 	require.NoError(t, err)
@@ -321,7 +321,6 @@ func compare(t *testing.T, g *generator, redis, arion *conn) {
 }
 
 func TestRepliesAreThoseOfRedis(t *testing.T) {
-	tier.NoRace(t, "a long test with one caller")
 	t.Parallel()
 	socket, version := startRedis(t)
 	t.Logf("comparing with version %d.%d", version/100, version%100)

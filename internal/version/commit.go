@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// linked is the output of scripts/commit.sh, set by the linker in the project's own builds. It is needed
+// linked is the commit that scripts/setup/link-flags.sh gives to the linker in the project's own builds. It is needed
 // because Go records no revision with -buildvcs=false, which is the default in some distributions.
 var linked string
 

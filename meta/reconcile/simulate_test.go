@@ -12,7 +12,6 @@ import (
 
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/placement"
-	"github.com/arionkv/arion/test/tier"
 )
 
 var (
@@ -21,9 +20,8 @@ var (
 )
 
 // TestSimulate takes a fleet through what happens to a large cluster, and prints how long that took and what it cost.
-// `make simulate` has 1,000 nodes; docs/design/0064 explains the figures.
+// docs/design/0064 has the command for 1,000 nodes, and explains the figures.
 func TestSimulate(t *testing.T) {
-	tier.NeverRace(t, "a long test with one caller")
 	heap := heapBytes()
 	s := simulation{newFleet(t, *simNodes), t}
 	s.populate(*simTables)

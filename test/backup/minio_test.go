@@ -23,7 +23,7 @@ import (
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/launch"
 	"github.com/arionkv/arion/test/ports"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const minioUser, minioPassword = "arion-test", "arion-test-secret"
@@ -35,11 +35,12 @@ func minioProgram(t *testing.T) string {
 		return given
 	}
 	var remarks strings.Builder
-	install := exec.Command("../../scripts/tool.sh", "--path", "minio")
+	install := exec.Command("../../scripts/setup/tool.sh", "--path", "minio")
 	install.Stderr = &remarks
 	path, err := install.Output()
 	if err != nil {
-		t.Skipf("MinIO cannot be installed here, and ARION_MINIO names none: %s", cmp.Or(remarks.String(), err.Error()))
+		t.Log(cmp.Or(remarks.String(), err.Error()))
+		skip.Missing(t, "MinIO, from conda-forge or in ARION_MINIO")
 	}
 	return strings.TrimSpace(string(path))
 }
@@ -72,7 +73,7 @@ func startMinIO(t *testing.T) string {
 }
 
 func TestRealS3Server(t *testing.T) {
-	tier.NoRace(t, "drives other processes")
+	skip.IfShort(t)
 	var requests atomic.Int64
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: startMinIO(t)})
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -16,7 +16,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var quietFlag = flag.Bool("chaos.quiet", false, "nothing else runs on this machine")
@@ -24,10 +24,9 @@ var quietFlag = flag.Bool("chaos.quiet", false, "nothing else runs on this machi
 // The other tests give their clients long timeouts. Here client and servers have the timeouts that users get, and no
 // call may fail when the server of a leader dies or stops answering.
 func TestFailoverWithDefaults(t *testing.T) {
-	tier.Deep(t)
-	tier.NeverRace(t, "drives other processes")
+	skip.IfShort(t)
 	if !*quietFlag {
-		t.Skip("its deadlines need a quiet machine; run it with make test-failover")
+		t.Skip("its deadlines need a quiet machine; run it with make test-full PART=failover")
 	}
 	for name, signal := range map[string]syscall.Signal{"killed": syscall.SIGKILL, "frozen": syscall.SIGSTOP} {
 		t.Run(name, func(t *testing.T) {

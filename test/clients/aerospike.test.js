@@ -1,4 +1,4 @@
-// Tests with Aerospike's client for Node. scripts/test-clients.sh starts the cluster and runs them.
+// Tests with Aerospike's client for Node. test/clients/run.sh starts the cluster and runs them.
 'use strict'
 
 const assert = require('node:assert/strict')

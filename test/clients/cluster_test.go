@@ -25,7 +25,7 @@ const (
 
 func TestMain(m *testing.M) {
 	if os.Getenv("CLUSTER_DIR") == "" {
-		fmt.Fprintln(os.Stderr, "these tests need a cluster: run scripts/test-clients.sh")
+		fmt.Fprintln(os.Stderr, "these tests need a cluster: run test/clients/run.sh")
 		os.Exit(2)
 	}
 	os.Exit(m.Run())

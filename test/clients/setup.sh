@@ -1,4 +1,4 @@
-# The set-up that scripts/test-clients.sh and scripts/test-published.sh share. They source this file with $root
+# The set-up that test/clients/run.sh and test/published/run.sh share. They source this file with $root
 # set, and then choose a CLUSTER_DIR inside $work.
 
 # Run the script again while the tests' allocator holds its ports.

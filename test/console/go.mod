@@ -1,4 +1,4 @@
-// A module of go.work, which supplies Arion itself. Tidy it with scripts/tidy.sh.
+// A module of go.work, which supplies Arion itself. Tidy it with scripts/lint/tidy.sh.
 module github.com/arionkv/arion/test/console
 
 go 1.26.0

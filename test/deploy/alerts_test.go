@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // series is an input of promtool, with its values in a healthy and in a broken cluster. A value a+b starts at a and
@@ -123,7 +123,7 @@ func expect(input []map[string]string, query string, labels ...string) map[strin
 func runPromtool(t *testing.T, tests []map[string]any, ruleFiles ...string) {
 	promtool, err := exec.LookPath("promtool")
 	if err != nil {
-		t.Skip("promtool is not installed; it comes with the package prometheus")
+		skip.Missing(t, "promtool, from the package prometheus")
 	}
 	text, err := json.Marshal(map[string]any{"rule_files": ruleFiles, "tests": tests}) // JSON is valid YAML
 	require.NoError(t, err)
@@ -134,7 +134,6 @@ func runPromtool(t *testing.T, tests []map[string]any, ruleFiles ...string) {
 }
 
 func TestEveryAlertFiresOnlyForTheBrokenCluster(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	var names []string
 	for _, match := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(read(t, alerts), -1) {
 		names = append(names, match[1])
@@ -179,7 +178,6 @@ func TestEveryAlertFiresOnlyForTheBrokenCluster(t *testing.T) {
 }
 
 func TestDashboardSeparatesClusters(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	broken := slices.Concat(faults["ArionShardWithoutLeader"], faults["ArionReplicasMissing"], faults["ArionNodeDead"],
 		faults["ArionDiskFull"])
 	input := slices.Concat(scrape(`arion_cluster="broken"`, false, broken...),

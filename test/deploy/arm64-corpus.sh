@@ -3,8 +3,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 static_arch=arm64
-source scripts/static-env.sh
+source scripts/release/static-env.sh
 
 go test -trimpath -vet=off -count=1 -timeout 60m -v -exec qemu-aarch64 -tags "$static_tags" \
-  -ldflags "$static_ldflags $(scripts/link-flags.sh --invariants)" -run '^TestCorpusReplays$' ./replica/apply |
+  -ldflags "$static_ldflags $(scripts/setup/link-flags.sh --invariants)" -run '^TestCorpusReplays$' ./replica/apply |
   awk '!/^=== RUN|^ +--- PASS/; /^--- PASS: TestCorpusReplays / { passed = 1 } END { exit !passed }'

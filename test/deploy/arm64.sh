@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests what `make package ARCH=arm64` has built, under QEMU, beside the amd64 program of `make package`. Needs root;
-# `make test-arm64` installs the tools.
+# the release stage arm64 installs the tools.
 set -Eeuo pipefail
 cd "$(dirname "$0")/../.."
 # In these namespaces nothing else is reachable, and the servers end with the script.
@@ -96,7 +96,7 @@ await have_equal_checksums
 
 echo '--- the packages'
 packages=bin/packages-arm64
-version=$(scripts/version.sh)
+version=$(scripts/release/version.sh)
 (cd $packages && sha256sum --check --quiet SHA256SUMS)
 [[ $(dpkg-deb --field $packages/*.deb Architecture) == arm64 ]]
 dpkg-deb --fsys-tarfile $packages/*.deb | tar -xO ./usr/bin/arion | cmp - bin/static-arm64/arion

@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/arionkv/arion/test/tier"
 )
 
 // Stand-ins for a system's programs. They share the file $STATE, which lists the installed packages.
@@ -59,7 +57,6 @@ func systemWithGo(t *testing.T, fakeGo, kernel, rocksdb string, managers ...stri
 }
 
 func TestSetUpInstallsWhatIsMissingOnce(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	for _, tc := range []struct{ kernel, manager, rocksdb, want string }{
 		{"Linux", "apt-get", "7 . 8", "apt-get install -y -q --no-install-recommends librocksdb-dev liblua5.4-dev\n"},
 		{"Linux", "dnf", "10 . 2", "dnf install -y rocksdb-devel lua-devel\n"},
@@ -74,7 +71,6 @@ func TestSetUpInstallsWhatIsMissingOnce(t *testing.T) {
 }
 
 func TestSetUpNamesWhatItCannotInstall(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	said, _, ok := system(t, "Linux", "6 . 11", "apt-get")
 	require.False(t, ok)
 	require.Contains(t, said, "RocksDB 7.8 or newer, headers and library (headers found: 6.11)")
@@ -86,7 +82,6 @@ func TestSetUpNamesWhatItCannotInstall(t *testing.T) {
 }
 
 func TestSetUpReplacesAnUntestedGo(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	root := t.TempDir()
 	require.NoError(t, os.Mkdir(filepath.Join(root, "bin"), 0o700))
 	run := func(fetching, fetchedSays string) (first, second string) {

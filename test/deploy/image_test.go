@@ -17,12 +17,10 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
 )
 
 // TestImage unpacks the container image and runs the program with nothing else around it.
 func TestImage(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	if os.Geteuid() != 0 {
 		t.Skip("only root may change the root directory")
 	}
@@ -111,7 +109,6 @@ func readJSON(t *testing.T, path string, v any) {
 
 // Compose runs its builds at once, and several builds of one tag fail.
 func TestComposeBuildsTheImageOnce(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	var compose struct {
 		Services map[string]struct{ Build any }
 	}
@@ -127,6 +124,5 @@ func TestComposeBuildsTheImageOnce(t *testing.T) {
 
 // An engine that may not raise its own limits, such as a rootless one, starts no container that asks for more.
 func TestComposeRaisesNoLimits(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	require.NotContains(t, read(t, "../../deploy/docker/compose.yml"), "ulimits")
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs install-inside.sh on the last commit in a fresh Debian tree, which has only git and make.
-# Needs root and the network; `make test-install` installs the tools.
+# Needs root and the network; the release stage source installs the tools.
 #
 #   install.sh [SUITE]    trixie, which is Debian 13, unless told
 #

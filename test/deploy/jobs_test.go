@@ -10,11 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
 )
 
 func TestJobsAreLimitedByQuotaAndMemory(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	cluster.DependOnCheckout()
 	const v1, v2 = "4:memory:/a/b\n3:cpu,cpuacct:/a/b\n", "0::/a/b\n"
 	for name, tc := range map[string]struct {
@@ -54,7 +52,7 @@ func TestJobsAreLimitedByQuotaAndMemory(t *testing.T) {
 			for path, text := range tc.files {
 				write("sys/fs/cgroup/"+path, text)
 			}
-			cmd := exec.Command("../../scripts/jobs.sh", "2")
+			cmd := exec.Command("../../scripts/setup/jobs.sh", "2")
 			cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "SYSTEM_ROOT=" + root, "OMP_NUM_THREADS=16"} // for nproc
 			out, err := cmd.CombinedOutput()
 			require.NoError(t, err, "%s", out)

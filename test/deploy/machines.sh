@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the commands of docs/start/three-machines.md against three containers, with the packages of
 # bin/packages. This script is the workstation, in a network namespace that reaches only them.
-# Needs root; `make test-package` installs the tools.
+# Needs root; the release stage machines installs the tools.
 set -Eeuo pipefail
 cd "$(dirname "$0")/../.."
 . test/deploy/containers.sh

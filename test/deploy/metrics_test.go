@@ -21,7 +21,7 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/ops/metrics"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const (
@@ -144,7 +144,6 @@ func queries(t *testing.T) string {
 
 // Each alert leads to its section of the runbook.
 func TestAlertsHaveRunbook(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	sections := map[string]bool{}
 	for line := range strings.Lines(read(t, runbook)) {
 		if title, is := strings.CutPrefix(line, "## "); is {
@@ -160,10 +159,9 @@ func TestAlertsHaveRunbook(t *testing.T) {
 }
 
 func TestAlertsAreValid(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	promtool, err := exec.LookPath("promtool")
 	if err != nil {
-		t.Skip("promtool is not installed; it comes with the package prometheus")
+		skip.Missing(t, "promtool, from the package prometheus")
 	}
 	out, err := exec.CommandContext(t.Context(), promtool, "check", "rules", alerts).CombinedOutput()
 	require.NoError(t, err, string(out))

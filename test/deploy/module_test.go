@@ -13,12 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
 )
 
 // Whoever imports the client downloads the whole module as a zip file.
 func TestModuleIsSmall(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	var download bytes.Buffer
 	archive := zip.NewWriter(&download)
 	for _, name := range moduleFiles(t) {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Gives the image of bin/packages to skopeo in both of its formats, and checks its files. package.sh runs this, and
-# `make test-docker` starts the image.
+# The release stage docker starts the image.
 set -Eeuo pipefail
 cd "$(dirname "$0")/../.."
 

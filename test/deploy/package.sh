@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Boots a fresh Debian tree with its own systemd and no network, and runs package-inside.sh
-# there on the .deb of bin/packages. Needs root; `make test-package` installs the tools.
+# there on the .deb of bin/packages. Needs root; the release stage package installs the tools.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . test/deploy/containers.sh
@@ -15,7 +15,7 @@ cp bin/packages/arion_*_"$arch".deb "$tree/root/old.deb"
 cp bin/packages/arion_*_"$arch".tar.gz "$tree/root/arion.tar.gz"
 commands_of docs/start/install.md >"$tree/root/drop-in.sh"
 
-# The upgrade is to the same program under a higher version. `make test-upgrade` starts from the last release.
+# The upgrade is to the same program under a higher version. The stage upgrade starts from the last release.
 dpkg-deb -R "$tree/root/old.deb" "$tree/root/new"
 sed -i 's/^Version: .*/&+next/' "$tree/root/new/DEBIAN/control"
 dpkg-deb -Znone -b "$tree/root/new" "$tree/root/new.deb"

@@ -11,8 +11,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/arionkv/arion/test/tier"
 )
 
 // runOn runs a command line with the Makefile and the scripts, as a user who is not root. The made-up Linux system has
@@ -44,7 +42,6 @@ func runOn(t *testing.T, programs map[string]string, line string) (string, error
 }
 
 func TestMacIsSentToAContainerBeforeTheBuild(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	mac := map[string]string{"uname": "echo Darwin"}
 	for _, line := range []string{"make test", "make -j4 -k test", "make check", "scripts/cluster.sh start --dir d"} {
 		said, err := runOn(t, mac, line)
@@ -63,7 +60,6 @@ func TestMacIsSentToAContainerBeforeTheBuild(t *testing.T) {
 }
 
 func TestToolsOfTheTestsAreCheckedBeforeTheBuild(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	fedora := map[string]string{"dnf": fakeManager, "curl": ""}
 	said, err := runOn(t, fedora, "make test")
 	require.Error(t, err)
@@ -76,7 +72,6 @@ func TestToolsOfTheTestsAreCheckedBeforeTheBuild(t *testing.T) {
 }
 
 func TestSetUpWithoutRoot(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	for _, debian := range []map[string]string{{"apt-get": fakeManager}, {"apt-get": fakeManager, "sudo": "exit 1"}} {
 		said, err := runOn(t, debian, "scripts/bootstrap.sh curl")
 		require.Error(t, err)
@@ -91,7 +86,6 @@ func TestSetUpWithoutRoot(t *testing.T) {
 }
 
 func TestOptionalPackageIsTriedAndMayFail(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	debian := map[string]string{"apt-get": `echo "$@"; [ "$1" = update ]`, "sudo": `[ "$1" = -n ] || "$@"`}
 	said, err := runOn(t, debian, "scripts/bootstrap.sh --optional ccache")
 	require.NoError(t, err, said)
@@ -99,7 +93,6 @@ func TestOptionalPackageIsTriedAndMayFail(t *testing.T) {
 }
 
 func TestSetUpOffersANewerRocksDB(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	said, _, ok := system(t, "Linux", "6 . 11", "apt-get")
 	require.False(t, ok)
 	require.Regexp(t, `(?s)fetch-rocksdb.sh.*platforms.md, Building without root`, said)
@@ -107,7 +100,6 @@ func TestSetUpOffersANewerRocksDB(t *testing.T) {
 }
 
 func TestClusterScriptRefusesABadNumber(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	for _, flag := range []string{"--metas", "--replicas", "--meta-port", "--replica-port"} {
 		// sed ends a script that repeats its message.
 		said, err := runOn(t, nil, "set -o pipefail; scripts/cluster.sh start --dir d "+flag+" x 2>&1 | sed 2q")
@@ -117,7 +109,6 @@ func TestClusterScriptRefusesABadNumber(t *testing.T) {
 }
 
 func TestMissingRootIsReportedBeforeTheBuild(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	said, err := runOn(t, map[string]string{"apt-get": fakeManager}, "make test")
 	require.Error(t, err)
 	require.Contains(t, said, "installing needs root")
@@ -125,7 +116,6 @@ func TestMissingRootIsReportedBeforeTheBuild(t *testing.T) {
 }
 
 func TestUnusablePathIsReportedBeforeTheBuild(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	for name, usable := range map[string]bool{
 		"arion (1)": false, "Ada's": false, "a&b": false, "my code": true, "José_1.3-rc+2": true,
 	} {
@@ -139,7 +129,6 @@ func TestUnusablePathIsReportedBeforeTheBuild(t *testing.T) {
 }
 
 func TestToolsAreRemovedFromAMovedCheckout(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	dir := t.TempDir()
 	said, err := runOn(t, nil, fmt.Sprintf(`set -e
 		cp -r Makefile scripts %q && cd %[1]q && mkdir old && cp -r Makefile scripts old
@@ -157,7 +146,6 @@ func TestToolsAreRemovedFromAMovedCheckout(t *testing.T) {
 }
 
 func TestLowLimitOnOpenFilesStopsOnlyTheTests(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	said, err := runOn(t, nil, "ulimit -n 1024; make test")
 	require.Error(t, err)
 	require.Contains(t, said, "the hard limit is 1024")
@@ -168,8 +156,7 @@ func TestLowLimitOnOpenFilesStopsOnlyTheTests(t *testing.T) {
 }
 
 func TestEnvironmentOfTheTestsIsKnown(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
-	cmd := exec.Command("bash", "-ec", "source scripts/test-env.sh; env")
+	cmd := exec.Command("bash", "-ec", "source scripts/test/env.sh; env")
 	cmd.Dir = t.TempDir()
 	require.NoError(t, os.CopyFS(filepath.Join(cmd.Dir, "scripts"), os.DirFS("../../scripts")))
 	removed := []string{

@@ -16,14 +16,13 @@ import (
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/launch"
 	"github.com/arionkv/arion/test/ports"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // Every panel of the dashboard gets data from a real Prometheus that scrapes a real cluster.
 func TestDashboardAgainstPrometheus(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	if _, err := exec.LookPath("prometheus"); err != nil {
-		t.Skip("prometheus is not installed; make test-console installs it")
+		skip.Missing(t, "prometheus")
 	}
 	c := usedCluster(t)
 	addr := startPrometheus(t, c)

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/cluster"
 )
 
 var versionFiles = []string{
@@ -19,57 +19,75 @@ var versionFiles = []string{
 	"clients/python-ikv/README.md", "docs/operating/kubernetes.md", "docs/start/install.md",
 }
 
-// fakeMakefile records its targets. A target also runs the command in the variable on_TARGET.
-const fakeMakefile = `
-CHAOS_RUN ?= .
-CHAOS_SPLITS ?= 6
-CHAOS_TIME ?= 10m
-LAST_RELEASE ?= 7b290270
-release-files:
-	echo $@ >>.build/made
-	mkdir -p bin/static bin/packages
-	mktemp -u | tee bin/static/arion >bin/packages/arion.deb
-	cd bin/packages && sha256sum arion.deb >SHA256SUMS
-.DEFAULT:
-	echo $@ >>.build/made
-	$(on_$(subst -,_,$@))
+// recorder stands in for a script. It records the name that the script gives it, and runs the command in the variable
+// on_NAME.
+const recorder = `#!/bin/bash
+record() {
+	echo "$1" >>.build/made
+	local hook=on_${1//-/_}
+	eval "${!hook}"
+}
 `
 
-// checkout is a git repository with the real scripts of a release, and fakeMakefile.
+const fakeStages = recorder + `
+if [[ $1 == build ]]; then
+	mkdir -p bin/static bin/packages
+	mktemp -u | tee bin/static/arion >bin/packages/arion.deb
+	echo "glibc ${GLIBC:-1}" >bin/packages/THIRD-PARTY-NOTICES.txt
+	(cd bin/packages && sha256sum arion.deb >SHA256SUMS)
+fi
+record "$1"
+`
+
+// checkout is a git repository with the real scripts of a release, except for those that build or test something.
 type checkout struct {
 	t   *testing.T
 	dir string
 }
 
 func newCheckout(t *testing.T) checkout {
+	cluster.DependOnCheckout()
 	t.Parallel()
 	c := checkout{t, t.TempDir()}
-	files := map[string]string{"Makefile": fakeMakefile, "CHANGELOG.md": "## " + version.Release + "\nNews.\n"}
-	copied := []string{
-		".ci/run", ".gitignore", "scripts/record-tested.sh", "scripts/release.sh", "scripts/unprivileged.sh",
-		"scripts/version.sh",
-	}
-	for _, name := range append(copied, versionFiles...) {
-		text, err := os.ReadFile("../../" + name)
-		require.NoError(t, err)
-		files[name] = string(text)
-	}
-	for name, text := range files {
-		require.NoError(t, os.MkdirAll(filepath.Join(c.dir, filepath.Dir(name)), 0o700))
-		// A child writes it: a file that this process has open while another test forks could not be executed.
-		write := exec.Command("sh", "-c", `cat >"$0" && chmod +x "$0"`, filepath.Join(c.dir, name))
-		write.Stdin = strings.NewReader(text)
-		require.NoError(t, write.Run())
-	}
+	c.copy(".ci/run", ".gitignore", "scripts/release.sh", "scripts/test-full.sh", "scripts/versions.sh",
+		"scripts/release/inputs.sh", "scripts/release/version.sh", "scripts/test/packages.sh")
+	c.copy(versionFiles...)
+	c.write(map[string]string{
+		"CHANGELOG.md":                     "## " + version.Release + "\nNews.\n",
+		"Makefile":                         ".PHONY: test\ntest .DEFAULT:\n\t@scripts/record $@\n",
+		"go.mod":                           "module example.com/m\n",
+		"scripts/record":                   recorder + `record "$1"`,
+		"scripts/release/check-updates.sh": recorder + "record check-updates",
+		"scripts/release/stages.sh":        fakeStages,
+		"scripts/setup/tests.sh":           "#!/bin/sh",
+		"test/helm/helm_test.go":           "package helm\nimport _ \"example.com/m/test/launch\"\n",
+		"test/launch/launch.go":            "package launch\n",
+	})
 	c.passes("mkdir .build; git init; git config user.name test; git config user.email test@example.com")
 	c.passes("git add .; git commit -m first")
 	return c
 }
 
+func (c checkout) copy(names ...string) {
+	for _, name := range names {
+		c.write(map[string]string{name: read(c.t, "../../"+name)})
+	}
+}
+
+func (c checkout) write(files map[string]string) {
+	for name, text := range files {
+		require.NoError(c.t, os.MkdirAll(filepath.Join(c.dir, filepath.Dir(name)), 0o700))
+		// A child writes it: a file that this process has open while another test forks could not be executed.
+		write := exec.Command("sh", "-c", `cat >"$0" && chmod +x "$0"`, filepath.Join(c.dir, name))
+		write.Stdin = strings.NewReader(text)
+		require.NoError(c.t, write.Run())
+	}
+}
+
 func (c checkout) run(script string) (string, error) {
 	cmd := exec.Command("bash", "-ec", script)
 	cmd.Dir = c.dir
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "GIT_CONFIG_NOSYSTEM=1"}
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "GIT_CONFIG_NOSYSTEM=1", "HOME=" + c.t.TempDir()}
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
@@ -89,99 +107,116 @@ func (c checkout) fails(script, message string) {
 	require.NotContains(c.t, out, "To release")
 }
 
-// made returns the targets that were made since the last call.
+// made returns the names that were recorded since the last call.
 func (c checkout) made() []string { return strings.Fields(c.passes("cat .build/made; : >.build/made")) }
 
 func TestReleaseContinuesAtTheFailedStage(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	c := newCheckout(t)
-	c.fails("on_test_upgrade=false scripts/release.sh", "the stage upgrade has failed")
-	before := c.made()
-	require.Equal(t, []string{"check-updates", "release-files", "test-failover", "test-upgrade"}, before)
+	c.fails("on_units=false scripts/release.sh", "the stage units has failed")
+	require.Equal(t, []string{"check-updates", "build", "ci", "units"}, c.made())
 
-	c.fails("scripts/release.sh", "write the cause into .build/release/upgrade.cause")
+	c.fails("scripts/release.sh", "write the cause into .build/release/units.cause")
 	require.Empty(t, c.made())
 
-	c.passes("echo it had to do with a full disk >.build/release/upgrade.cause")
-	require.Contains(t, c.passes("CHAOS_TIME=1h scripts/release.sh"), "To release")
+	c.passes("echo it had to do with a full disk >.build/release/units.cause")
+	require.Contains(t, c.passes("scripts/release.sh"), "To release")
 	after := c.made()
-	require.Equal(t, "test-upgrade", after[0])
-	require.Equal(t, "test-deep", after[len(after)-1])
-	makefile, err := os.ReadFile("../../Makefile")
-	require.NoError(t, err)
-	for _, target := range append(before, after...) {
-		require.Contains(t, string(makefile), "\n"+target+":")
+	require.Equal(t, "units", after[0])
+	require.Equal(t, "source", after[len(after)-1])
+	functions := read(t, "../../scripts/test-full.sh") + read(t, "../../scripts/release/stages.sh")
+	for _, stage := range after {
+		require.Regexp(t, `\n(part|stage)_`+stage+`\(\) `, functions)
 	}
 
 	summary := c.passes("scripts/release.sh")
-	require.Regexp(t, `faults +passed +\d+ s CHAOS_TIME=1h\n`, summary)
-	require.Contains(t, summary, "upgrade: it had to do with a full disk\n")
+	require.Regexp(t, `chaos +passed +\d+ s on \w{12}\n`, summary)
+	require.Contains(t, summary, "units: it had to do with a full disk\n")
 	require.Empty(t, c.made())
 	c.fails("echo >bin/packages/arion.deb; scripts/release.sh", "bin/packages has changed")
 }
 
-func TestAShortenedStageIsStillToDo(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
+func TestReleaseRefusesToShortenAStage(t *testing.T) {
 	c := newCheckout(t)
-	require.NotContains(t, c.passes("CHAOS_RUN=None LAST_RELEASE=27172dca scripts/release.sh"), "To release")
-	for variable, stage := range map[string]string{
-		"CHAOS_TIME=599s": "faults", "CHAOS_TIME=900ms": "faults", "CHAOS_SPLITS=5": "splits",
-	} {
-		require.Regexp(t, stage+` +to do; shortened +\d+ s `+variable, c.passes(variable+" scripts/release.sh "+stage))
+	for _, name := range []string{"CHAOS_RUN", "CHAOS_TIME", "SIM_TIME", "PACKAGES"} {
+		c.fails(name+"=1 scripts/release.sh", "unset "+name)
 	}
-	c.made()
-	const whole = "CHAOS_TIME=9m60s CHAOS_SPLITS=10 CHAOS_RUN=. ARION_SEED=7"
-	require.Contains(t, c.passes(whole+" scripts/release.sh"), "To release")
-	require.Equal(t, []string{"test-upgrade", "test-kubernetes", "chaos-faults", "chaos-splits"}, c.made())
+	c.passes("ARION_SEED=7 scripts/release.sh --check")
 }
 
-func TestReleaseStampsHoldForOneProgramAndCommit(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
+func TestReleaseRepeatsAStageOnlyIfItsInputsChange(t *testing.T) {
 	c := newCheckout(t)
-	for _, change := range []string{":", "echo >bin/static/arion", "rm -r bin/packages", "git commit --amend -m new"} {
-		require.NotContains(t, c.passes(change+"; scripts/release.sh kubernetes"), "To release")
-		require.Equal(t, []string{"check-updates", "release-files", "test-kubernetes"}, c.made(), change)
+	const release = "; scripts/release.sh kubernetes engine units"
+	commit := func(file string) string {
+		return "mkdir -p " + filepath.Dir(file) + "; echo >>" + file + "; git add .; git commit -m next"
+	}
+	for _, tc := range []struct{ change, repeated string }{
+		{":", "kubernetes engine units"},
+		{"echo >bin/static/arion", ""},
+		{"rm -r bin/packages", ""},
+		{"git commit --amend -m reworded", ""},
+		{commit("docs/guides/go.md"), "units"},
+		{commit("kv/key_test.go"), "units"},
+		{commit("test/sim/sim.go"), "units"},
+		{commit("test/launch/testdata/file"), "kubernetes units"},
+		{commit("test/launch/launch.go"), "kubernetes units"},
+		{commit("test/helm/helm_test.go"), "kubernetes units"},
+		{commit("docs/operating/kubernetes.md"), "kubernetes units"},
+		{commit("replica/engine/rocks/store_test.go"), "engine units"},
+		{commit("kv/key.go"), "kubernetes engine units"},
+		{commit("deploy/helm/arion/values.yaml"), "kubernetes engine units"},
+		{"rm -r bin; export GLIBC=2", "kubernetes engine units"},
+	} {
+		require.NotContains(t, c.passes(tc.change+release), "To release")
+		require.Equal(t, strings.Fields("check-updates build "+tc.repeated), c.made(), tc.change)
 	}
 	for _, change := range []string{"echo >bin/static/arion", "git commit --amend -m newer", "touch stray"} {
-		c.fails("on_test_asan='"+change+"' scripts/release.sh asan", "its result does not count")
+		c.fails("on_asan='"+change+"' scripts/release.sh asan", "its result does not count")
+	}
+}
+
+func TestInputsOfTheStagesExist(t *testing.T) {
+	c := checkout{t, "../.."}
+	paths := c.passes(`source scripts/release/inputs.sh; echo "${reads[*]}"`)
+	for path := range strings.FieldsSeq(paths) {
+		if !strings.HasPrefix(path, "*") {
+			_, err := os.Stat("../../" + path)
+			require.NoError(t, err)
+		}
 	}
 }
 
 func TestReleaseGivesItsProgramToStagesAndRunsCIOnce(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	c := newCheckout(t)
-	c.passes(`on_test_kubernetes='test $$SKIPS = release && cmp $$ARION_BIN bin/static/arion' scripts/release.sh kubernetes`)
-	c.fails("on_test=false scripts/release.sh ci", "the stage ci has failed")
-	c.passes(".ci/run; echo a full disk >.build/release/ci.cause")
-	c.passes("on_test=false scripts/release.sh ci")
+	c.copy("scripts/release/stages.sh")
+	c.write(map[string]string{"scripts/test-full.sh": recorder + `record "$1"`})
+	c.passes("git commit -am real")
+	c.passes(`on_upgrade='[[ $CI && $ARION_BIN == $PWD/bin/static/arion ]]' scripts/release/stages.sh upgrade`)
+	require.Equal(t, []string{"upgrade"}, c.made())
+
+	gate := []string{"setup", "test", "lint", "test-cluster", "test-race"}
+	c.fails("on_lint=false scripts/release/stages.sh ci", "FAILED")
+	require.Equal(t, gate, c.made(), "a failure must not stop the later steps")
+	c.passes(".ci/run")
+	require.Equal(t, gate, c.made())
+	c.passes("scripts/release/stages.sh ci")
+	require.Empty(t, c.made())
 }
 
 func TestReleaseFromTwoTerminals(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	c := newCheckout(t)
 	// Each of these two stages can end only while the other runs.
 	c.passes(`mkfifo .build/meeting
-		on_test_kubernetes='timeout 120 cat .build/meeting' scripts/release.sh kubernetes &
-		on_test_asan='timeout 120 tee .build/meeting' scripts/release.sh asan
+		on_kubernetes='timeout 120 cat .build/meeting' scripts/release.sh kubernetes &
+		on_asan='timeout 120 tee .build/meeting' scripts/release.sh asan
 		wait $!`)
-	want := []string{"check-updates", "release-files", "test-kubernetes", "test-asan"}
-	require.ElementsMatch(t, want, c.made())
-	c.passes("on_test_failover='! flock --shared --nonblock .build/release/lock true' scripts/release.sh failover")
-}
-
-func TestChecksBesideTheTestsCount(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
-	c := checkout{t, "../.."}
-	require.Regexp(t, `(?s)\ntested\n.*\n42\n$`, c.passes("scripts/beside.sh 'expr 40 + 2' echo tested"))
-	c.fails("scripts/beside.sh 'ls absent' true", "No such file")
-	c.fails("scripts/beside.sh 'expr 40 + 2' false", "\n42\n")
+	require.ElementsMatch(t, []string{"check-updates", "build", "kubernetes", "asan"}, c.made())
+	c.passes("on_failover='! flock --shared --nonblock .build/release/lock true' scripts/release.sh failover")
 }
 
 func TestReleaseRefusesATreeThatIsNotReady(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	c := newCheckout(t)
 	c.passes("scripts/release.sh --check")
-	c.fails("scripts/release.sh chaos", "one of the stages: build")
+	c.fails("scripts/release.sh all", "one of the stages: build")
 	c.fails("ROCKSDB=system scripts/release.sh", "unset ROCKSDB")
 	c.fails("GOFLAGS='-trimpath -short' scripts/release.sh", "would leave out tests")
 	for _, name := range versionFiles {

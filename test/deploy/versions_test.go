@@ -9,8 +9,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/arionkv/arion/test/tier"
 )
 
 // pinned returns a variable of scripts/versions.sh.
@@ -21,14 +19,12 @@ func pinned(t *testing.T, name string) string {
 }
 
 func TestDockerfileBuildsWhatThePackagesHave(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	dockerfile := read(t, "../../deploy/docker/Dockerfile")
 	require.Contains(t, dockerfile, "\nFROM golang:"+pinned(t, "go_release")+"-")
-	require.Contains(t, dockerfile, "\nARG ROCKSDB\nRUN scripts/build-static.sh && scripts/notices.sh ")
+	require.Contains(t, dockerfile, "\nARG ROCKSDB\nRUN scripts/build-static.sh && scripts/release/notices.sh ")
 }
 
 func TestStaticBuildNeverFallsBackToAnotherEngine(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	// The machine has no micromamba. Its Go prints what it was told to build with.
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(filepath.Join(dir, "scripts"), os.DirFS("../../scripts")))
@@ -60,7 +56,6 @@ func TestStaticBuildNeverFallsBackToAnotherEngine(t *testing.T) {
 }
 
 func TestOutdatedVersionsStopARelease(t *testing.T) {
-	tier.NeverRace(t, "drives other processes")
 	current := map[string]string{
 		"go": "echo " + pinned(t, "go_release"), "apt-get": "", "apt-cache": "echo '  Candidate: 2'",
 		"dpkg-query": "printf 2", "dpkg": `[ "$2" -lt "$4" ]`,
@@ -81,7 +76,7 @@ func TestOutdatedVersionsStopARelease(t *testing.T) {
 	} {
 		programs := maps.Clone(current)
 		maps.Copy(programs, tc.programs)
-		said, err := runOn(t, programs, tc.env+" scripts/check-updates.sh")
+		said, err := runOn(t, programs, tc.env+" scripts/release/check-updates.sh")
 		require.Equal(t, tc.wantToSucceed, err == nil, "%s: %s", name, said)
 		require.Regexp(t, tc.want, said, name)
 	}

@@ -21,7 +21,7 @@ import (
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/launch"
 	"github.com/arionkv/arion/test/ports"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // outputOf runs a program that has to succeed.
@@ -61,7 +61,7 @@ func TestPythonPackageSample(t *testing.T) {
 }
 
 func TestPythonPackage(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	t.Parallel()
 	pytest(t, systemPython(), noBytecode, "-k", "not test_cluster and not "+pythonSample)
 }
@@ -69,22 +69,16 @@ func TestPythonPackage(t *testing.T) {
 // This runs the same tests on the newest Python under uvloop, and adds those that need pydantic, FastAPI,
 // data frames, the type checkers and schemathesis.
 func TestPythonWithCurrentTools(t *testing.T) {
-	tier.Deep(t)
-	if testing.Short() {
-		t.Skip("it installs Python and packages from PyPI")
-	}
+	skip.IfShort(t)
 	t.Parallel()
-	printed := strings.Split(strings.TrimSpace(outputOf(t, root, nil, "scripts/python-tools.sh")), "\n")
+	printed := strings.Split(strings.TrimSpace(outputOf(t, root, nil, "scripts/setup/python-tools.sh")), "\n")
 	python := printed[len(printed)-1]
 	cache := "PYTHONPYCACHEPREFIX=" + filepath.Join(filepath.Dir(python), "..", "pycache")
 	pytest(t, python, cache, "--current", "--durations=8", "-k", "not test_cluster")
 }
 
 func TestPythonThroughKills(t *testing.T) {
-	tier.Deep(t)
-	if testing.Short() {
-		t.Skip("it waits for elections and leases")
-	}
+	skip.IfShort(t)
 	t.Parallel()
 	pytest(t, systemPython(), noBytecode, "-k", "test_cluster")
 }
@@ -129,10 +123,7 @@ func losingProxy(t *testing.T, server string) string {
 }
 
 func TestTypeScriptExample(t *testing.T) {
-	tier.Deep(t)
-	if testing.Short() {
-		t.Skip("it installs packages with npm")
-	}
+	skip.IfShort(t)
 	t.Parallel()
 	const example = "examples/typescript/"
 	copied := t.TempDir()

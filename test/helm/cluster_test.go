@@ -40,7 +40,7 @@ type release struct {
 // newRelease loads the packaged image into the node. It does not install the chart.
 func newRelease(t *testing.T, mode, namespace string) *release {
 	if !sandbox.Active(mode) {
-		t.Skip("make test-kubernetes starts a cluster")
+		t.Skip("needs the cluster that the release stage kubernetes starts")
 	}
 	r := &release{t: t, namespace: namespace, dir: t.TempDir()}
 	checkout, err := filepath.Abs(root)

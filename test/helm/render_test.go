@@ -1,4 +1,4 @@
-// Package helm tests the chart in deploy/helm with the real helm. make test-kubernetes also
+// Package helm tests the chart in deploy/helm with the real helm. The release stage kubernetes also
 // runs it under a real kubelet, which test/sandbox/run.sh starts.
 package helm
 
@@ -15,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/skip"
 )
 
 const (
@@ -86,10 +87,10 @@ type container struct {
 // helm runs the pinned helm. Its error includes what helm has said.
 func helm(t *testing.T, args ...string) ([]byte, error) {
 	if found, _ := filepath.Glob(root + ".build/tools/helm-*/installed"); len(found) == 0 {
-		t.Skip("helm is not installed; make test-deep and make test-kubernetes install it")
+		skip.Missing(t, "helm")
 	}
 	cluster.DependOnCheckout()
-	out, err := exec.Command(root+"scripts/tool.sh", append([]string{"helm"}, args...)...).Output()
+	out, err := exec.Command(root+"scripts/setup/tool.sh", append([]string{"helm"}, args...)...).Output()
 	if failed := new(exec.ExitError); errors.As(err, &failed) {
 		err = errors.New(string(out) + string(failed.Stderr))
 	}

@@ -1,3 +1,3 @@
 // Package image runs the container image of bin/packages, and the commands of the manual, in a real Docker engine.
-// make test-docker starts a private one with test/sandbox/run.sh. Anywhere else the tests are skipped.
+// The release stage docker starts a private one with test/sandbox/run.sh. Anywhere else the tests are skipped.
 package image

@@ -17,7 +17,7 @@ import (
 
 func TestImageInDocker(t *testing.T) {
 	if !sandbox.Active("docker") {
-		t.Skip("make test-docker starts an engine")
+		t.Skip("needs the engine that the release stage docker starts")
 	}
 	cluster.DependOnCheckout()
 	loadImage(t)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/arionkv/arion/test/launch"
 	"github.com/arionkv/arion/test/ports"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // Service is the principal, without realm, that clients ask a ticket for.
@@ -70,7 +71,7 @@ const settings = `[libdefaults]
  default = FILE:DIR/log
 `
 
-// unpackedModules returns the setting by which a KDC from scripts/unpack-servers.sh finds its database module.
+// unpackedModules returns the setting by which a KDC from scripts/setup/unpack-servers.sh finds its database module.
 func unpackedModules() string {
 	launcher, err := exec.LookPath("krb5kdc")
 	if err != nil {
@@ -89,7 +90,7 @@ func (k *KDC) command(name string, args ...string) *exec.Cmd {
 	path, err := exec.LookPath(name)
 	if err != nil {
 		if path, err = exec.LookPath("/usr/sbin/" + name); err != nil {
-			k.t.Skip("no " + name + ": install krb5-kdc and krb5-admin-server")
+			skip.Missing(k.t, name+", from the packages krb5-kdc and krb5-admin-server")
 		}
 	}
 	cmd := exec.Command(path, args...)

@@ -18,23 +18,6 @@ func (f source) text(t *testing.T) string {
 	return string(text)
 }
 
-// TestEveryCheckRunsSomewhere: test/plan runs a package both with and without the race detector if one of
-// its files has the build tag `race`. It would miss a test that learned of the detector in another way.
-func TestEveryCheckRunsSomewhere(t *testing.T) {
-	tagged := regexp.MustCompile(`(?m)^//go:build .*\brace\b`)
-	exported := regexp.MustCompile(`(?m)^(const|var) [A-Z]`)
-	asks := regexp.MustCompile(`(==|!=|case) "-race"|"GORACE"`)
-	for _, f := range sources(t) {
-		text := f.text(t)
-		if !strings.Contains(text, "race") && !strings.Contains(text, "GORACE") {
-			continue // the patterns are slow
-		}
-		if f.path != "test/lint/tests_test.go" && asks.MatchString(text) || tagged.MatchString(text) && exported.MatchString(text) {
-			t.Errorf("%s: a package may learn of the race detector only from a file of its own with the build tag `race`", f.path)
-		}
-	}
-}
-
 // TestCacheSeesWhatProgramsRead: Go's test cache does not know the files that a child process reads.
 func TestCacheSeesWhatProgramsRead(t *testing.T) {
 	declares := regexp.MustCompile(`cluster\.(Binary|DependOnCheckout)\(`)

@@ -1,4 +1,4 @@
-"""The cluster that scripts/test-published.sh has started for a test program."""
+"""The cluster that test/published/run.sh has started for a test program."""
 
 import os
 import subprocess

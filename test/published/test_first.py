@@ -1,6 +1,6 @@
 """The first program of each Python client, with the client's default settings: python test_first.py CLIENT.
 
-A program connects, and writes and reads records until scripts/test-published.sh has added a server. It then connects
+A program connects, and writes and reads records until test/published/run.sh has added a server. It then connects
 again. Default timeouts can expire on a busy machine, so a step that fails is repeated. A wrong result is never excused.
 """
 

@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/launch"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // containerFixture has the directory old, on which release 1.0.0 has run `onebox --container` and these commands:
@@ -23,7 +23,7 @@ import (
 const containerFixture = "testdata/container-d190aee2.tar.gz"
 
 func TestVolumeWithLargeTableIDsMoves(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	inOwnNetwork(t, func() {
 		s := newSite(t, t.TempDir(), cluster.Binary(t))
 		s.env = []string{"ARION_PROFILES=" + s.path("profiles.json"), launch.SmallDisk}

@@ -7,11 +7,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/skip"
 )
 
 // TestSeparateServersConvertOnlyWhenTold takes the steps of docs/operating/upgrading.md with a killed
 // cluster of the first release.
 func TestSeparateServersConvertOnlyWhenTold(t *testing.T) {
+	skip.IfShort(t)
 	inOwnNetwork(t, func() { checkConversion(t) })
 }
 

@@ -22,12 +22,12 @@ import (
 	"github.com/arionkv/arion/test/ports"
 )
 
-var former = flag.String("released.former", "", "the build of commit 849759f; see make test-migration")
+var former = flag.String("released.former", "", "the build of commit 849759f; see make test-full PART=migration")
 
 // TestMigration takes the steps of docs/operating/upgrading.md from a real cluster of commit 849759f.
 func TestMigration(t *testing.T) {
 	if *former == "" {
-		t.Skip("needs a build of commit 849759f; make test-migration makes one")
+		t.Skip("needs a build of commit 849759f; make test-full PART=migration makes one")
 	}
 	for name, ending := range map[string]syscall.Signal{"stopped": syscall.SIGTERM, "killed": syscall.SIGKILL} {
 		t.Run(name, func(t *testing.T) {

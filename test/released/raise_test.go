@@ -10,16 +10,16 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // fixtureBelowMinimum was written at the level below release.Minimum, at which the last release still runs.
 const fixtureBelowMinimum = "testdata/5ae2acb3/stopped.tar.gz"
 
 func TestEveryFixtureOpensWithANodeMissing(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	t.Parallel()
-	for _, archive := range fixtures(t, "stopped") {
+	for _, archive := range fixtures(t) {
 		t.Run(fixtureName(archive), func(t *testing.T) {
 			inOwnNetwork(t, func() {
 				s, want := unpackFixture(t, archive)
@@ -42,7 +42,7 @@ func TestEveryFixtureOpensWithANodeMissing(t *testing.T) {
 const raisedFixture = "testdata/raised-without-a-node.tar.gz"
 
 func TestClusterThatWasRaisedWithoutANodeOpens(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	inOwnNetwork(t, func() {
 		s, want := unpackFixture(t, raisedFixture)
 		s.startServers("--convert")

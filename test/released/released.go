@@ -17,11 +17,12 @@ import (
 // checkout is the directory of the module, relative to any package directly below test.
 const checkout = "../.."
 
-// Last returns the commit of the last release, which the Makefile defines.
+// Last returns the commit of the last release, which scripts/versions.sh defines.
 func Last(t *testing.T) string {
 	t.Helper()
-	found := regexp.MustCompile(`(?m)^LAST_RELEASE \?= (\w+)$`).FindStringSubmatch(readFile(t, checkout, "Makefile"))
-	require.NotNil(t, found, "the Makefile does not define LAST_RELEASE")
+	versions := readFile(t, checkout, "scripts/versions.sh")
+	found := regexp.MustCompile(`(?m)^last_release=(\w+)$`).FindStringSubmatch(versions)
+	require.NotNil(t, found, "scripts/versions.sh does not define last_release")
 	return found[1]
 }
 

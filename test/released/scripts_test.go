@@ -21,7 +21,7 @@ import (
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/launch"
 	"github.com/arionkv/arion/test/ports"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // testdata/scripts/COMMIT.txt has the commands of the last release's manual and of cases.sh, each with the exit status
@@ -120,7 +120,7 @@ func membersOfResults(output string) []string {
 }
 
 func TestCommandsOfTheLastRelease(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	t.Parallel()
 	b := newScriptBox(t, cluster.Binary(t))
 	for _, want := range readScript(t, scriptOfLastRelease(t)) {

@@ -25,42 +25,38 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/cluster"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var errDifferent = errors.New("the records differ")
 
-// make test checks these two fixtures, and make test-deep every format.
 const oldestFixture, newestFixture = "testdata/0b606ae2/killed.tar.gz", "testdata/56f3b96f/killed.tar.gz"
 
-func TestStoredDataOpens(t *testing.T) { checkFixtures(t, oldestFixture, newestFixture) }
-
-// TestEveryFixtureRestores gives this build every format that released builds have stored.
-func TestEveryFixtureRestores(t *testing.T) {
-	tier.Deep(t)
-	t.Parallel()
-	checkFixtures(t, fixtures(t, "killed")...)
+func TestStoredDataOpens(t *testing.T) {
+	checkFixtures(t, newestFixture)
+	if !testing.Short() {
+		checkFixtures(t, oldestFixture)
+	}
 }
 
-// fixtures lists the archives for a test of every format. A format has one archive of killed servers, and one of
-// stopped servers. make test-stored gives both to each test. To save time, make test-deep does so only for the oldest
-// and newest formats. Of the others, it gives a test the kind that it names, so each kind must be named by some test.
-func fixtures(t *testing.T, kind string) []string {
+// TestEveryFixtureRestores gives this build every format that released builds have stored. Its oneboxes have
+// the default timeouts and starve beside other packages' long tests, so make test-full runs this package alone.
+func TestEveryFixtureRestores(t *testing.T) {
+	skip.IfShort(t)
+	t.Parallel()
+	checkFixtures(t, fixtures(t)...)
+}
+
+// fixtures lists the archives of all formats. A format has one archive of killed servers, and one of stopped servers.
+func fixtures(t *testing.T) []string {
 	archives, err := filepath.Glob("testdata/*/*.tar.gz")
 	require.NoError(t, err)
-	if os.Getenv(tier.Variable) != "" {
-		inFull := []string{filepath.Dir(oldestFixture), filepath.Dir(newestFixture)}
-		archives = slices.DeleteFunc(archives, func(archive string) bool {
-			return filepath.Base(archive) != kind+".tar.gz" && !slices.Contains(inFull, filepath.Dir(archive))
-		})
-	}
 	require.NotEmpty(t, archives)
 	return archives
 }
 
 func TestEveryFormatHasBothFixtures(t *testing.T) {
-	archives, err := filepath.Glob("testdata/*/*.tar.gz")
-	require.NoError(t, err)
+	archives := fixtures(t)
 	require.Subset(t, archives, []string{
 		oldestFixture, "testdata/8b1512bd/killed.tar.gz", "testdata/b1cd5b32/killed.tar.gz",
 	})

@@ -22,11 +22,11 @@ import (
 	"github.com/arionkv/arion/test/cluster"
 )
 
-var lastRelease = flag.String("released.last", "", "the program of the last release; see make test-upgrade")
+var lastRelease = flag.String("released.last", "", "the program of the last release; see make test-full PART=upgrade")
 
 func needLastRelease(t *testing.T) {
 	if *lastRelease == "" {
-		t.Skip("needs a build of the last release; make test-upgrade makes one")
+		t.Skip("needs a build of the last release; make test-full PART=upgrade makes one")
 	}
 }
 

@@ -22,7 +22,7 @@ import (
 )
 
 var (
-	writeWith = flag.String("released.program", "", "the build of arion that writes fixtures; see scripts/make-fixture.sh")
+	writeWith = flag.String("released.program", "", "the build of arion that writes fixtures; see make-fixture.sh")
 	writeTo   = flag.String("released.dir", "", "the empty directory that fixtures are written to")
 )
 
@@ -58,10 +58,10 @@ type expected struct {
 	Readings       *readings
 }
 
-// TestWriteFixtures is the tool behind scripts/make-fixture.sh.
+// TestWriteFixtures is the tool behind test/released/make-fixture.sh.
 func TestWriteFixtures(t *testing.T) {
 	if *writeWith == "" {
-		t.Skip("writes fixtures; scripts/make-fixture.sh runs it")
+		t.Skip("writes fixtures; test/released/make-fixture.sh runs it")
 	}
 	for name, signal := range map[string]syscall.Signal{"stopped": syscall.SIGTERM, "killed": syscall.SIGKILL} {
 		t.Run(name, func(t *testing.T) {

@@ -17,9 +17,9 @@ case $mode in
 esac
 ((EUID == 0)) || { echo "error: a private $mode needs root" >&2 && exit 1; }
 "$root/scripts/bootstrap.sh" curl iproute2 openssl
-"$root/scripts/unpack-servers.sh" containerd runc "${packages[@]}"
+"$root/scripts/setup/unpack-servers.sh" containerd runc "${packages[@]}"
 path=
-for tool in "${tools[@]}"; do path+=$(dirname "$("$root/scripts/tool.sh" --path "$tool")"):; done
+for tool in "${tools[@]}"; do path+=$(dirname "$("$root/scripts/setup/tool.sh" --path "$tool")"):; done
 
 work=$(mktemp -d)
 cgroups=()

@@ -42,7 +42,7 @@ func TestMutantsFit(t *testing.T) { writeOverlay(t) }
 // until a check fails. The same schedule must then pass without the mistake.
 func TestMutantsAreFound(t *testing.T) {
 	if *mutantSeedsFlag == 0 {
-		t.Skip("takes many minutes; use make sim-mutants")
+		t.Skip("takes many minutes; needs -sim.mutant-seeds")
 	}
 	build := buildMutants(t)
 	for _, m := range planted {

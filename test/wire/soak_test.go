@@ -16,11 +16,11 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/seed"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // soakTime is how long damaged frames are sent: seconds in every test run, as
-// long as ARION_SOAK says in a soak (`make soak` sets 10m).
+// long as ARION_SOAK says in a soak (`make fuzz` sets 10m).
 func soakTime(t *testing.T) time.Duration {
 	text := os.Getenv("ARION_SOAK")
 	if text == "" {
@@ -35,7 +35,7 @@ func soakTime(t *testing.T) time.Duration {
 // and then checks that the servers still answer, and hold on to nothing: the
 // cluster runs in this process, so its goroutines and memory are visible.
 func TestDamagedFrames(t *testing.T) {
-	tier.Deep(t)
+	skip.IfShort(t)
 	exchanges, err := LoadExchanges("testdata/exchanges.jsonl")
 	require.NoError(t, err)
 	c := cluster.Start(t, cluster.Options{})

@@ -28,7 +28,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """These tests need the packages of scripts/python-tools.sh."""
+    """These tests need the packages of scripts/setup/python-tools.sh."""
     return (
         True if collection_path == Path(__file__).with_name("current") and not config.getoption("--current") else None
     )

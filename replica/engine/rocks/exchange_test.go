@@ -14,17 +14,17 @@ import (
 
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/test/tier"
+	"github.com/arionkv/arion/test/skip"
 )
 
 var exchangeDir = goflag.String("rocks.exchange", "", "directory in which builds with different versions of RocksDB take turns")
 
 // TestExchange takes one turn on a database that the turns before it have written, with whichever
 // RocksDB they were built. It reads all, then changes the database in every way, and hands on a
-// checkpoint, which is what snapshots and backups consist of. scripts/test-rocksdb.sh has old and new
+// checkpoint, which is what snapshots and backups consist of. scripts/release/test-rocksdb.sh has old and new
 // builds alternate; without the flag this build takes three turns.
 func TestExchange(t *testing.T) {
-	tier.NoRace(t, "a long test with one caller")
+	skip.IfShort(t)
 	if *exchangeDir != "" {
 		takeTurn(t, *exchangeDir)
 		return

@@ -21,6 +21,7 @@ import (
 	"github.com/arionkv/arion/test/bench/rig"
 	"github.com/arionkv/arion/test/fakekv"
 	"github.com/arionkv/arion/test/seed"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // phrase is a part of a query in both languages.
@@ -208,7 +209,7 @@ func (a *agreement) compareTotals(from string, where, by, totals phrase) {
 	require.Equal(a.t, want, got, "%s group by %s", where.arion, by.arion)
 }
 
-// unpackedServers is where scripts/unpack-servers.sh puts Debian's packages.
+// unpackedServers is where scripts/setup/unpack-servers.sh puts Debian's packages.
 const unpackedServers = "../../../.build/servers/root"
 
 // postgresPrograms returns the directory of an unpacked or installed PostgreSQL, or "". It copies the former, because
@@ -232,7 +233,7 @@ func postgresPrograms(t *testing.T) string {
 func TestQueriesAgreeWithPostgreSQL(t *testing.T) {
 	programs := postgresPrograms(t)
 	if programs == "" {
-		t.Skip("PostgreSQL is missing; make test-deep provides it")
+		skip.Missing(t, "PostgreSQL")
 	}
 	compare := rig.Case(func(l *rig.Lab) func(context.Context) error {
 		return func(ctx context.Context) error {

@@ -1,4 +1,4 @@
-// Tests with ioredis, node-redis and Express's sessions. scripts/test-clients.sh starts the cluster and runs them.
+// Tests with ioredis, node-redis and Express's sessions. test/clients/run.sh starts the cluster and runs them.
 'use strict'
 
 const assert = require('node:assert/strict')

@@ -1,4 +1,4 @@
-"""How the tests reach the cluster that scripts/test-clients.sh has started."""
+"""How the tests reach the cluster that test/clients/run.sh has started."""
 
 import os
 from urllib.parse import quote

@@ -23,7 +23,7 @@ var tokenPattern = regexp.MustCompile(`arion_[\w-]+`)
 
 func TestMain(m *testing.M) {
 	if os.Getenv("REDIS_PORT") == "" {
-		fmt.Fprintln(os.Stderr, "these tests need a cluster: run scripts/test-clients.sh")
+		fmt.Fprintln(os.Stderr, "these tests need a cluster: run test/clients/run.sh")
 		os.Exit(2)
 	}
 	os.Exit(m.Run())

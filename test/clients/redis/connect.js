@@ -1,4 +1,4 @@
-// Connects Redis's clients for Node to the cluster that scripts/test-clients.sh has started.
+// Connects Redis's clients for Node to the cluster that test/clients/run.sh has started.
 'use strict'
 
 const fs = require('node:fs')

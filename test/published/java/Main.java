@@ -6,7 +6,7 @@ import java.security.KeyStore;
 import java.security.cert.CertificateFactory;
 import java.util.Objects;
 
-/** Runs the checks of all Java clients in one JVM, against the cluster that scripts/test-published.sh has started. */
+/** Runs the checks of all Java clients in one JVM, against the cluster that test/published/run.sh has started. */
 public final class Main {
     static final String HOST = "127.0.0.1";
     static final int PORT = Integer.parseInt(System.getenv("REPLICA_PORT"));
