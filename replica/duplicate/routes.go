@@ -15,8 +15,11 @@ import (
 //   - The record has been in a third table, and the destination has heard from a third table since it was written.
 //   - The record came from a third table, and the destination duplicates to one, which may lead back to its origin.
 
-var errOtherRoute = stopped("after an outage or pause of about a day, the copy could restore a record that was deleted "+
-	"after it had passed through a third table; %s", copyAfresh)
+var errOtherRoute = stopped(
+	"after an outage or pause of about a day, the copy could restore a record that was deleted "+
+		"after it had passed through a third table; %s",
+	copyAfresh,
+)
 
 // Onward reports whether a shard duplicates to a table other than the one with the given number.
 func Onward(s CursorStore, all []setting.Duplication, table uint64) (bool, error) {

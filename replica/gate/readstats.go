@@ -139,10 +139,13 @@ func (g *Gate) HotQueries() remotecmd.Command {
 
 // IndexUse returns the remote command that lists index usage as JSON.
 func (g *Gate) IndexUse() remotecmd.Command {
-	return jsonCommand("replica.index-use", "number of reads of each secondary index in tables with the \"records\" data model",
+	return jsonCommand(
+		"replica.index-use",
+		"number of reads of each secondary index in tables with the \"records\" data model",
 		func() any {
 			return g.indexUses()
-		})
+		},
+	)
 }
 
 func jsonCommand(name, help string, reply func() any) remotecmd.Command {

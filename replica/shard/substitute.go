@@ -51,8 +51,12 @@ func (l LogEnd) Continues(applied uint64) error {
 		return errors.New("the copy belongs to a replica that never received the shard's data; use another kept copy")
 	}
 	if applied < l.DataIndex || applied > l.Index {
-		return fmt.Errorf("the copy ends at log entry %d, but the raft log requires a copy that ends between entries %d and %d",
-			applied, l.DataIndex, l.Index)
+		return fmt.Errorf(
+			"the copy ends at log entry %d, but the raft log requires a copy that ends between entries %d and %d",
+			applied,
+			l.DataIndex,
+			l.Index,
+		)
 	}
 	return nil
 }

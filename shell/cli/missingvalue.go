@@ -39,7 +39,11 @@ func FlagIn(flags *pflag.FlagSet, word string) *pflag.Flag {
 // MissingValue returns the error for a flag (taker) that needs a value but is followed by another flag (word).
 func MissingValue(taker *pflag.Flag, word string) error {
 	next, _, _ := strings.Cut(word, "=") // omit the second flag's value, which may be a secret
-	return fmt.Errorf("--%s requires a value, but is followed by the flag %s; to pass a flag as the value, write --%[1]s=%[2]s", taker.Name, next)
+	return fmt.Errorf(
+		"--%s requires a value, but is followed by the flag %s; to pass a flag as the value, write --%[1]s=%[2]s",
+		taker.Name,
+		next,
+	)
 }
 
 // checkMissingValues returns an error if the parser would consume a flag as the value of the preceding flag.

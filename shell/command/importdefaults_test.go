@@ -114,7 +114,10 @@ func TestImportKeepsTheTypesOfTheTable(t *testing.T) {
 
 func TestImportOfBinsInfersWholeColumns(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
-		s.write("x.csv", "id;zip;n;f;g;long;t;ok\na;10115;1;2;1.200;1.00000000000000000001;7;true\nb;01067;NA;2,5;1.234.567;1;8;\n")
+		s.write(
+			"x.csv",
+			"id;zip;n;f;g;long;t;ok\na;10115;1;2;1.200;1.00000000000000000001;7;true\nb;01067;NA;2,5;1.234.567;1;8;\n",
+		)
 		s.ok("bins import x.csv --set s --key_column id --text_columns t --strict")
 		require.Contains(t, s.ok("bins export -"),
 			`{"f":2.0,"g":1200,"long":"1.00000000000000000001","n":1,"ok":"true","t":"7","zip":"10115"}`)

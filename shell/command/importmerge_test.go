@@ -75,7 +75,11 @@ func TestImportUnderOneHashKeyWithRetention(t *testing.T) {
 		s.ok(line + " --sort_key_column at --expires_column at --expires_after 30d --strict")
 		require.Equal(t, "d1 d1", s.cells("hash_key", "scan"))
 		exported := s.ok("export - -F csv")
-		require.Contains(t, exported, `d1,2040-01-01T10:00:00Z,"{""at"":""2040-01-01T10:00:00Z"",""id"":7}",2040-01-31T10:00:00Z`)
+		require.Contains(
+			t,
+			exported,
+			`d1,2040-01-01T10:00:00Z,"{""at"":""2040-01-01T10:00:00Z"",""id"":7}",2040-01-31T10:00:00Z`,
+		)
 		require.Contains(t, exported, "2040-01-31T11:00:00Z")
 	})
 }

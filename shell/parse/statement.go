@@ -302,7 +302,10 @@ func (s *scanner) statementVariable(quoted bool) (out []byte, _ error) {
 		return value, err
 	}
 	if !quoted {
-		return nil, &SyntaxError{At: start, Text: "the variable's value is not a number or a name; put the variable in double quotes"}
+		return nil, &SyntaxError{
+			At:   start,
+			Text: "the variable's value is not a number or a name; put the variable in double quotes",
+		}
 	}
 	for _, b := range value {
 		out = fmt.Appendf(out, `\x%02x`, b)

@@ -159,7 +159,10 @@ func (h *header) check(m *mapper) error {
 			continue
 		}
 		if seen[c.name] {
-			return fmt.Errorf("the column %q appears more than once; rename one, or leave both out with --ignore_columns", c.name)
+			return fmt.Errorf(
+				"the column %q appears more than once; rename one, or leave both out with --ignore_columns",
+				c.name,
+			)
 		}
 		seen[c.name] = true
 		if err := checkBinName(c.name); err != nil && m.Model == setting.ModelBins {

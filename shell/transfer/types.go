@@ -76,7 +76,10 @@ func ParseTypes(items []string) (Types, error) {
 		case at < 0 && kind == typeText:
 			t.allText = true
 		case name == "" || kind == "":
-			return t, fmt.Errorf("invalid --types entry %q; give auto, or COLUMN=TYPE with text, number, bool, time, list or json", item)
+			return t, fmt.Errorf(
+				"invalid --types entry %q; give auto, or COLUMN=TYPE with text, number, bool, time, list or json",
+				item,
+			)
 		case t.given[fold(name)] == kind: // allow duplicates, because two warnings may suggest the same item
 		case t.given[fold(name)] != "":
 			return t, fmt.Errorf("--types names the column %q twice", name)

@@ -51,7 +51,9 @@ func newRelease(t *testing.T, mode, namespace string) *release {
 	r.sh("kubectl config set-context --current --namespace=%s", namespace)
 	t.Cleanup(func() {
 		if t.Failed() {
-			out, _ := r.try("kubectl get pods -o wide; kubectl get events | tail -30; kubectl logs -l app.kubernetes.io/instance=arion --prefix")
+			out, _ := r.try(
+				"kubectl get pods -o wide; kubectl get events | tail -30; kubectl logs -l app.kubernetes.io/instance=arion --prefix",
+			)
 			t.Log(out)
 		}
 		r.sh("kubectl delete statefulsets --all --cascade=orphan; kubectl delete pods --all --force")
@@ -125,7 +127,9 @@ func (r *release) awaitSettled() {
 // requireImage checks the image of every server.
 func (r *release) requireImage(tag string) {
 	r.t.Helper()
-	images := r.sh("kubectl get pods -l statefulset.kubernetes.io/pod-name -o jsonpath='{.items[*].spec.containers[0].image}'")
+	images := r.sh(
+		"kubectl get pods -l statefulset.kubernetes.io/pod-name -o jsonpath='{.items[*].spec.containers[0].image}'",
+	)
 	require.Regexp(r.t, fmt.Sprintf(`^(\S+:%s ?)+$`, regexp.QuoteMeta(tag)), images)
 }
 

@@ -41,8 +41,11 @@ func TestClusterUpgradesAndScales(t *testing.T) {
 	r.sh(`kubectl create namespace strict
 		kubectl label namespace strict pod-security.kubernetes.io/enforce=restricted
 		kubectl create quota cpu --hard=limits.cpu=15`)
-	r.sh("cd last; %s --set image.tag=last,meta.resources.limits.cpu=2,replica.resources.limits.cpu=2,meta.storage=1.1Gi,%s",
-		strings.Replace(r.installSmall(), "-n db", "-n strict", 1), "replica.storage=1.5Ti,upgradeCheck.waitSeconds=10")
+	r.sh(
+		"cd last; %s --set image.tag=last,meta.resources.limits.cpu=2,replica.resources.limits.cpu=2,meta.storage=1.1Gi,%s",
+		strings.Replace(r.installSmall(), "-n db", "-n strict", 1),
+		"replica.storage=1.5Ti,upgradeCheck.waitSeconds=10",
+	)
 	r.sh("%s", arion("table create t"))
 	r.awaitSettled()
 	verify := r.startWriter(3)
@@ -88,7 +91,10 @@ func (r *release) scaleUpAndDown() {
 // checkGuardsWhileServerIsDown checks that neither an upgrade nor a rollback stops a second server.
 func (r *release) checkGuardsWhileServerIsDown() {
 	running := strings.TrimSpace(r.sh("helm status arion | sed -n 's/^REVISION: //p'"))
-	r.sh("kubectl scale statefulset arion-replica --replicas=2; kubectl wait --for=delete pod/arion-replica-2 --timeout=%v", timeout)
+	r.sh(
+		"kubectl scale statefulset arion-replica --replicas=2; kubectl wait --for=delete pod/arion-replica-2 --timeout=%v",
+		timeout,
+	)
 	r.refuses(upgrade+"--set image.tag=last", "arion-upgrade-check")
 	require.Contains(r.t, r.sh("kubectl logs job/arion-upgrade-check"), "cannot spare")
 	r.refuses("helm rollback arion 1", "arion-upgrade-check")

@@ -20,9 +20,11 @@ var (
 	manualCommand = regexp.MustCompile(`(?m)^(cat > [\w.]+ <<'END'\n(?s:.*?)\nEND|echo '.*' > [\w.]+)$` +
 		`|^ *(arion .*)$|^ *arion(?:/([\w-]+))?> (.*)$`)
 	// needsMore matches commands that reach beyond the onebox and the directory, never end, or change its servers.
-	needsMore = regexp.MustCompile(`\w:\d{4}|\d\.\d+\.\d+\.\d|://|[ =:][/~]|\.\./|\$[A-Z({]|[|&\\…]|--(meta|cert|follow|watch)` +
-		`|^arion (onebox|meta|replica|bench|certs?|reader|embed\w*|completion|shell$)` +
-		`|\b(top|ctx|dup|copy_(redis|oxia|aerospike|cluster)|node (drain|replace|forget)|cluster (restart|level))\b`)
+	needsMore = regexp.MustCompile(
+		`\w:\d{4}|\d\.\d+\.\d+\.\d|://|[ =:][/~]|\.\./|\$[A-Z({]|[|&\\…]|--(meta|cert|follow|watch)` +
+			`|^arion (onebox|meta|replica|bench|certs?|reader|embed\w*|completion|shell$)` +
+			`|\b(top|ctx|dup|copy_(redis|oxia|aerospike|cluster)|node (drain|replace|forget)|cluster (restart|level))\b`,
+	)
 	// hasPassingRows matches the commands whose rows depend on the moment.
 	hasPassingRows = regexp.MustCompile(`\b(doctor|slow_log|hot_\w+|job list|cluster plan|balance|status|rates)\b`)
 	usedTable      = regexp.MustCompile(`--table ([\w-]+)`)

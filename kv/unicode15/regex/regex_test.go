@@ -46,10 +46,12 @@ func describe(p *Parsed, err error) string {
 	return fmt.Sprint(re.FindAllStringSubmatchIndex(text, -1), steps)
 }
 
-var pieces = strings.Fields(`a A k ɤ ɤ \x{a7cb} \633 \x{390} \x{1fd3} ﬅ \x{10d50} \x{40000} \x41 . | | | * +? {2} ^ \b \w
+var pieces = strings.Fields(
+	`a A k ɤ ɤ \x{a7cb} \633 \x{390} \x{1fd3} ﬅ \x{10d50} \x{40000} \x41 . | | | * +? {2} ^ \b \w
 	(?i) (?-i) (?i:ɤa) (a|ɤ) (?P<n>(?i)ƛ) ( ) [ [^ ] ] - \] \Qɤ[\E \Q [ɤ\x{a7cb}] [^ɤ] [ɣ-ɥ] []ɤ-] [[:upper:]ƛ]
 	[\x{a7c0}-\x{a7ff}] [\x{3ffff}-\x{40001}] \p{Lu} \P{Ll} \p{^Greek} \p{LC} \p{Zl} \P{Any} [\p{Lt}a] [^\p{Lu}ɤ\d]
-	\p{Old_Italic} \p{Garay}`)
+	\p{Old_Italic} \p{Garay}`,
+)
 
 // The checksum is of package regexp in Go 1.26, as this test proves when that compiler runs it. It never changes.
 func TestPatternsAreFrozen(t *testing.T) {
