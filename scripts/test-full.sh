@@ -75,7 +75,9 @@ part_race() {
 
 # Other systems, builds without a C compiler, and the other tested Go, which must give the same stored results.
 part_portable() {
-  go vet -trimpath -stdmethods=false work # Thrift's protocol has a ReadByte with another signature
+  # Thrift's protocol has a ReadByte with another signature. With -trimpath, vet would open the cgo files of whichever
+  # checkout filled the cache, which may have been deleted.
+  go vet -trimpath=false -stdmethods=false work
   go run -trimpath ./test/portable
   use_go other
   go build -trimpath ./cmd/...

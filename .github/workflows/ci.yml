@@ -22,7 +22,7 @@ jobs:
           - {command: make test}
           - {command: make lint}
           - {command: make test-cluster}
-          - {command: make test-race PACKAGES='./client/... ./internal/raft/...'}
+          - {command: make test-race PACKAGES='./client ./client/admin ./client/embedded/... ./client/internal/... ./client/typed/... ./internal/raft/...'}
           - {command: make test, go: newest}
           # Real arm64 processors order memory accesses more weakly than the emulator of a release does.
           - {command: make test, runner: ubuntu-24.04-arm}

@@ -35,7 +35,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [make chaos, make sim, make fuzz, scripts/release/stages.sh vulnerabilities]
+        command: [make chaos, make sim, make fuzz, make setup && scripts/release/stages.sh vulnerabilities]
     uses: ./.github/workflows/run.yml
     with:
       command: ${{ matrix.command }}

@@ -6,6 +6,9 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 source scripts/test/packages.sh
 
+scripts/setup/tests.sh
+scripts/setup/unpack-servers.sh krb5-kdc krb5-admin-server postgresql
+
 time=$1
 random_test_packages | xargs scripts/test.sh -count=1 -timeout 30m
 git grep -l '^func Fuzz' -- '*_test.go' | while read -r file; do

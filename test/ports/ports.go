@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/arionkv/arion/test/skip"
 )
 
 // A server derives its raft and gossip ports from its rpc port; see config.RaftAddressOf.
@@ -81,7 +83,7 @@ func ReserveFixtures(t testing.TB, n int) {
 	for port := Fixtures; port < Fixtures+n; port++ {
 		err = checkFree(port)
 		if err != nil {
-			t.Skipf("another program uses a port of the fixtures: %v", err)
+			skip.Missing(t, fmt.Sprintf("the ports of the fixtures, one of which another program uses (%v)", err))
 		}
 	}
 }

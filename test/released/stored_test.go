@@ -109,8 +109,8 @@ var fixturesExpire = time.Date(2036, time.December, 1, 0, 0, 0, 0, time.UTC)
 func unpackFixture(t *testing.T, archive string) (s *site, want expected) {
 	now, written := time.Now(), writtenAt(t, archive)
 	if now.Before(written) || now.After(fixturesExpire) {
-		t.Skipf("the certificates and TTLs of this fixture are valid from %s to %s, but the clock shows %s",
-			written.Format(time.DateTime), fixturesExpire.Format(time.DateOnly), now.Format(time.DateTime))
+		skip.Missing(t, fmt.Sprintf("a clock between %s and %s, when this fixture's certificates and TTLs are valid",
+			written.Format(time.DateTime), fixturesExpire.Format(time.DateOnly)))
 	}
 	s = newSite(t, t.TempDir(), cluster.Binary(t))
 	unpack(t, archive, s.dir)

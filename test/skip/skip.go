@@ -15,8 +15,8 @@ func IfShort(t testing.TB) {
 	}
 }
 
-// Missing skips a test that needs a program or package which is not installed. The make targets install all of them,
-// so the test fails instead if the environment variable CI is set.
+// Missing skips a test that lacks a prerequisite, such as a program. CI must provide all prerequisites, so the test
+// fails instead if the environment variable CI is set.
 func Missing(t testing.TB, prerequisite string) {
 	t.Helper()
 	if os.Getenv("CI") != "" {

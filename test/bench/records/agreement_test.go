@@ -231,6 +231,7 @@ func postgresPrograms(t *testing.T) string {
 }
 
 func TestQueriesAgreeWithPostgreSQL(t *testing.T) {
+	skip.IfShort(t)
 	programs := postgresPrograms(t)
 	if programs == "" {
 		skip.Missing(t, "PostgreSQL")
