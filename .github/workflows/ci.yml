@@ -1,4 +1,4 @@
-# The checks of .ci/run in parallel jobs, as root. make test also runs with the newest Go, and on arm64.
+# The checks of .ci/run in parallel jobs, as root. Further jobs use the race detector, the newest Go and arm64.
 name: CI
 
 on:

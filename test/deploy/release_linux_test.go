@@ -193,7 +193,7 @@ func TestReleaseGivesItsProgramToStagesAndRunsCIOnce(t *testing.T) {
 	c.passes(`on_upgrade='[[ $CI && $ARION_BIN == $PWD/bin/static/arion ]]' scripts/release/stages.sh upgrade`)
 	require.Equal(t, []string{"upgrade"}, c.made())
 
-	gate := []string{"setup", "test", "lint", "test-cluster", "test-race"}
+	gate := []string{"setup", "test", "lint", "test-cluster"}
 	c.fails("on_lint=false scripts/release/stages.sh ci", "FAILED")
 	require.Equal(t, gate, c.made(), "a failure must not stop the later steps")
 	c.passes(".ci/run")
