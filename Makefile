@@ -35,7 +35,7 @@ STAMP = -ldflags "$(if $(DEBUG),,-w) $$(scripts/setup/link-flags.sh)"
 help: ## list the targets
 	@awk -F ':.*## ' '/^##@ / { print substr($$0, 5) } /^[a-z%-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-# A machine that cannot run the targets that were asked for learns so before anything is built.
+# The set-up also checks what the requested targets will need later, so that they fail before anything is built.
 LINUX_GOALS := $(filter check lint test% chaos release package wheel,$(MAKECMDGOALS))
 
 setup: ## install the missing prerequisites of the build
@@ -91,7 +91,7 @@ test: build ## run every package's short tests, and each protocol, a failover, s
 test-cluster: setup ## run the short scenarios in whole clusters
 	@scripts/test.sh -short scenarios
 
-test-full: setup ## run all other tests, or only those of PART; scripts/test-full.sh describes the parts
+test-full: setup ## run all tests, short and long, or only those of PART; scripts/test-full.sh describes the parts
 	@scripts/test-full.sh $(PART)
 
 test-race: setup ## run the part `race`: the short tests under the race detector, optionally only for PACKAGES

@@ -70,7 +70,7 @@ lint_go() (
 )
 
 check_format
-scripts/release/version.sh
+scripts/release/version.sh >/dev/null
 scripts/setup/tool.sh actionlint -shellcheck= -pyflakes=
 scripts/lint/tidy.sh -diff
 scripts/test.sh ./test/lint

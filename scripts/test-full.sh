@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the tests that `make test` and `make test-cluster` leave out. Each part installs what it needs. The parts run one
-# after the other, so that they do not starve each other's clusters, and a failure does not stop the later ones.
+# Runs all tests, short and long, in parts. Each part installs what it needs. The parts run one after the other, so that
+# they do not starve each other's clusters, and a failure does not stop the later ones.
 #
 #   make test-full [PART="NAME..."]    all parts, or those that are named
 #   test-full.sh --list                print the names of the parts
@@ -140,6 +140,7 @@ if [[ ${1:-} == --list ]]; then
   echo "${parts[*]}"
   exit
 fi
+use_make_environment
 source scripts/test/packages.sh
 for part; do
   [[ " ${parts[*]} " == *" $part "* ]] || fail "'$part' is not one of the parts: ${parts[*]}"

@@ -12,6 +12,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source scripts/versions.sh
+(($#)) && [[ $1 != --help ]] || fail 'usage: scripts/test.sh [--strict] PACKAGE|GROUP... [FLAG OF GO TEST]...'
+use_make_environment
 source scripts/test/env.sh
 source scripts/test/packages.sh
 
@@ -51,7 +53,12 @@ build_program() {
   echo "$dir/arion"
 }
 
-if [[ -n $strict && -n ${ARION_BIN:-} ]]; then ARION_BIN=$(realpath "$ARION_BIN"); else ARION_BIN=$(build_program); fi
+if [[ -n $strict && -n ${ARION_BIN:-} ]]; then
+  ARION_BIN=$(realpath "$ARION_BIN")
+else
+  echo 'Building the program and the tests. Each package prints a line when it is done.'
+  ARION_BIN=$(build_program)
+fi
 export ARION_BIN
 
 # Tests of clusters wait for half of their time, so one package per processor leaves the machine idle. Many more starve

@@ -30,6 +30,16 @@ fail() {
   exit 1
 }
 
+# use_make_environment gives a script that was started by hand the Makefile's Go and flags, so that both share the
+# build cache. Call it in the root of the repository.
+use_make_environment() {
+  local setting
+  [[ -z ${MAKELEVEL:-} ]] || return 0
+  while IFS= read -r setting; do
+    export "${setting?}"
+  done < <(make --silent --eval='print-env: ; @env' print-env | grep -E '^(GOFLAGS|LIBRARY_PATH|PATH)=')
+}
+
 # go_series prints the major and minor version of the Go on PATH, such as 1.26.
 go_series() { go env GOVERSION | sed -E 's/^[^0-9]*([0-9]+\.[0-9]+).*/\1/'; }
 

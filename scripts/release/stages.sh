@@ -5,10 +5,11 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 source scripts/versions.sh
+use_make_environment
 
 # A skipped test fails the stages that select their tests.
 export CI=true
-export ARION_BIN=$PWD/bin/static/arion PATH=$PATH:$PWD/.build/servers/bin
+export ARION_BIN=$PWD/bin/static/arion
 
 strict() { scripts/test.sh --strict "$@"; }
 install_container_tools() { scripts/bootstrap.sh curl iproute2 mmdebstrap procps skopeo systemd-container; }

@@ -43,7 +43,7 @@ umask 022
 ulimit -Sn "$(ulimit -Hn)" 2>/dev/null || true # fails if the hard limit is "unlimited"
 
 # An ordinary user's PATH on Debian lacks the directories of ip and nft.
-PATH=$PATH:$PWD/.build/servers/bin:/usr/sbin:/sbin
+PATH=$PATH:/usr/sbin:/sbin
 # Go's test cache is keyed on PATH for tests that look up a program. Remove duplicate and missing
 # directories, so that PATH is the same however the tests were started.
 PATH=$(tr : '\n' <<<"$PATH" | awk '!seen[$0]++' | while read -r dir; do [[ ! -d $dir ]] || echo "$dir"; done | paste -sd : -)

@@ -1,6 +1,10 @@
 # shellcheck shell=bash
-# Divides the packages into groups, for scripts/test.sh. Each group is a part of `make test-full`. The group `units` has
-# every package that no other group names, so a new package cannot be left out.
+# Divides the packages into groups, for scripts/test.sh. The group `units` has every package that no other group names,
+# so a new package cannot be left out.
+#
+#   make test            the short tests of units, faults, fixtures and manual
+#   make test-cluster    the short tests of scenarios
+#   make test-full       all tests; each group is the part with the same name
 
 # The directories below test that belong to each group.
 declare -A groups=(
