@@ -279,6 +279,14 @@ func TestASnapshotLeavesTheReserveAlone(t *testing.T) {
 	for n := range 400 {
 		r.set("large", n, noise(60<<10))
 	}
+	// A truncation waits for a flush. Until then, the replica could catch up from the log, and would need no snapshot.
+	r.Eventually("the other replicas truncate their logs", func() error {
+		const metric = "arion_raft_log_live_bytes"
+		if live := max(r.gaugeOf("replica2", metric), r.gaugeOf("replica3", metric)); live > 200*60<<10 {
+			return fmt.Errorf("a log still has %.0f bytes", live)
+		}
+		return nil
+	})
 	empty := fillVolume(t, r.dir, lowWater*5/4)
 	r.Restart(server)
 	r.doctorSays("its disk has no room for the snapshot")

@@ -149,7 +149,12 @@ func (r *rig) await(want string) {
 // gauge returns a metric of server, summed over the series that have the labels.
 func (r *rig) gauge(name string, labels ...string) float64 {
 	r.t.Helper()
-	reply, err := r.Connect().HTTPGet(r.t.Context(), r.Addr(server), "/metrics")
+	return r.gaugeOf(server, name, labels...)
+}
+
+func (r *rig) gaugeOf(node, name string, labels ...string) float64 {
+	r.t.Helper()
+	reply, err := r.Connect().HTTPGet(r.t.Context(), r.Addr(node), "/metrics")
 	require.NoError(r.t, err)
 	defer reply.Body.Close()
 	set, err := metrics.Parse(time.Now(), reply.Body)
