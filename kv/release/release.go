@@ -102,10 +102,20 @@ const (
 	UndecidedFilters Feature = 15
 	// VersionBases makes the versions of a new table start at a base of its own.
 	VersionBases Feature = 15
+	// Terms allows a term wherever an expression has a value, and gives times one meaning in all expressions.
+	Terms Feature = 16
+	// RequiredOperands fails an update whose operand is missing, instead of skipping the action.
+	RequiredOperands Feature = 16
+	// UnchangedExpiry makes an update that sets $expires to its current value leave the stored expiries alone.
+	UnchangedExpiry Feature = 16
+	// InstantKeys makes a new index order timestamps by their instants.
+	InstantKeys Feature = 16
+	// WholeLimits makes a transaction or script on one Redis key change nothing if a value becomes too large.
+	WholeLimits Feature = 16
 )
 
 // Latest is the highest release level that this build supports.
-const Latest = 15
+const Latest = 16
 
 // Minimum is the lowest level at which this build runs a cluster: the level of the previous release. The meta leader
 // raises an older cluster to it. Features up to this level are tested only against the level of a log entry or of

@@ -114,9 +114,9 @@ func TestCorpusReplays(t *testing.T) {
 	}
 }
 
-// The sample is the first log of each file of the oldest and the newest level.
+// The sample is the first log of each file of the oldest level and of the last release.
 func TestCorpusSampleReplays(t *testing.T) {
-	for _, folder := range []string{"b1cd5b32", fmt.Sprint("level-", release.Latest)} {
+	for _, folder := range []string{"b1cd5b32", fmt.Sprint("level-", release.Minimum)} {
 		paths, err := filepath.Glob(filepath.Join(corpusDir, folder, "*.gz"))
 		require.NoError(t, err)
 		require.NotEmpty(t, paths, "the corpus has no folder %s", folder)
