@@ -122,8 +122,12 @@ type pendingCall struct {
 	sameCount int32
 	// transactionID is set for a Transaction that writes.
 	transactionID string
+	// level is the release level that the request needs, or 0 if every supported cluster has it.
+	level int32
 	// writesElse says that a Txn writes even if its condition fails.
 	writesElse bool
+	// updates holds the encoded updates of a Txn, so that its error can name a field.
+	updates [][]byte
 	// unchanged is set by the decoder of a write whose condition has failed, so that nothing was stored.
 	unchanged bool
 

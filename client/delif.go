@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -94,7 +95,7 @@ func passesAll(conditions []kv.Condition, row expr.Row) bool {
 	for _, c := range conditions {
 		if c.Test == kv.IfMatch {
 			filter, err := expr.DecodeFilter(c.Operand)
-			if err != nil || !filter.Match(row) {
+			if err != nil || !filter.At(time.Now()).Match(row) {
 				return false
 			}
 		} else if !valueTests[c.Test](row.Value, c.Operand) {

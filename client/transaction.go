@@ -168,6 +168,7 @@ func (x *Transaction) prepare() prepared[TransactionResult] {
 	whole := &kv.KeyStep{Parts: sent.Parts}
 	p := prepare(x.t, spec, key.HashIn(slot), frame.RPCArionTransact, request, x.decode).living(kv.TTLsOf(whole))
 	p.op.c.transactionID, p.op.c.maybe = id, x.inDoubt.Load()
+	p.op.c.level = whole.ReleaseLevel()
 	p.op.then = func(r TransactionResult, err error) {
 		x.inDoubt.Store(IsUnknownOutcome(err))
 		p.op.d.fire(r, err)
@@ -234,7 +235,8 @@ func (x *Transaction) failure(c *pendingCall, v *kv.Verdict) error {
 	case v.Status == kv.Invalid && condition >= 0:
 		e.Cause = fmt.Errorf("%s, but the value or the operand is not a 64-bit integer", x.conditions[condition].Error())
 	case v.Status == kv.Invalid && mutation >= 0 && v.Fault >= object.TooLarge:
-		e = c.faulted(v.Fault)
+		part := &x.builder.Parts[v.Part]
+		e = c.faulted(v.Fault, part.Do[v.Index-len(part.If)].Value)
 		e.Cause = fmt.Errorf("update of %.64q %.64q: %w", x.mutated[mutation].HashKey, x.mutated[mutation].SortKey, e.Cause)
 	case v.Status == kv.Invalid && mutation >= 0:
 		k := x.mutated[mutation]

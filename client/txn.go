@@ -177,6 +177,7 @@ func (x *Txn) prepare() prepared[TxnResult] {
 func prepareTxn[T any](t *Table, spec *opSpec, txn *kv.Txn, decode func(*pendingCall, []byte) (T, error)) prepared[T] {
 	request := &arion.TxnRequest{Txn: txn.AppendTo(make([]byte, 0, txn.Size()))}
 	p := prepare(t, spec, txn.Hash(), frame.RPCArionTxn, request, decode).living(kv.TTLsOf(txn))
+	p.op.c.level, p.op.c.updates = txn.ReleaseLevel(), txn.Updates()
 	p.op.c.writesElse = slices.ContainsFunc(txn.Else, func(m kv.Mutation) bool { return m.Kind != kv.KindGet })
 	return p
 }
@@ -185,7 +186,7 @@ func decodeTxn(c *pendingCall, body []byte) (TxnResult, error) {
 	resp := arion.NewTxnResponse()
 	err := wire.Decode(body, resp)
 	if err == nil && resp.Fault != nil {
-		return TxnResult{}, c.faulted(object.Fault(*resp.Fault))
+		return TxnResult{}, c.faulted(object.Fault(*resp.Fault), c.updates...)
 	}
 	if err := c.check(resp.Status, err); err != nil {
 		return TxnResult{}, err

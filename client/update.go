@@ -136,8 +136,8 @@ func optionalFilter(text string, args []any) ([]byte, error) {
 
 // faulted returns the error for a mutation that could not be applied to its record. Nothing was written in
 // that case.
-func (c *pendingCall) faulted(f object.Fault) *Error {
-	reason, tooLarge := kv.ExplainFault(f)
+func (c *pendingCall) faulted(f object.Fault, updates ...[]byte) *Error {
+	reason, tooLarge := kv.ExplainFault(f, updates...)
 	e := c.describe()
 	e.Class, e.Kind, e.Cause = code.ClassPermanent, ErrInvalidArgument, errors.New(reason)
 	if tooLarge {

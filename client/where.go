@@ -198,7 +198,9 @@ func (w *guardedWriter) writeBatch(ctx context.Context, batch *kv.Batch) ([]quer
 	request := &arion.TxnRequest{Txn: batch.AppendTo(make([]byte, 0, batch.Size()))}
 	slot, _ := batch.Place().Slot()
 	results, err := sendBulk(ctx, w.t, func(ctx context.Context) ([]query.Result, error) {
-		return prepare(w.t, w.spec, key.HashIn(slot), frame.RPCArionTxn, request, decodeBatch).wait(ctx)
+		p := prepare(w.t, w.spec, key.HashIn(slot), frame.RPCArionTxn, request, decodeBatch)
+		p.op.c.level, p.op.c.updates = batch.ReleaseLevel(), [][]byte{batch.Update}
+		return p.wait(ctx)
 	})
 	if err != nil {
 		return nil, outcomeAfter(err), err
@@ -213,7 +215,7 @@ func decodeBatch(c *pendingCall, body []byte) ([]query.Result, error) {
 		return nil, err
 	}
 	c.unchanged = !slices.Contains(resp.Results, byte(kv.BatchChanged))
-	return query.ResultsOf(resp.Results, func(f object.Fault) error { return c.faulted(f) }), nil
+	return query.ResultsOf(resp.Results, func(f object.Fault) error { return c.faulted(f, c.updates...) }), nil
 }
 
 // sendBulk makes one write of a bulk change, and repeats it while the client is overloaded.

@@ -36,6 +36,18 @@ func HasPatch(w Write) bool {
 	return false
 }
 
+// Updates returns the encoded updates of both branches.
+func (t *Txn) Updates() (encoded [][]byte) {
+	for _, branch := range [...][]Mutation{t.Then, t.Else} {
+		for i := range branch {
+			if branch[i].Kind == KindPatch {
+				encoded = append(encoded, branch[i].Value)
+			}
+		}
+	}
+	return encoded
+}
+
 // LimitValues sets Mutation.MaxValue on every patch in the Txn; see Edit.LimitValues.
 func (t *Txn) LimitValues(maxBytes int) {
 	for _, branch := range [...][]Mutation{t.Then, t.Else} {
@@ -82,11 +94,17 @@ func (o *Outcome) TxnFault() object.Fault {
 }
 
 // ExplainFault returns a message that explains why a mutation failed, and whether it failed because of a size
-// limit.
-func ExplainFault(f object.Fault) (reason string, tooLarge bool) {
+// limit. With the encoded updates of the failed write, the message can name the field.
+func ExplainFault(f object.Fault, encoded ...[]byte) (reason string, tooLarge bool) {
 	switch {
 	case f > patchFaults:
-		return expr.Fault(f - patchFaults).String(), false
+		var updates []*expr.Update
+		for _, one := range encoded {
+			if u, err := expr.DecodeUpdate(one); err == nil {
+				updates = append(updates, u)
+			}
+		}
+		return expr.Fault(f - patchFaults).Explain(updates...), false
 	case f == object.TooLarge:
 		return "the updated value would exceed the table's replica.max_value_size", true
 	case f == object.TooMuch:

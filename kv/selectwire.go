@@ -82,6 +82,9 @@ func (q *Select) valid() bool {
 	if q.Mode == SelectStale && (q.Index == "" || q.Where != nil || len(q.HashKey)+len(q.Also) > 0) {
 		return false
 	}
+	if q.Where.ReadsClock() || expr.ReadsClock(q.Fields) { // the caller fixes the time, so that all shards and pages agree
+		return false
+	}
 	if q.Mode == SelectFirsts && (q.Index != "" || !q.Settled || q.Chosen != 0 || len(q.Order)+len(q.Fold) > 0) {
 		return false
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
@@ -138,7 +139,7 @@ func guard(txn *kv.Txn, c kv.Condition) error {
 			return errInvalid.because(
 				"an atomic batch cannot test $expires of a record that it has written; use POST transaction")
 		}
-		holds = filter.Match(row)
+		holds = filter.At(time.Now()).Match(row)
 	}
 	if !holds {
 		return errPrecondition.because(

@@ -116,9 +116,9 @@ func (r *request) update(ctx context.Context) error {
 }
 
 // failureOfUpdate returns the error for an update that could not be applied to its record.
-func failureOfUpdate(fault object.Fault) failure {
+func failureOfUpdate(fault object.Fault, update []byte) failure {
 	f := errNotUpdated
-	f.Message, _ = kv.ExplainFault(fault)
+	f.Message, _ = kv.ExplainFault(fault, update)
 	return f
 }
 

@@ -105,7 +105,7 @@ func (r *request) outcomeOf(o *operation, c *route.Call) (outcome, error) {
 	case c.Status == kv.Invalid && o.kind == kv.KindAdd:
 		return outcome{}, errNotANumber
 	case c.Status == kv.Invalid && o.kind == kv.KindPatch:
-		return outcome{}, failureOfUpdate(c.Outcome.TxnFault())
+		return outcome{}, failureOfUpdate(c.Outcome.TxnFault(), o.value)
 	case c.Status != kv.OK:
 		return outcome{}, errInvalid.because("the table does not accept this operation")
 	}

@@ -115,7 +115,7 @@ func (r *request) writeMatch(ctx context.Context, txn *kv.Txn) (query.Outcome, e
 	case c.Status == kv.Unmet:
 		return query.Skipped, nil
 	}
-	return query.Rejected, failureOfUpdate(c.Outcome.TxnFault())
+	return query.Rejected, failureOfUpdate(c.Outcome.TxnFault(), txn.Then[0].Value)
 }
 
 // writeMatches is like writeMatch for a batch.
@@ -131,7 +131,7 @@ func (r *request) writeMatches(ctx context.Context, batch *kv.Batch) ([]query.Re
 		}
 		return nil, outcomeAfter(err), err
 	}
-	explain := func(f object.Fault) error { return failureOfUpdate(f) }
+	explain := func(f object.Fault) error { return failureOfUpdate(f, batch.Update) }
 	results := query.ResultsOf(c.Outcome.Results, explain)
 	if n := len(results); n > 0 && errors.Is(results[n-1].Err, kv.ErrIDTaken) {
 		results[n-1].Err = errKeyReused

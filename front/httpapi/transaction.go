@@ -117,8 +117,8 @@ func (t *transaction) failure(v *kv.Verdict) error {
 		f.At, f.Message = t.conditionAt[i],
 			"the value is not a 64-bit decimal integer, so it cannot be compared; nothing was written"
 	} else if i := t.FailedMutation(v); i >= 0 {
-		if t.operations[t.operationOf[i]].kind == kv.KindPatch {
-			f = failureOfUpdate(v.Fault)
+		if o := t.operations[t.operationOf[i]]; o.kind == kv.KindPatch {
+			f = failureOfUpdate(v.Fault, o.value)
 		}
 		f.At = fmt.Sprint("/operations/", t.operationOf[i])
 	}

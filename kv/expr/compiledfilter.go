@@ -22,6 +22,7 @@ type compiledTest struct {
 	node            // its path is relative to field
 	field           int
 	ifTrue, ifFalse int
+	fields          []locatedField // of a test that computes
 
 	// direct is true if the test compares a field or key directly with a few constants. The remaining fields
 	// are only used for such tests.
@@ -63,8 +64,10 @@ func (c *CompiledFilter) add(n *node, ifTrue, ifFalse int) (first int) {
 		return ifFalse
 	}
 	t := compiledTest{node: *n, ifTrue: ifTrue, ifFalse: ifFalse}
-	if n.other == nil {
-		t.field, t.path.steps = c.tree.add(n.path.steps)
+	if n.computes() {
+		t.fields = c.tree.addTerms(n.terms())
+	} else {
+		t.field, t.subject.path.steps = c.tree.add(n.subject.path.steps)
 		t.prepareConstants()
 	}
 	c.readsRow = c.readsRow || t.field == 0
@@ -78,7 +81,7 @@ const maxDirectConstants = 24
 
 func (t *compiledTest) prepareConstants() {
 	count := len(t.constants)
-	if len(t.path.steps) > 0 || t.path.function != noFunction || count == 0 || count > maxDirectConstants {
+	if len(t.subject.path.steps) > 0 || t.subject.path.function != noFunction || count == 0 || count > maxDirectConstants {
 		return
 	}
 	t.numbers, t.decimals, t.direct = t.numberRanges()
@@ -95,7 +98,7 @@ func (t *compiledTest) prepareConstants() {
 // NeedsKeys reports whether Match may read the keys of a row.
 func (c *CompiledFilter) NeedsKeys() bool { return c.readsRow }
 
-// Match is equivalent to Filter.Match, but requires r.Absent to be false. Like Filter.Match, it skips validating
+// Match is equivalent to Filter.Match, but requires r.Absent and r.Former to be false. Like Filter.Match, it skips validating
 // the row's JSON if the result would be the same for valid and invalid JSON.
 func (c *CompiledFilter) Match(r *Row) bool {
 	var l locator
@@ -121,15 +124,16 @@ func (c *CompiledFilter) run(r *Row, l *locator) (passes, found bool) {
 		next = t.ifFalse
 		if t.holds(r, l) {
 			next = t.ifTrue
-			found = found || t.path.root == rootValue || t.other != nil
+			found = found || t.subject.path.root == rootValue
 		}
+		found = found || t.computes()
 	}
 	return next == jumpToPass, found
 }
 
 func (t *compiledTest) holds(r *Row, l *locator) bool {
 	if t.field == 0 {
-		return t.holdsForRow(r, l.doc)
+		return t.holdsForRow(r, l)
 	}
 	start := l.start(t.field)
 	if start < 0 {
@@ -155,28 +159,30 @@ func (t *compiledTest) holds(r *Row, l *locator) bool {
 	return t.interpret(r, l.doc[start:])
 }
 
-func (t *compiledTest) holdsForRow(r *Row, doc []byte) bool {
+func (t *compiledTest) holdsForRow(r *Row, l *locator) bool {
 	switch {
-	case t.direct && t.path.root == rootHashKey:
+	case t.direct && t.subject.path.root == rootHashKey:
 		return t.acceptsText(r.HashKey)
-	case t.direct && t.path.root == rootSortKey:
+	case t.direct && t.subject.path.root == rootSortKey:
 		return t.acceptsText(r.SortKey)
+	case t.computes():
+		return new(matcher).compute(&t.node, r, l.doc, l, t.fields)
 	}
-	return new(matcher).test(&t.node, r, doc)
+	return new(matcher).test(&t.node, r, l.doc)
 }
 
 // interpret evaluates the test with the uncompiled matcher. doc must start at the value of the test's field.
 func (t *compiledTest) interpret(r *Row, doc []byte) bool {
 	var m matcher
-	if len(t.path.steps) == 0 {
-		return m.accepts(&t.node, t.path.function.applyAt(doc, 0, m.left[:0]))
+	if len(t.subject.path.steps) == 0 {
+		return m.accepts(&t.node, t.subject.path.function.applyAt(false, doc, 0, m.buf[:0]))
 	}
 	return m.test(&t.node, r, doc)
 }
 
 func (t *compiledTest) acceptsText(text []byte) bool {
-	if t.timed() {
-		if accepted, isTimestamp := t.acceptsTimestamp(text); isTimestamp {
+	if t.comparesWithTimes() {
+		if accepted, decided := t.acceptsTime(text, false); decided {
 			return accepted
 		}
 	}
@@ -193,12 +199,6 @@ func (t *compiledTest) acceptsText(text []byte) bool {
 		return bytes.HasSuffix(text, t.texts[0])
 	case opContains:
 		return bytes.Contains(text, t.texts[0])
-	case opLess:
-		return bytes.Compare(text, t.texts[0]) < 0
-	case opLessOrEqual:
-		return bytes.Compare(text, t.texts[0]) <= 0
-	case opGreater:
-		return bytes.Compare(text, t.texts[0]) > 0
 	}
-	return bytes.Compare(text, t.texts[0]) >= 0
+	return t.op.admits(bytes.Compare(text, t.texts[0]))
 }

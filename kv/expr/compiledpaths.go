@@ -1,5 +1,7 @@
 package expr
 
+import "slices"
+
 // compiledPaths lets a Document locate all paths of a query in a single pass.
 type compiledPaths struct {
 	locator
@@ -11,6 +13,8 @@ type compiledPaths struct {
 type compiledList struct {
 	paths  *Paths
 	fields []int
+	// located has the fields of each computed term.
+	located [][]locatedField
 }
 
 // CompilePaths prepares d to read the given lists of paths faster, starting with the next call to d.Reset. Like
@@ -19,28 +23,37 @@ type compiledList struct {
 func CompilePaths(d *Document, lists ...*Paths) (needsKeys bool) {
 	c := &compiledPaths{locator: locator{tree: newFieldTree()}}
 	for _, p := range lists {
-		fields := make([]int, p.Len())
-		for i := range fields {
-			field, rest := c.tree.add(p.list[i].steps)
-			if len(rest) == 0 {
-				fields[i] = field
+		list := compiledList{p, make([]int, p.Len()), make([][]locatedField, p.Len())}
+		for i := range list.fields {
+			t := &p.list[i]
+			list.located[i] = c.tree.addTerms(slices.Values([]*term{t}))
+			if t.tag == tagPath && list.located[i] != nil {
+				list.fields[i] = list.located[i][0].field
 			}
-			needsKeys = needsKeys || p.list[i].root != rootValue
+			needsKeys = needsKeys || t.has(func(n *term) bool { return n.readsPath() && n.path.root != rootValue })
 		}
-		c.lists = append(c.lists, compiledList{p, fields})
+		c.lists = append(c.lists, list)
 	}
 	d.compiled = c
 	return needsKeys
 }
 
-// fieldOf returns the fieldTree field for the ith path of p, or 0 if the path was not compiled.
-func (d *Document) fieldOf(p *Paths, i int) int {
+// compiledList returns nil if p was not compiled.
+func (d *Document) compiledList(p *Paths) *compiledList {
 	if d.compiled != nil {
-		for _, list := range d.compiled.lists {
-			if list.paths == p {
-				return list.fields[i]
+		for i := range d.compiled.lists {
+			if list := &d.compiled.lists[i]; list.paths == p {
+				return list
 			}
 		}
+	}
+	return nil
+}
+
+// fieldOf returns the fieldTree field for the ith path of p, or 0 if the path was not compiled.
+func (d *Document) fieldOf(p *Paths, i int) int {
+	if list := d.compiledList(p); list != nil {
+		return list.fields[i]
 	}
 	return 0
 }
@@ -49,7 +62,7 @@ func (d *Document) fieldOf(p *Paths, i int) int {
 // number. If it returns false, s is unchanged.
 func (d *Document) TryAdd(s *Sum, p *Paths, i int) bool {
 	field := d.fieldOf(p, i)
-	if field == 0 || p.list[i].function != noFunction || d.json() == nil {
+	if field == 0 || p.list[i].path.function != noFunction || d.json() == nil {
 		return false
 	}
 	halves, ok := fixedPointAt(d.doc, d.compiled.start(field), s.decimals)

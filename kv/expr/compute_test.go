@@ -25,10 +25,14 @@ const computedDoc = `{"n":6,"h":0.50,"z":0,"nil":null,"s":"\u0041b","o":{ "l" : 
 
 // computed returns the JSON that the update stores in the field x of computedDoc, or "" if x stays missing.
 func computed(t *testing.T, text string, args ...any) (string, Fault) {
-	r := Row{HashKey: []byte("\xff"), SortKey: []byte(`a"b`), Value: []byte(computedDoc)}
+	return computedBy(t, false, text, args...)
+}
+
+func computedBy(t *testing.T, former bool, text string, args ...any) (string, Fault) {
+	r := Row{HashKey: []byte("\xff"), SortKey: []byte(`a"b`), Value: []byte(computedDoc), Former: former}
 	out, fault := updateOf(t, text, args...).Run(r, testEnv())
 	require.Equal(t, computedDoc, string(r.Value))
-	return string(Extract(pathsOf(t, "x"), 0, Row{Value: out.Value})), fault
+	return string(Extract(pathsOf(t, "x"), 0, Row{Value: out.Value})), fault.Plain()
 }
 
 func TestTerms(t *testing.T) {
@@ -55,8 +59,12 @@ func TestTerms(t *testing.T) {
 		`min(day, at) + 1s`:       `"2031-02-28T00:00:01.000000000Z"`,
 		`time(nil) + 1d`:          ``, `now() + none`: ``,
 	} {
-		got, fault := computed(t, "x = "+term)
+		got, fault := computedBy(t, true, "x = "+term)
 		require.Equal(t, NoFault, fault, term)
+		require.Equal(t, want, got, term)
+
+		got, fault = computed(t, "x = "+term)
+		require.Equal(t, want == "", fault == NoOperand || fault == NotString, term)
 		require.Equal(t, want, got, term)
 	}
 }
@@ -95,8 +103,8 @@ func TestComputedActions(t *testing.T) {
 		{`{"a": 1.0, "b": 2, "c": 3}`, `rename a to b`, `{"b": 1.0, "c": 3}`},
 		{`{"b":2}`, `rename a to b`, `{"b":2}`},
 		{`{"a":{"x":null},"b":1}`, `rename b to c, a.x to b set d = 1`, `{"a":{},"c":1,"b":null,"d":1}`},
-		{`{"a":3,"b":2}`, `a *= b + 1, b /= 4, c += $value.d`, `{"a":9,"b":0.5}`},
-		{`{"a":[1,2]}`, `a[0] *= 2, a[1] *= 2, b = $value.c, b += 1`, `{"a":[2,4],"b":1}`},
+		{`{"a":3,"b":2}`, `a *= b + 1, b /= 4`, `{"a":9,"b":0.5}`},
+		{`{"a":[1,2]}`, `a[0] *= 2, a[1] *= 2, b += 1`, `{"a":[2,4],"b":1}`},
 		{`{"rename":1,"min":1}`, `rename = rename + 1, min = min + 1`, `{"rename":2,"min":2}`},
 		{`{"rename":1}`, `remove a, rename add 1 to l`, `{"l":[1]}`},
 		{``, `id = $sort_key`, `{"id":"s"}`},
@@ -110,12 +118,11 @@ func TestComputedActions(t *testing.T) {
 func TestInvalidTermsNameTheirPlace(t *testing.T) {
 	// ^ marks the place.
 	for text, want := range map[string]string{
-		`a = ^b`: "$value.b", `a = ^(b)`: "$value.b", `a = if_not_exists(a, ^open)`: "quoted string",
 		`a = ^eu-west-1`: "for a string", `a = ^2031-10-15`: "for a string", `a = ^10/15/2031`: "for a string",
 		`a = ^Europe/Oslo`: "for a string", `a = ^image/svg+xml`: "for a string",
 		`a = ^30d`: "only be added", `a = b * ^"2"`: "need a number", `a = b / ^0.0`: "zero", `a = b + ^1e401`: "exponent",
 		`a = 1d + ^now()`: "a time can only", `a = ^now() * 2`: "a time can only", `a = ^size(b) + 1d`: "expected a time",
-		`a = min(b, ^true)`: "two numbers", `a = ^abs(b)`: "unknown function", `a = ^b[*] + 1`: "[*]", `a = ^$value`: "whole",
+		`a = min(b, ^true)`: "two numbers", `a = ^sqrt(b)`: "unknown function", `^a = b[*] + 1`: "[*]", `^a = $value`: "whole",
 		`a = if_not_exists(^"a", 0)`: "expected a field", `a = (b + 1^`: `")"`, `a = now() + ^01d`: "invalid duration",
 		`a = 1, ^b = a + 1`: "earlier action", `a.x = 1, ^b = size(a)`: "earlier", `remove l[0] set ^b = l[1] * 2`: "earlier",
 		`rename a to b, ^b to c`: "earlier", `rename ^a to a.b`: "contain", `rename ^a[0] to b`: "positions",
@@ -324,7 +331,7 @@ func TestGeneratedTermsAgreeWithRationalNumbers(t *testing.T) {
 			require.Equal(t, ZeroDivisor, fault, "%s in %s", term.text, doc)
 			continue
 		}
-		require.Equal(t, NoFault, fault, "%s in %s", term.text, doc)
+		require.Equal(t, term.want == nil && term.text != "none", fault.Plain() == NoOperand, "%s in %s", term.text, doc)
 		got, _ := new(big.Rat).SetString(string(Extract(pathsOf(t, "x"), 0, Row{Value: out})))
 		require.Equal(t, fmt.Sprint(term.want), fmt.Sprint(got), "%s in %s", term.text, doc)
 	}

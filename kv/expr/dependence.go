@@ -28,14 +28,30 @@ func (a *action) affects(p *path) bool {
 	if a.removesElement() {
 		changed.steps = changed.steps[:len(changed.steps)-1]
 	}
-	return changed.contains(p) || p.contains(&changed)
+	n := min(len(changed.steps), len(p.steps))
+	return changed.root == p.root && slices.EqualFunc(changed.steps[:n], p.steps[:n], step.overlaps)
 }
 
-// checkReads rejects a term that reads what an earlier action has changed. It would get the new value here, but the old
-// value in SQL.
-func (a *action) checkReads(earlier []action) error {
+// overlaps reports whether two steps can select the same member or element.
+func (s step) overlaps(t step) bool {
+	return s == t || (min(s.index, t.index) >= 0 && max(s.index, t.index) == anyIndex)
+}
+
+// reads reports whether the term of a depends on what b changes.
+func (a *action) reads(b *action) bool {
+	return a.term.has(func(t *term) bool { return t.readsPath() && b.affects(&t.path) })
+}
+
+// orderReads rejects a term that reads what an earlier action has changed. It would get the new value here, but the old
+// value in SQL. In a swap, where the action cannot be put first, it makes the term read the old value.
+func (a *action) orderReads(earlier []action) error {
 	for t := range a.term.nodes() {
-		if t.tag == tagPath && slices.ContainsFunc(earlier, func(e action) bool { return e.affects(&t.path) }) {
+		switch {
+		case !t.readsPath() || !slices.ContainsFunc(earlier, func(e action) bool { return e.affects(&t.path) }):
+		case a.path.wildcards() == 0 && slices.ContainsFunc(earlier, func(e action) bool { return e.reads(a) }) &&
+			!slices.ContainsFunc(earlier, func(e action) bool { return e.verb == verbRemove && e.affects(&t.path) }):
+			a.verb = verbExchange
+		default:
 			return fmt.Errorf("an earlier action changes %s; put this action first to read the old value, "+
 				"or use a second update to read the new one", t.path.appendPlace(nil))
 		}
@@ -44,9 +60,15 @@ func (a *action) checkReads(earlier []action) error {
 }
 
 func checkRename(from, to *path) error {
+	isMember := func(p *path) bool {
+		inner := path{steps: p.steps[len(p.array()):]}
+		return len(inner.steps) > 0 && !inner.hasIndex()
+	}
 	switch {
-	case len(from.steps) == 0 || len(to.steps) == 0 || from.hasIndex() || to.hasIndex():
+	case !isMember(from) || !isMember(to):
 		return errors.New("only members can be renamed, and their paths cannot have array positions")
+	case !slices.Equal(from.array(), to.array()):
+		return errors.New("a rename with [*] must stay within each element")
 	case from.contains(to) || to.contains(from):
 		return errors.New("the old and the new path of a rename must not contain each other")
 	}
@@ -65,7 +87,7 @@ func (u *Update) settles(i int) bool {
 			switch {
 			case j != i && other.affects(&a.path):
 				return false
-			case t.tag != tagPath || !other.affects(&t.path):
+			case !t.readsPath() || !other.affects(&t.path):
 			case t == a.term && other.verb == verbRemove && other.path.contains(&t.path): // a rename
 			case j == i && a.term.tag.chooses() && t.isPath(&a.path) && (t == &a.term.operands[0] || t == &a.term.operands[1]):
 			default:

@@ -17,12 +17,24 @@ type Document struct {
 	buf     textBuffer
 
 	compiled *compiledPaths // nil unless CompilePaths was called
+
+	// The evaluator of computed terms is prepared for the row when the first of them is needed.
+	evaluator *evaluator
+	prepared  bool
+	lists     []slotted
+}
+
+// slotted says where the slots of each term of a list begin.
+type slotted struct {
+	paths *Paths
+	first []int32
 }
 
 // Reset makes d read from a new row.
 func (d *Document) Reset(r Row) {
 	d.row = r
 	d.checked, d.doc = false, nil
+	d.prepared = false
 }
 
 // json returns the row's value, or nil if the value is not valid JSON.
@@ -47,15 +59,63 @@ func (d *Document) check() {
 	d.checked = true
 }
 
-// Value returns the value that path number i of p selects. The path must not contain the wildcard [*]. For the
-// path $value, the record's whole value is treated as a number if it has the syntax of a number.
+// Value returns the value of term number i of p, which must not contain the wildcard [*]. For the path $value, the
+// record's whole value is treated as a number if it has the syntax of a number.
 func (d *Document) Value(p *Paths, i int) Value {
-	one := &p.list[i]
-	if len(one.steps) == 0 {
+	one := &p.list[i].path
+	switch {
+	case one.root == noRoot:
+		return Value{d.compute(p, i).as(kindNumber)}
+	case len(one.steps) == 0:
 		return Value{one.read(&d.row, nil, d.buf[:0]).as(kindNumber)}
 	}
 	start := d.locate(p, i)
-	return Value{one.function.applyAt(d.doc, start, d.buf[:0])}
+	return Value{one.function.applyAt(d.row.Former, d.doc, start, d.buf[:0])}
+}
+
+// Failed reports whether the latest value of the ith term of p is missing because an operand was unsuitable, as in a sum
+// with a string or a division by zero.
+func (d *Document) Failed(p *Paths, i int) bool {
+	return p.list[i].tag != tagPath && d.prepared && d.evaluator.fault != NoFault
+}
+
+// evaluating returns the evaluator for the row.
+func (d *Document) evaluating() *evaluator {
+	if d.evaluator == nil {
+		d.evaluator = new(evaluator)
+	}
+	if !d.prepared {
+		d.evaluator.reset(d.row, d.json())
+		d.prepared = true
+	}
+	return d.evaluator
+}
+
+// compute evaluates the ith term of p, for the elements that are being visited.
+func (d *Document) compute(p *Paths, i int) *result {
+	e := d.evaluating()
+	e.fault = NoFault
+	first := d.firstSlot(p, i)
+	if list := d.compiledList(p); list != nil && e.doc != nil {
+		e.locate(&d.compiled.locator, list.located[i], first)
+	}
+	return e.value(&p.list[i], first)
+}
+
+func (d *Document) firstSlot(p *Paths, i int) int32 {
+	for _, list := range d.lists {
+		if list.paths == p {
+			return list.first[i]
+		}
+	}
+	list, next := slotted{paths: p}, int32(len(d.evaluator.slots))
+	for j := range p.list {
+		list.first = append(list.first, next)
+		next += p.list[j].size
+	}
+	d.evaluator.reserve(next)
+	d.lists = append(d.lists, list)
+	return list.first[i]
 }
 
 // locate returns the offset in d.doc of the field at the ith path of p, or -1 if there is none.
@@ -63,7 +123,7 @@ func (d *Document) locate(p *Paths, i int) (start int) {
 	if field := d.fieldOf(p, i); field != 0 && d.json() != nil {
 		return d.compiled.start(field)
 	}
-	steps := p.list[i].steps
+	steps := p.list[i].path.steps
 	start = d.find(steps[0])
 	for _, s := range steps[1:] {
 		_, start = s.find(d.doc, start)
@@ -76,19 +136,22 @@ func IsBucket(p *Paths) bool {
 	if p.Len() != 1 || Multivalued(p) > 0 {
 		return false
 	}
-	one := &p.list[0]
+	one := &p.list[0].path
 	return one.function >= functionSecond && (len(one.steps) > 0 || one.root == rootSortKey)
 }
 
 // Bucket returns a number that determines the Value of p for a stored record, without formatting that time. It requires
 // IsBucket.
 func (d *Document) Bucket(p *Paths) int64 {
-	one, source := &p.list[0], textOf(d.row.SortKey)
+	one, source := &p.list[0].path, textOf(d.row.SortKey)
 	if len(one.steps) > 0 {
 		start := d.locate(p, 0)
 		source = valueAt(d.doc, start, d.buf[:0])
 	}
-	return one.function.instantOf(source).seconds
+	if t := one.function.instantOf(source); t.valid() {
+		return t.seconds
+	}
+	return noInstant.seconds - int64(len(infinityOf(source)))
 }
 
 // find returns the offset of the value that the first step of a path selects, or -1 if there is none. If the
@@ -110,8 +173,15 @@ func (d *Document) find(s step) (start int) {
 
 // Each calls yield for each value at the ith path of p, until yield returns false. It skips missing values.
 func (d *Document) Each(p *Paths, i int, yield func(Value) bool) {
-	if p.list[i].wildcards() > 0 {
-		p.list[i].each(d.json(), d.buf[:0], func(v value) bool { return yield(Value{v}) })
+	switch t := &p.list[i]; {
+	case t.depth > 0 && t.tag == tagPath:
+		t.path.each(d.row.Former, d.json(), d.buf[:0], func(v value) bool { return yield(Value{v}) })
+		return
+	case t.depth > 0:
+		d.evaluating().each(t.array, func() bool {
+			v := d.compute(p, i).value
+			return v.kind == kindMissing || yield(Value{v})
+		}, nil)
 		return
 	}
 	found := d.Value(p, i)
@@ -127,7 +197,7 @@ func Extract(p *Paths, i int, r Row) []byte {
 	var d Document
 	d.Reset(r)
 	var found [][]byte
-	one := &p.list[i]
+	one := &p.list[i].path
 	if one.function == noFunction && one.root == rootValue && d.json() != nil {
 		eachStart(d.doc, skipSpace(d.doc, 0), one.steps, func(start, _ int) bool {
 			found = append(found, d.doc[start:skipValue(d.doc, start)])
@@ -142,7 +212,7 @@ func Extract(p *Paths, i int, r Row) []byte {
 	switch {
 	case found == nil:
 		return nil
-	case one.wildcards() == 0:
+	case p.list[i].depth == 0:
 		return bytes.Clone(found[0])
 	}
 	return fmt.Appendf(nil, "[%s]", bytes.Join(found, []byte{','}))
@@ -164,8 +234,8 @@ func (x Value) IsNumber() bool { return x.v.kind == kindNumber }
 // IsText reports whether the value is a string.
 func (x Value) IsText() bool { return x.v.kind == kindText }
 
-// Compare compares two values in index key order. Unlike index keys, it does not truncate long values.
-func (x Value) Compare(y Value) int { return compare(x.v, y.v) }
+// Compare compares two values as an order does: by type, and with each timestamp as its canonical text.
+func (x Value) Compare(y Value) int { return compareInOrder(x.v, y.v) }
 
 // Len returns the number of bytes that Clone copies for a number or a string.
 func (x Value) Len() int { return len(x.v.data) }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"unicode/utf8"
 
 	"github.com/arionkv/arion/internal/cursor"
 )
@@ -24,6 +25,10 @@ const (
 	formFilter15 = 8
 	formPaths15  = 9
 	formUpdate15 = 10
+	// The same holds for these forms and release level 16.
+	formFilter16 = 11
+	formPaths16  = 12
+	formUpdate16 = 13
 )
 
 // Flags in the encoded operator byte.
@@ -31,6 +36,8 @@ const (
 	flagNegated = 0x80
 	flagOther   = 0x40
 	flagTimed   = 0x20
+	// flagsGeneral marks a test that consists of terms; see node.isGeneral.
+	flagsGeneral = flagOther | flagTimed
 )
 
 // functionShift is the bit position of the function in the first byte of an encoded path. The lower bits hold
@@ -53,6 +60,8 @@ func firstByte(form byte, extended bool) byte {
 
 func (n *node) firstByte() byte {
 	switch {
+	case n.hasTest((*node).isGeneral):
+		return formFilter16
 	case n.hasTest((*node).needsLevel15):
 		return formFilter15
 	case n.elementWise():
@@ -61,15 +70,21 @@ func (n *node) firstByte() byte {
 	return firstByte(formFilter, n.extended())
 }
 
-func firstByteOfPaths(list []path) byte {
-	if slices.ContainsFunc(list, func(p path) bool { return p.needsLevel15() }) {
+func firstByteOfPaths(list []term, names []string) byte {
+	switch {
+	case names != nil || slices.ContainsFunc(list, func(t term) bool { return t.tag != tagPath }):
+		return formPaths16
+	case slices.ContainsFunc(list, func(t term) bool { return t.path.needsLevel15() }):
 		return formPaths15
 	}
 	return firstByte(formPaths, extendedPaths(list))
 }
 
 func firstByteOfUpdate(actions []action) byte {
-	if slices.ContainsFunc(actions, func(a action) bool { return a.verb == verbCompute || a.path.isExpiry() }) {
+	switch {
+	case slices.ContainsFunc(actions, func(a action) bool { return a.needsLevel16() }):
+		return formUpdate16
+	case slices.ContainsFunc(actions, func(a action) bool { return a.verb == verbCompute || a.path.isExpiry() }):
 		return formUpdate15
 	}
 	return firstByte(formUpdate, extendedActions(actions))
@@ -79,10 +94,18 @@ func begin(first byte) []byte { return append(make([]byte, 0, 64), first) }
 
 func encodeFilter(top *node) []byte { return top.appendTo(begin(top.firstByte())) }
 
-func encodePaths(list []path) []byte {
-	dst := appendCount(begin(firstByteOfPaths(list)), len(list))
+func encodePaths(list []term, names []string) []byte {
+	first := firstByteOfPaths(list, names)
+	dst := appendCount(begin(first), len(list))
 	for i := range list {
-		dst = list[i].appendTo(dst)
+		switch {
+		case first != formPaths16:
+			dst = list[i].path.appendTo(dst)
+		case names == nil:
+			dst = list[i].appendTo(appendBlock(dst, nil))
+		default:
+			dst = list[i].appendTo(appendBlock(dst, []byte(names[i])))
+		}
 	}
 	return dst
 }
@@ -110,12 +133,29 @@ func (p *path) appendTo(dst []byte) []byte {
 	return dst
 }
 
+func (t *term) appendTo(dst []byte) []byte {
+	for n := range t.nodes() {
+		dst = append(dst, byte(n.tag))
+		switch n.tag {
+		case tagConstant:
+			dst = appendBlock(dst, n.literal.appendJSON(nil))
+		case tagPath, tagRequired:
+			dst = n.path.appendTo(dst)
+		case tagApply:
+			dst = append(dst, byte(n.function))
+		case tagBucket:
+			dst = n.bucket.appendTo(dst)
+		}
+	}
+	return dst
+}
+
 func (n *node) appendTo(dst []byte) []byte {
 	first := byte(n.op)
 	if n.negated {
 		first |= flagNegated
 	}
-	if n.timed() {
+	if n.flagged() {
 		first |= flagTimed
 	}
 	switch {
@@ -124,10 +164,20 @@ func (n *node) appendTo(dst []byte) []byte {
 		for i := range n.parts {
 			dst = n.parts[i].appendTo(dst)
 		}
-	case n.other != nil:
-		dst = n.other.appendTo(n.path.appendTo(append(dst, first|flagOther)))
+	case n.isGeneral():
+		dst = appendCount(n.subject.appendTo(append(dst, first|flagsGeneral)), len(n.others)+len(n.constants))
+		for i := range n.others {
+			dst = n.others[i].appendTo(dst)
+		}
+		for i := range n.constants {
+			dst = new(n.constants[i].term()).appendTo(dst)
+		}
+	case n.others != nil:
+		other := n.others[0].path
+		other.function = noFunction
+		dst = other.appendTo(n.subject.path.appendTo(append(dst, first|flagOther)))
 	default:
-		dst = appendCount(n.path.appendTo(append(dst, first)), len(n.constants))
+		dst = appendCount(n.subject.path.appendTo(append(dst, first)), len(n.constants))
 		for _, c := range n.constants {
 			dst = appendBlock(append(dst, byte(c.kind)), c.source)
 		}
@@ -155,14 +205,24 @@ func DecodePaths(encoded []byte) (*Paths, error) {
 		return nil, nil
 	}
 	d := newDecoder(encoded, MaxBytes)
-	list := make([]path, d.count(1, MaxTerms))
+	list := make([]term, d.count(1, MaxTerms))
+	var names []string
 	for i := range list {
-		list[i] = d.path()
+		if d.form != formPaths16 {
+			list[i] = pathTerm(d.path())
+			continue
+		}
+		names = append(names, string(d.Field()))
+		list[i] = d.term()
 	}
-	if err := d.finish(firstByteOfPaths(list)); err != nil {
+	if !slices.ContainsFunc(names, func(name string) bool { return name != "" }) {
+		names = nil
+	}
+	d.fail(checkList(list, names))
+	if err := d.finish(firstByteOfPaths(list, names)); err != nil {
 		return nil, err
 	}
-	return newPaths(list, d.all), nil
+	return newPaths(list, names, d.all), nil
 }
 
 // DecodeUpdate decodes the output of Update.Encoded. It does not retain encoded.
@@ -171,11 +231,12 @@ func DecodeUpdate(encoded []byte) (*Update, error) {
 	actions := make([]action, d.count(1, MaxTerms))
 	for i := range actions {
 		actions[i] = action{verb: verb(d.count(int(verbSet), int(endOfVerbs-1))), path: d.path(), operand: d.Field()}
-		if actions[i].verb == verbCompute {
+		if actions[i].verb.computes() {
 			actions[i].term = d.termOf(actions[i].operand)
 		}
 		d.fail(actions[i].check())
 	}
+	d.require(d.nodes <= MaxNodes)
 	if err := d.finish(firstByteOfUpdate(actions)); err != nil {
 		return nil, err
 	}
@@ -190,7 +251,7 @@ type decoder struct {
 	all   []byte
 	form  byte
 	tally tally
-	nodes int // of the terms of an update
+	nodes int // of all terms, to bound the recursion
 }
 
 func newDecoder(encoded []byte, limit int) (d decoder) {
@@ -248,41 +309,124 @@ func (d *decoder) path() path {
 	return p
 }
 
+// termOf decodes the operand of an action.
+func (d *decoder) termOf(operand []byte) *term {
+	inner := decoder{Cursor: cursor.New(operand, ErrEncoding), nodes: d.nodes}
+	t := inner.term()
+	d.nodes = inner.nodes
+	d.require(inner.Finish() == nil)
+	return &t
+}
+
+// maxDecodedNodes leaves room for the lone paths and constants of a filter, which do not count against MaxNodes.
+const maxDecodedNodes = MaxNodes + 2*MaxTerms + MaxValues
+
+func (d *decoder) term() term {
+	t := leaf(tag(d.count(int(tagConstant), int(tagToUnix))))
+	d.nodes++
+	switch {
+	case !d.require(d.nodes <= maxDecodedNodes):
+		return leaf(tagNow)
+	case t.tag == tagConstant:
+		json := d.Field()
+		if !d.require(checkValue(json, 0, MaxNesting) == len(json) && utf8.Valid(json)) {
+			return leaf(tagNow)
+		}
+		return jsonTerm(json)
+	case t.tag == tagPath, t.tag == tagRequired:
+		read := pathTerm(d.path())
+		read.tag = t.tag
+		return read
+	case t.tag == tagApply:
+		t.function = function(d.count(int(functionSize), int(endOfFunctions-1)))
+	case t.tag == tagBucket:
+		t.bucket = d.bucket()
+	}
+	var operands []term
+	for range tags[t.tag].operands {
+		operands = append(operands, d.term())
+	}
+	t = t.with(operands)
+	d.fail(t.check())
+	return t
+}
+
+// operandCounts returns the least and the greatest number of operands of a test.
+func (o op) operandCounts() (least, most int) {
+	switch {
+	case o == opIn:
+		return 0, MaxValues
+	case o == opBetween:
+		return 2, 2
+	case o == opExists || o.testsNull():
+		return 0, 0
+	}
+	return 1, 1
+}
+
 func (d *decoder) node(depth int) node {
 	first := d.Byte()
-	n := node{op: op(first &^ (flagNegated | flagOther | flagTimed)), negated: first&flagNegated != 0}
-	timed := first&flagTimed != 0
+	n := joined(op(first &^ (flagNegated | flagsGeneral)))
+	flags := first & flagsGeneral
 	switch {
 	case !d.require(opAnd <= n.op && n.op < endOfOps && depth < MaxTerms):
-		return n
-	case first&flagOther != 0:
-		d.require(!n.op.joins() && n.op != opIn && n.op != opExists && n.op < opBetween)
-		n.path, n.other = d.path(), new(d.path())
-		d.require(n.other.plain())
+		return joined(opAnd)
 	case n.op.joins():
-		d.require(!timed)
+		d.require(flags == 0)
 		for left := d.count(2, MaxTerms); left > 0 && d.OK(); left-- {
 			n.parts = append(n.parts, d.node(depth+1))
 		}
-		return n
-	case n.op == opIn:
-		n.path, n.constants = d.path(), d.constants(0, MaxValues)
-	case n.op == opBetween:
-		n.path, n.constants = d.path(), d.constants(2, 2)
-		d.require(d.OK() && n.path.wildcards() > 0 && n.constants[0].kind == n.constants[1].kind)
-	case n.op == opExists, n.op.testsNull():
-		n.path, n.constants = d.path(), d.constants(0, 0)
-		d.require(n.op == opExists || n.path.wildcards() > 0)
+	case flags == flagsGeneral:
+		n = d.generalTest(n.op)
+	case flags == flagOther:
+		d.require(n.op != opIn && n.op != opExists && n.op < opBetween)
+		n.subject = pathTerm(d.path())
+		other := d.path()
+		d.require(other.plain())
+		other.function = n.subject.path.impliedFunction()
+		n.others = []term{pathTerm(other)}
 	default:
-		n.path, n.constants = d.path(), d.constants(1, 1)
+		d.testOfPath(&n, flags == flagTimed)
 	}
-	d.require(!timed || n.compareInstants())
-	d.require((timed && n.op == opBetween) || slices.IsSortedFunc(n.constants, compareConstants))
-	for _, c := range n.constants {
-		d.require(bytes.Equal(c.source, n.path.operand(c).source))
+	if !d.OK() {
+		return joined(opAnd)
 	}
-	d.fail(d.tally.admit(&n))
+	if n.negated = first&flagNegated != 0; !n.op.joins() {
+		d.require(n.isGeneral() == (flags == flagsGeneral))
+		d.fail(d.tally.admit(&n))
+	}
 	return n
+}
+
+func (d *decoder) generalTest(o op) node {
+	subject := d.term()
+	operands := make([]term, d.count(o.operandCounts()))
+	for i := range operands {
+		operands[i] = d.term()
+	}
+	if !d.OK() {
+		return joined(opAnd)
+	}
+	return newTest(o, subject, operands)
+}
+
+// testOfPath decodes a test that compares a path with constants.
+func (d *decoder) testOfPath(n *node, flagged bool) {
+	n.subject = pathTerm(d.path())
+	n.constants = d.constants(n.op.operandCounts())
+	if !d.require(n.subject.depth > 0 || (n.op != opBetween && !n.op.testsNull())) {
+		return
+	}
+	d.require(n.op != opBetween || n.constants[0].kind == n.constants[1].kind)
+	n.findTimes()
+	if !flagged && n.flagged() { // encoded below release.Times
+		n.instants, n.formerInstants = nil, nil
+	}
+	d.require(flagged == n.flagged())
+	d.require((flagged && n.op == opBetween) || slices.IsSortedFunc(n.constants, compareConstants))
+	for _, c := range n.constants {
+		d.require(bytes.Equal(c.source, n.subject.converted(c).source))
+	}
 }
 
 func (d *decoder) constants(least, most int) []constant {

@@ -36,8 +36,13 @@ func (f function) readExpiry(r *Row, buf []byte) value {
 }
 
 // setExpiry applies "set $expires" with a result that is neither missing nor null.
-func (r *Result) setExpiry(json []byte, now instant) Fault {
-	t, ok := timeOfJSON(json)
+func (r *Result) setExpiry(v value, now instant, former bool) Fault {
+	if word := infinityOf(v); word != nil && !former {
+		r.SetsExpiry, r.Expire, r.Absent = true, 0, word[0] == '-'
+		return NoFault
+	}
+	t := functionTime.instantOf(v)
+	ok := t.valid() && (!former || isFormerTime(v.data))
 	seconds := t.seconds - expiryEpoch + int64(min(t.nanos, 1))
 	switch {
 	case !ok:
@@ -56,7 +61,9 @@ func (p *path) isExpiry() bool { return p.root == rootExpires }
 // isTime reports whether all values of the path are canonical times.
 func (p *path) isTime() bool { return p.function.isTime() || p.isExpiry() }
 
-func (n *node) readsExpiry() bool { return n.path.isExpiry() || (n.other != nil && n.other.isExpiry()) }
+func (n *node) readsExpiry() bool { return n.hasTerm((*term).isExpiry) }
+
+func (t *term) isExpiry() bool { return t.path.isExpiry() }
 
 // ReadsExpiry reports whether the filter uses $expires, and so needs Row.Expire.
 func (f *Filter) ReadsExpiry() bool { return f != nil && f.top.hasTest((*node).readsExpiry) }
@@ -64,13 +71,16 @@ func (f *Filter) ReadsExpiry() bool { return f != nil && f.top.hasTest((*node).r
 // DecodeFeedFilter is like DecodeFilter, for a filter on changes.
 func DecodeFeedFilter(encoded []byte) (*Filter, error) {
 	f, err := DecodeFilter(encoded)
-	if f.ReadsExpiry() {
+	switch {
+	case f.ReadsExpiry():
 		return nil, errors.New("a filter on changes cannot use $expires, because the feed lacks a record's former expiry")
+	case f.ReadsClock():
+		return nil, errors.New("a filter on changes cannot use now(), because a feed has no end; write the time instead")
 	}
 	return f, err
 }
 
 // ReadsExpiry reports whether one of the paths uses $expires, and so needs Row.Expire.
 func ReadsExpiry(p *Paths) bool {
-	return p != nil && slices.ContainsFunc(p.list, func(one path) bool { return one.isExpiry() })
+	return p != nil && slices.ContainsFunc(p.list, func(t term) bool { return t.has((*term).isExpiry) })
 }

@@ -55,7 +55,6 @@ func TestUpdatesOfExpiry(t *testing.T) {
 		`$expires = now() + 1ms`:                {sets(now + 1), sets(now + 1)},
 		`$expires = now()`:                      {gone, gone},
 		`$expires += 1h`:                        {unchanged, sets(now + 3*hour)},
-		`$expires = time(none) + 1h`:            {unchanged, unchanged},
 		`$expires = min($expires, at + 5h)`:     {sets(now + 4*hour), sets(now + 2*hour)},
 		`$expires = now() remove $expires`:      {sets(0), sets(0)},
 		`$expires = "2152-02-07T06:28:15Z"`:     {sets(math.MaxUint32), sets(math.MaxUint32)},
@@ -70,6 +69,17 @@ func TestUpdatesOfExpiry(t *testing.T) {
 	}
 	_, fault := updateOf(t, `$expires = "2152-02-07T06:28:15.1Z"`).Run(Row{}, testEnv())
 	require.Equal(t, OutOfRange, fault)
+
+	withoutOperand := updateOf(t, `$expires = time(none) + 1h`)
+	_, fault = withoutOperand.Run(Row{Value: []byte(doc)}, testEnv())
+	require.Equal(t, NoOperand, fault)
+	got, _ := withoutOperand.Run(Row{Value: []byte(doc), Former: true}, testEnv())
+	require.Equal(t, unchanged, got)
+	for word, want := range map[string]Result{"never": sets(0), "-infinity": {SetsExpiry: true, Absent: true}} {
+		want.Value = []byte(`{"until":"` + word + `"}`)
+		got, _ = updateOf(t, `$expires = time(until) + 1d`).Run(Row{Value: want.Value, Expire: now + hour}, testEnv())
+		require.Equal(t, want, got)
+	}
 }
 
 func TestExtendingALifetimeKeepsARecordPermanent(t *testing.T) {
@@ -94,9 +104,8 @@ func TestExtendingALifetimeKeepsARecordPermanent(t *testing.T) {
 		}
 	}
 	for _, term := range []string{`max($expires, at)`, `$expires + 1h`, `if_not_exists(none, $expires)`} {
-		got, fault := computed(t, "x = "+term)
-		require.Equal(t, NoFault, fault, term)
-		require.Empty(t, got, term)
+		_, fault := computed(t, "x = "+term)
+		require.Equal(t, NoOperand, fault, term)
 	}
 }
 

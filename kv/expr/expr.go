@@ -1,11 +1,13 @@
-// Package expr implements the expression language for filters, conditions, field updates and index
-// definitions:
+// Package expr implements the expression language for filters, conditions, field updates, queries
+// and index definitions:
 //
 //	status = "open" and total > ?           a Filter
 //	set status = "paid", payments += 1      an Update
-//	customer.city                           one of Paths
+//	customer.city, round(qty * price, 2)    two terms in Paths
+//	sum(total) / count(*)                   a column of a Report
 //
-// A path selects a part of a JSON value, or is $hash_key, $sort_key, $value or $expires.
+// All are made of terms. The simplest term is a constant or a path. A path selects a part of a JSON value, or is
+// $hash_key, $sort_key, $value or $expires.
 // docs/reference/expressions.md describes the language, and docs/formats/expressions.md describes the encodings.
 //
 // Encoded expressions are stored in raft logs, and their results are stored as index keys. Every result and
@@ -25,8 +27,11 @@ const (
 	MaxTerms = 64
 	// MaxValues is the maximum number of constants in a filter, including those in lists.
 	MaxValues = 256
-	// MaxNodes is the maximum number of operands and operators in the terms of an update.
+	// MaxNodes is the maximum number of operands and operators in the terms of a filter, an update or a list.
 	MaxNodes = 256
+	// MaxElementOperators is the maximum number of those operators that a filter or a list applies to each element of
+	// an array.
+	MaxElementOperators = 16
 	// MaxSteps is the maximum number of member names and array indexes in one path.
 	MaxSteps = 32
 	// MaxBytes is the maximum size of an encoded filter or list of paths.
@@ -51,6 +56,8 @@ type Row struct {
 	Expire uint32
 	// Absent is true if the record does not exist. Every path, including the keys, is then missing.
 	Absent bool
+	// Former selects the rules from before release.Terms. It is set for log entries of a lower release level.
+	Former bool
 }
 
 // ErrEncoding is wrapped by the errors of DecodeFilter, DecodePaths and DecodeUpdate.

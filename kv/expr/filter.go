@@ -1,9 +1,9 @@
 package expr
 
 import (
-	"errors"
 	"fmt"
 	"slices"
+	"time"
 )
 
 // Filter is a predicate on a record. A nil Filter matches every record.
@@ -12,6 +12,7 @@ type Filter struct {
 	passes  int
 	encoded []byte
 
+	readsClock     bool
 	parameterSteps StepSet
 }
 
@@ -52,75 +53,79 @@ func (o op) testsNull() bool { return o == opNull || o == opNotNull }
 
 func (o op) orders() bool { return opLess <= o && o <= opGreaterOrEqual }
 
-// A node of a filter is either an "and" or "or" of two or more parts, or a test that compares a path with
-// constants or with another path.
+// ranges reports whether the operator selects a range of values.
+func (o op) ranges() bool { return o.orders() || o == opBetween }
+
+func (o op) searches() bool { return o == opBeginsWith || o == opEndsWith || o == opContains }
+
+// admits reports whether a comparison with the given result satisfies an operator that orders.
+func (o op) admits(order int) bool {
+	switch o {
+	case opLess:
+		return order < 0
+	case opLessOrEqual:
+		return order <= 0
+	case opGreater:
+		return order > 0
+	}
+	return order >= 0
+}
+
+// A node of a filter is either an "and" or "or" of two or more parts, or a test that compares a term with
+// constants or with other terms.
 type node struct {
-	op        op
-	negated   bool
-	parts     []node
-	path      path
-	other     *path
-	constants []constant // sorted, except for the bounds of a timed "between"
-	// instants has one element per constant if the test is timed, and is nil otherwise; see instants.go.
-	instants []instant
+	op      op
+	negated bool
 	// unequalToNull marks an "is not null" that was written as "!= null". It affects only the filter's text.
 	unequalToNull bool
+	parts         []node
+
+	subject   term
+	others    []term     // the operands, unless all are constants
+	constants []constant // sorted, except for the bounds of a timed "between"
+
+	// instants has one element per constant if the test is timed, and is nil otherwise. formerInstants is its counterpart
+	// for Row.Former. See instants.go.
+	instants, formerInstants []instant
+	hasDateBound             bool
+	keyBound                 *keyBound
 }
 
-func compareConstants(a, b constant) int { return compare(a.value, b.value) }
+func joined(o op, parts ...node) node { return node{op: o, parts: parts, subject: leaf(0)} }
 
-// tally counts the tests and constants of a filter, to enforce MaxTerms and MaxValues.
-type tally struct{ tests, values int }
-
-// admit validates a test and counts it against the limits. Both the parser and the decoder use it.
-func (t *tally) admit(n *node) error {
-	if t.tests++; t.tests > MaxTerms {
-		return fmt.Errorf("a filter can have at most %d tests", MaxTerms)
-	}
-	if t.values += len(n.constants); t.values > MaxValues {
-		return fmt.Errorf("a filter can have at most %d values", MaxValues)
-	}
-	if n.other != nil && n.path.wildcards()+n.other.wildcards() > 0 {
-		return errors.New("a path with [*] can be compared with values, but not with another path")
-	}
-	if n.other != nil && n.readsExpiry() && !n.path.function.isTime() {
-		return errors.New("$expires can only be compared with a time")
-	}
-	if n.path.isTime() {
-		if err := n.checkTimeFunction(); err != nil {
-			return err
-		}
-	}
-	sized := n.path.function == functionSize
-	for _, c := range n.constants {
-		switch {
-		case !c.kind.scalar():
-			return errors.New("arrays and objects cannot be compared; test their elements or members")
-		case c.kind != kindNumber && sized:
-			return errors.New("a size can only be compared with a number")
-		case c.kind != kindText && n.path.root != rootValue && !sized && !n.path.isTime():
-			return errors.New("a key can only be compared with a string")
-		case c.kind != kindText && (n.op == opBeginsWith || n.op == opEndsWith || n.op == opContains && n.path.whole()):
-			return fmt.Errorf("%s needs a string here", opNames[n.op])
-		case (n.op.orders() || n.op == opBetween) && !c.kind.ordered():
-			return errors.New("only numbers and strings can be compared by order")
-		case c.kind == kindNumber && !c.inRange():
-			return errNumberRange
-		}
-	}
-	return nil
-}
-
-func (t *tally) admitAll(n *node) error {
+// withTests returns a copy of n in which change has replaced every test.
+func (n *node) withTests(change func(*node) node) node {
 	if !n.op.joins() {
-		return t.admit(n)
+		return change(n)
 	}
+	out := *n
+	out.parts = make([]node, len(n.parts))
 	for i := range n.parts {
-		if err := t.admitAll(&n.parts[i]); err != nil {
-			return err
+		out.parts[i] = n.parts[i].withTests(change)
+	}
+	return out
+}
+
+// hasTest reports whether any test of the filter satisfies the predicate.
+func (n *node) hasTest(satisfies func(*node) bool) bool {
+	for i := range n.parts {
+		if n.parts[i].hasTest(satisfies) {
+			return true
 		}
 	}
-	return nil
+	return !n.op.joins() && satisfies(n)
+}
+
+// ReadsClock reports whether the filter uses now().
+func (f *Filter) ReadsClock() bool { return f != nil && f.readsClock }
+
+// At returns the filter with the given time in place of now(). Match, and a select, need such a filter.
+func (f *Filter) At(now time.Time) *Filter {
+	if !f.ReadsClock() {
+		return f
+	}
+	top := f.top.withTests(func(test *node) node { return test.at(instantOf(now)) })
+	return &Filter{top: top, passes: top.passes(), encoded: encodeFilter(&top), parameterSteps: f.parameterSteps}
 }
 
 // And returns a filter that matches if both a and b match. Either may be nil. It fails if the combined filter
@@ -132,7 +137,7 @@ func And(a, b *Filter) (*Filter, error) {
 	if b == nil {
 		return a, nil
 	}
-	both := node{op: opAnd, parts: []node{a.top, b.top}}
+	both := joined(opAnd, a.top, b.top)
 	if err := new(tally).admitAll(&both); err != nil {
 		return nil, err
 	}
@@ -143,29 +148,20 @@ func newFilter(top node, encoded []byte) (*Filter, error) {
 	if err := checkSize(encoded, MaxBytes); err != nil {
 		return nil, err
 	}
-	return &Filter{top: top, passes: top.passes(), encoded: slices.Clip(encoded)}, nil
+	readsClock := top.hasTest((*node).readsClock)
+	return &Filter{top: top, passes: top.passes(), encoded: slices.Clip(encoded), readsClock: readsClock}, nil
 }
 
-// otherPath returns the right-hand path as it is evaluated. If the left-hand path uses nocase or time, the
-// function applies to both sides.
-func (n *node) otherPath() *path {
-	other := *n.other
-	if n.path.function == functionNoCase || n.path.function.isTime() {
-		other.function = n.path.function
-	}
-	return &other
-}
-
-// passes returns the cost of evaluating all paths in n, measured as the number of scans over a record's value.
+// passes returns the cost of evaluating all terms in n, measured as the number of scans over a record's value.
 func (n *node) passes() (count int) {
 	for i := range n.parts {
 		count += n.parts[i].passes()
 	}
-	if !n.op.joins() {
-		count += n.path.passes()
+	for t := range n.terms() {
+		count += t.passes()
 	}
-	if n.other != nil {
-		count += n.otherPath().passes()
+	if n.computes() && len(n.array()) > 0 {
+		count += decodingPasses * (1 + len(n.others))
 	}
 	return count
 }
@@ -209,7 +205,7 @@ func (n *node) appendText(dst []byte, nested, masked bool) []byte {
 		if !n.negated {
 			dst = append(dst, "not "...)
 		}
-		return fmt.Appendf(n.parts[1].path.appendText(dst), " != %s", n.parts[1].operandText(masked))
+		return fmt.Appendf(n.parts[1].subject.appendText(dst, masked), " != %s", n.parts[1].operandText(masked))
 	}
 	name := opNames[n.op]
 	if n.negated && n.op == opEqual && !n.differsFromNull() { // "!= null" would parse as "is not null"
@@ -224,15 +220,15 @@ func (n *node) appendText(dst []byte, nested, masked bool) []byte {
 		}
 		return n.appendParts(dst, masked)
 	case opExists:
-		return fmt.Appendf(dst, "exists(%s)", n.path.appendText(nil))
+		return fmt.Appendf(dst, "exists(%s)", n.subject.appendText(nil, masked))
 	case opBeginsWith, opContains, opEndsWith:
-		return fmt.Appendf(dst, "%s(%s, %s)", name, n.path.appendText(nil), n.operandText(masked))
+		return fmt.Appendf(dst, "%s(%s, %s)", name, n.subject.appendText(nil, masked), n.operandText(masked))
 	case opNull, opNotNull:
-		return fmt.Appendf(n.path.appendText(dst), " %s", name)
+		return fmt.Appendf(n.subject.appendText(dst, masked), " %s", name)
 	case opIn:
-		return fmt.Appendf(n.path.appendText(dst), " in (%s)", n.operandText(masked))
+		return fmt.Appendf(n.subject.appendText(dst, masked), " in (%s)", n.operandText(masked))
 	}
-	return fmt.Appendf(n.path.appendText(dst), " %s %s", name, n.operandText(masked))
+	return fmt.Appendf(n.subject.appendText(dst, masked), " %s %s", name, n.operandText(masked))
 }
 
 func (n *node) appendParts(dst []byte, masked bool) []byte {
@@ -246,21 +242,21 @@ func (n *node) appendParts(dst []byte, masked bool) []byte {
 }
 
 func (n *node) operandText(masked bool) (text []byte) {
-	if n.other != nil {
-		return n.other.appendWithRoot(nil)
+	if n.comparesPaths() {
+		return n.others[0].path.appendWithRoot(nil)
 	}
 	separator, mask := ", ", "?"
 	if n.op == opBetween {
 		separator, mask = " and ", "? and ?"
 	}
-	if masked {
+	if masked && n.others == nil {
 		return []byte(mask)
 	}
 	for i := range n.constants {
-		if i > 0 {
-			text = append(text, separator...)
-		}
-		text = n.constants[i].appendText(text)
+		text = append(n.constants[i].appendText(text), separator...)
 	}
-	return text
+	for i := range n.others {
+		text = append(n.others[i].appendRightSide(text, masked), separator...)
+	}
+	return text[:max(len(text)-len(separator), 0)]
 }

@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"fmt"
 	"strconv"
 	"unicode/utf8"
 )
@@ -46,17 +47,27 @@ func (f function) apply(v value, buf []byte) value {
 	return v
 }
 
-// timeOf returns the canonical text of a timestamp or date, rounded down to the function's unit. For any other value,
-// the result is missing.
-func (f function) timeOf(v value, buf []byte) value {
-	t := f.instantOf(v)
-	if !t.valid() {
+// applyBy is like apply. If former is true, it follows the rules of Row.Former.
+func (f function) applyBy(former bool, v value, buf []byte) value {
+	if former && f.isTime() && !isFormerTime(v.data) {
 		return value{}
 	}
-	return textOf(t.appendText(buf))
+	return f.apply(v, buf)
 }
 
-// instantOf is like timeOf, but returns an instant, which is invalid if the result is missing.
+// timeOf returns the canonical text of a timestamp or date, rounded down to the function's unit, or of an infinity. For
+// any other value, the result is missing.
+func (f function) timeOf(v value, buf []byte) value {
+	if t := f.instantOf(v); t.valid() {
+		return textOf(t.appendText(buf))
+	}
+	if word := infinityOf(v); word != nil {
+		return textOf(word)
+	}
+	return value{}
+}
+
+// instantOf is like timeOf, but returns an instant, which is invalid if the result is missing or infinite.
 func (f function) instantOf(v value) instant {
 	if v.kind != kindText && v.kind != kindWhole {
 		return noInstant
@@ -70,12 +81,12 @@ func (f function) instantOf(v value) instant {
 
 // applyAt applies the function to the value at offset i of doc. Half of buf is used to parse the value, and the
 // other half to store the result.
-func (f function) applyAt(doc []byte, i int, buf []byte) value {
+func (f function) applyAt(former bool, doc []byte, i int, buf []byte) value {
 	if f == noFunction {
 		return valueAt(doc, i, buf)
 	}
 	half := cap(buf) / 2
-	return f.apply(valueAt(doc, i, buf[:0:half]), buf[half:half])
+	return f.applyBy(former, valueAt(doc, i, buf[:0:half]), buf[half:half])
 }
 
 // sizeOf returns the number of elements in an array, members in an object, characters in a string, or bytes
@@ -106,16 +117,10 @@ func sizeOf(v value, buf []byte) value {
 	return numberOf(strconv.AppendInt(buf, int64(n), 10))
 }
 
-// operand converts a constant for comparison with the path. If the path uses nocase, the constant is
-// case-folded too. If it uses time, a timestamp or date becomes canonical, but is not rounded.
-func (p *path) operand(c constant) constant {
-	if p.function == functionNoCase && c.kind == kindText {
-		return textConstant(appendFolded(nil, c.data))
+// appendCall appends the text of the function with the given argument.
+func (f function) appendCall(dst, argument []byte) []byte {
+	if f >= functionSecond {
+		return fmt.Appendf(dst, "time(%s, %q)", argument, timeUnits[f-functionSecond])
 	}
-	if p.isTime() && c.kind == kindText {
-		if t, ok := parseTime(c.data); ok {
-			return textConstant(t.appendText(nil))
-		}
-	}
-	return c
+	return fmt.Appendf(dst, "%s(%s)", functionNames[f], argument)
 }

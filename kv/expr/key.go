@@ -21,8 +21,8 @@ func (p *Paths) AppendKey(dst []byte, r Row) (key []byte, ok bool) {
 	var buf textBuffer
 	doc, checked := r.Value, false
 	for i := range p.Len() {
-		v := p.list[i].read(&r, doc, buf[:0])
-		if v.kind != kindMissing && len(p.list[i].steps) > 0 && !checked {
+		v := p.list[i].path.read(&r, doc, buf[:0])
+		if v.kind != kindMissing && len(p.list[i].path.steps) > 0 && !checked {
 			if checked = true; !isJSON(doc, MaxNesting) {
 				doc, v = nil, value{}
 			}
@@ -63,8 +63,8 @@ func Keys(p *Paths, r Row, extra int) [][]byte {
 	var keys [][]byte
 	for i := range p.list {
 		switch {
-		case p.list[i].wildcards() > 0:
-			keys = d.elementKeys(&p.list[i])
+		case p.list[i].depth > 0:
+			keys = d.elementKeys(&p.list[i].path)
 		case keys == nil:
 			before = d.Value(p, i).AppendKey(before)
 		default:
@@ -91,7 +91,7 @@ func Keys(p *Paths, r Row, extra int) [][]byte {
 
 // elementKeys returns the sorted, distinct keys for a path with [*]. It always returns at least one key.
 func (d *Document) elementKeys(p *path) (keys [][]byte) {
-	complete := p.each(d.json(), d.buf[:0], func(v value) bool {
+	complete := p.each(d.row.Former, d.json(), d.buf[:0], func(v value) bool {
 		keys = append(keys, v.appendKey(nil))
 		return len(keys) <= MaxElements
 	})

@@ -9,6 +9,8 @@ import (
 // EncodedLevel returns the minimum release level that supports an encoded filter, list of paths or update.
 func EncodedLevel(encoded []byte) int32 {
 	switch first := at(encoded, 0); {
+	case first >= formFilter16:
+		return release.Terms.Level()
 	case first >= formUpdate15:
 		return release.ComputedUpdates.Level()
 	case first >= formFilter15:
@@ -24,18 +26,20 @@ func EncodedLevel(encoded []byte) int32 {
 // LevelOf returns the minimum release level that supports the paths.
 func LevelOf(p *Paths) int32 { return EncodedLevel(p.Encoded()) }
 
-// hasTest reports whether any test of the filter satisfies the predicate.
-func (n *node) hasTest(satisfies func(*node) bool) bool {
-	for i := range n.parts {
-		if n.parts[i].hasTest(satisfies) {
-			return true
-		}
+// isGeneral reports whether a test needs the layout of release.Terms, in which both sides are terms.
+func (n *node) isGeneral() bool {
+	if n.computes() {
+		return !n.comparesPaths()
 	}
-	return !n.op.joins() && satisfies(n)
+	return n.op == opBetween && !n.flagged() && compareConstants(n.constants[0], n.constants[1]) > 0
+}
+
+func (a *action) needsLevel16() bool {
+	return a.verb == verbExchange || a.path.wildcards() > 0 || a.term.has(func(t *term) bool { return t.tag > tagLater })
 }
 
 func (n *node) extended() bool {
-	return n.hasTest(func(test *node) bool { return test.op > opContains || !test.path.plain() })
+	return n.hasTest(func(test *node) bool { return test.op > opContains || !test.subject.path.plain() })
 }
 
 func (n *node) elementWise() bool {
@@ -44,13 +48,13 @@ func (n *node) elementWise() bool {
 
 // needsLevel15 takes a single test.
 func (n *node) needsLevel15() bool {
-	return n.timed() || n.path.needsLevel15() || (n.other != nil && n.other.needsLevel15())
+	return n.flagged() || n.hasTerm(func(t *term) bool { return t.path.needsLevel15() })
 }
 
 func (p *path) needsLevel15() bool { return p.isTime() }
 
-func extendedPaths(list []path) bool {
-	return slices.ContainsFunc(list, func(p path) bool { return !p.plain() })
+func extendedPaths(list []term) bool {
+	return slices.ContainsFunc(list, func(t term) bool { return !t.path.plain() })
 }
 
 func extendedActions(actions []action) bool {

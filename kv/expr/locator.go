@@ -2,6 +2,7 @@ package expr
 
 import (
 	"bytes"
+	"iter"
 	"slices"
 )
 
@@ -51,6 +52,34 @@ func (t *fieldTree) add(steps []step) (last int, rest []step) {
 		last = i
 	}
 	return last, steps
+}
+
+// A locatedField says which field of a fieldTree the node in a slot of an evaluator reads.
+type locatedField struct {
+	slot  int32
+	field int
+}
+
+// addTerms inserts the paths of terms whose slots follow each other, and returns those that fit entirely.
+func (t *fieldTree) addTerms(terms iter.Seq[*term]) (fields []locatedField) {
+	var slot int32
+	for root := range terms {
+		for n := range root.nodes() {
+			if field, rest := t.add(n.path.steps); field != 0 && len(rest) == 0 {
+				fields = append(fields, locatedField{slot, field})
+			}
+			slot++
+		}
+	}
+	return fields
+}
+
+// locate finds fields of the current document with l, for terms whose slots begin at first.
+func (e *evaluator) locate(l *locator, fields []locatedField, first int32) {
+	for _, f := range fields {
+		s := &e.slots[first+f.slot]
+		s.start, s.located = l.start(f.field), e.frames[0].stamp
+	}
 }
 
 // The states of a locator's vector scan.

@@ -92,7 +92,7 @@ func randomDocument(r *rand.Rand) []byte {
 func sampleTree(tb testing.TB) *fieldTree {
 	tree := newFieldTree()
 	for _, p := range pathsOf(tb, locatedPaths...).list {
-		tree.add(p.steps)
+		tree.add(p.path.steps)
 	}
 	return tree
 }

@@ -3,6 +3,7 @@ package expr
 import (
 	"bytes"
 	"sort"
+	"sync"
 )
 
 // Match reports whether a row matches the filter. It only allocates to unescape or case-fold a long string.
@@ -30,17 +31,19 @@ func (f *Filter) MayMatch(hashKey, sortKey []byte) bool {
 }
 
 type matcher struct {
-	// found is true if a test was satisfied by a value inside the JSON document. If it is false, the result
-	// would be the same for an invalid document, because every test needs a value or an element to succeed.
-	found       bool
-	left, right textBuffer
+	// found is true if the result of a test may depend on a value inside the JSON document. If it is false, the result
+	// would be the same for an invalid document, because a test of a path needs a value or an element to succeed.
+	found   bool
+	former  bool    // see Row.Former
+	columns []Value // of the group that a Report tests
+	buf     textBuffer
 }
 
 // holds reports whether n is true for the row. See path.read for the meaning of doc.
 func (m *matcher) holds(n *node, r *Row, doc []byte) bool {
 	if !n.op.joins() {
 		ok := m.test(n, r, doc)
-		m.found = m.found || ok && (len(n.path.steps) > 0 || n.other != nil)
+		m.found = m.found || n.dependsOnJSON(ok)
 		return ok != n.negated
 	}
 	decisive := n.op == opOr
@@ -50,6 +53,12 @@ func (m *matcher) holds(n *node, r *Row, doc []byte) bool {
 		}
 	}
 	return decisive == n.negated
+}
+
+// dependsOnJSON reports whether a test with the given result could have another one if the value is not JSON.
+func (n *node) dependsOnJSON(holds bool) bool {
+	return n.subject.tag != tagPath || (n.others != nil && !n.comparesPaths()) ||
+		(holds && (len(n.subject.path.steps) > 0 || n.others != nil))
 }
 
 // mayBe reports whether the filter node n can evaluate to the given result. The callback answers the same
@@ -70,19 +79,73 @@ func (n *node) mayBe(result bool, possible func(test *node, result bool) bool) b
 
 // test evaluates a single test, ignoring its negation.
 func (m *matcher) test(n *node, r *Row, doc []byte) bool {
-	switch {
-	case n.other != nil:
-		a := n.path.read(r, doc, m.left[:0])
-		return a.kind != kindMissing && m.relates(n, a, n.otherPath().read(r, doc, m.right[:0]).as(a.kind))
+	p := &n.subject.path
+	switch m.former = r.Former; {
+	case n.computes():
+		return m.compute(n, r, doc, nil, nil)
 	case n.op == opNull:
-		return !r.Absent && m.hasNull(&n.path, doc)
-	case n.path.wildcards() == 0:
-		return m.accepts(n, n.path.read(r, doc, m.left[:0]))
+		return !r.Absent && m.hasNull(p, doc)
+	case p.wildcards() == 0:
+		return m.accepts(n, p.read(r, doc, m.buf[:0]))
 	}
-	return !r.Absent && !eachStart(doc, skipSpace(doc, 0), n.path.steps, func(i, limit int) bool {
-		return !m.accepts(n, n.path.function.applyAt(doc[:limit], i, m.left[:0]))
+	return !r.Absent && !eachStart(doc, skipSpace(doc, 0), p.steps, func(i, limit int) bool {
+		return !m.accepts(n, p.function.applyAt(m.former, doc[:limit], i, m.buf[:0]))
 	})
 }
+
+var evaluators = sync.Pool{New: func() any { return new(evaluator) }}
+
+// compute is test for a node that computes. If l is not nil, it finds the given fields.
+func (m *matcher) compute(n *node, r *Row, doc []byte, l *locator, fields []locatedField) bool {
+	e := evaluators.Get().(*evaluator)
+	e.reset(*r, doc)
+	e.columns = m.columns
+	slots := n.subject.size
+	for i := range n.others {
+		slots += n.others[i].size
+	}
+	e.reserve(slots)
+	e.locate(l, fields, 0)
+	holds := !e.each(n.array(), func() bool { return !m.holdsIn(n, e) }, nil)
+	evaluators.Put(e)
+	return holds
+}
+
+// holdsIn evaluates a test for the elements that e is visiting.
+func (m *matcher) holdsIn(n *node, e *evaluator) bool {
+	a := e.value(&n.subject, 0).value
+	switch {
+	case n.op == opNull:
+		return a.kind <= kindNull
+	case n.others == nil || a.kind == kindMissing:
+		return m.accepts(n, a)
+	}
+	slot := n.subject.size
+	for i := range n.others {
+		other, o := &n.others[i], n.op
+		switch o {
+		case opIn:
+			o = opEqual
+		case opBetween:
+			o = [...]op{opGreaterOrEqual, opLessOrEqual}[i]
+		}
+		b := e.value(other, slot).as(a.kind)
+		slot += other.size
+		var holds bool
+		if x := a.as(b.kind); m.former || x.kind != kindText || b.kind != kindText || o.searches() ||
+			n.subject.isRawKey() || other.isRawKey() {
+			holds = m.relates(o, n.subject.outermost(), a, b)
+		} else if order, ok := compareTexts(x.data, b.data); ok {
+			holds = (o == opEqual && order == 0) || (o != opEqual && o.admits(order))
+		}
+		if holds != (n.op == opBetween) {
+			return holds
+		}
+	}
+	return n.op == opBetween
+}
+
+func (t *term) isRawKey() bool { return t.path.isKey() && t.path.function == noFunction }
 
 // hasNull reports whether the path is missing or null in at least one element of its innermost array.
 func (m *matcher) hasNull(p *path, doc []byte) bool {
@@ -91,14 +154,14 @@ func (m *matcher) hasNull(p *path, doc []byte) bool {
 		for _, s := range p.steps[outer:] {
 			_, i = s.find(doc[:limit], i)
 		}
-		return p.function.applyAt(doc[:limit], i, m.left[:0]).kind > kindNull
+		return p.function.applyAt(m.former, doc[:limit], i, m.buf[:0]).kind > kindNull
 	})
 }
 
 // accepts tests one value against the node's constants.
 func (m *matcher) accepts(n *node, a value) bool {
-	if n.timed() && (a.kind == kindText || a.kind == kindWhole) {
-		if accepted, isTimestamp := n.acceptsTimestamp(a.data); isTimestamp {
+	if n.comparesWithTimes() && (a.kind == kindText || a.kind == kindWhole) {
+		if accepted, decided := n.acceptsTime(a.data, m.former); decided {
 			return accepted
 		}
 	}
@@ -114,39 +177,34 @@ func (m *matcher) accepts(n *node, a value) bool {
 	case n.op == opBetween:
 		return compare(n.constants[0].value, a) <= 0 && compare(a, n.constants[1].value) <= 0
 	}
-	return m.relates(n, a, n.constants[0].value)
+	return m.relates(n.op, n.subject.outermost(), a, n.constants[0].value)
 }
 
-func (m *matcher) relates(n *node, a, b value) bool {
+// relates compares two values, of which neither is taken as a time. If a is an array, f is applied to its elements.
+func (m *matcher) relates(o op, f function, a, b value) bool {
 	a = a.as(b.kind)
 	switch {
-	case n.op == opEqual:
+	case o == opEqual:
 		return equal(a, b)
-	case n.op == opContains && a.kind == kindArray:
-		return m.hasElement(a.data, n.path.function, b)
+	case o == opContains && a.kind == kindArray:
+		return m.hasElement(a.data, f, b)
 	case a.kind != b.kind || !a.kind.ordered():
 		return false
 	}
-	switch n.op {
+	switch o {
 	case opEndsWith:
 		return a.kind == kindText && bytes.HasSuffix(a.data, b.data)
 	case opBeginsWith:
 		return a.kind == kindText && bytes.HasPrefix(a.data, b.data)
 	case opContains:
 		return a.kind == kindText && bytes.Contains(a.data, b.data)
-	case opLess:
-		return compare(a, b) < 0
-	case opLessOrEqual:
-		return compare(a, b) <= 0
-	case opGreater:
-		return compare(a, b) > 0
 	}
-	return compare(a, b) >= 0
+	return o.admits(compare(a, b))
 }
 
 func (m *matcher) hasElement(array []byte, f function, wanted value) bool {
 	for i, more := skipSpace(array, 1), true; more; i, more = nextEntry(array, i) {
-		if equal(f.applyAt(array, i, m.left[:0]), wanted) {
+		if equal(f.applyAt(m.former, array, i, m.buf[:0]), wanted) {
 			return true
 		}
 	}

@@ -33,7 +33,7 @@ func (f *Filter) Narrow(p *Paths, hashKey []byte) Narrowing {
 func (f *Filter) NarrowWith(p *Paths, hashKey []byte, forms TimeForms) Narrowing {
 	n := Narrowing{Spans: []Span{{}}}
 	for i := range p.Len() {
-		set, narrowed := f.indexBounds(&p.list[i], hashKey, forms.ofPath(i))
+		set, narrowed := f.indexBounds(&p.list[i].path, hashKey, forms.ofPath(i))
 		if !narrowed || len(n.Spans)*len(set) > MaxSpans {
 			break
 		}
@@ -63,7 +63,7 @@ func (f *Filter) OtherSpans(p *Paths, hashKey []byte, most int) (others [][]Span
 	if f == nil || p.multivalued == 0 {
 		return nil
 	}
-	array := &p.list[FirstMultivalued(p)]
+	array := &p.list[FirstMultivalued(p)].path
 	var ofArray, rest []node
 	conditions := f.top.conditions()
 	for i := range conditions {
@@ -79,7 +79,7 @@ func (f *Filter) OtherSpans(p *Paths, hashKey []byte, most int) (others [][]Span
 	own := f.Narrow(p, hashKey).Spans
 	same := func(a, b Span) bool { return a.Within(b) && b.Within(a) }
 	for i := 0; i < len(ofArray) && len(others) < most; i++ {
-		wider := Filter{top: node{op: opAnd, parts: slices.Concat(rest, ofArray[i:i+1])}}
+		wider := Filter{top: joined(opAnd, slices.Concat(rest, ofArray[i:i+1])...)}
 		n := wider.Narrow(p, hashKey)
 		if n.Used > 0 && !slices.EqualFunc(n.Spans, own, same) {
 			others = append(others, n.Spans)
@@ -130,21 +130,21 @@ func (f *Filter) DecidedBy(p *Paths, n *Narrowing) bool {
 	if f == nil || p.multivalued > 0 || !f.top.decidedBy(p.list[:n.Used]) {
 		return false
 	}
-	return !f.top.hasTest(func(test *node) bool { return test.timed() && !test.path.equal(&p.list[n.Used-1]) })
+	return !f.top.hasTest(func(test *node) bool { return test.timed() && !test.subject.path.equal(&p.list[n.Used-1].path) })
 }
 
-func (n *node) decidedBy(paths []path) bool {
+func (n *node) decidedBy(paths []term) bool {
 	switch {
 	case n.negated:
 		return false
 	case n.op == opOr && len(paths) > 1: // spans can only express "or" within a single path
-		return slices.ContainsFunc(paths, func(p path) bool { return n.decidedBy([]path{p}) })
+		return slices.ContainsFunc(paths, func(p term) bool { return n.decidedBy([]term{p}) })
 	case n.op.joins():
 		return !slices.ContainsFunc(n.parts, func(part node) bool { return !part.decidedBy(paths) })
-	case n.unbounded() && n.op != opExists, n.path.whole():
+	case n.unbounded() && n.op != opExists, n.subject.path.whole(), n.dated(), n.keyBound != nil:
 		return false
 	}
-	return !n.hasCutConstant() && slices.ContainsFunc(paths, func(p path) bool { return p.equal(&n.path) })
+	return !n.hasCutConstant() && slices.ContainsFunc(paths, func(p term) bool { return n.subject.isPath(&p.path) })
 }
 
 // hasCutConstant reports whether a test has a constant that is too long for an index key.
@@ -156,7 +156,7 @@ func (n *node) hasCutConstant() bool {
 // have no index key.
 func (f *Filter) NeedsMissing(p *Paths) bool {
 	return f != nil && !f.top.mayBe(true, func(test *node, result bool) bool {
-		return result || test.op != opExists || !test.path.equal(&p.list[0])
+		return result || test.op != opExists || !test.subject.isPath(&p.list[0].path)
 	})
 }
 

@@ -12,7 +12,7 @@ func TestUnequalToNullMeansIsNotNull(t *testing.T) {
 		`a != null`:                    {false, false, true},
 		`a <> NULL`:                    {false, false, true},
 		`not a = null`:                 {true, false, true},
-		`not (a != null)`:              {false, true, false},
+		`not (a != null)`:              {true, true, false},
 		`not (not a != null)`:          {false, false, true},
 		`not (b = 1 or not a != null)`: {false, false, true},
 		`a[*] != null`:                 {true, true, true},

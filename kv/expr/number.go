@@ -94,7 +94,8 @@ func compareNumbers(a, b value) int {
 func (v value) digitCount() int { return len(v.data) - bytes.Count(v.data, []byte{'.'}) }
 
 func (v value) inRange() bool {
-	return v.digitCount() <= MaxDigits && -MaxExponent <= v.exponent && v.exponent <= MaxExponent
+	short := len(v.data) <= MaxDigits || (len(v.data) == MaxDigits+1 && v.digitCount() == MaxDigits)
+	return short && -MaxExponent <= v.exponent && v.exponent <= MaxExponent
 }
 
 // lastPlace returns the power of ten of the last significant digit.
@@ -135,9 +136,13 @@ func appendSum(dst []byte, a, b value) ([]byte, bool) {
 	if !a.inRange() || !b.inRange() {
 		return dst, false
 	}
-	decimals := max(0, -a.lastPlace(), -b.lastPlace())
-	sum := unscaled(new(big.Int).Add(a.scaled(decimals), b.scaled(decimals)), decimals)
+	sum := exactSum(a, b)
 	return sum.appendDecimal(dst), sum.inRange()
+}
+
+func exactSum(a, b value) value {
+	decimals := max(0, -a.lastPlace(), -b.lastPlace())
+	return unscaled(new(big.Int).Add(a.scaled(decimals), b.scaled(decimals)), decimals)
 }
 
 // appendDecimal appends the number in plain decimal notation, without redundant zeros.

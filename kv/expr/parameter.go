@@ -20,21 +20,22 @@ type FieldParameter struct {
 	Convert func(members []string, value any) any
 }
 
-// unquoted yields the offset and value of each byte of text that is outside quotes. It stops at a malformed
-// quoted string.
+// unquoted yields the offset and value of each byte of text that is outside quotes.
 func unquoted(text string) iter.Seq2[int, byte] {
 	return func(yield func(int, byte) bool) {
-		p := newParser(text, nil)
-		for p.pos < len(text) {
-			c := p.peek()
-			if c == '"' || c == '\'' {
-				p.quoted()
-				continue
-			}
-			if !yield(p.pos, c) {
+		var quote byte
+		for i := 0; i < len(text); i++ {
+			switch c := text[i]; {
+			case quote != 0 && c == '\\':
+				i++
+			case quote != 0 && c == quote:
+				quote = 0
+			case quote != 0:
+			case c == '"' || c == '\'':
+				quote = c
+			case !yield(i, c):
 				return
 			}
-			p.advance(1)
 		}
 	}
 }

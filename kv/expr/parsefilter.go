@@ -1,29 +1,28 @@
 package expr
 
 import (
-	"cmp"
 	"slices"
+	"strings"
 )
 
 // ParseFilter parses a filter. Each ? is replaced with the next element of args. A string or []byte becomes a
 // string, and any other value is converted with encoding/json. An error at a specific position is a
 // *SyntaxError. Empty text is an error.
 //
-//	filter  = all { "or" all }
-//	all     = term { "and" term }
-//	term    = { "not" } ( "(" filter ")" | test )
-//	test    = subject ( "=" | "!=" | "<" | "<=" | ">" | ">=" ) operand
-//	        | subject [ "not" ] "between" operand "and" operand
-//	        | subject [ "not" ] "in" ( "(" [ value { "," value } ] ")" | "?" )
-//	        | subject [ "not" ] ( "like" | "ilike" ) value
-//	        | subject "is" [ "not" ] "null"
-//	        | "exists" "(" subject ")"
-//	        | ( "begins_with" | "ends_with" | "contains" ) "(" subject "," operand ")"
-//	subject = path | ( "size" | "nocase" ) "(" path ")" | "time" "(" path [ "," unit ] ")"
-//	operand = value | path that starts with "$"
+//	filter    = all { "or" all }
+//	all       = condition { "and" condition }
+//	condition = { "not" } ( "(" filter ")" | test )
+//	test      = term ( "=" | "!=" | "<" | "<=" | ">" | ">=" ) term
+//	          | term [ "not" ] "between" term "and" term
+//	          | term [ "not" ] "in" ( "(" [ term { "," term } ] ")" | "?" )
+//	          | term [ "not" ] ( "like" | "ilike" ) value
+//	          | term "is" [ "not" ] ( "null" | "true" | "false" )
+//	          | "exists" "(" term ")"
+//	          | ( "begins_with" | "ends_with" | "contains" ) "(" term "," term ")"
+//	          | term, which means term = true
 //
-// "a != null" means "a is not null", except under "not" and for a path with [*]. Comparisons with timestamps
-// compare instants; pass the result through Filter.At before sending it to a cluster.
+// See termParser for terms. "a != null" means "a is not null", except for a path with [*]. If the filter uses now(),
+// pass it through Filter.At before a read.
 func ParseFilter(text string, args ...any) (*Filter, error) {
 	p := newParser(text, args)
 	return p.filter()
@@ -46,30 +45,30 @@ func (p *parser) joined(o op, depth int) node {
 		if o == opOr {
 			part = p.joined(opAnd, depth)
 		} else {
-			part = p.term(depth)
+			part = p.condition(depth)
 		}
 		more := p.keyword(opNames[o])
 		if !more && parts == nil {
 			return part
 		}
 		if parts = append(parts, part); !more {
-			return node{op: o, parts: parts}
+			return joined(o, parts...)
 		}
 	}
 }
 
-func (p *parser) term(depth int) (n node) {
+func (p *parser) condition(depth int) (n node) {
 	negated := false
 	for p.keyword("not") {
 		negated = !negated
 	}
-	outer := p.negated
-	p.negated = outer != negated
 	called := slices.Index(opNames[:opBetween], p.called())
 	switch {
 	case p.peek() == '(' && depth == MaxTerms:
 		p.failAt(p.pos, "parentheses can be nested at most %d deep", MaxTerms)
-	case p.symbol("("):
+		n = joined(opAnd)
+	case p.peek() == '(' && !p.enclosesTerm():
+		p.need("(")
 		n = p.joined(opOr, depth+1)
 		p.need(")")
 	case called >= int(opExists):
@@ -77,20 +76,45 @@ func (p *parser) term(depth int) (n node) {
 	default:
 		n = p.comparison(p.subject())
 	}
-	p.negated, n.negated = outer, n.negated != negated
+	n.negated = n.negated != negated
 	return n
+}
+
+// enclosesTerm reports whether the parentheses that begin here are part of a term, as in "(a + b) * 2 > c". They are if an
+// operator follows them.
+func (p *parser) enclosesTerm() bool {
+	depth := 0
+	for i, c := range unquoted(p.text[p.pos:]) {
+		if c == '(' {
+			depth++
+		} else if c == ')' {
+			depth--
+		}
+		if depth == 0 {
+			next := *p
+			next.advance(i + 1)
+			return strings.IndexByte("=!<>+-*/", next.peek()) >= 0 ||
+				slices.ContainsFunc([]string{"not", "between", "in", "like", "ilike", "is"}, next.keyword)
+		}
+	}
+	return false
+}
+
+func (p *parser) atEndOfTest() bool {
+	next := *p
+	return p.pos == len(p.text) || p.peek() == ')' || next.keyword("and") || next.keyword("or")
 }
 
 // call parses a test that is written as a function call.
 func (p *parser) call(o op) node {
 	p.enterCall()
-	start := p.pos
-	n := node{op: o, path: p.subject()}
+	left := p.subject()
+	var n node
 	if o == opExists {
-		p.checkAt(start, p.tally.admit(&n))
+		n = p.test(left.start, o, left.term)
 	} else {
 		p.need(",")
-		n = p.against(n)
+		n = p.against(o, left)
 	}
 	p.need(")")
 	return n
@@ -107,20 +131,26 @@ var comparisons = []struct {
 	{"=", opEqual, false}, {"<", opLess, false}, {">", opGreater, false},
 }
 
-func (p *parser) comparison(left path) node {
+func (p *parser) comparison(left written) node {
 	for _, c := range comparisons {
-		if p.symbol(c.symbol) {
-			start := p.pos
-			n := p.against(node{op: c.op, negated: c.negated, path: left})
-			if n.differsFromNull() && !p.negated { // under "not", this reading would select more records
-				n = p.orMissing(start, n)
-				n.unequalToNull = true
-			}
+		if !p.symbol(c.symbol) {
+			continue
+		}
+		right := p.operand(left)
+		if c.negated && left.depth == 0 && right.tag == tagConstant && right.literal.isNull() {
+			n := p.nullTest(right.start, left.term, true)
+			n.unequalToNull = n.op.joins()
 			return n
 		}
+		n := p.test(right.start, c.op, left.term, right.term)
+		n.negated = c.negated
+		return n
 	}
 	if p.keyword("is") {
-		return p.isNull(left)
+		return p.is(left.term)
+	}
+	if p.atEndOfTest() && left.mayBeBoolean() {
+		return p.test(left.start, opEqual, left.term, jsonTerm([]byte(words[kindTrue])))
 	}
 	var n node
 	negated := p.keyword("not")
@@ -129,80 +159,87 @@ func (p *parser) comparison(left path) node {
 		n = p.between(left)
 	case p.keyword("in"):
 		start := p.pos
-		n = p.test(start, opIn, left, p.list()...)
+		n = p.test(start, opIn, left.term, p.list(left)...)
 	case p.keyword("like"):
-		n = p.like(left)
-	case left.function != functionSize && !left.isTime() && p.keyword("ilike"):
-		left.function = functionNoCase
-		n = p.like(left)
+		n = p.like(left.term)
+	case left.gives() != aNumber && !left.isTime() && p.keyword("ilike"):
+		n = p.like(left.caseless())
 	default:
 		p.expected(`=, !=, <, <=, >, >=, "between" or "in"`)
+		n = joined(opAnd)
 	}
 	n.negated = negated
 	return n
 }
 
-// test builds a test against constants, and reports any error in it at the given offset.
-func (p *parser) test(offset int, o op, left path, constants ...constant) node {
-	for i := range constants {
-		constants[i] = left.operand(constants[i])
+func (t *term) mayBeBoolean() bool {
+	return (len(t.path.steps) > 0 && t.path.function == noFunction) || (t.tag == tagDefault && t.gives() == anyValue)
+}
+
+// test builds a test, and reports any error in it at the given offset.
+func (p *parser) test(offset int, o op, subject term, operands ...term) node {
+	fold := func(t term) term {
+		t, fault := t.folded()
+		if fault != NoFault {
+			p.failAt(offset, "%v", fault)
+		}
+		return t
 	}
-	slices.SortStableFunc(constants, compareConstants)
-	n := node{op: o, path: left, constants: constants}
-	n.compareInstants()
-	p.checkAt(offset, cmp.Or(p.tally.admit(&n), n.checkRounded()))
+	for i := range operands {
+		operands[i] = operands[i].mapped(fold)
+	}
+	n := newTest(o, subject.mapped(fold), operands)
+	p.checkAt(offset, p.tally.admit(&n))
+	p.checkAt(offset, n.checkWritten())
 	return n
 }
 
-func (p *parser) between(left path) node {
-	low := p.against(node{op: opGreaterOrEqual, path: left})
+// against parses the right side of a test.
+func (p *parser) against(o op, left written) node {
+	right := p.operand(left)
+	return p.test(right.start, o, left.term, right.term)
+}
+
+func (p *parser) between(left written) node {
+	low := p.operand(left)
 	if !p.keyword("and") {
 		p.expected(`"and"`)
 	}
-	high := p.against(node{op: opLessOrEqual, path: left})
-	if p.err != nil || left.wildcards() == 0 {
-		return node{op: opAnd, parts: []node{low, high}}
+	high := p.operand(left)
+	if left.depth > 0 { // one element must satisfy both bounds
+		return p.test(low.start, opBetween, left.term, low.term, high.term)
 	}
-	p.tally.tests-- // the two tests are merged into one
-	from, to := low.constants[0], high.constants[0]
-	n := node{op: opBetween, path: left, constants: []constant{from, to}}
-	timed := n.compareInstants()
-	if from.kind != to.kind || (!timed && compareConstants(from, to) > 0) {
-		return node{op: opIn, path: left} // an empty range matches nothing
-	}
-	return n
+	return joined(opAnd,
+		p.test(low.start, opGreaterOrEqual, left.term, low.term), p.test(high.start, opLessOrEqual, left.term, high.term))
 }
 
-// against parses the right-hand operand of a test. A path on the right must start with its root, such as
-// $value. Otherwise a string with missing quotes would be parsed as a path, and would silently match nothing.
-func (p *parser) against(n node) node {
-	start := p.pos
-	switch word := p.word(); {
-	case p.peek() == '$':
-		n.other = new(p.path())
-		if n.readsExpiry() && n.path.function == noFunction { // compare instants, whatever the other side's zone
-			n.path.function = functionTime
-		}
-	case p.called() != "":
-		p.failAt(start, "a function is only allowed on the left side of a comparison; nocase(a) = b ignores case on both sides")
-	case word != "" && !isReserved(word):
-		p.failAt(start, "write %.40q for a string, or $value.%.40s for a member", word, word)
-	default:
-		n.constants = []constant{n.path.operand(p.constant())}
-		n.compareInstants()
+// operand parses a term on the right side of a test. A lone path there must start with its root, such as $value.
+// Otherwise a string with missing quotes would be parsed as a path, and would silently match nothing.
+func (p *parser) operand(left written) written {
+	t := termParser{parser: p, side: testSide, subject: left.path.steps, seconds: left.difference}
+	w := t.sum()
+	t.checkQuotes(w)
+	switch {
+	case w.bare:
+		p.failAt(w.start, "write %.40q for a string, or $value.%.40[1]s for a member", t.textOf(w))
+	case w.duration && !w.difference && !left.difference:
+		p.failAt(w.start, strayDuration)
 	}
-	p.checkAt(start, cmp.Or(p.tally.admit(&n), n.checkRounded()))
-	return n
+	return w
 }
 
-// list parses the values after "in". It stops as soon as the list exceeds MaxValues.
-func (p *parser) list() (list []constant) {
+// list parses the terms after "in". It stops as soon as the list exceeds MaxValues.
+func (p *parser) list(left written) (list []term) {
 	if p.peek() == '?' {
-		return nextParameter(p, constantsOf)
+		p.field = left.path.steps
+		for _, c := range nextParameter(p, constantsOf) {
+			list = append(list, c.term())
+		}
+		return list
 	}
 	p.need("(")
 	for more := p.peek() != ')'; more; more = p.symbol(",") {
-		if list = append(list, p.constant()); len(list) > MaxValues {
+		if list = append(list, p.operand(left).term); len(list) > MaxValues {
 			return list
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/arionkv/arion/kv/unicode15"
 )
 
-// parser implements the parts that the filter and update grammars share: words, paths and constants. It
+// parser implements the lowest level of the grammar: words, paths and constants. It
 // records only the first error, and afterwards behaves as if it had reached the end of the text.
 type parser struct {
 	text  string
@@ -20,11 +20,11 @@ type parser struct {
 	// field is the path of the field that the next value is used with, if any; see FieldParameter.
 	field []step
 	tally tally
-	nodes int // of the terms of an update
 	err   error
 
-	negated        bool // inside an odd number of "not"
-	quotedNames    bool // see ParseSQLFilter
+	quotedNames    bool            // see ParseSQLFilter
+	aggregates     bool            // terms may contain aggregates
+	aliases        map[string]term // the names that a statement has given to terms
 	parameterSteps StepSet
 }
 
@@ -39,6 +39,10 @@ var reserved = []string{"and", "or", "not", "in", "between", "true", "false", "n
 
 func isReserved(word string) bool {
 	return slices.ContainsFunc(reserved, func(r string) bool { return len(r) == len(word) && strings.EqualFold(r, word) })
+}
+
+func isLiteralWord(word string) bool {
+	return slices.Contains(words[kindNull:kindTrue+1], strings.ToLower(word))
 }
 
 // leadingName returns the identifier at the start of text, or "" if there is none.
@@ -125,41 +129,17 @@ func (p *parser) enterCall() {
 	p.need("(")
 }
 
-// subject parses a path, or a function applied to a path.
-func (p *parser) subject() path {
-	name := p.called()
-	if name == "" {
-		return p.path()
+// resolved returns the term of a path, or the term for which it is an alias.
+func (p *parser) resolved(field path) term {
+	if len(field.steps) == 1 && field.steps[0].index == byName {
+		if t, ok := p.aliases[field.steps[0].name]; ok {
+			return t
+		}
 	}
-	i := slices.Index(functionNames[:], name)
-	if i < 0 {
-		p.failAt(p.pos, "unknown function; %s", adviceOnFunction(name))
-		return path{}
-	}
-	start := p.pos
-	p.enterCall()
-	out := p.path()
-	out.function = function(i)
-	if out.function == functionTime && p.symbol(",") {
-		out.function = p.timeUnit()
-	}
-	p.checkAt(start, out.check())
-	p.need(")")
-	return out
+	return pathTerm(field)
 }
 
-// timeUnit parses the second argument of time, and returns the function that rounds to that unit.
-func (p *parser) timeUnit() function {
-	start, i := p.pos, -1
-	if p.peek() == '"' || p.peek() == '\'' {
-		i = slices.Index(timeUnits, strings.ToLower(string(p.quoted())))
-	}
-	if i < 0 {
-		p.failAt(start, `expected a unit in quotes: "%s"`, strings.Join(timeUnits, `", "`))
-		return functionTime
-	}
-	return functionSecond + function(i)
-}
+const expectedPath = `expected a path, such as status, items[0].price or $value["first name"]`
 
 func (p *parser) path() (out path) {
 	p.field = nil
@@ -168,7 +148,7 @@ func (p *parser) path() (out path) {
 	case p.peek() == '$':
 		out.root = p.root()
 	case word == "" && !p.atQuotedName():
-		p.expected(`a path, such as status, items[0].price or $value["first name"]`)
+		p.failAt(start, expectedPath)
 	case isReserved(word):
 		p.failAt(start, "expected a path; this word is reserved, so write a member with this name as $value.%s", word)
 	default:
@@ -254,9 +234,12 @@ func (p *parser) constant() constant {
 }
 
 // quoted parses a string in single or double quotes. It supports the JSON escapes, plus \' and \xff.
+// Within single quotes, two of them stand for one.
 func (p *parser) quoted() (text []byte) {
 	for i := p.pos + 1; i < len(p.src); {
 		switch c := p.src[i]; {
+		case c == '\'' && p.peek() == c && at(p.src, i+1) == c:
+			text, i = append(text, c), i+2
 		case c == p.peek():
 			p.advance(i + 1 - p.pos)
 			return text

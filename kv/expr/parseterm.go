@@ -2,71 +2,93 @@ package expr
 
 import (
 	"regexp"
-	"slices"
 	"strings"
-	"time"
 )
 
-// termParser parses the right-hand side of one action.
+// termParser parses a term.
 //
-//	sum      = product { ( "+" | "-" ) product }
-//	product  = factor { ( "*" | "/" ) factor }
-//	factor   = value | duration | subject | "now" "(" ")" | "(" sum ")"
-//	         | ( "min" | "max" | "if_not_exists" ) "(" sum "," sum ")"
-//	duration = number unit { number unit }, without spaces
+//	sum     = product { ( "+" | "-" ) product }
+//	product = factor { ( "*" | "/" ) factor }
+//	factor  = value | duration | path | name "(" arguments ")" | "(" sum ")" | "-" factor
 type termParser struct {
 	*parser
-	target  *path
-	factors int  // bounds the recursion
+	side side
+	// subject holds the steps of the field that the term is compared with or stored in; see FieldParameter.
+	subject []step
+	depth   int  // bounds the recursion
 	seconds bool // inside an operand that is added to a time, or subtracted from one
+	summand bool // directly after + or -
 }
+
+// A side is the place of a term. It decides what a bare word and SQL's double quotes mean.
+type side uint8
+
+const (
+	leftSide   side = iota // the subject of a test, or an item of a list
+	testSide               // the right side of a test
+	updateSide             // the right side of an action
+)
 
 // written is a term, with the details of its text that the encoding does not keep.
 type written struct {
 	term
-	start    int
-	bare     bool // a path without $value, which could be a string whose quotes were forgotten
-	duration bool // has a unit of time
+	start int
+	bare  bool // a path without $value, which could be a string whose quotes were forgotten
+	// quoted marks a string in SQL's double quotes, which is the name of a field if a string makes no sense in its place.
+	quoted     bool
+	duration   bool // has a unit of time
+	difference bool // is the number of seconds between two times
 }
 
 var arithmeticTags = []tag{tagAdd, tagSubtract, tagMultiply, tagDivide}
 
-// assignment parses what follows the target of a change.
-func (p *termParser) assignment() written {
-	start := p.pos
-	for _, g := range arithmeticTags {
-		if p.symbol(tagNames[g] + "=") {
-			return p.combine(g, written{term: pathTerm(*p.target), start: start}, p.sum)
-		}
+// subject parses the left side of a test, or an item of a list.
+func (p *parser) subject() written {
+	t := termParser{parser: p}
+	w := t.asField(t.sum())
+	text := t.textOf(w)
+	switch {
+	case w.duration && !w.difference:
+		p.failAt(w.start, strayDuration)
+	case w.operands != nil && hyphenated.MatchString(text):
+		p.failAt(w.start, "write $value[%.40q] for a field, or put spaces around the operators for arithmetic", text)
 	}
-	if !p.symbol("=") {
-		p.expected("=, +=, -=, *= or /=")
-	}
-	w := p.sum()
-	p.checkQuotes(w)
 	return w
 }
 
-// unquotedText matches text such as eu-west-1, 10/15/2031 and Europe/Oslo, which would be read as arithmetic.
-var unquotedText = regexp.MustCompile(`^([\pL\pN_.]+(-[\pL\pN_.]+)+|\d+/\d+/\d+|\pL[\pL\pN_.-]*/\pL[\pL\pN_./+-]*)$`)
+const strayDuration = "a duration can only be added to a time, as in now() + 30d; put a string in quotes"
 
-// checkQuotes rejects the term that has just been parsed if it is more likely a string without quotes.
+// These patterns match text such as first-name, eu-west-1, 10/15/2031 and Europe/Oslo, which would be read as arithmetic.
+var (
+	hyphenated   = regexp.MustCompile(`^[\pL\pN_.]+(-[\pL\pN_.]+)+$`)
+	unquotedText = regexp.MustCompile(hyphenated.String() + `|^(\d+/\d+/\d+|\pL[\pL\pN_.-]*/\pL[\pL\pN_./+-]*)$`)
+)
+
+// maxPatternText bounds the text that the parser's regular expressions examine, since they are slow.
+const maxPatternText = 256
+
+// textOf returns the start of the text of the term that has just been parsed.
+func (p *termParser) textOf(w written) string {
+	start := min(w.start, p.pos)
+	return strings.TrimSpace(p.text[start:min(p.pos, start+maxPatternText)])
+}
+
+// checkQuotes rejects the arithmetic that has just been parsed if it is more likely a string without quotes.
 func (p *termParser) checkQuotes(w written) {
-	text := strings.TrimSpace(p.text[min(w.start, p.pos):p.pos])
-	first := &w.term
-	for first.operands != nil {
-		first = &first.operands[0]
-	}
-	switch {
-	case p.err != nil:
-	case w.bare && p.target.isExpiry():
-		p.failAt(w.start, "expected a time, such as now() + 30d or time(at); to keep the record, write remove $expires")
-	case w.bare:
-		p.failAt(w.start, "expected a value, such as a quoted string; to copy a field, write %.60s",
-			w.path.appendWithRoot(nil))
-	case w.operands != nil && !first.isPath(p.target) && unquotedText.MatchString(text):
+	if text := p.textOf(w); w.operands != nil && unquotedText.MatchString(text) {
 		p.failAt(w.start, "write %.40q for a string, or put spaces around the operators for arithmetic", text)
 	}
+}
+
+// asField takes a term in double quotes as the name of a field.
+func (p *termParser) asField(w written) written {
+	if !w.quoted {
+		return w
+	}
+	field := path{steps: []step{{string(w.literal.data), byName}}}
+	p.checkAt(w.start, field.check())
+	p.field = field.steps
+	return written{term: p.resolved(field), start: w.start}
 }
 
 func (p *termParser) sum() written { return p.chain(arithmeticTags[:2], p.product) }
@@ -77,247 +99,205 @@ func (p *termParser) product() written { return p.chain(arithmeticTags[2:], p.fa
 func (p *termParser) chain(operators []tag, operand func() written) written {
 	left := operand()
 	for {
-		i := slices.IndexFunc(operators, func(g tag) bool { return p.symbol(tagNames[g]) })
-		if i < 0 {
+		p.refuseComment()
+		switch {
+		case p.symbol(tags[operators[0]].name):
+			left = p.combine(operators[0], left, operand)
+		case p.symbol(tags[operators[1]].name):
+			left = p.combine(operators[1], left, operand)
+		default:
 			return left
 		}
-		left = p.combine(operators[i], left, operand)
+	}
+}
+
+// refuseComment keeps "5 -- note" from meaning 5 minus the negation of a field.
+func (p *termParser) refuseComment() {
+	if strings.HasPrefix(p.text[p.pos:], "--") && !isDigit(at(p.src, p.pos+len("--"))) {
+		p.failAt(p.pos, "an expression cannot contain a comment")
 	}
 }
 
 // combine parses the right operand of an arithmetic operator, and returns the operation.
 func (p *termParser) combine(g tag, left written, operand func() written) written {
 	outer := p.seconds
-	p.seconds = outer || (g.sums() && left.isTime())
+	p.seconds, p.summand = outer || (g.sums() && left.isTime()), g.sums()
 	right := operand()
 	p.seconds = outer
+	if !left.isTime() || (p.side == leftSide && !right.duration) {
+		left = p.asField(left)
+	}
+	if !right.isTime() || p.side == leftSide {
+		right = p.asField(right)
+	}
+	out := written{start: left.start}
+	if g == tagSubtract && right.isTime() {
+		from := operation(tagToUnix, p.asTime(left.start, left.term))
+		out.term, out.difference = p.checked(left.start, operation(g, from, operation(tagToUnix, right.term))), true
+		return out
+	}
 	p.checkNumber(right)
-	if g.sums() && (left.isTime() || (right.duration && !left.duration)) {
+	if g.sums() && (left.isTime() || (right.duration && !left.duration && !left.difference)) {
 		seconds := right.term
 		if g == tagSubtract {
 			seconds = seconds.negated()
 		}
-		return written{term: operation(tagLater, p.asTime(left.start, left.term), seconds), start: left.start}
+		out.term = p.checked(left.start, operation(tagLater, p.asTime(left.start, left.term), seconds))
+		return out
 	}
 	p.checkNumber(left)
-	if g == tagDivide && right.tag == tagConstant && numberOf(right.constant).sign == 0 {
+	if g == tagDivide && right.tag == tagConstant && right.literal.sign == 0 {
 		p.failAt(right.start, "%v", ZeroDivisor)
 	}
-	return written{term: operation(g, left.term, right.term), start: left.start, duration: left.duration || right.duration}
+	out.term = p.checked(left.start, operation(g, left.term, right.term))
+	out.duration, out.difference = left.duration || right.duration, left.difference || right.difference
+	return out
 }
 
-// checkNumber rejects an arithmetic operand that cannot be a number.
-func (p *termParser) checkNumber(w written) {
-	switch n := numberOf(w.constant); {
-	case w.isTime():
-		p.failAt(w.start, "a time can only be followed by + or - and a duration, as in time(at) + 30d")
-	case w.tag != tagConstant:
-	case n.kind != kindNumber:
-		p.failAt(w.start, `+, -, * and / need a number; write a field whose name needs quotes as $value["unit price"]`)
-	case !n.inRange():
-		p.checkAt(w.start, errNumberRange)
-	}
-}
-
-// isTime reports whether the text of a term shows that its result is a time.
-func (t *term) isTime() bool {
-	switch {
-	case t.tag == tagConstant:
-		_, ok := timeOfJSON(t.constant)
-		return ok
-	case t.tag.chooses():
-		return t.operands[0].isTime() || t.operands[1].isTime()
-	}
-	return t.tag == tagNow || t.tag == tagLater || (t.tag == tagPath && t.path.isTime())
-}
-
-// asTime converts the fields and constants from which t takes its result to canonical times.
-func (p *termParser) asTime(start int, t term) term {
-	constant, isConstantTime := timeOfJSON(t.constant)
-	switch {
-	case isConstantTime:
-		return constantTerm(constant.json())
-	case t.tag.chooses():
-		return operation(t.tag, p.asTime(start, t.operands[0]), p.asTime(start, t.operands[1]))
-	case t.isTime():
-	case t.tag == tagPath && t.path.function == noFunction:
-		t.path.function = functionTime
-	default:
-		p.failAt(start, `expected a time, such as now() + 30d, time(at) or "2031-03-02T10:00:00Z"`)
+// checked validates a new node, and returns it.
+func (p *termParser) checked(start int, t term) term {
+	p.checkAt(start, t.check())
+	if t.size > MaxNodes {
+		p.checkAt(start, errTooManyNodes)
 	}
 	return t
 }
 
-func (t *term) negated() term {
+// checkNumber rejects an operand that cannot be a number.
+func (p *termParser) checkNumber(w written) {
 	switch {
-	case t.tag != tagConstant:
-		return operation(tagSubtract, constantTerm([]byte("0")), *t)
-	case at(t.constant, 0) == '-':
-		return constantTerm(t.constant[1:])
+	case w.isTime():
+		p.failAt(w.start, "a time can only be followed by + or - and a duration, as in time(at) + 30d; "+
+			"epoch(at) is its number of seconds")
+	case w.gives() == aText, w.path.isKey() && w.gives() != aNumber, w.tag == tagConstant && w.literal.kind != kindNumber:
+		p.failAt(w.start, `+, -, *, / and this function need a number; write a field whose name needs quotes as `+
+			`$value["unit price"]`)
+	case w.tag == tagConstant && !w.literal.inRange():
+		p.checkAt(w.start, errNumberRange)
 	}
-	return constantTerm(append([]byte{'-'}, t.constant...))
 }
 
-func (p *termParser) factor() written {
-	start := p.pos
-	p.factors++
-	if p.factors > MaxNodes {
+// asTime converts the fields and constants from which t takes its result to canonical times.
+func (p *termParser) asTime(start int, t term) term {
+	switch {
+	case t.tag == tagConstant && t.isTime():
+		return constantTerm(result{value: functionTime.apply(t.literal.value, nil)})
+	case t.tag.chooses():
+		return operation(t.tag, p.asTime(start, t.operands[0]), p.asTime(start, t.operands[1]))
+	case t.isTime():
+	case (t.tag == tagPath && t.path.function == noFunction) || (t.tag == tagAggregate && t.gives() == anyValue):
+		return applied(functionTime, t)
+	default:
+		p.failAt(start, expectedTime)
+	}
+	return t
+}
+
+const expectedTime = `expected a time, such as now() + 30d, time(at), to_timestamp(seconds) or "2031-03-02T10:00:00Z"`
+
+func (t *term) negated() term {
+	if t.tag != tagConstant || t.literal.kind != kindNumber {
+		return operation(tagSubtract, jsonTerm([]byte("0")), *t)
+	}
+	json := t.literal.appendJSON(nil)
+	if json[0] == '-' {
+		return jsonTerm(json[1:])
+	}
+	return jsonTerm(append([]byte{'-'}, json...))
+}
+
+func (p *termParser) factor() (w written) {
+	start, summand := p.pos, p.summand
+	p.summand = false
+	if p.depth++; p.depth > MaxNodes {
 		p.checkAt(start, errTooManyNodes)
 	}
-	var w written
+	p.refuseComment()
 	switch word := p.word(); {
 	case p.symbol("("):
 		w = p.sum()
 		p.need(")")
-	case p.called() != "":
+	case p.atDuration():
+		w = written{term: jsonTerm(p.duration()), duration: true}
+	case p.peek() == '-' && !p.atNumber():
+		p.advance(1)
+		w = p.asField(p.factor())
+		p.checkNumber(w)
+		if w.bare = false; w.tag == tagConstant {
+			w.term = w.negated()
+		} else { // unlike a difference from 0, a product does not count a missing target as 0
+			w.term = p.checked(start, operation(tagMultiply, jsonTerm([]byte("-1")), w.term))
+		}
+	case p.called() != "" && !isReserved(word):
 		w = p.call()
-	case p.peek() == '$' || (word != "" && !isReserved(word)):
-		w = written{term: pathTerm(p.path()), bare: word != ""}
+	case p.atPath():
+		w = written{term: p.resolved(p.path()), bare: word != ""}
 	default:
-		w = p.literal()
+		w = p.literal(summand)
 	}
-	p.checkAt(start, w.check())
+	p.depth--
 	w.start = start
 	return w
 }
 
-func (p *termParser) call() written {
-	name := p.called()
-	i := slices.Index(tagNames[:], name)
-	if i < 0 {
-		if !slices.Contains(functionNames[:], name) {
-			p.failAt(p.pos, "unknown function; an update can use if_not_exists, min, max, now, time, size and nocase")
-		}
-		return written{term: pathTerm(p.subject())}
-	}
-	p.enterCall()
-	defer p.need(")")
-	switch tag(i) {
-	case tagNow:
-		return written{term: term{tag: tagNow}}
-	case tagDefault:
-		return p.defaulted()
-	}
-	left := p.candidate()
-	p.need(",")
-	return choice(tag(i), left, p.candidate())
+// atNumber reports whether a minus sign belongs to a number, and not to a duration or another term.
+func (p *termParser) atNumber() bool {
+	next := *p.parser
+	next.pos++
+	return isDigit(next.peek()) && !next.atDuration()
 }
 
-func choice(g tag, left, right written) written {
-	return written{term: operation(g, left.term, right.term), duration: left.duration || right.duration}
-}
-
-// defaulted parses the arguments of if_not_exists.
-func (p *termParser) defaulted() written {
-	left, isParameter := written{}, p.peek() == '?'
-	if p.atQuotedName() {
-		left.term = pathTerm(p.path())
-		p.checkAt(p.pos, left.check())
-	} else {
-		left = p.sum()
-	}
-	p.need(",")
-	right := p.sum()
-	p.checkQuotes(right)
+// atPath reports whether the next token begins a path. A reserved word is reported as an invalid path on the left side.
+func (p *termParser) atPath() bool {
+	word := p.word()
 	switch {
-	case left.tag != tagConstant:
-		return choice(tagDefault, left, right)
-	case !isParameter:
-		p.failAt(left.start, `expected a field; write one whose name needs quotes as $value["unit price"]`)
-	case isNull(left.constant):
-		return right
+	case p.atQuotedName():
+		next := *p.parser
+		next.quoted()
+		return next.peek() == '.' || next.peek() == '['
+	case p.side == leftSide && word == "":
+		return !p.atValue()
+	case p.side == leftSide:
+		return !isLiteralWord(word) || p.depth == 1
 	}
-	return left
+	return p.peek() == '$' || (word != "" && !isReserved(word))
 }
 
-// candidate parses an argument of min or max.
-func (p *termParser) candidate() written {
-	mayBeName := p.atQuotedName()
-	w := p.sum()
-	switch k := valueAt(w.constant, 0, nil).kind; {
-	case k > kindNull && !k.ordered():
-		p.failAt(w.start, "%v", NotComparable)
-	case k == kindText && mayBeName && !w.isTime():
-		p.failAt(w.start, "write $value[%.60s] for a field, or use single quotes for a string", w.constant)
+// literal parses a value. A parameter is a duration if it is a time.Duration beside a time, or if summand is true and it is
+// a string such as "7d".
+func (p *termParser) literal(summand bool) written {
+	if seconds, ok := p.durationParameter(); ok {
+		return written{term: jsonTerm(seconds), duration: true}
 	}
-	return w
+	if p.side != leftSide {
+		p.field = p.subject
+	}
+	start, isParameter, quoted := p.pos, p.peek() == '?', p.atQuotedName()
+	c := p.constant()
+	if summand && isParameter && c.kind == kindText && isDurationText(c.data) {
+		return written{term: jsonTerm(p.secondsOf(start, string(c.data))), duration: true}
+	}
+	return written{term: c.term(), quoted: quoted}
 }
 
-var (
-	durationPart = regexp.MustCompile(`(\d+(?:\.\d+)?)(ms|[smhdw])`)
-	durationText = regexp.MustCompile(`^(?:` + durationPart.String() + `){1,6}\b`)
-	unitSeconds  = map[string]string{"ms": "0.001", "s": "1", "m": "60", "h": "3600", "d": "86400", "w": "604800"}
-)
-
-// literal parses a value or a duration. Beside a time, a parameter of type time.Duration is a duration too.
-func (p *termParser) literal() written {
-	start := p.pos
-	if isDigit(p.peek()) && durationText.MatchString(p.text[start:]) {
-		text := durationText.FindString(p.text[start:])
-		p.advance(len(text))
-		return written{term: constantTerm(p.secondsOf(start, text)), duration: true}
+// term returns the constant as a term. After a syntax error, the constant is missing, and the term is null.
+func (c *constant) term() term {
+	switch c.kind {
+	case kindMissing:
+		return jsonTerm([]byte(words[kindNull]))
+	case kindText:
+		return constantTerm(result{value: c.value})
 	}
-	if p.seconds && p.peek() == '?' && p.taken < len(p.args) {
-		arg, _ := unwrap(p.args[p.taken], nil)
-		if _, ok := arg.(time.Duration); ok {
-			p.field = nil // no conversion
-			nanos := numberOf(p.document())
-			nanos.exponent -= 9 * int32(nanos.sign*nanos.sign) // the exponent of 0 stays 0
-			return written{term: constantTerm(nanos.appendDecimal(nil)), duration: true}
-		}
-	}
-	p.field = p.target.steps
-	return written{term: constantTerm(p.document())}
+	return constantTerm(result{value: c.value, json: c.source})
 }
 
-// secondsOf converts a duration such as 1d12h to a number of seconds.
-func (p *termParser) secondsOf(start int, duration string) []byte {
-	sum := []byte("0")
-	for _, part := range durationPart.FindAllStringSubmatch(duration, -1) {
-		seconds, _ := calculate(tagMultiply, numberOf([]byte(part[1])), numberOf([]byte(unitSeconds[part[2]])))
-		sum, _ = calculate(tagAdd, numberOf(sum), numberOf(seconds)) // nil after any fault
-	}
-	if sum == nil {
-		p.failAt(start, "invalid duration; write it as in 30d or 1h30m")
-	}
-	return sum
-}
-
-// action returns the action that stores w in the target. It avoids verbCompute where an older verb has the same effect.
-func (p *termParser) action(w written) action {
-	a := action{verb: verbCompute, path: *p.target}
-	withConstant := w.operands != nil && w.operands[0].isPath(p.target) && w.operands[1].tag == tagConstant
+// constant is the inverse of constant.term.
+func (r *result) constant() constant {
 	switch {
-	case p.target.isExpiry():
-		a.term = new(p.asTime(w.start, w.term))
-	case w.duration:
-		p.failAt(w.start, "a duration can only be added to a time, as in now() + 30d; put a string in quotes")
-	case w.tag == tagConstant:
-		a.verb, a.operand = verbSet, w.constant
-	case withConstant && w.tag == tagAdd:
-		a.verb, a.operand = verbAdd, w.operands[1].constant
-	case withConstant && w.tag == tagSubtract:
-		a.verb, a.operand = verbAdd, w.operands[1].negated().constant
-	case withConstant && w.tag == tagDefault:
-		a.verb, a.operand = verbDefault, w.operands[1].constant
-	default:
-		a.term = new(w.startingFromZero(p.target))
+	case r.kind == kindText:
+		return textConstant(r.data)
+	case r.json != nil:
+		return constant{r.value, r.json}
 	}
-	return a
-}
-
-// startingFromZero makes a missing target count as 0 in a sum or difference, as it does in "n += 1".
-func (t *term) startingFromZero(target *path) term {
-	if !t.tag.sums() {
-		return *t
-	}
-	operands := slices.Clone(t.operands)
-	for i := range operands {
-		if operands[i].isPath(target) {
-			operands[i] = operation(tagDefault, operands[i], constantTerm([]byte("0")))
-		} else {
-			operands[i] = operands[i].startingFromZero(target)
-		}
-	}
-	return term{tag: t.tag, operands: operands}
+	return jsonConstant(r.appendJSON(nil))
 }

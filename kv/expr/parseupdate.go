@@ -45,7 +45,7 @@ func (p *parser) update() (*Update, error) {
 			removals = 0
 		}
 		for _, a := range added {
-			p.checkAt(start, cmp.Or(a.check(), a.checkReads(actions), p.countNodes(a.term)))
+			p.checkAt(start, cmp.Or(a.orderReads(actions), a.check(), p.countNodes(a.term)))
 			actions = append(actions, a)
 		}
 	}
@@ -61,10 +61,10 @@ func (p *parser) update() (*Update, error) {
 }
 
 func (p *parser) countNodes(t *term) error {
-	for range t.nodes() {
-		p.nodes++
+	if t != nil {
+		p.tally.nodes.all += t.size
 	}
-	if p.nodes > MaxNodes {
+	if p.tally.nodes.all > MaxNodes {
 		return errTooManyNodes
 	}
 	return nil
@@ -78,7 +78,7 @@ func encodeNormalised(actions []action) []byte {
 		switch a.verb {
 		case verbAdd:
 			actions[i].operand = numberOf(a.operand).appendDecimal(nil)
-		case verbCompute:
+		case verbCompute, verbExchange:
 			actions[i].operand = a.term.appendTo(nil)
 		}
 	}
@@ -154,8 +154,7 @@ func (p *parser) atValue() bool {
 	if c == '-' {
 		return isDigit(at(p.src, p.pos+1))
 	}
-	word := strings.ToLower(p.word())
-	return isDigit(c) || strings.IndexByte(`"'?{`, c) >= 0 || slices.Contains(words[kindNull:kindTrue+1], word)
+	return isDigit(c) || strings.IndexByte(`"'?{`, c) >= 0 || isLiteralWord(p.word())
 }
 
 // actions parses one item of a clause. A rename consists of two actions.
@@ -205,8 +204,81 @@ func (p *parser) elementAction(v verb, preposition string) action {
 
 // change parses one action of a "set" clause.
 func (p *parser) change() action {
-	t := termParser{parser: p, target: new(p.path())}
-	return t.action(t.assignment())
+	target := p.path()
+	t := termParser{parser: p, side: updateSide, subject: target.steps}
+	return t.action(&target, t.assignment(&target))
+}
+
+// assignment parses what follows the target of a change.
+func (p *termParser) assignment(target *path) written {
+	start := p.pos
+	for _, g := range arithmeticTags {
+		if p.symbol(tags[g].name + "=") {
+			return p.combine(g, written{term: pathTerm(*target), start: start}, p.sum)
+		}
+	}
+	if !p.symbol("=") {
+		p.expected("=, +=, -=, *= or /=")
+	}
+	w := p.sum()
+	first := &w.term
+	for first.operands != nil {
+		first = &first.operands[0]
+	}
+	switch {
+	case w.bare && target.isExpiry():
+		p.failAt(w.start, "expected a time, such as now() + 30d or time(at); to keep the record, write remove $expires")
+	case w.bare:
+		w.tag = tagRequired
+	case !first.isPath(target):
+		p.checkQuotes(w)
+	}
+	return w
+}
+
+// action returns the action that stores w in the target. It avoids verbCompute where an older verb has the same effect.
+func (p *termParser) action(target *path, w written) action {
+	a := action{verb: verbCompute, path: *target}
+	withConstant := len(w.operands) == 2 && w.operands[0].isPath(target) && w.operands[1].tag == tagConstant
+	switch {
+	case target.isExpiry():
+		w.term = p.asTime(w.start, w.term)
+	case w.duration && !w.difference:
+		p.failAt(w.start, strayDuration)
+	case w.tag == tagConstant && !w.literal.isJSON():
+		p.checkAt(w.start, errNotUTF8)
+	}
+	switch {
+	case p.err != nil || target.isExpiry():
+		a.term = &w.term
+	case w.tag == tagConstant:
+		a.verb, a.operand = verbSet, w.literal.appendJSON(nil)
+	case withConstant && w.tag == tagAdd:
+		a.verb, a.operand = verbAdd, w.operands[1].literal.appendJSON(nil)
+	case withConstant && w.tag == tagSubtract:
+		a.verb, a.operand = verbAdd, w.operands[1].negated().literal.appendJSON(nil)
+	case withConstant && w.tag == tagDefault:
+		a.verb, a.operand = verbDefault, w.operands[1].literal.appendJSON(nil)
+	default:
+		a.term = new(w.startingFromZero(target))
+	}
+	return a
+}
+
+// startingFromZero makes a missing target count as 0 in a sum or difference, as it does in "n += 1".
+func (t *term) startingFromZero(target *path) term {
+	if !t.tag.sums() {
+		return *t
+	}
+	operands := slices.Clone(t.operands)
+	for i := range operands {
+		if operands[i].isPath(target) {
+			operands[i] = operation(tagDefault, operands[i], jsonTerm([]byte("0")))
+		} else {
+			operands[i] = operands[i].startingFromZero(target)
+		}
+	}
+	return t.with(operands)
 }
 
 // document parses a value, and returns it as JSON.
@@ -214,7 +286,7 @@ func (p *parser) document() []byte {
 	start := p.pos
 	c := p.constant()
 	if !utf8.Valid(c.source) {
-		p.failAt(start, "a JSON string must be valid UTF-8")
+		p.checkAt(start, errNotUTF8)
 	}
 	return c.appendText(make([]byte, 0, len(c.source)+2))
 }

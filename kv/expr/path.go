@@ -16,6 +16,8 @@ const (
 	rootHashKey
 	rootSortKey
 	rootExpires
+	// noRoot marks the path of a term that reads none. It is never stored.
+	noRoot
 )
 
 var rootNames = []string{"$value", "$hash_key", "$sort_key", ExpiresPath}
@@ -80,13 +82,13 @@ func (p *path) read(r *Row, doc, buf []byte) value {
 	case r.Absent:
 		return value{}
 	case p.root == rootHashKey:
-		return p.function.apply(textOf(r.HashKey), buf)
+		return p.function.applyBy(r.Former, textOf(r.HashKey), buf)
 	case p.root == rootSortKey:
-		return p.function.apply(textOf(r.SortKey), buf)
+		return p.function.applyBy(r.Former, textOf(r.SortKey), buf)
 	case p.isExpiry():
 		return p.function.readExpiry(r, buf)
 	case len(p.steps) == 0:
-		return p.function.apply(value{kind: kindWhole, data: r.Value}, buf)
+		return p.function.applyBy(r.Former, value{kind: kindWhole, data: r.Value}, buf)
 	case len(doc) == 0:
 		return value{}
 	}
@@ -94,13 +96,13 @@ func (p *path) read(r *Row, doc, buf []byte) value {
 	for _, s := range p.steps {
 		_, i = s.find(doc, i)
 	}
-	return p.function.applyAt(doc, i, buf)
+	return p.function.applyAt(r.Former, doc, i, buf)
 }
 
 // each calls yield for each value of a path with [*]. It stops and returns false as soon as yield does.
-func (p *path) each(doc, buf []byte, yield func(value) bool) bool {
+func (p *path) each(former bool, doc, buf []byte, yield func(value) bool) bool {
 	return eachStart(doc, skipSpace(doc, 0), p.steps, func(i, limit int) bool {
-		v := p.function.applyAt(doc[:limit], i, buf)
+		v := p.function.applyAt(former, doc[:limit], i, buf)
 		return v.kind == kindMissing || yield(v)
 	})
 }
@@ -138,6 +140,11 @@ func (p *path) wildcards() (n int) {
 	}
 	return n
 }
+
+// array returns the steps up to and including the last [*].
+func (p *path) array() []step { return p.steps[:throughLastWildcard(p.steps)] }
+
+func (p *path) isKey() bool { return p.root == rootHashKey || p.root == rootSortKey }
 
 // plain reports whether the path has neither a [*] step nor a function.
 func (p *path) plain() bool { return p.function == noFunction && p.wildcards() == 0 }
@@ -180,13 +187,10 @@ func (p *path) check() error {
 }
 
 func (p *path) appendText(dst []byte) []byte {
-	switch {
-	case p.function == noFunction:
+	if p.function == noFunction {
 		return p.appendPlace(dst)
-	case p.function >= functionSecond:
-		return fmt.Appendf(dst, "time(%s, %q)", p.appendPlace(nil), timeUnits[p.function-functionSecond])
 	}
-	return fmt.Appendf(dst, "%s(%s)", functionNames[p.function], p.appendPlace(nil))
+	return p.function.appendCall(dst, p.appendPlace(nil))
 }
 
 func (p *path) appendPlace(dst []byte) []byte {

@@ -71,7 +71,7 @@ func TestSpansAreTight(t *testing.T) {
 	p := pathsOf(t, "a", "b")
 	for text, want := range map[string]int{
 		`a = 1`: 1, `a in (1, "a") and b > 1 and b <= 42`: 2, `a < 0 or begins_with(a, "a")`: 1, `exists(a)`: 1,
-		`a = 1 and a = 4`: 1, `not (a != true or b != null)`: 2,
+		`a = 1 and a = 4`: 1, `not (a != true or not b = null)`: 2,
 	} {
 		f := filterOf(t, text)
 		n := f.Narrow(p, nil)

@@ -52,16 +52,15 @@ func (f *Filter) bracketed() *node {
 
 // withSteps returns a copy of n in which every path step has been transformed by the given function.
 func (n *node) withSteps(replace func(place StepSet, s step) step) node {
-	out := *n
-	out.path = n.path.withSteps(replace)
-	if n.other != nil {
-		out.other = new(n.other.withSteps(replace))
+	change := func(t term) term {
+		t.path = t.path.withSteps(replace)
+		return t
 	}
-	out.parts = make([]node, len(n.parts))
-	for i := range n.parts {
-		out.parts[i] = n.parts[i].withSteps(replace)
-	}
-	return out
+	return n.withTests(func(test *node) node {
+		out := *test
+		out.subject, out.others = test.subject.mapped(change), mappedTerms(test.others, change)
+		return out
+	})
 }
 
 func (p *path) withSteps(replace func(place StepSet, s step) step) path {

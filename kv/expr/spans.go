@@ -24,7 +24,7 @@ type interval struct {
 func (n *node) bounds(p *path, negated bool, ofTest func(*node) []interval) (set []interval, narrowed bool) {
 	negated = negated != n.negated
 	if !n.op.joins() {
-		if negated || n.op == opNull || !n.path.equal(p) { // negations and null tests match a missing path
+		if negated || n.op == opNull || !n.subject.isPath(p) { // negations and null tests match a missing path
 			return nil, false
 		}
 		return unite(ofTest(n)), true
@@ -70,7 +70,7 @@ var presentKeys = Span{keysOf(kindNull).From, keysOf(kindObject).To}
 
 // unbounded reports whether the values that satisfy a test can be anywhere in the sort order.
 func (n *node) unbounded() bool {
-	return n.op == opExists || n.op == opNotNull || n.op == opContains || n.op == opEndsWith || n.other != nil
+	return n.op == opExists || n.op == opNotNull || n.op == opContains || n.op == opEndsWith || n.others != nil
 }
 
 // rawIntervals returns the ranges of raw strings that may satisfy a test.
@@ -86,6 +86,11 @@ func rawIntervals(n *node) (set []interval) {
 		}
 		set = append(set, interval{Span: comparisonSpan(n.op, same, Span{})})
 	}
+	if n.keyBound != nil {
+		for _, s := range n.keyBound.spans(n.op) {
+			set = append(set, interval{Span: s})
+		}
+	}
 	return set
 }
 
@@ -100,6 +105,11 @@ func (forms TimeForms) indexIntervals(n *node) (set []interval) {
 	if n.unbounded() {
 		return []interval{{Span: presentKeys}}
 	}
+	if n.keyBound != nil {
+		for _, s := range n.keyBound.spans(n.op) {
+			set = append(set, interval{Span: s.inIndex()})
+		}
+	}
 	if n.op == opBetween {
 		from := ofConstant(opGreaterOrEqual, 0, n.constants[0].value)
 		to := ofConstant(opLessOrEqual, 1, n.constants[1].value)
@@ -108,7 +118,7 @@ func (forms TimeForms) indexIntervals(n *node) (set []interval) {
 	for i, c := range n.constants {
 		v := c.value
 		switch {
-		case !n.path.whole() || v.kind == kindNumber:
+		case !n.subject.path.whole() || v.kind == kindNumber:
 		case n.op == opEqual || n.op == opIn:
 			v = value{kind: kindWhole, data: c.source}.as(kindNumber)
 		case len(intersect(rawIntervals(n), numerals)) > 0:

@@ -1,7 +1,5 @@
 package expr
 
-import "fmt"
-
 // This file translates common SQL syntax into the tests and actions of the expression language.
 
 // ParseSQLFilter is like ParseFilter, but allows double-quoted names in a path, as in "unit price" > 5.
@@ -23,72 +21,110 @@ func ParseSQLUpdate(text string, args ...any) (*Update, error) {
 func CanonicalSQLPath(text string) (string, error) {
 	p := newParser(text, nil)
 	p.quotedNames = true
-	subject := p.subject()
-	if err := p.finish("the end of the path"); err != nil {
+	t, err := p.lonePath()
+	if err != nil {
 		return "", err
 	}
-	return string(subject.appendText(nil)), nil
+	return string(t.appendText(nil, false)), nil
+}
+
+// A Statement translates the terms of one select statement into the syntax of queries, in which double quotes always
+// enclose strings. The zero value is ready to use.
+type Statement struct{ aliases map[string]term }
+
+func (s *Statement) parser(text string, args []any, aliases map[string]term) *parser {
+	p := newParser(text, args)
+	p.quotedNames, p.aggregates, p.aliases = true, true, aliases
+	return &p
+}
+
+// Column translates an item of the select list. If name is not empty, Term and Having accept it in place of the item.
+// aggregated is true if the item contains an aggregate.
+func (s *Statement) Column(text, name string, args ...any) (canonical string, aggregated bool, _ error) {
+	t, err := s.parser(text, args, nil).item()
+	if err != nil {
+		return "", false, err
+	}
+	if s.aliases == nil {
+		s.aliases = map[string]term{}
+	}
+	if name != "" {
+		s.aliases[name] = t
+	}
+	return string(t.appendText(nil, false)), t.has((*term).isAggregate), nil
+}
+
+// Term translates an item of the clause "group by" or "order by".
+func (s *Statement) Term(text string, args ...any) (canonical string, aggregated bool, _ error) {
+	t, err := s.parser(text, args, s.aliases).item()
+	if err != nil {
+		return "", false, err
+	}
+	return string(t.appendText(nil, false)), t.has((*term).isAggregate), nil
+}
+
+// Having translates the filter of the clause "having".
+func (s *Statement) Having(text string, args ...any) (string, error) {
+	top, err := s.parser(text, args, s.aliases).having()
+	if err != nil {
+		return "", err
+	}
+	return string(top.appendText(nil, false, false)), nil
 }
 
 func (p *parser) atQuotedName() bool { return p.quotedNames && p.peek() == '"' }
 
-func adviceOnFunction(name string) string {
-	switch name {
-	case "lower", "upper":
-		return `use nocase(a) = "text" for a case-insensitive comparison`
-	case "len", "length", "char_length", "array_length", "cardinality":
-		return "size(a) counts elements, members or characters"
-	case "date", "date_trunc", "time_bucket", "datetime", "timestamp":
-		return `time(a) reads a timestamp, and time(a, "hour") rounds it down`
-	case "any":
-		return `a[*] = "text" tests each element of an array`
-	case "count", "sum", "min", "max", "avg":
-		return fmt.Sprintf("%s is an aggregate, and cannot be used here", name)
-	}
-	return "the available functions are exists, begins_with, ends_with, contains, size, nocase and time"
-}
-
-// isNull parses the rest of an "is null" or "is not null" test, after the word "is". A missing field counts as
-// null. However, "is null" on the elements of an empty array is false.
-func (p *parser) isNull(left path) node {
+// is parses the rest of a test such as "is null" or "is not true", after the word "is".
+func (p *parser) is(subject term) node {
 	start := p.pos
 	negated := p.keyword("not")
+	for _, word := range words[kindFalse : kindTrue+1] {
+		if p.keyword(word) {
+			n := p.test(start, opEqual, subject, jsonTerm([]byte(word)))
+			n.negated = negated
+			return n
+		}
+	}
 	if !p.keyword("null") {
-		p.expected(`"null"; use = to compare with other values`)
+		p.expected(`"null", "true" or "false"; use = to compare with other values`)
 	}
-	switch {
-	case left.wildcards() == 0:
-	case negated:
-		return p.test(start, opNotNull, left)
-	case throughLastWildcard(left.steps) < len(left.steps): // an element itself is never missing
-		return p.test(start, opNull, left)
-	}
-	n := p.test(start, opEqual, left, jsonConstant([]byte(words[kindNull])))
-	n.negated = negated
-	if left.wildcards() > 0 {
-		return n
-	}
-	return p.orMissing(start, n)
+	return p.nullTest(start, subject, negated)
 }
 
-// orMissing turns a test for equality with null into one that also counts a missing field as null.
-func (p *parser) orMissing(offset int, n node) node {
-	missing := p.test(offset, opExists, n.path)
-	either := node{op: opOr, negated: n.negated}
-	missing.negated, n.negated = true, false
-	either.parts = []node{missing, n}
+// nullTest builds "is null" or "is not null". A missing field counts as null. However, both are false for the elements of
+// an empty array.
+func (p *parser) nullTest(offset int, subject term, negated bool) node {
+	isPath := subject.tag == tagPath
+	switch {
+	case isPath && subject.depth == 0:
+	case negated && subject.depth > 0:
+		return p.test(offset, opNotNull, subject)
+	case !isPath || len(subject.array) < len(subject.path.steps): // an element itself is never missing
+		n := p.test(offset, opNull, subject)
+		n.negated = negated
+		return n
+	}
+	isNull := p.test(offset, opEqual, subject, jsonTerm([]byte(words[kindNull])))
+	if subject.depth > 0 {
+		return isNull
+	}
+	missing := p.test(offset, opExists, subject)
+	missing.negated = true
+	either := joined(opOr, missing, isNull)
+	either.negated = negated
 	return either
 }
 
-// differsFromNull reports whether n is the negation of "a = null", for a path without [*].
+// differsFromNull reports whether n is the negation of "a = null", for a term without [*].
 func (n *node) differsFromNull() bool {
-	return n.negated && n.op == opEqual && n.path.wildcards() == 0 &&
+	return n.negated && n.op == opEqual && n.subject.depth == 0 &&
 		len(n.constants) == 1 && n.constants[0].kind == kindNull
 }
 
 // like parses a LIKE pattern, which may only have % at its start and end.
-func (p *parser) like(left path) node {
+func (p *parser) like(left term) node {
 	start := p.pos
+	p.field = left.path.steps
 	c := p.constant()
 	if c.kind != kindText {
 		p.failAt(start, "\"like\" needs a string")
@@ -103,7 +139,7 @@ func (p *parser) like(left path) node {
 		case openEnd, !escaped && b == '_':
 			p.failAt(start,
 				`"like" supports %% only at the ends of the pattern, and _ only as \\_; use begins_with, ends_with and contains`)
-			return node{}
+			return joined(opAnd)
 		case !escaped && b == '\\':
 			escaped = true
 		default:
@@ -122,5 +158,5 @@ func (p *parser) like(left path) node {
 	case openStart || openEnd:
 		o = opBeginsWith
 	}
-	return p.test(start, o, left, textConstant(text))
+	return p.test(start, o, left, constantTerm(result{value: textOf(text)}))
 }

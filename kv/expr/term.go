@@ -1,23 +1,32 @@
 package expr
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"unicode/utf8"
-
-	"github.com/arionkv/arion/internal/cursor"
 )
 
-// A term computes the value that an action of verbCompute stores.
+// A term stands for a value. Filters compare terms, updates store them, and queries return, group and sort them. Terms
+// are immutable, and are built only by the constructors below.
 type term struct {
 	tag      tag
-	constant []byte // JSON
-	path     path
-	operands []term // none or two
+	function function // of tagApply
+	// depth is the number of [*] in array, and size is the number of nodes in the term.
+	depth, size int32
+	// array leads through the innermost array whose elements the term reads. The term has one value for each element.
+	array []step
+
+	path     path // has the root noRoot unless the term reads a path
+	literal  *result
+	bucket   *bucket
+	column   column
+	operands []term
 }
 
-// tag is the type of a term. The values are stored on disk and must not change.
+// tag is the type of a term. The values up to tagToUnix are stored on disk and must not change.
 type tag uint8
 
 const (
@@ -32,39 +41,137 @@ const (
 	tagDefault
 	tagNow
 	tagLater // a time plus seconds
+
+	// tagRequired is a path that was written as a bare word on the right of "=". Unlike a copy from a tagPath, it fails
+	// if the field is missing, because the word may be a string whose quotes were forgotten.
+	tagRequired
+	tagApply // a function of a term that is not a plain path
+	tagBucket
+	tagRound
+	tagAbs
+	tagLower
+	tagFromUnix
+	tagToUnix
+
+	// A Report replaces its aggregates and grouping terms with columns. Neither is ever encoded.
+	tagAggregate
+	tagColumn
 	endOfTags
 )
 
-var tagNames = [endOfTags]string{
-	tagAdd: "+", tagSubtract: "-", tagMultiply: "*", tagDivide: "/", tagLater: "+",
-	tagMin: "min", tagMax: "max", tagDefault: "if_not_exists", tagNow: "now",
+// A sortOfValue is what the text of a term shows about its values.
+type sortOfValue uint8
+
+const (
+	anyValue sortOfValue = iota
+	aNumber
+	aText
+	aTime
+)
+
+// tags describes the operators and functions: their names, their number of operands, what their first operand must be,
+// and what their result is.
+var tags = [endOfTags]struct {
+	name         string
+	operands     int
+	takes, gives sortOfValue
+}{
+	tagAdd:      {"+", 2, aNumber, aNumber},
+	tagSubtract: {"-", 2, aNumber, aNumber},
+	tagMultiply: {"*", 2, aNumber, aNumber},
+	tagDivide:   {"/", 2, aNumber, aNumber},
+	tagMin:      {"min", 2, anyValue, anyValue},
+	tagMax:      {"max", 2, anyValue, anyValue},
+	tagDefault:  {"if_not_exists", 2, anyValue, anyValue},
+	tagNow:      {"now", 0, anyValue, aTime},
+	tagLater:    {"+", 2, aTime, aTime},
+	tagApply:    {"", 1, anyValue, anyValue},
+	tagBucket:   {"", 1, aTime, aTime},
+	tagRound:    {"round", 2, aNumber, aNumber},
+	tagAbs:      {"abs", 1, aNumber, aNumber},
+	tagLower:    {"lower", 1, aText, aText},
+	tagFromUnix: {"to_timestamp", 1, aNumber, aTime},
+	tagToUnix:   {"epoch", 1, aTime, aNumber},
 }
 
-var errTooManyNodes = fmt.Errorf("an update can compute with at most %d operands and operators", MaxNodes)
+var errTooManyNodes = fmt.Errorf("an expression can compute with at most %d operands and operators", MaxNodes)
 
 // chooses reports whether the result of a term is one of its operands.
 func (g tag) chooses() bool { return g == tagMin || g == tagMax || g == tagDefault }
 
 func (g tag) sums() bool { return g == tagAdd || g == tagSubtract }
 
-// precedence is higher for terms that bind more tightly.
-func (g tag) precedence() int {
-	switch g {
-	case tagAdd, tagSubtract, tagLater:
-		return 1
-	case tagMultiply, tagDivide:
-		return 2
-	}
-	return 3
+func leaf(g tag) term { return term{tag: g, size: 1, path: path{root: noRoot}} }
+
+func constantTerm(r result) term {
+	t := leaf(tagConstant)
+	t.literal = &r
+	return t
 }
 
-func constantTerm(json []byte) term { return term{tag: tagConstant, constant: json} }
+// jsonTerm takes valid JSON without surrounding whitespace.
+func jsonTerm(json []byte) term {
+	return constantTerm(result{value: valueAt(json, 0, nil), json: json})
+}
 
-func pathTerm(p path) term { return term{tag: tagPath, path: p} }
+func pathTerm(p path) term {
+	return term{tag: tagPath, size: 1, depth: int32(p.wildcards()), array: p.array(), path: p}
+}
 
-func operation(g tag, left, right term) term { return term{tag: g, operands: []term{left, right}} }
+func operation(g tag, operands ...term) term {
+	t := leaf(g)
+	return t.with(operands)
+}
 
-func (t *term) isPath(p *path) bool { return t.tag == tagPath && t.path.equal(p) }
+// with returns t with other operands.
+func (t *term) with(operands []term) term {
+	out := *t
+	out.operands, out.size = operands, 1
+	out.depth, out.array = 0, nil
+	for i := range operands {
+		o := &operands[i]
+		out.size += o.size
+		if o.depth > out.depth && t.tag != tagAggregate {
+			out.depth, out.array = o.depth, o.array
+		}
+	}
+	return out
+}
+
+// applied returns the function f of t. The function of a plain path becomes part of the path, as in an index.
+func applied(f function, t term) term {
+	if t.tag == tagPath && t.path.function == noFunction {
+		t.path.function = f
+		return t
+	}
+	out := operation(tagApply, t)
+	out.function = f
+	return out
+}
+
+func (t *term) readsPath() bool { return t.path.root != noRoot }
+
+func (t *term) isPath(p *path) bool { return t.readsPath() && t.path.equal(p) }
+
+// outermost returns the function that is applied last, whether it is part of a path or not.
+func (t *term) outermost() function { return max(t.function, t.path.function) }
+
+// gives returns what the text of t shows about its values.
+func (t *term) gives() sortOfValue {
+	switch {
+	case t.tag == tagConstant && t.literal.kind == kindNumber, t.outermost() == functionSize:
+		return aNumber
+	case t.tag == tagConstant && t.literal.isTime(), t.outermost().isTime(), t.path.isExpiry():
+		return aTime
+	case t.tag.chooses() && (t.operands[0].isTime() || t.operands[1].isTime()):
+		return aTime
+	case t.tag == tagAggregate:
+		return t.column.gives(t.operands)
+	}
+	return tags[t.tag].gives
+}
+
+func (t *term) isTime() bool { return t.gives() == aTime }
 
 // nodes yields t and all terms inside it, in prefix order. A nil term has none.
 func (t *term) nodes() iter.Seq[*term] {
@@ -72,83 +179,154 @@ func (t *term) nodes() iter.Seq[*term] {
 }
 
 func (t *term) walk(yield func(*term) bool) bool {
-	if t == nil || !yield(t) {
+	if t == nil {
+		return true
+	}
+	if !yield(t) {
 		return false
 	}
-	return t.operands == nil || (t.operands[0].walk(yield) && t.operands[1].walk(yield))
+	for i := range t.operands {
+		if !t.operands[i].walk(yield) {
+			return false
+		}
+	}
+	return true
+}
+
+// has reports whether t or a term inside it satisfies the predicate.
+func (t *term) has(satisfies func(*term) bool) bool {
+	return !t.walk(func(n *term) bool { return !satisfies(n) })
+}
+
+func (t *term) isNow() bool { return t.tag == tagNow }
+
+// readsRecord takes a single node.
+func (t *term) readsRecord() bool { return t.readsPath() || t.tag >= tagAggregate }
+
+// mapped returns a copy of t in which change has replaced every node, starting with the leaves.
+func (t *term) mapped(change func(term) term) term {
+	if t.operands == nil {
+		return change(*t)
+	}
+	return change(t.with(mappedTerms(t.operands, change)))
+}
+
+func mappedTerms(list []term, change func(term) term) (out []term) {
+	for i := range list {
+		out = append(out, list[i].mapped(change))
+	}
+	return out
+}
+
+// folded returns the constant that t computes if all its operands are constants, and otherwise t itself.
+func (t *term) folded() (term, Fault) {
+	isVariable := func(o term) bool { return o.tag != tagConstant }
+	if t.operands == nil || t.tag == tagAggregate || slices.ContainsFunc(t.operands, isVariable) {
+		return *t, NoFault
+	}
+	var e evaluator
+	e.reset(Row{}, nil)
+	e.reserve(t.size)
+	r := *e.value(t, 0)
+	if e.fault != NoFault {
+		return *t, e.fault
+	}
+	r.kind = max(r.kind, kindNull)
+	return constantTerm(r), NoFault
+}
+
+// at returns a function for mapped that replaces now() with the given time, and folds the constants.
+func (now instant) at(t term) term {
+	if t.isNow() {
+		return constantTerm(result{value: textOf(now.appendText(nil))})
+	}
+	t, _ = t.folded() // after a fault, the term stays, and is missing for every record
+	return t
+}
+
+func (t *term) equal(u *term) bool {
+	return bytes.Equal(t.appendText(nil, false), u.appendText(nil, false))
+}
+
+var errArrays = errors.New("paths with [*] can only be combined if they lead through the same arrays")
+
+// isOuter reports whether one array is the other, or contains it.
+func isOuter(outer, inner []step) bool {
+	return len(outer) <= len(inner) && slices.Equal(outer, inner[:len(outer)])
 }
 
 // check validates a single node. Both the parser and the decoder use it.
 func (t *term) check() error {
-	switch {
-	case t.tag == tagConstant && (checkValue(t.constant, 0, MaxNesting) != len(t.constant) || !utf8.Valid(t.constant)):
-		return errMalformed
-	case t.tag != tagPath:
-		return nil
-	case t.path.wildcards() > 0:
-		return errors.New("an update cannot read a path with [*]")
-	case t.path.whole():
-		return errors.New("an update can read members and elements, but not the whole value")
+	for i := range t.operands {
+		o := &t.operands[i]
+		switch {
+		case t.tag != tagAggregate && !isOuter(o.array, t.array):
+			return errArrays
+		case o.tag == tagConstant && !o.literal.isJSON():
+			return errNotUTF8
+		}
+	}
+	return t.path.check()
+}
+
+var errNotUTF8 = errors.New("a JSON string must be valid UTF-8")
+
+func (r *result) isJSON() bool { return utf8.Valid(r.json) && (r.json != nil || utf8.Valid(r.data)) }
+
+// checkLinear rejects a term for a read that could repeat a long string for each element of an array. An update needs
+// no such rule, because it is charged for the work that it does.
+func (t *term) checkLinear() error {
+	isLong := func(n *term, o term) bool {
+		return o.depth < n.depth && o.gives() == anyValue && (o.tag != tagConstant || len(o.literal.data) > KeyCut)
+	}
+	repeats := t.has(func(n *term) bool {
+		return n.tag.chooses() && slices.ContainsFunc(n.operands, func(o term) bool { return isLong(n, o) })
+	})
+	if repeats {
+		return fmt.Errorf("beside a path with [*], min, max and coalesce take only paths of the same element, "+
+			"numbers, times, and strings of up to %d bytes", KeyCut)
 	}
 	return nil
 }
 
-func (t *term) appendTo(dst []byte) []byte {
+// elementPasses is the cost of computing one node for each element, of which there may be one for every two bytes.
+const elementPasses = 32
+
+// passes returns the cost of evaluating t, in passes over the record's value.
+func (t *term) passes() (count int) {
 	for n := range t.nodes() {
-		dst = append(dst, byte(n.tag))
-		switch n.tag {
-		case tagConstant:
-			dst = appendBlock(dst, n.constant)
-		case tagPath:
-			dst = n.path.appendTo(dst)
+		switch {
+		case n.readsPath():
+			count += n.path.passes()
+		case n.depth > 0:
+			count += elementPasses
+		case n.tag == tagApply || n.tag == tagLower:
+			count += decodingPasses
 		}
 	}
-	return dst
+	return count
 }
 
-// termOf decodes the operand of an action.
-func (d *decoder) termOf(operand []byte) *term {
-	inner := decoder{Cursor: cursor.New(operand, ErrEncoding), nodes: d.nodes}
-	t := inner.term()
-	d.nodes = inner.nodes
-	d.require(inner.Finish() == nil)
-	return &t
-}
+// nodeCount counts the nodes of an expression against the limits. Both the parser and the decoder use it.
+type nodeCount struct{ all, ofElements int32 }
 
-func (d *decoder) term() term {
-	t := term{tag: tag(d.count(int(tagConstant), int(endOfTags-1)))}
-	d.nodes++
-	switch {
-	case !d.require(d.nodes <= MaxNodes), t.tag == tagNow:
-	case t.tag == tagConstant:
-		t.constant = d.Field()
-	case t.tag == tagPath:
-		t.path = d.path()
-	default:
-		t.operands = []term{d.term(), d.term()}
+// admit counts a term that is read, and not stored. A lone path or constant is free.
+func (c *nodeCount) admit(t *term) error {
+	if t.operands == nil {
+		return nil
 	}
-	d.fail(t.check())
-	return t
-}
-
-// appendText appends the source text of t, in parentheses if its precedence is below the given one.
-func (t *term) appendText(dst []byte, precedence int) []byte {
-	own := t.tag.precedence()
-	switch {
-	case own < precedence:
-		return append(t.appendText(append(dst, '('), 0), ')')
-	case t.tag == tagConstant:
-		return append(dst, t.constant...)
-	case t.tag == tagPath && t.path.function == noFunction:
-		return t.path.appendWithRoot(dst)
-	case t.tag == tagPath:
-		return t.path.appendText(dst)
-	case t.tag == tagNow:
-		return append(dst, "now()"...)
-	case t.tag.chooses():
-		dst = t.operands[0].appendText(fmt.Appendf(dst, "%s(", tagNames[t.tag]), 0)
-		return append(t.operands[1].appendText(append(dst, ", "...), 0), ')')
+	c.all += t.size
+	for n := range t.nodes() {
+		if n.depth > 0 && n.operands != nil {
+			c.ofElements++
+		}
 	}
-	dst = fmt.Appendf(t.operands[0].appendText(dst, own), " %s ", tagNames[t.tag])
-	return t.operands[1].appendText(dst, own+1)
+	switch {
+	case c.all > MaxNodes:
+		return errTooManyNodes
+	case c.ofElements > MaxElementOperators:
+		return fmt.Errorf("an expression can apply at most %d operators and functions to the elements of arrays",
+			MaxElementOperators)
+	}
+	return t.checkLinear()
 }

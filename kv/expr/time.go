@@ -1,9 +1,13 @@
 package expr
 
-import "cmp"
+import (
+	"bytes"
+	"cmp"
+	"time"
+)
 
-// This file parses and prints timestamps. It does not use package time, because its results are stored, and must not
-// depend on the version of Go. docs/formats/expressions.md has the grammar.
+// This file parses and prints timestamps. It does not use the calendar of package time, because its results are stored,
+// and must not depend on the version of Go. docs/formats/expressions.md has the grammar.
 
 // An instant is a point in time in the years 0000 to 9999 of the proleptic Gregorian calendar, in UTC.
 type instant struct {
@@ -12,10 +16,11 @@ type instant struct {
 }
 
 const (
-	maxTimestampLen = 64
-	dateLen         = len("2031-03-02")
-	minuteLen       = len("2031-03-02T10:00")
-	secondLen       = len("2031-03-02T10:00:00")
+	maxTimestampLen, maxFormerTimestampLen = 128, 64
+
+	dateLen   = len("2031-03-02")
+	minuteLen = len("2031-03-02T10:00")
+	secondLen = len("2031-03-02T10:00:00")
 
 	secondsPerMinute = 60
 	secondsPerHour   = 60 * secondsPerMinute
@@ -50,20 +55,46 @@ func parseTimestamp(text []byte) (t instant, ok bool) {
 
 // parseZoned is like parseTimestamp, and also returns the offset of the zone in seconds.
 func parseZoned(text []byte) (t instant, offset int64, ok bool) {
-	if len(text) < minuteLen || len(text) > maxTimestampLen || text[13] != ':' {
-		return instant{}, 0, false
+	s, ok := leadingTimestamp(text)
+	return s.instant, s.offset, ok && s.end == len(text)
+}
+
+// isFormerTimestamp reports whether text was a timestamp before release.Terms.
+func isFormerTimestamp(text []byte) bool {
+	s, ok := leadingTimestamp(text)
+	return ok && s.end == len(text) && !s.novel && len(text) <= maxFormerTimestampLen
+}
+
+// isFormerTime is like isFormerTimestamp, but also accepts a date.
+func isFormerTime(text []byte) bool {
+	_, ok := parseTime(text)
+	return ok && (len(text) == dateLen || isFormerTimestamp(text))
+}
+
+// A spelledTime is a timestamp at the start of a string.
+type spelledTime struct {
+	instant
+	offset int64 // of the zone, in seconds
+	end    int   // the length of the timestamp
+	novel  bool  // the zone has a form that only release.Terms knows
+}
+
+// leadingTimestamp parses the longest timestamp with which text begins.
+func leadingTimestamp(text []byte) (s spelledTime, ok bool) {
+	if len(text) < minuteLen || text[13] != ':' {
+		return s, false
 	}
+	text = text[:min(len(text), maxTimestampLen)]
 	days, isDate := parseDate(text)
-	hour, minute := twoDigits(text, 11), twoDigits(text, 14)
-	second, end := int64(0), minuteLen
-	if at(text, end) == ':' {
-		second = twoDigits(text, end+1)
-		t.nanos, end = parseFraction(text, min(secondLen, len(text)))
+	hour, minute, second := twoDigits(text, 11), twoDigits(text, 14), int64(0)
+	if s.end = minuteLen; at(text, s.end) == ':' {
+		second = twoDigits(text, s.end+1)
+		s.nanos, s.end = parseFraction(text, min(secondLen, len(text)))
 	}
-	offset, isZone := parseZone(text[end:])
-	t.seconds = days*secondsPerDay + hour*secondsPerHour + minute*secondsPerMinute + second - offset
+	s.parseZone(text)
+	s.seconds = days*secondsPerDay + hour*secondsPerHour + minute*secondsPerMinute + second - s.offset
 	isSeparator := text[dateLen] == 'T' || text[dateLen] == 't' || text[dateLen] == ' '
-	return t, offset, isDate && isSeparator && hour < 24 && minute < 60 && second < 60 && isZone && t.valid()
+	return s, isDate && isSeparator && hour < 24 && minute < 60 && second < 60 && s.valid()
 }
 
 // notDigits is the result of twoDigits for other characters. It is too large for any part of a timestamp.
@@ -105,28 +136,73 @@ func parseFraction(text []byte, i int) (nanos int32, end int) {
 
 var nanosPerDecimal = [...]int32{1e8, 1e7, 1e6, 1e5, 1e4, 1e3, 100, 10, 1}
 
-// parseZone parses all that follows the time of day, and returns the offset from UTC in seconds.
-func parseZone(text []byte) (offset int64, ok bool) {
-	if len(text) > 1 && text[0] == ' ' {
-		text = text[1:]
+// parseZone parses the zone after the time of day, if there is one, and the zone's name after that.
+func (s *spelledTime) parseZone(text []byte) {
+	i := s.end
+	if at(text, i) == ' ' {
+		i++
 	}
-	var minutes int64
+	switch c := at(text, i); {
+	case c == 'Z' || c == 'z':
+		s.end = i + 1
+	case c == '+' || c == '-':
+		if !s.parseOffset(text, i) {
+			return
+		}
+	case checkWord(text, i, "UTC") > 0, checkWord(text, i, "GMT") > 0:
+		s.end, s.novel = i+len("UTC"), c == 'G'
+	default:
+		return
+	}
+	if s.end < len(text) {
+		name := zoneNameLen(text[s.end:])
+		s.end, s.novel = s.end+name, s.novel || name > 0
+	}
+}
+
+// parseOffset parses the offset whose sign is at i, and reports whether it is valid.
+func (s *spelledTime) parseOffset(text []byte, i int) bool {
+	hours, minutes, seconds := twoDigits(text, i+1), int64(0), int64(0)
+	end := i + len("+hh")
 	switch {
-	case len(text) == 0:
-		return 0, true
-	case text[0] != '+' && text[0] != '-':
-		return 0, string(text) == "Z" || string(text) == "z" || string(text) == "UTC"
-	case len(text) == len("+hhmm"), len(text) == len("+hh:mm") && text[3] == ':':
-		minutes = twoDigits(text, len(text)-2)
-	case len(text) != len("+hh"):
-		return 0, false
+	case twoDigits(text, end) != notDigits:
+		minutes, end = twoDigits(text, end), end+len("mm")
+	case at(text, end) == ':' && twoDigits(text, end+1) != notDigits:
+		minutes, end = twoDigits(text, end+1), end+len(":mm")
+		if at(text, end) == ':' && twoDigits(text, end+1) != notDigits {
+			seconds, end = twoDigits(text, end+1), end+len(":ss")
+		}
 	}
-	hours := twoDigits(text, 1)
-	offset = hours*secondsPerHour + minutes*secondsPerMinute
-	if text[0] == '-' {
-		offset = -offset
+	if hours >= 24 || minutes >= 60 || seconds >= 60 || isDigit(at(text, end)) {
+		return false
 	}
-	return offset, hours < 24 && minutes < 60
+	if s.offset = hours*secondsPerHour + minutes*secondsPerMinute + seconds; text[i] == '-' {
+		s.offset = -s.offset
+	}
+	s.end, s.novel = end, end-i > len("+hh:mm")
+	return true
+}
+
+// zoneNameLen returns the length of what Java or Go prints after an offset: "[Europe/Berlin]", or " CET" and perhaps a
+// reading of the monotonic clock, such as " m=+0.25". The offset already determines the instant.
+func zoneNameLen(text []byte) (n int) {
+	for at(text, n) == '[' && bytes.IndexByte(text[n:], ']') > 1 {
+		n += bytes.IndexByte(text[n:], ']') + 1
+	}
+	if n > 0 || text[0] != ' ' {
+		return n
+	}
+	const letters, digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz", "0123456789"
+	rest := bytes.TrimLeft(text[1:], letters)
+	if c := at(text, 1); (c == '+' || c == '-') && isDigit(at(text, 2)) {
+		rest = bytes.TrimLeft(text[2:], digits)
+	} else if c < 'A' || c > 'Z' {
+		return 0
+	}
+	if checkWord(rest, 0, " m=") > 0 && isDigit(at(rest, len(" m=+"))) {
+		rest = bytes.TrimLeft(rest[len(" m=+"):], digits+".")
+	}
+	return len(text) - len(rest)
 }
 
 // daysBeforeYear counts from the year 0000, which is a leap year.
@@ -210,4 +286,43 @@ func (t instant) roundedDown(f function) instant {
 func (t instant) startOfMonths(n int64) int64 {
 	year, month, _ := t.date()
 	return (daysBeforeYear(year) + daysBeforeMonth(year, month-(month-1)%n)) * secondsPerDay
+}
+
+func instantOf(t time.Time) instant { return instant{t.Unix() + unixEpoch, int32(t.Nanosecond())} }
+
+// later adds seconds to t, after truncating them toward zero to nanoseconds. It stores the canonical text in buf.
+func (t instant) later(seconds value, buf []byte) (value, Fault) {
+	const nanosPerSecond, decimals, maxExponent = 1e9, 9, 11 // the valid years have fewer than 10^12 seconds
+	if !seconds.inRange() || seconds.exponent > maxExponent {
+		return value{}, OutOfRange
+	}
+	var whole, nanos int64
+	rest := seconds.data
+	for place := max(seconds.exponent, 0); place >= -decimals; place-- {
+		var digit byte
+		if place <= seconds.exponent {
+			digit, rest = nextDigit(rest)
+		}
+		if place >= 0 {
+			whole = 10*whole + int64(digit)
+		} else {
+			nanos = 10*nanos + int64(digit)
+		}
+	}
+	// Borrow one second, so that the nanoseconds are never negative.
+	nanos = int64(t.nanos) + int64(seconds.sign)*nanos + nanosPerSecond
+	t = instant{t.seconds + int64(seconds.sign)*whole - 1 + nanos/nanosPerSecond, int32(nanos % nanosPerSecond)}
+	if !t.valid() {
+		return value{}, OutOfRange
+	}
+	return textOf(t.appendText(buf)), NoFault
+}
+
+// unixSeconds returns the seconds since 1970, with their fraction. It may use buf to store the result.
+func (t instant) unixSeconds(buf []byte) value {
+	if t.nanos == 0 {
+		return decimalValue(t.seconds-unixEpoch, 0, buf)
+	}
+	sum, _ := calculate(tagAdd, decimalValue(t.seconds-unixEpoch, 0, nil), decimalValue(int64(t.nanos), -9, nil), buf)
+	return sum // 21 digits are always in range
 }

@@ -34,6 +34,16 @@ func TestTimestampGrammar(t *testing.T) {
 		"2031-03-02T10:00:00." + strings.Repeat("1", 43) + "Z": "2031-03-02T10:00:00.111111111Z",
 	} {
 		require.Equal(t, want, timeText(functionTime, text), text)
+		require.True(t, isFormerTime([]byte(text)), text)
+	}
+	for _, text := range []string{
+		"2031-03-02 16:00:00 +0000 UTC", "2031-03-02 17:00:00 +0100 CET m=+0.000012345", "2031-03-02 21:45:00 +0545 +0545",
+		"2031-03-02 13:00:00 -0300 -03", "2031-03-02 16:00:00 GMT", "2031-03-02T08:00-08:00[America/Los_Angeles]",
+		"2031-03-02T16:00:00Z[UTC]", "2031-03-02T17:00:00+01:00[!Europe/Oslo][u-ca=iso8601]", "2031-03-02 16:53:28+00:53:28",
+		"2031-03-02T16:00:00." + strings.Repeat("0", 44) + "Z",
+	} {
+		require.Equal(t, "2031-03-02T16:00:00.000000000Z", timeText(functionTime, text), text)
+		require.False(t, isFormerTime([]byte(text)), text)
 	}
 	for _, text := range []string{
 		"", "2031-03", "2031-03-02T", "2031-03-02T10", "2031-03-02T10:00:", "2031-03-02T10:00:0", "2031-03-02T10:00.5",
@@ -41,7 +51,7 @@ func TestTimestampGrammar(t *testing.T) {
 		"2031-04-31", "2031-00-10", "2031-13-01", "2031-01-00", "2031-03-02T24:00", "2031-03-02T10:60", "2031/03/02",
 		"2031-03-02T23:59:60Z", "2031-03-02T10:00+24", "2031-03-02T10:00+01:60", "2031-03-02T10:00+1", "2031-01-xx",
 		"2031-03-02T10:00+01:", "2031-03-02T10:00utc", "2031-03-02_10:00", "0000-01-01T00:00+01", "9999-12-31T23:00-01",
-		"2031-03-02T10:00:00." + strings.Repeat("1", 44) + "Z",
+		"2031-03-02T10:00:00." + strings.Repeat("1", 109) + "Z", "2031-03-02T10:00[Europe/Oslo]", "2031-03-02 10:00 PST",
 	} {
 		require.Empty(t, timeText(functionTime, text), text)
 	}
@@ -220,10 +230,12 @@ func checkTimeFilter(t *testing.T, random *rand.Rand, test timemodel.Test, value
 	}
 	n := f.NarrowWith(paths, nil, []TimeForms{forms, forms, AnyTimeForms}[random.IntN(3)])
 	for i, v := range values {
-		row, want := rowWith(t, v), test.Holds(v, true)
+		row, want := rowWith(t, v), test.Holds(v, timemodel.Current)
 		require.Equal(t, want, f.Match(row), "%s for %v", text, v)
 		require.Equal(t, want, compiled.Match(&row), "%s for %v", text, v)
-		require.Equal(t, test.Holds(v, false), asText.Match(row), "%s for %v", text, v)
+		former := Row{Value: row.Value, Former: true}
+		require.Equal(t, test.Holds(v, timemodel.Former), f.Match(former), "%s for %v", text, v)
+		require.Equal(t, test.Holds(v, timemodel.AsText), asText.Match(former), "%s for %v", text, v)
 		if found := within(n.Spans, keys[i]) && n.Times.Admits(keys[i]); want || f.DecidedBy(paths, &n) {
 			require.Equal(t, want, found, "%s for %v", text, v)
 		}

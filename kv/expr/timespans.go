@@ -128,16 +128,16 @@ const maxEdges = 8
 // KeyTest returns the KeyTest for the ith path of an index, or nil if that path needs none. A path with [*] has none,
 // because a query finds a record at its lowest key, which need not be the key of the matching element.
 func (f *Filter) KeyTest(p *Paths, i int, forms TimeForms) *KeyTest {
-	if f == nil || p.list[i].wildcards() > 0 {
+	if f == nil || p.list[i].depth > 0 {
 		return nil
 	}
-	instants := f.top.appendInstants(nil, &p.list[i])
+	instants := f.top.appendInstants(nil, &p.list[i].path)
 	if len(instants) == 0 {
 		return nil
 	}
-	t := &KeyTest{top: &f.top, path: &p.list[i], position: i, forms: forms.ofPath(i)}
+	t := &KeyTest{top: &f.top, path: &p.list[i].path, position: i, forms: forms.ofPath(i)}
 	separator := t.forms.separator()
-	if separator != 0 && len(instants) <= maxEdges {
+	if separator != 0 && t.forms&undated == 0 && len(instants) <= maxEdges {
 		for _, edge := range instants {
 			t.edges = append(t.edges, edge.keyPrefix(secondLen, separator))
 		}
@@ -151,7 +151,7 @@ func (n *node) appendInstants(dst []instant, p *path) []instant {
 		dst = n.parts[i].appendInstants(dst, p)
 	}
 	for _, t := range n.instants {
-		if t != noInstant && n.path.equal(p) {
+		if t != noInstant && n.subject.path.equal(p) {
 			dst = append(dst, t)
 		}
 	}
@@ -180,7 +180,7 @@ func (t *KeyTest) Admits(key []byte) bool {
 	}
 	var m matcher
 	return t.top.mayBe(true, func(test *node, result bool) bool {
-		if !test.path.equal(t.path) || test.unbounded() || test.hasCutConstant() {
+		if !test.subject.path.equal(t.path) || test.unbounded() || test.hasCutConstant() {
 			return true
 		}
 		return m.accepts(test, v) == result

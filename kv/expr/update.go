@@ -26,6 +26,8 @@ const (
 	verbExclude // removes all elements equal to a value
 	verbDefault // sets a field only if it is missing
 	verbCompute // sets a field to the result of a term
+	// verbExchange is like verbCompute, but its term reads the record as it was before the update.
+	verbExchange
 	endOfVerbs
 )
 
@@ -39,68 +41,20 @@ var verbFormats = [endOfVerbs]string{
 	verbExclude: "remove %[2]s from %[1]s",
 	verbDefault: "set %[1]s = if_not_exists(%[1]s, %[2]s)",
 	verbCompute: "set %s = %s",
+
+	verbExchange: "set %s = %s",
 }
 
 // searches reports whether the verb compares its operand with the elements of an array.
 func (v verb) searches() bool { return v == verbInclude || v == verbExclude }
 
+func (v verb) computes() bool { return v >= verbCompute }
+
 type action struct {
 	verb    verb
 	path    path
-	operand []byte // JSON; empty for verbRemove, and the encoded term for verbCompute
-	term    *term  // only for verbCompute
-}
-
-// Fault is the reason why an update cannot be applied to a value. The numbers are stored on disk and must not
-// change.
-type Fault uint8
-
-// The values of Fault.
-const (
-	NoFault Fault = iota
-	NotJSON
-	NoParent
-	NotNumber
-	NotArray
-	OutOfRange
-	Ambiguous
-	NoElements
-	ZeroDivisor
-	NotTime
-	NotComparable
-	TooDeep
-	NotText
-)
-
-// The faults for the limits of an Env. They are not stored; see kv.PatchFault.
-const (
-	TooLarge Fault = 254 + iota
-	TooMuch
-)
-
-var faultTexts = [...]string{
-	NoFault:   "no fault",
-	NotJSON:   "the value is not JSON",
-	NoParent:  "a parent field in a path is not the object or array that the path requires",
-	NotNumber: "a field to increment or compute with is not a number",
-	NotArray:  "a field to append to is not an array",
-	OutOfRange: "a value is out of range: " + errNumberRange.Error() + "; a time must be before the year 10000, " +
-		"and an expiry before February 2152",
-	Ambiguous:  "a member in a path occurs twice in its object",
-	NoElements: "the target field of \"add\" or \"remove\" is not an array",
-
-	ZeroDivisor:   "division by zero",
-	NotTime:       "a field that is used as a time is neither a timestamp nor a date",
-	NotComparable: "min and max need two numbers or two strings",
-	TooDeep:       fmt.Sprintf("the result would be nested more than %d deep", MaxNesting),
-	NotText:       "a key or value to copy is not valid UTF-8",
-}
-
-func (f Fault) String() string {
-	if int(f) < len(faultTexts) {
-		return faultTexts[f]
-	}
-	return fmt.Sprintf("fault %d", f)
+	operand []byte // JSON; empty for verbRemove, and the encoded term if the verb computes
+	term    *term  // only if the verb computes
 }
 
 // check validates an action. Both the parser and the decoder use it. A valid action always turns valid JSON
@@ -111,12 +65,14 @@ func (a *action) check() error {
 		levels--
 	}
 	switch {
-	case a.path.isExpiry() && a.verb != verbCompute && a.verb != verbRemove:
+	case a.path.isExpiry() && !a.verb.computes() && a.verb != verbRemove:
 		return errors.New("$expires can only be set or removed")
 	case len(a.path.steps) == 0 && !a.path.isExpiry():
 		return errors.New("an update can only change members and elements, not keys or the whole value")
-	case !a.path.plain():
-		return errors.New(`an update cannot use [*]; specify an index, or write remove "text" from tags`)
+	case a.path.function != noFunction, a.verb == verbExchange && a.path.wildcards() > 0:
+		return errMalformed
+	case a.verb == verbRemove && a.path.wildcards() > 0 && len(a.path.array()) == len(a.path.steps):
+		return errors.New(`an update cannot remove [*]; set the array to [], or write remove "text" from tags`)
 	case a.verb.searches() && !valueAt(a.operand, 0, nil).kind.scalar():
 		return errors.New("arrays and objects cannot be compared; append them, or remove them by their index")
 	case a.verb.searches() && !numberOf(a.operand).inRange():
@@ -125,13 +81,26 @@ func (a *action) check() error {
 		if len(a.operand) > 0 {
 			return errMalformed
 		}
-	case a.verb == verbCompute: // see term.check
+	case a.verb.computes():
+		return a.checkTerm()
 	case a.verb == verbAdd:
 		if n := numberOf(a.operand); n.kind != kindNumber || !n.inRange() {
 			return errMalformed
 		}
 	case checkValue(a.operand, 0, levels) != len(a.operand) || !utf8.Valid(a.operand):
 		return fmt.Errorf("the result must be JSON that is nested at most %d deep", MaxNesting)
+	}
+	return nil
+}
+
+func (a *action) checkTerm() error {
+	switch {
+	case !isOuter(a.term.array, a.path.array()):
+		return errors.New("an update can read a path with [*] only to change the same elements")
+	case a.term.has(func(t *term) bool { return t.path.whole() }):
+		return errors.New("an update can read members and elements, but not the whole value")
+	case a.term.tag == tagConstant && !a.term.literal.isJSON():
+		return errNotUTF8
 	}
 	return nil
 }
@@ -149,7 +118,7 @@ func (u *Update) Cost() int {
 }
 
 func (a *action) passes() int {
-	if a.verb.searches() {
+	if a.verb.searches() || a.path.wildcards() > 0 {
 		return len(a.path.steps) + decodingPasses
 	}
 	return len(a.path.steps)
@@ -190,7 +159,7 @@ func (u *Update) String() string {
 	texts := make([][]byte, len(u.actions))
 	for i, a := range u.actions {
 		if a.term != nil {
-			a.operand = a.term.appendText(nil, 0)
+			a.operand = a.term.appendRightSide(nil, false)
 		}
 		texts[i] = fmt.Appendf(nil, verbFormats[a.verb], a.path.appendText(nil), a.operand)
 	}

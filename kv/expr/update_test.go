@@ -62,7 +62,7 @@ func TestInvalidUpdates(t *testing.T) {
 	for text, want := range map[string]string{
 		``: "expected a path", `a = 1,`: "expected a path", `a = 1 b = 2`: "a comma", `a -= "1"`: "need a number",
 		`$value = 1`: "whole value", `a = "\xff"`: "UTF-8", `append 1 a`: `"to"`, strings.Repeat("a = 1,", 70): "64 actions",
-		`a[*] = 1`: "[*]", `add {} to a`: "compared", `a = b`: "quoted string", `remove $value`: "whole value",
+		`remove a[*]`: "[*]", `add {} to a`: "compared", `remove $value`: "whole value",
 		"a = " + strings.Repeat("[", MaxNesting) + strings.Repeat("]", MaxNesting): "nested",
 	} {
 		_, err := ParseUpdate(text)

@@ -39,7 +39,7 @@ func TestCheckingAndFindingAtOnceIsLikeDoingEachAlone(t *testing.T) {
 				for i := range paths.Len() {
 					var d Document
 					d.Reset(row)
-					require.Equal(t, paths.list[i].read(&row, doc, nil), d.Value(paths, i).v, "%q", row.Value)
+					require.Equal(t, paths.list[i].path.read(&row, doc, nil), d.Value(paths, i).v, "%q", row.Value)
 					require.Equal(t, doc, d.json())
 				}
 			}

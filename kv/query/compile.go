@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
@@ -84,7 +85,7 @@ func (r *Run) compile(q *Query) (err error) {
 			return err
 		}
 	}
-	if s.Where, err = o.withKeyTests(where); err != nil {
+	if s.Where, err = o.withKeyTests(where.At(time.Now())); err != nil {
 		return err
 	}
 	if s.Fields, err = expr.ParsePaths(q.Fields...); err != nil {

@@ -68,30 +68,30 @@ func (g *grouping) addToElements() {
 	}
 	own := g.newGroup()
 	for _, s := range g.scopes {
-		g.document.Elements(g.groupBy, g.spread, s.depth, func(e expr.Element) bool {
-			g.accumulateIn(e, s, own)
-			groups.addElement(e, s, own)
+		g.document.Elements(g.groupBy, g.spread, s.depth, func() bool {
+			g.accumulateIn(s, own)
+			groups.addElement(s, own)
 			return !g.exceeded()
 		})
 	}
 }
 
-// accumulateIn computes the aggregates of a scope for a single array element, and stores them in the given
+// accumulateIn computes the aggregates of a scope for the array element that is being visited, and stores them in the given
 // accumulators.
-func (g *grouping) accumulateIn(e expr.Element, s scope, own []accumulator) {
+func (g *grouping) accumulateIn(s scope, own []accumulator) {
 	for _, a := range s.aggregates {
 		total := &own[a.function]
 		*total = accumulator{function: total.function}
 		if total.function == countRecords {
 			total.count = 1
 		} else {
-			g.document.EachIn(e, g.arguments, a.argument, total.add)
+			g.document.EachIn(g.arguments, a.argument, total.add)
 		}
 	}
 }
 
-// addElement merges the aggregates of an element into each group to which it belongs.
-func (r *recordGroups) addElement(e expr.Element, s scope, own []accumulator) {
+// addElement merges the aggregates of that element into each group to which it belongs.
+func (r *recordGroups) addElement(s scope, own []accumulator) {
 	merge := func(group []accumulator) {
 		for _, a := range s.aggregates {
 			total := &own[a.function]
@@ -99,7 +99,7 @@ func (r *recordGroups) addElement(e expr.Element, s scope, own []accumulator) {
 		}
 	}
 	r.elements++
-	r.document.EachIn(e, r.groupBy, r.spread, func(v expr.Value) bool {
+	r.document.EachIn(r.groupBy, r.spread, func(v expr.Value) bool {
 		if r.exceeded() {
 			return false
 		}

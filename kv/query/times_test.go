@@ -123,7 +123,7 @@ func TestGeneratedTimeQueriesAgreeWithModel(t *testing.T) {
 		tb.scanForms(func() bool { return random.IntN(5) > 0 }) // replicas and pages differ in what they know
 		for range 8 {
 			test := g.Test()
-			want := sortKeysOf(records, func(m modelRecord) bool { return test.Holds(m.at, true) })
+			want := sortKeysOf(records, func(m modelRecord) bool { return test.Holds(m.at, timemodel.Current) })
 			for _, q := range []query.Query{
 				{Where: test.Text("at"), Scan: true}, {Where: test.Text("at"), Index: "at"},
 				{Where: "g in (0, 1, 2) and (" + test.Text("at") + ")", Index: "g at"},
@@ -137,7 +137,7 @@ func TestGeneratedTimeQueriesAgreeWithModel(t *testing.T) {
 				checkTimeOrders(tb, records, test, 2+random.IntN(20))
 			}
 			one := g.Comparison()
-			want = sortKeysOf(records, func(m modelRecord) bool { return one.Holds(m.at, true) })
+			want = sortKeysOf(records, func(m modelRecord) bool { return one.Holds(m.at, timemodel.Current) })
 			require.ElementsMatch(t, want, tb.pages(query.Query{Where: one.Text("all[*]"), Limit: 9}, nil).keys, one)
 		}
 		checkTimeFunction(tb, sortedBy(records, modelRecord.time), g.Comparison().Constants[0])
@@ -157,7 +157,7 @@ func checkTimeOrders(tb *table, records []modelRecord, test timemodel.Test, limi
 		"g in (0, 2) and ":      func(m modelRecord) bool { return m.group != 1 },
 		"$hash_key = 'h1' and ": func(m modelRecord) bool { return m.hashKey == "h1" },
 	} {
-		want := sortKeysOf(records, func(m modelRecord) bool { return keep(m) && test.Holds(m.at, true) })
+		want := sortKeysOf(records, func(m modelRecord) bool { return keep(m) && test.Holds(m.at, timemodel.Current) })
 		q := query.Query{Where: prefix + "(" + test.Text("at") + ")", OrderBy: []string{"at"}, Limit: limit, Scan: true}
 		require.Equal(tb.t, want, tb.pages(q, nil).keys, "%+v", q)
 		slices.Reverse(want)
@@ -293,7 +293,7 @@ func TestOtherStringsKeepTheirOrderUnderATimeBound(t *testing.T) {
 		}
 		tb.store(records)
 		tb.scanForms(always)
-		q := query.Query{Where: `at > "2032-03-01T00:00Z"`, OrderBy: []string{"at"}, Limit: 1}
+		q := query.Query{Where: `at > "2032-03-01T00:00Z" or at > "a"`, OrderBy: []string{"at"}, Limit: 1}
 		require.Equal(t, values, tb.pages(q, nil).keys)
 		q.Reverse = true
 		slices.Reverse(values)

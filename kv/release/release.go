@@ -102,10 +102,9 @@ const (
 	UndecidedFilters Feature = 15
 	// VersionBases makes the versions of a new table start at a base of its own.
 	VersionBases Feature = 15
-	// Terms allows a term wherever an expression has a value, and gives times one meaning in all expressions.
+	// Terms allows a term wherever an expression has a value, gives times one meaning in all expressions, and fails an
+	// update whose operand is missing.
 	Terms Feature = 16
-	// RequiredOperands fails an update whose operand is missing, instead of skipping the action.
-	RequiredOperands Feature = 16
 	// UnchangedExpiry makes an update that sets $expires to its current value leave the stored expiries alone.
 	UnchangedExpiry Feature = 16
 	// InstantKeys makes a new index order timestamps by their instants.

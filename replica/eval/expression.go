@@ -2,6 +2,7 @@ package eval
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/txn"
@@ -23,12 +24,18 @@ func (e *Evaluator) match(c *kv.Condition, rec *object.Record, exists bool) (kv.
 	if !e.Meter.spend(len(c.Operand) + f.Cost()*(itemCost+len(rec.Value)) + expr.MaxTerms*keys) {
 		return kv.Invalid, nil
 	}
+	if f.ReadsClock() {
+		f = f.At(time.UnixMilli(int64(e.Store.Moment().NowMS)))
+	}
 	return met(f.Match(e.rowOf(c.SortKey, rec, exists))), nil
 }
 
 func (e *Evaluator) rowOf(sortKey []byte, rec *object.Record, exists bool) expr.Row {
 	expire := headerWith(rec.Expiry).Expire
-	return expr.Row{HashKey: e.hashKey, SortKey: sortKey, Value: rec.Value, Expire: expire, Absent: !exists}
+	return expr.Row{
+		HashKey: e.hashKey, SortKey: sortKey, Value: rec.Value, Expire: expire, Absent: !exists,
+		Former: !e.Rules.Has(TermRules),
+	}
 }
 
 // patch applies a mutation of kind kv.KindPatch.

@@ -30,6 +30,8 @@ const (
 	// StampsFields gives every field a new version when a hash key's expiry changes. Without it, only two
 	// fields get one.
 	StampsFields
+	// TermRules evaluates expressions by the rules of release.Terms. Without it, they follow expr.Row.Former.
+	TermRules
 	// ConditionsFirst tests the conditions of all parts before applying any mutation. Without it, conditions
 	// and mutations are processed one hash key at a time.
 	ConditionsFirst
@@ -57,6 +59,7 @@ func RulesOf(w kv.Write, level int32) (rules Rules) {
 		{LazyExpiry, steps && step.Lazy},
 		{NoLargeExpiry, steps && step.Pipeline},
 		{StampsFields, release.StampedRules.In(level)},
+		{TermRules, release.Terms.In(level)},
 		{ConditionsFirst, release.ConditionsFirst.In(level)},
 		{SkipsValues, release.WholeEdits.In(level)},
 	} {

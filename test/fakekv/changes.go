@@ -119,7 +119,7 @@ func (l *changeLog) startAt(ms uint64, out *arion.ChangesResponse) {
 // matching applies the request's filter, if it has one.
 func matching(q *arion.ChangesRequest, out *arion.ChangesResponse) frame.Message {
 	out.Place = new(int32(0)) // its pages end with a version
-	f, err := expr.DecodeFilter(q.Filter)
+	f, err := expr.DecodeFeedFilter(q.Filter)
 	if err == nil && f != nil {
 		out.Page, err = feed.Matching(out.Page, f, q.GetDepartures())
 		out.Filtered = new(true)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -30,6 +31,9 @@ func Parse(text string) (time.Time, bool) {
 // Bucket returns the result of time(value, unit), or of time(value) if the unit is empty.
 func Bucket(value any, unit string) (string, bool) {
 	text, _ := value.(string)
+	if text == "never" {
+		return "infinity", true
+	}
 	t, ok := Parse(text)
 	if !ok {
 		t, ok = Parse(text + "T00:00")
@@ -52,8 +56,10 @@ func Bucket(value any, unit string) (string, bool) {
 	case "year":
 		t = time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC)
 	}
-	return t.Format("2006-01-02T15:04:05.000000000Z"), true
+	return t.Format(canonical), true
 }
+
+const canonical = "2006-01-02T15:04:05.000000000Z"
 
 func pick[T any](random *rand.Rand, choices ...T) T { return choices[random.IntN(len(choices))] }
 
@@ -150,32 +156,55 @@ func (t Test) Text(path string) string {
 	return path + " " + t.Operator + " " + strconv.Quote(t.Constants[0])
 }
 
-// Holds evaluates the test for a value. If instants is false, it compares timestamps as text.
-func (t Test) Holds(value any, instants bool) bool {
+// Rules says how a test compares strings.
+type Rules int
+
+// The rules.
+const (
+	AsText  Rules = iota // below release.Times
+	Former               // below release.Terms: only two timestamps are compared as instants
+	Current
+)
+
+var timeLike = regexp.MustCompile(`^(\d{4}($|-(0[1-9]|1[0-2])($|\D))|(?i:never|-?infinity)$)`)
+
+// Holds reports whether a value of the Generator satisfies the test.
+func (t Test) Holds(value any, rules Rules) bool {
 	switch t.Operator {
 	case "not":
-		return !t.Parts[0].Holds(value, instants)
+		return !t.Parts[0].Holds(value, rules)
 	case "and":
-		return t.Parts[0].Holds(value, instants) && t.Parts[1].Holds(value, instants)
+		return t.Parts[0].Holds(value, rules) && t.Parts[1].Holds(value, rules)
 	case "or":
-		return t.Parts[0].Holds(value, instants) || t.Parts[1].Holds(value, instants)
+		return t.Parts[0].Holds(value, rules) || t.Parts[1].Holds(value, rules)
 	}
 	text, isText := value.(string)
 	order := func(i int) int {
 		a, isTime := Parse(text)
-		b, isBound := Parse(t.Constants[i])
-		if instants && isTime && isBound {
+		if !isTime && rules == Current {
+			a, isTime = Parse(text + "T00:00")
+		}
+		switch b, isBound := Parse(t.Constants[i]); {
+		case isBound && isTime && rules != AsText:
 			return a.Compare(b)
+		case isBound && rules == Current:
+			return strings.Compare(text, b.Format(canonical))
 		}
 		return strings.Compare(text, t.Constants[i])
 	}
+	hasTime := slices.ContainsFunc(t.Constants, func(c string) bool {
+		_, ok := Bucket(c, "")
+		return ok && c != "never"
+	})
 	switch {
 	case !isText:
 		return false
-	case t.Operator == "between":
-		return order(0) >= 0 && order(1) <= 0
 	case t.Operator == "in":
 		return order(0) == 0 || order(1) == 0 || order(2) == 0
+	case rules == Current && hasTime && !timeLike.MatchString(text):
+		return false
+	case t.Operator == "between":
+		return order(0) >= 0 && order(1) <= 0
 	}
 	return strings.Contains(t.Operator, [...]string{"<", "=", ">"}[order(0)+1])
 }

@@ -38,16 +38,16 @@ func (n *node) appendTerms(terms []Term, negated bool) []Term {
 	for i := range n.parts {
 		terms = n.parts[i].appendTerms(terms, negated)
 	}
-	if n.op.joins() {
+	if n.op.joins() || n.isGeneral() {
 		return terms
 	}
 	term := Term{
-		Path: string(n.path.appendPlace(nil)), Negated: negated, IfMissing: negated != (n.op == opNull),
+		Path: string(n.subject.path.appendPlace(nil)), Negated: negated, IfMissing: negated != (n.op == opNull),
 		Comparisons: n.comparisons(), Presence: n.testsPresence(), Suitable: n.suitableText(),
 	}
 	terms = append(terms, term)
-	if n.other != nil {
-		term.Path = string(n.other.appendPlace(nil))
+	if n.others != nil {
+		term.Path = string(n.others[0].path.appendPlace(nil))
 		terms = append(terms, term)
 	}
 	return terms
@@ -62,7 +62,7 @@ func (n *node) comparisons() (all []Comparison) {
 		case opBetween:
 			o = [...]op{opGreaterOrEqual, opLessOrEqual}[i]
 		}
-		if c.kind == kindText && n.path.function == noFunction && !n.path.isExpiry() && (o == opEqual || o.orders()) {
+		if c.kind == kindText && n.subject.path.function == noFunction && !n.subject.path.isExpiry() && (o == opEqual || o.orders()) {
 			all = append(all, Comparison{opNames[o], string(c.data)})
 		}
 	}
@@ -72,11 +72,11 @@ func (n *node) comparisons() (all []Comparison) {
 func (n *node) testsPresence() bool { return n.op == opExists || n.op.testsNull() }
 
 func (n *node) suitableText() string {
-	subject := n.path.appendText(nil)
+	subject := n.subject.path.appendText(nil)
 	switch {
-	case n.other != nil:
-		return fmt.Sprintf("(%s >= %s or %[1]s < %[2]s)", subject, n.other.appendWithRoot(nil))
-	case n.path.isTime():
+	case n.others != nil:
+		return fmt.Sprintf("(%s >= %s or %[1]s < %[2]s)", subject, n.others[0].path.appendWithRoot(nil))
+	case n.subject.path.isTime():
 		return fmt.Sprintf("exists(%s)", subject)
 	case len(n.constants) > 0 && n.constants[0].kind == kindText:
 		return fmt.Sprintf(`%s >= ""`, subject)
@@ -121,6 +121,9 @@ type examiner struct {
 // holds visits every test, so that the count of terms stays in step with Filter.Terms.
 func (e *examiner) holds(n *node, negated bool) bool {
 	negated = negated != n.negated
+	if !n.op.joins() && n.isGeneral() {
+		return e.test(n, &e.row, e.doc) != negated
+	}
 	if !n.op.joins() {
 		o := e.examine(n)
 		o.Holds = e.test(n, &e.row, e.doc) != negated
@@ -142,9 +145,9 @@ func (e *examiner) examine(n *node) Outcome {
 	o := Outcome{Term: e.terms, Missing: true}
 	e.terms++
 	operands := n.constants
-	if n.other != nil {
+	if n.others != nil {
 		e.terms++
-		other := n.otherPath().read(&e.row, e.doc, nil)
+		other := n.others[0].path.read(&e.row, e.doc, nil)
 		if other.kind == kindMissing {
 			return Outcome{Term: o.Term + 1, Missing: true}
 		}
@@ -155,9 +158,9 @@ func (e *examiner) examine(n *node) Outcome {
 		o.OtherType = !o.Missing && !n.suits(v, operands)
 		return o.Missing || o.OtherType
 	}
-	if n.path.wildcards() == 0 {
-		isUnsuitable(n.path.read(&e.row, e.doc, nil))
-	} else if n.path.each(e.doc, nil, isUnsuitable) && e.hasEmptyArray(&n.path) {
+	if n.subject.path.wildcards() == 0 {
+		isUnsuitable(n.subject.path.read(&e.row, e.doc, nil))
+	} else if n.subject.path.each(false, e.doc, nil, isUnsuitable) && e.hasEmptyArray(&n.subject.path) {
 		return Outcome{Term: o.Term}
 	}
 	return o
@@ -187,7 +190,7 @@ func (n *node) suits(v value, operands []constant) bool {
 		if n.op == opContains && c.kind != kindText {
 			return false
 		}
-		isNull := c.kind == kindNull && n.other == nil
+		isNull := c.kind == kindNull && n.others == nil
 		return isNull || c.as(v.kind).kind == v.as(c.kind).kind || (isBoolean(c.value) && isBoolean(v))
 	})
 }
