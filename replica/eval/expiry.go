@@ -102,6 +102,11 @@ func (e *Evaluator) put(sortKey, value []byte, life lifetime, keeps bool, former
 	return effect, e.Store.Change(effect)
 }
 
+// keepsExpiry reports whether an update that sets $expires to expire leaves an existing record's expiries alone.
+func (e *Evaluator) keepsExpiry(former object.Expiry, expire uint32) bool {
+	return e.Rules.Has(KeepsEqualExpiry) && expire == headerWith(former).Expire
+}
+
 func headerWith(e object.Expiry) (h record.Header) {
 	h.SetExpiry(e)
 	return h

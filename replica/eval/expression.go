@@ -46,7 +46,7 @@ func (e *Evaluator) patch(m *kv.Mutation, rec *object.Record, exists bool) (obje
 	case result.Absent && exists:
 		err = e.Store.Change(txn.Effect{Kind: kv.KindRemove, SortKey: m.SortKey})
 	case result.Absent:
-	case result.SetsExpiry:
+	case result.SetsExpiry && (!exists || !e.keepsExpiry(rec.Expiry, result.Expire)):
 		_, err = e.put(m.SortKey, result.Value, lifetime{result.Expire, result.Expire == 0}, false, rec.Expiry)
 	default:
 		_, err = e.put(m.SortKey, result.Value, lifetimeOf(m), exists, rec.Expiry)

@@ -8,6 +8,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/record"
 )
 
@@ -109,6 +110,33 @@ func TestFieldKeepsTheExpiryOfItsKey(t *testing.T) {
 		both := object.Expiry{OwnMS: record.LastMS(ownExpire), KeyMS: record.LastMS(keyExpire)}
 		base.Add([]byte("s"), object.Record{Expiry: both})
 		require.Equal(t, keyExpire, expiryAfter(t, evaluatorOn(base, defaultTTL), m), "%+v", m)
+	}
+}
+
+func TestAnUnchangedExpiryIsLeftAlone(t *testing.T) {
+	ofKey := object.Expiry{KeyMS: record.LastMS(keyExpire)}
+	later := object.Expiry{OwnMS: record.LastMS(newExpire), KeyMS: ofKey.KeyMS}
+	sooner := object.Expiry{OwnMS: record.LastMS(ownExpire), KeyMS: ofKey.KeyMS}
+	const recipe, level = "$expires = min($expires, now() + 7d)", int32(release.UnchangedExpiry)
+	for _, c := range []struct {
+		update       string
+		level        int32
+		before, want object.Expiry
+	}{
+		{recipe, level, ofKey, ofKey},
+		{recipe, level, later, later},
+		{"$expires += 0s", level, ofKey, ofKey},
+		{"$expires = min($expires, now() + 10s)", level, ofKey, sooner},
+		{recipe, level - 1, ofKey, object.Expiry{OwnMS: ofKey.KeyMS, KeyMS: ofKey.KeyMS}},
+	} {
+		base := new(counted)
+		base.Add([]byte("s"), object.Record{Expiry: c.before})
+		e := evaluatorOn(base, defaultTTL)
+		e.Rules = RulesOf(&kv.Txn{}, c.level)
+		expiryAfter(t, e, patchOf(t, c.update, kv.Mutation{}))
+		rec, _, err := e.Store.Get([]byte("s"))
+		require.NoError(t, err)
+		require.Equal(t, c.want, rec.Expiry, "%+v", c)
 	}
 }
 
