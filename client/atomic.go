@@ -79,6 +79,7 @@ type Mutation struct {
 	expires time.Time // if set, in place of put.TTL
 	delta   int64     // of an increment
 	keeps   bool      // the expiry; see ReplaceMutation
+	creates bool      // an update may create its record
 	err     error     // in the arguments, such as the text of an update
 }
 

@@ -192,9 +192,14 @@ func (tx *Tx) If(hashKey []byte, checks ...Check) {
 func (tx *Tx) Incr(hashKey, sortKey []byte, by int64) { tx.compute(hashKey, IncrMutation(sortKey, by)) }
 
 // Update adds an UpdateMutation to the transaction. As with Incr, the result is computed at commit time and
-// cannot be read in the same transaction.
+// cannot be read in the same transaction. If the record does not exist, Transact fails with ErrNotFound.
 func (tx *Tx) Update(hashKey, sortKey []byte, actions string, args ...any) {
 	tx.compute(hashKey, UpdateMutation(sortKey, actions, args...))
+}
+
+// Upsert is like Update, but treats a missing record as the empty object {}.
+func (tx *Tx) Upsert(hashKey, sortKey []byte, actions string, args ...any) {
+	tx.compute(hashKey, UpsertMutation(sortKey, actions, args...))
 }
 
 func (tx *Tx) compute(hashKey []byte, m Mutation) {
@@ -226,7 +231,8 @@ func (tx *Tx) finish(ctx context.Context, result error) (conflict *ConditionErro
 			return failed, result
 		case unmet:
 			failed.Index = tx.checks[failed.Index-len(reads)].Index
-		case tx.computed == nil || !errors.Is(result, ErrInvalidArgument) || IsUnknownOutcome(result):
+		case tx.computed == nil || IsUnknownOutcome(result),
+			!errors.Is(result, ErrInvalidArgument) && !errors.Is(result, ErrNotFound):
 			return nil, result
 		}
 		// The failed condition or mutation may have been based on a stale read, so validate the reads.

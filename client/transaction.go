@@ -47,7 +47,11 @@ type Transaction struct {
 	// in error messages.
 	conditions []ConditionError
 	mutated    []Key
-	err        error
+	// guards are the conditions that updated records exist. Commit adds them after the caller's conditions, which
+	// therefore keep their indexes, and take precedence for the same record.
+	guards  []guard
+	guarded bool // the guards have been added
+	err     error
 	// inDoubt is set if the last Commit had an unknown outcome. Only a verdict from the servers can resolve it.
 	inDoubt atomic.Bool
 }
@@ -96,6 +100,9 @@ func (x *Transaction) Then(hashKey []byte, mutations ...Mutation) *Transaction {
 		m.put.SortKey, m.put.Value = clone(m.put.SortKey), clone(m.put.Value)
 		mutation, err := m.mutation(opTransaction.name, x.t.name)
 		x.err = cmp.Or(x.err, err)
+		if m.needsRecord() {
+			x.guards = append(x.guards, guard{hashKey, x.builder.AsGuard(hashKey, mustExist(m.put.SortKey))})
+		}
 		x.builder.Do(hashKey, mutation)
 		x.mutated = append(x.mutated, Key{hashKey, m.put.SortKey})
 	}
@@ -105,8 +112,9 @@ func (x *Transaction) Then(hashKey []byte, mutations ...Mutation) *Transaction {
 // WithID replaces the transaction's random ID with one that the caller chooses, such as a payment number. For
 // TransactionIDLifetime, all requests with this ID from the same user to the same table have the same
 // outcome, even if that outcome is a failed condition. Reusing the ID for a different transaction fails with
-// ErrInvalidArgument. An error other than ErrConditionFailed does not show whether an earlier Transaction
-// with the ID was committed. The ID must be 1 to 128 bytes long, and is ignored for a read-only transaction.
+// ErrInvalidArgument. An error other than ErrConditionFailed or ErrNotFound does not show whether an earlier
+// Transaction with the ID was committed. The ID must be 1 to 128 bytes long, and is ignored for a read-only
+// transaction.
 func (x *Transaction) WithID(id string) *Transaction {
 	if x.builder.ID = id; id == "" {
 		x.reject("the id is empty")
@@ -138,8 +146,9 @@ var (
 // applied only once. If Commit returns an error, nothing was written, unless IsUnknownOutcome is true for the
 // error. In that case, call Commit again or [Table.TransactionOutcome] within TransactionIDLifetime.
 //
-// If a condition is false, the error matches ErrConditionFailed and wraps a *ConditionError. A transaction
-// that exceeds the limits fails with ErrTooLarge. Commit fails with ErrNotSupported on Apache Pegasus.
+// If a condition is false, the error matches ErrConditionFailed and wraps a *ConditionError. If the record of an
+// UpdateMutation is missing, it matches ErrNotFound. A transaction that exceeds the limits fails with ErrTooLarge.
+// Commit fails with ErrNotSupported on Apache Pegasus.
 func (x *Transaction) Commit(ctx context.Context) (TransactionResult, error) {
 	return x.prepare().wait(ctx)
 }
@@ -150,6 +159,7 @@ func (x *Transaction) CommitAsync(ctx context.Context) *Deferred[TransactionResu
 }
 
 func (x *Transaction) prepare() prepared[TransactionResult] {
+	x.addGuards()
 	if err := cmp.Or(x.err, x.check()); err != nil {
 		return prepared[TransactionResult]{err: err}
 	}
@@ -224,6 +234,9 @@ func (x *Transaction) failure(c *pendingCall, v *kv.Verdict) error {
 	case v.Status == kv.Late:
 		e.Kind, e.Cause = ErrCanceled,
 			errors.New("the transaction was cancelled because its outcome was looked up before it committed")
+	case v.Status == kv.Unmet && condition >= len(x.conditions):
+		g := x.guards[condition-len(x.conditions)]
+		e.Kind, e.Cause = ErrNotFound, errNothingToUpdate(g.hashKey, g.SortKey)
 	case v.Status == kv.Unmet && condition >= 0:
 		failed := x.conditions[condition]
 		failed.Repeated = v.Repeated
@@ -231,7 +244,7 @@ func (x *Transaction) failure(c *pendingCall, v *kv.Verdict) error {
 	case v.Status == kv.Invalid && v.Fault == object.TooMuch:
 		e.Kind = ErrTooLarge
 		e.Cause = errors.New("the transaction reads or changes too many bytes, including index entries")
-	case v.Status == kv.Invalid && condition >= 0:
+	case v.Status == kv.Invalid && condition >= 0 && condition < len(x.conditions):
 		e.Cause = fmt.Errorf("%s, but the value or the operand is not a 64-bit integer", x.conditions[condition].Error())
 	case v.Status == kv.Invalid && mutation >= 0 && v.Fault >= object.TooLarge:
 		e = c.faulted(v.Fault)

@@ -25,12 +25,17 @@ import (
 //
 // It is made by Table.Txn and used once. A [Transaction] may name several hash keys.
 //
+// An UpdateMutation of a missing record makes Commit fail with ErrNotFound. If Else writes, the checks must decide
+// whether each updated record exists, as IsPresent does for Then and IsAbsent for Else.
+//
 // The builder methods do not copy the sort keys, operands and values passed to them, which must
 // stay unchanged until Commit. The first invalid argument is reported by Commit.
 type Txn struct {
 	t   *Table
 	txn kv.Txn
 	err error
+	// thenNeeds and elseNeeds are the sort keys of the records that must exist for the updates in each branch.
+	thenNeeds, elseNeeds [][]byte
 }
 
 // Txn begins a step on the records of a hash key, which is not empty.
@@ -68,7 +73,7 @@ func ReplaceMutation(sortKey, value []byte) Mutation {
 
 // WithCreateTTL returns a put, an increment or an update that gives its record a TTL only if it creates the record. An
 // existing record keeps its expiry. The ttl may be Permanent, and 0 is the table's default TTL. The result is for a Txn
-// or a Transaction.
+// or a Transaction. An update then creates a missing record, as an UpsertMutation does.
 func (m Mutation) WithCreateTTL(ttl time.Duration) Mutation {
 	switch {
 	case m.kind != kv.KindPut && m.kind != kv.KindAdd && m.kind != kv.KindPatch:
@@ -76,6 +81,7 @@ func (m Mutation) WithCreateTTL(ttl time.Duration) Mutation {
 	case m.put.TTL != 0 || !m.expires.IsZero():
 		m.err = errors.New("WithCreateTTL cannot be combined with another TTL")
 	}
+	m.creates = true
 	m.put.TTL, m.keeps = ttl, m.kind == kv.KindPut || (ttl != 0 && ttl != NoTTL)
 	return m
 }
@@ -138,14 +144,17 @@ func (x *Txn) If(checks ...Check) *Txn {
 }
 
 // Then adds what is done if all checks pass.
-func (x *Txn) Then(list ...Mutation) *Txn { return x.add(&x.txn.Then, list) }
+func (x *Txn) Then(list ...Mutation) *Txn { return x.add(&x.txn.Then, &x.thenNeeds, list) }
 
 // Else adds what is done if one does not.
-func (x *Txn) Else(list ...Mutation) *Txn { return x.add(&x.txn.Else, list) }
+func (x *Txn) Else(list ...Mutation) *Txn { return x.add(&x.txn.Else, &x.elseNeeds, list) }
 
-func (x *Txn) add(to *[]kv.Mutation, list []Mutation) *Txn {
+func (x *Txn) add(to *[]kv.Mutation, needs *[][]byte, list []Mutation) *Txn {
 	for _, m := range list {
 		mutation, err := m.mutation(opTxn.name, x.t.name)
+		if m.needsRecord() {
+			err = cmp.Or(err, x.need(needs, *to, m.put.SortKey))
+		}
 		*to, x.err = append(*to, mutation), cmp.Or(x.err, err)
 	}
 	return x
@@ -171,14 +180,18 @@ func (x *Txn) prepare() prepared[TxnResult] {
 	if x.err != nil {
 		return prepared[TxnResult]{err: x.err}
 	}
-	return prepareTxn(x.t, &opTxn, &x.txn, decodeTxn)
+	return x.prepareGuarded()
 }
 
 func prepareTxn[T any](t *Table, spec *opSpec, txn *kv.Txn, decode func(*pendingCall, []byte) (T, error)) prepared[T] {
 	request := &arion.TxnRequest{Txn: txn.AppendTo(make([]byte, 0, txn.Size()))}
 	p := prepare(t, spec, txn.Hash(), frame.RPCArionTxn, request, decode).living(kv.TTLsOf(txn))
-	p.op.c.writesElse = slices.ContainsFunc(txn.Else, func(m kv.Mutation) bool { return m.Kind != kv.KindGet })
+	p.op.c.writesElse = writesElse(txn)
 	return p
+}
+
+func writesElse(txn *kv.Txn) bool {
+	return slices.ContainsFunc(txn.Else, func(m kv.Mutation) bool { return m.Kind != kv.KindGet })
 }
 
 func decodeTxn(c *pendingCall, body []byte) (TxnResult, error) {

@@ -110,15 +110,22 @@ func decodeUpdated(c *pendingCall, body []byte, unmet *ConditionError) (Versione
 	return Versioned{}, e
 }
 
-// UpdateMutation returns a mutation for a Txn or a Transaction that changes fields of a JSON value. It works
-// like [Table.Update], except that a missing record is treated as {}; add an IsPresent check to prevent that.
-// If the actions cannot be applied, the whole transaction fails. The mutation does not return the record.
+// UpdateMutation returns a mutation for a Txn or a Transaction that changes fields of a JSON value, like
+// [Table.Update]. The whole transaction fails with ErrNotFound if the record does not exist at that point, and with
+// ErrInvalidArgument if the actions cannot be applied. The mutation does not return the record.
 func UpdateMutation(sortKey []byte, actions string, args ...any) Mutation {
 	u, err := expr.ParseUpdate(actions, args...)
 	if err != nil {
 		return Mutation{kind: kv.KindPatch, err: fmt.Errorf("update: %w", err)}
 	}
 	return patchOf(sortKey, u)
+}
+
+// UpsertMutation is like UpdateMutation, but treats a missing record as the empty object {}.
+func UpsertMutation(sortKey []byte, actions string, args ...any) Mutation {
+	m := UpdateMutation(sortKey, actions, args...)
+	m.creates = true
+	return m
 }
 
 func patchOf(sortKey []byte, u *expr.Update) Mutation {

@@ -28,13 +28,16 @@ func (b *TransactionBuilder) If(hashKey []byte, c Condition) {
 // Guard adds a condition that is evaluated just before the next mutation of the hash key. The condition sees the
 // effects of earlier mutations in the transaction. The exception is a condition on a non-zero version: records
 // only get new versions at commit, so such a condition sees the record as it was before the transaction.
-func (b *TransactionBuilder) Guard(hashKey []byte, c Condition) {
+func (b *TransactionBuilder) Guard(hashKey []byte, c Condition) { b.If(hashKey, b.AsGuard(hashKey, c)) }
+
+// AsGuard returns the condition that Guard would add now. It can be passed to If later.
+func (b *TransactionBuilder) AsGuard(hashKey []byte, c Condition) Condition {
 	i := b.part(hashKey)
 	earlier := b.Parts[i].Do
 	if !c.NamesVersion() && LastChange(earlier, c.SortKey) != nil {
 		c.After = uint32(len(earlier))
 	}
-	b.If(hashKey, c)
+	return c
 }
 
 // Do adds a mutation.

@@ -115,7 +115,12 @@ func (tx Tx[V]) Incr(hashKey, sortKey string, by int64) {
 	tx.raw.Incr([]byte(hashKey), []byte(sortKey), by)
 }
 
-// UpdateFields changes fields of a JSON value. A missing record is treated as {}; see client.Tx.Update.
+// UpdateFields changes fields of a JSON value. The record must exist; see client.Tx.Update.
 func (tx Tx[V]) UpdateFields(hashKey, sortKey, actions string, args ...any) {
 	tx.raw.Update([]byte(hashKey), []byte(sortKey), actions, argsFor[V](args)...)
+}
+
+// UpsertFields is like UpdateFields, but treats a missing record as {}.
+func (tx Tx[V]) UpsertFields(hashKey, sortKey, actions string, args ...any) {
+	tx.raw.Upsert([]byte(hashKey), []byte(sortKey), actions, argsFor[V](args)...)
 }

@@ -84,9 +84,10 @@ func TestUpdateChangesFields(t *testing.T) {
 		require.Equal(t, "Not found", s.ends(ExitNotFound, `update k new --set 'n += 1'`))
 		require.Contains(t, s.ok(`update k new --set 'n += 1' --create --show --raw`), `=> {"n":1}`)
 
-		const move = `transaction if k s where 'n >= ?' update k s 'n -= ?' update l s 'n += ?' --args '[2, 2, 2]'`
+		const move = `transaction if k s where 'n >= ?' update k s 'n -= ?' upsert l s 'n += ?' --args '[2, 2, 2]'`
 		s.ok(move)
 		require.Contains(t, s.ends(ExitNotFound, move), "must match n >= 2")
+		require.Contains(t, s.ends(ExitNotFound, "transaction update l s 'n -= 1' update typo s 'n += 1'"), "upsert")
 		require.Equal(t, `{"n":2}`, s.ok("get l s -o raw"))
 	})
 }

@@ -28,6 +28,7 @@ func TestConformance(t *testing.T) {
 			"steps": transactionSteps, "conditions": transactionConditions, "faults": transactionFaults, "ids": transactionIDs, "transact": transact,
 			"decimals": decimals, "increments": txnIncrements, "ranges": rangeLimit, "precedence": conditionsComeFirst,
 			"fields": fieldUpdates, "updates": updatesInTransactions, "filters": conditionsInTransact, "feed": filteredFeed,
+			"missing": updatesOfMissingRecords,
 		} {
 			t.Run(server+"/"+name, func(t *testing.T) { test(hashKey{t, c.Table("temp"), b(name)}) })
 		}

@@ -50,16 +50,87 @@ func updatesInTransactions(h hashKey) {
 			Then(h.key, client.UpdateMutation(b("s"), `stock -= 1`)).Then(b("basket"), then...).Commit(h.Context())
 		return err
 	}
-	require.ErrorContains(h, take(client.UpdateMutation(nil, `a = 1 append 1 to a`)), `"basket" "": a field to append to is not an array`)
-	grow := client.UpdateMutation(b("large"), `append ? to list`, strings.Repeat("x", 600<<10))
+	require.ErrorContains(h, take(client.UpsertMutation(nil, `a = 1 append 1 to a`)), `"basket" "": a field to append to is not an array`)
+	grow := client.UpsertMutation(b("large"), `append ? to list`, strings.Repeat("x", 600<<10))
 	_, err := h.table.Txn(b("basket")).Then(grow).Commit(h.Context())
 	require.NoError(h, err)
 	_, err = h.table.Txn(b("basket")).Then(grow).Commit(h.Context())
 	require.Error(h, err)
 	require.ErrorIs(h, take(grow), client.ErrTooLarge)
-	require.NoError(h, take(client.UpdateMutation(nil, `items += 1`)))
+	require.NoError(h, take(client.UpsertMutation(nil, `items += 1`)))
 	require.ErrorIs(h, take(), client.ErrConditionFailed)
 	require.Equal(h, `{"stock":0}`, string(h.record("s").Value))
+}
+
+func updatesOfMissingRecords(h hashKey) {
+	ctx, s, missing := h.Context(), b("s"), b("missing")
+	h.set("s", `{"n":0}`)
+	raise := func(sortKey []byte) client.Mutation { return client.UpdateMutation(sortKey, "n += 1") }
+	put := client.PutMutation(missing, b("{}"), 0)
+	for name, c := range map[string]struct {
+		do    []client.Mutation
+		fails bool
+	}{
+		"missing":           {[]client.Mutation{raise(s), raise(missing)}, true},
+		"only missing":      {[]client.Mutation{raise(missing)}, true},
+		"put too late":      {[]client.Mutation{raise(missing), put}, true},
+		"expire first":      {[]client.Mutation{client.ExpireMutation(missing, time.Hour), raise(missing)}, true},
+		"put first":         {[]client.Mutation{put, raise(missing)}, false},
+		"upsert first":      {[]client.Mutation{client.UpsertMutation(missing, "n = 0"), raise(missing)}, false},
+		"with a create TTL": {[]client.Mutation{raise(missing).WithCreateTTL(time.Hour)}, false},
+	} {
+		for _, commit := range []func() error{
+			func() error { _, err := h.txn().Then(c.do...).Commit(ctx); return err },
+			func() error { _, err := h.txn().If(client.IsPresent(s)).Then(c.do...).Commit(ctx); return err },
+			func() error { _, err := h.table.Transaction().Then(h.key, c.do...).Commit(ctx); return err },
+		} {
+			if err := commit(); c.fails {
+				require.ErrorIs(h, err, client.ErrNotFound, name)
+				require.ErrorContains(h, err, `"missing"`, name)
+			} else {
+				require.NoError(h, err, name)
+				require.Equal(h, `{"n":1}`, string(h.record("missing").Value), name)
+				require.NoError(h, h.table.Del(ctx, h.key, missing))
+			}
+		}
+	}
+	require.Equal(h, `{"n":0}`, string(h.record("s").Value))
+
+	_, err := h.table.Transaction().Then(h.key, client.DeleteMutation(s), raise(s)).Commit(ctx)
+	require.ErrorIs(h, err, client.ErrNotFound)
+	for _, undecided := range []*client.Txn{
+		h.txn().Then(client.DeleteMutation(s), raise(s)),
+		h.txn().If(client.IsPresent(s)).Then(raise(missing)).Else(put),
+		h.txn().If(client.IsAbsent(s)).Then(put).Else(raise(missing)),
+	} {
+		_, err := undecided.Commit(ctx)
+		require.ErrorIs(h, err, client.ErrInvalidArgument)
+	}
+
+	// The caller's own checks keep their results.
+	positive := client.Matches(missing, "n > 0")
+	require.False(h, h.commit(h.txn().If(positive).Then(raise(missing))).Held)
+	r := h.commit(h.txn().If(client.IsPresent(missing)).Then(raise(s)).Else(client.GetMutation(s)))
+	require.Len(h, r.Records, 1)
+	for range 2 {
+		h.commit(h.txn().If(client.IsAbsent(missing)).Then(put).Else(raise(missing)))
+		h.commit(h.txn().If(client.IsPresent(missing)).Then(raise(missing)).Else(put))
+	}
+	require.Equal(h, `{"n":3}`, string(h.record("missing").Value))
+	require.NoError(h, h.table.Del(ctx, h.key, missing))
+	_, err = h.table.Transaction().Then(h.key, raise(missing)).If(h.key, positive).Commit(ctx)
+	var failed *client.ConditionError
+	require.ErrorAs(h, err, &failed)
+	require.Zero(h, failed.Index)
+
+	require.ErrorIs(h, h.table.Transact(ctx, func(tx *client.Tx) error {
+		tx.Update(h.key, missing, "n += 1")
+		return nil
+	}), client.ErrNotFound)
+	require.NoError(h, h.table.Transact(ctx, func(tx *client.Tx) error {
+		tx.Upsert(h.key, missing, "n += 1")
+		return nil
+	}))
 }
 
 func conditionsInTransact(h hashKey) {
@@ -96,7 +167,7 @@ func filteredFeed(h hashKey) {
 	const filter = `colour = ?`
 	changes, err := h.table.Changes(ctx, client.ChangesOptions{Filter: filter, Args: []any{"red"}})
 	require.NoError(h, err)
-	h.commit(h.txn().Then(client.UpdateMutation(b("a"), `colour = "blue"`), client.UpdateMutation(b("b"), `colour = "red"`)))
+	h.commit(h.txn().Then(client.UpsertMutation(b("a"), `colour = "blue"`), client.UpsertMutation(b("b"), `colour = "red"`)))
 	var first, consumed client.Change
 	for first.Kind == 0 {
 		first, err = changes.Next()

@@ -16,7 +16,9 @@ type breakingChange struct {
 }
 
 // breakingChanges is emptied after each release.
-var breakingChanges []breakingChange
+var breakingChanges = []breakingChange{
+	{step: "use the step `upsert`", old: "update promotion spring", replacement: "upsert promotion spring"},
+}
 
 // upgraded returns a command or a page after the upgrade steps.
 func upgraded(text string) string {

@@ -79,7 +79,7 @@ func mergeTxn(t *client.Table, r transfer.Record) *client.Txn {
 		for _, a := range some {
 			actions, names = append(actions, a.action), append(names, a.names...)
 		}
-		mutations = append(mutations, client.UpdateMutation(r.SortKey, strings.Join(actions, ", "), names...))
+		mutations = append(mutations, client.UpsertMutation(r.SortKey, strings.Join(actions, ", "), names...))
 	}
 	create := client.PutUntilMutation(r.SortKey, r.Value, r.Expires)
 	switch {

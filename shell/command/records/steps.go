@@ -26,6 +26,7 @@ var stepForms = []stepForm{
 	{name: "get", reads: true},
 	{name: "set", rest: " <value> [ttl_in_seconds]", words: 1},
 	{name: "update", rest: " <changes>", words: 1},
+	{name: "upsert", rest: " <changes>", words: 1},
 	{name: "del"},
 	{name: "incr", rest: " <increment>", words: 1, reads: true},
 	{name: "expire", rest: " <ttl_in_seconds>", words: 1},
@@ -57,7 +58,8 @@ checks:
   version, match_anywhere, match_prefix, match_postfix, and bytes_ or int_ followed by
   less, less_or_equal, equal, greater_or_equal or greater;
   where takes a filter, such as 'status = "open"'
-changes have the syntax of update --set, such as 'stock -= 1'; a record that does not exist starts as {}`
+changes have the syntax of update --set, such as 'stock -= 1';
+  update fails if the record does not exist, whereas upsert starts from {}`
 }
 
 // checkNamed returns the check type with the given name, or NoCheck if the name is not in checkTypes.
@@ -149,7 +151,9 @@ func parseStep(c *cli.Run, p *cli.Parameters, number int, form stepForm, args []
 	case form.name == "if":
 		s.check, err = parseCondition(c, sortKey, args[stepHead:])
 	case form.name == "update":
-		s.mutation, err = updateMutation(p, place, sortKey, args[stepHead])
+		s.mutation, err = updateMutation(p, place, sortKey, args[stepHead], client.UpdateMutation)
+	case form.name == "upsert":
+		s.mutation, err = updateMutation(p, place, sortKey, args[stepHead], client.UpsertMutation)
 	default:
 		s.mutation, err = parseStepMutation(c, form.name, sortKey, args[stepHead:])
 	}

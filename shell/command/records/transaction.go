@@ -81,6 +81,10 @@ func runTransaction(ctx context.Context, c *cli.Run) error {
 			}
 			return c.Negative(cli.CodeNotMet, cli.SummaryWith(text, "failed_condition", failed.Index+1))
 		}
+		if missing, ok := errors.AsType[*client.Error](err); ok && errors.Is(err, client.ErrNotFound) {
+			text := fmt.Sprintf("Not found, so nothing was written: %v; the step upsert creates it", missing.Cause)
+			return c.Negative(cli.CodeNotFound, render.Summary{Text: text})
+		}
 		if errors.Is(err, client.ErrCanceled) && ctx.Err() == nil { // cancelled on the server, not by Ctrl-C
 			return &cli.Refusal{Code: "CANCELLED", What: "transaction: not committed",
 				Cause: "the transaction with this id was cancelled by transaction_outcome",

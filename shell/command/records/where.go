@@ -52,12 +52,14 @@ func filterCheck(p *cli.Parameters, place string, sortKey []byte, arg string) (c
 	return client.Matches(sortKey, filter.String()), nil
 }
 
-// updateMutation parses the changes of an "update" step in a transaction. The "place" parameter identifies the
-// step in error messages.
-func updateMutation(p *cli.Parameters, place string, sortKey []byte, arg string) (client.Mutation, error) {
+// updateMutation parses the changes of an "update" or "upsert" step in a transaction. The "place" parameter identifies
+// the step in error messages.
+func updateMutation(
+	p *cli.Parameters, place string, sortKey []byte, arg string, build func([]byte, string, ...any) client.Mutation,
+) (client.Mutation, error) {
 	changes, err := p.Update(place, parse.Text(arg))
 	if err != nil {
 		return client.Mutation{}, err
 	}
-	return client.UpdateMutation(sortKey, changes.String()), nil
+	return build(sortKey, changes.String()), nil
 }
