@@ -86,7 +86,10 @@ func parameterOf(member string, value jsontext.Value) (string, error) {
 	case "create_ttl":
 		return ttlParameter(value), nil
 	case "fields", "order_by", "group_by", "aggregates":
-		list, err := memberAs[boundedList[string]](member, value, "an array of strings")
+		if len(value) > maxListBytes { // many short strings would use several times their size in memory
+			return "", errLongList(member)
+		}
+		list, err := memberAs[[]string](member, value, "an array of strings")
 		return strings.Join(list, ","), err
 	}
 	if strings.HasSuffix(member, "_base64") {

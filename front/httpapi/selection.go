@@ -113,6 +113,10 @@ func (p params) filter(on string) (f kv.Filter, err error) {
 // split list can use many times as much memory.
 const maxListBytes = 64 << 10
 
+func errLongList(name string) error {
+	return errTooLarge.because("%s is longer than %d KiB", name, maxListBytes>>10)
+}
+
 // list splits a comma-separated parameter into its items. Commas inside quotes or brackets are not
 // separators.
 func (p params) list(name string) ([]string, error) {
@@ -120,7 +124,7 @@ func (p params) list(name string) ([]string, error) {
 		return nil, nil
 	}
 	if len(p[name]) > maxListBytes {
-		return nil, errTooLarge.because("%s is longer than %d KiB", name, maxListBytes>>10)
+		return nil, errLongList(name)
 	}
 	items := expr.SplitList(p[name])
 	if len(items) == 0 || slices.Contains(items, "") {
