@@ -53,6 +53,8 @@ type opSpec struct {
 	single bool
 	// longest, unless 0, bounds the time of a call whatever its context allows.
 	longest time.Duration
+	// idLife, unless 0, keeps the ID of a write valid for this long, so that a later call can repeat the write.
+	idLife time.Duration
 }
 
 // timeoutClass selects the field of Timeouts that applies if the context has no deadline.

@@ -39,12 +39,12 @@ func (t *Table) BatchDelIfAsync(ctx context.Context, keys []Key, checks ...Check
 func (t *Table) batchDelIf(keys []Key, checks []Check) bulkCall {
 	conditions, err := t.valueConditions(checks)
 	if err != nil {
-		return failingBulk(err)
+		return failingBulk("", err)
 	}
 	own := make([]query.Key, len(keys))
 	for i, k := range cloneKeys(keys) {
 		if err := checkKey(opBatchDelIf.name, t.name, k.HashKey, false); err != nil {
-			return failingBulk(err)
+			return failingBulk("", err)
 		}
 		own[i] = query.Key(k)
 	}
@@ -52,8 +52,8 @@ func (t *Table) batchDelIf(keys []Key, checks []Check) bulkCall {
 	return func(ctx context.Context) (BulkResult, error) {
 		defer t.c.work.begin().end()
 		var tally query.Tally
-		err := tally.WriteEach(ctx, own, func(ctx context.Context, k query.Key) (query.Outcome, error) {
-			return w.write(ctx, query.GuardedWrite(k, nil, conditions...))
+		err := tally.WriteEach(ctx, own, func(ctx context.Context, k query.Key, id *kv.WriteID) (query.Outcome, error) {
+			return w.write(ctx, query.GuardedWrite(k, nil, conditions...), id)
 		})
 		return w.result(ctx, &tally, err)
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -35,7 +36,7 @@ func (c *pendingCall) setTermsLocked(now wheel.Time) {
 		if c.clock == 0 {
 			c.clock = c.t.route.Clock()
 		}
-		c.terms.ID = c.t.c.ids.Next(c.clock.UnixMS(now), time.Duration(c.deadline-now))
+		c.terms.ID = c.t.c.ids.Next(c.clock.UnixMS(now), max(time.Duration(c.deadline-now), c.op.idLife))
 	}
 	if c.terms.NoTerms() {
 		return
@@ -48,6 +49,18 @@ func (c *pendingCall) setTermsLocked(now wheel.Time) {
 		request = slices.Clip(request)
 	}
 	c.frame = frame.FinishTrailer(kv.AppendTerms(request, &c.terms), c.termsAt)
+}
+
+// waitWithID is like wait, but stores the write's ID if the outcome is unknown. If the ID is not zero, the call is a
+// further attempt of the write that had this ID.
+func (p prepared[T]) waitWithID(ctx context.Context, id *kv.WriteID) (T, error) {
+	c := &p.op.c
+	c.terms.ID, c.maybe = *id, !id.IsZero()
+	v, err := p.wait(ctx)
+	if IsUnknownOutcome(err) {
+		*id = c.terms.ID
+	}
+	return v, err
 }
 
 // identifiedLocked reports whether the write has an ID, by which the servers would recognise a retry.

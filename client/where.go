@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/client/internal/timeouts"
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/kv"
@@ -29,9 +30,8 @@ type BulkOptions struct {
 	Progress func(BulkResult) error
 	// Batch, if positive, replaces 1,000 as the maximum number of records between two calls of Progress.
 	Batch int
-	// Checkpoint, if not nil, is called with a cursor after each batch of an UpdateWhere that has no limit. If
-	// the run stops early, pass the last cursor as Query.Cursor to continue with the records that were not
-	// attempted. If a failed write stopped the run, the cursor is empty and the run cannot be continued.
+	// Checkpoint, if not nil, is called with a cursor after each batch of an UpdateWhere that has no limit. The
+	// cursor is what BulkResult.Resume would be if the run ended there.
 	Checkpoint func(cursor string)
 }
 
@@ -51,11 +51,17 @@ type BulkResult struct {
 	// their indexed fields and so move them to a part of the index that was already read. See
 	// docs/reference/queries.md for the queries that are not affected.
 	MayHaveMissed bool
+	// Resume finishes a DeleteWhere or UpdateWhere that has returned an error. Repeat the call with Resume as its
+	// Query.Cursor, even if Resume is empty, to change exactly the records that are left. These include the failed
+	// records. Unknown outcomes are resolved for nine minutes; after that, they are counted as unknown again.
+	Resume string
+	// Unlisted is the number of failed records that Resume omits, because it holds at most 1 MiB of their keys.
+	Unlisted int64
 }
 
 var (
-	opDeleteWhere = opSpec{name: "delete-where", class: classWrite, write: true, once: true}
-	opUpdateWhere = opSpec{name: "update-where", class: classWrite, write: true, once: true}
+	opDeleteWhere = opSpec{name: "delete-where", class: classWrite, write: true, once: true, idLife: query.WriteIDLife}
+	opUpdateWhere = opSpec{name: "update-where", class: classWrite, write: true, once: true, idLife: query.WriteIDLife}
 )
 
 // DeleteWhere deletes the records that match a query, which must have a filter. q.Limit limits the number of
@@ -63,8 +69,8 @@ var (
 // matches is kept. The operation as a whole is not atomic.
 //
 // A failure that affects only one record, such as a missing right on that record, does not stop the run, and
-// is reported at the end in a *BatchError. Any other failure stops the run, and the result shows how far it
-// got.
+// is reported at the end in a *BatchError. Any other failure stops the run. After any error, the result shows how
+// far the run got, and BulkResult.Resume finishes it.
 func (t *Table) DeleteWhere(ctx context.Context, q Query, o BulkOptions) (BulkResult, error) {
 	return t.changeWhere(&opDeleteWhere, q, nil, o)(ctx)
 }
@@ -93,8 +99,8 @@ func (t *Table) UpdateWhereAsync(ctx context.Context, q Query, u Update, o BulkO
 // bulkCall runs a bulk change whose arguments have already been copied.
 type bulkCall = func(context.Context) (BulkResult, error)
 
-func failingBulk(err error) bulkCall {
-	return func(context.Context) (BulkResult, error) { return BulkResult{}, err }
+func failingBulk(cursor string, err error) bulkCall {
+	return func(context.Context) (BulkResult, error) { return BulkResult{Resume: cursor}, err }
 }
 
 func (t *Table) changeWhere(spec *opSpec, q Query, u *Update, o BulkOptions) bulkCall {
@@ -107,7 +113,7 @@ func (t *Table) changeWhere(spec *opSpec, q Query, u *Update, o BulkOptions) bul
 		change.Update, err = u.onlyActions()
 	}
 	if err != nil {
-		return failingBulk(invalid(spec.name, t.name, "%w", err))
+		return failingBulk(q.Cursor, invalid(spec.name, t.name, "%w", err))
 	}
 	var stopped error
 	if o.Progress != nil {
@@ -163,7 +169,7 @@ func (u *Update) onlyActions() (*expr.Update, error) {
 func bulkResultOf(t *query.Tally) BulkResult {
 	return BulkResult{
 		Matched: t.Matched, Changed: t.Changed, Skipped: t.Skipped, Failed: t.Failed, Unknown: t.Unknown, Index: t.Index,
-		MayHaveMissed: t.MayHaveMissed,
+		MayHaveMissed: t.MayHaveMissed, Resume: t.Resume, Unlisted: t.Unlisted,
 	}
 }
 
@@ -183,8 +189,8 @@ func (w *guardedWriter) read(ctx context.Context, s *kv.Select) (query.Answer, e
 	return w.t.askShard(ctx, s)
 }
 
-func (w *guardedWriter) write(ctx context.Context, txn *kv.Txn) (query.Outcome, error) {
-	held, err := sendBulk(ctx, w.t, func(ctx context.Context) (bool, error) { return w.try(ctx, txn) })
+func (w *guardedWriter) write(ctx context.Context, txn *kv.Txn, id *kv.WriteID) (query.Outcome, error) {
+	held, err := sendBulk(ctx, w.t, func(ctx context.Context) (bool, error) { return w.try(ctx, txn, id) })
 	switch {
 	case err != nil:
 		return outcomeAfter(err), err
@@ -194,11 +200,13 @@ func (w *guardedWriter) write(ctx context.Context, txn *kv.Txn) (query.Outcome, 
 	return query.Skipped, nil
 }
 
-func (w *guardedWriter) writeBatch(ctx context.Context, batch *kv.Batch) ([]query.Result, query.Outcome, error) {
+func (w *guardedWriter) writeBatch(
+	ctx context.Context, batch *kv.Batch, id *kv.WriteID,
+) ([]query.Result, query.Outcome, error) {
 	request := &arion.TxnRequest{Txn: batch.AppendTo(make([]byte, 0, batch.Size()))}
 	slot, _ := batch.Place().Slot()
 	results, err := sendBulk(ctx, w.t, func(ctx context.Context) ([]query.Result, error) {
-		return prepare(w.t, w.spec, key.HashIn(slot), frame.RPCArionTxn, request, decodeBatch).wait(ctx)
+		return prepare(w.t, w.spec, key.HashIn(slot), frame.RPCArionTxn, request, decodeBatch).waitWithID(ctx, id)
 	})
 	if err != nil {
 		return nil, outcomeAfter(err), err
@@ -241,8 +249,8 @@ func outcomeAfter(err error) query.Outcome {
 	return query.Failed
 }
 
-func (w *guardedWriter) try(ctx context.Context, txn *kv.Txn) (held bool, _ error) {
-	r, err := prepareTxn(w.t, w.spec, txn, decodeTxn).wait(ctx)
+func (w *guardedWriter) try(ctx context.Context, txn *kv.Txn, id *kv.WriteID) (held bool, _ error) {
+	r, err := prepareTxn(w.t, w.spec, txn, decodeTxn).waitWithID(ctx, id)
 	if errors.Is(err, ErrNotSupported) && txn.Then[0].Kind == kv.KindRemove {
 		return w.deleteByValue(ctx, txn)
 	}
@@ -255,6 +263,11 @@ func (w *guardedWriter) result(ctx context.Context, tally *query.Tally, err erro
 	switch {
 	case err != nil && !ofCall:
 		err = w.t.queryError(w.spec, err)
+	case err == nil && tally.Unknown > 0:
+		err = &Error{
+			Op: w.spec.name, Table: w.t.name, Partition: -1, Class: code.ClassUnknownOutcome, Kind: ErrCannotTell,
+			Cause: tally.FirstFailure, Unknown: true,
+		}
 	case err == nil && tally.Failed > 0:
 		err = &BatchError{
 			Op: w.spec.name, Table: w.t.name, Failed: int(tally.Failed), Total: int(tally.Matched), First: tally.FirstFailure,

@@ -70,7 +70,7 @@ func TestPausedUpdateGoesOnWithTheOtherRecords(t *testing.T) {
 		for _, filter := range []string{"n >= 0", "exists($value)"} {
 			s.putCarts(1100, `{"n":0}`)
 			var written sync.Map
-			write := func(_ context.Context, txn *kv.Txn) (query.Outcome, error) {
+			write := func(_ context.Context, txn *kv.Txn, _ *kv.WriteID) (query.Outcome, error) {
 				time.Sleep(time.Second)
 				s.Put("temp", txn.HashKey, b("cart"), b(`{"n":1}`))
 				if _, ok := written.LoadOrStore(string(txn.HashKey), true); ok {
@@ -100,7 +100,7 @@ func TestThrottledUpdatePausesInTime(t *testing.T) {
 		s.putCarts(300, `{"n":0}`)
 		throttle := time.NewTicker(time.Second / 5)
 		defer throttle.Stop()
-		write := func(context.Context, *kv.Txn) (query.Outcome, error) {
+		write := func(context.Context, *kv.Txn, *kv.WriteID) (query.Outcome, error) {
 			<-throttle.C
 			return query.Changed, nil
 		}
@@ -131,13 +131,17 @@ func TestUpdateWhereSaysWhichPartItDid(t *testing.T) {
 			return nil
 		}})
 		require.ErrorIs(t, err, client.ErrCanceled)
-		require.Equal(t, client.BulkResult{Matched: 256, Changed: 256}, r)
+		require.Equal(t, client.BulkResult{Matched: 256, Changed: 256, Resume: r.Resume}, r)
 
 		s.Put("temp", b("7"), b("cart"), b(`{"n":"seven"}`))
 		r, err = s.tab.UpdateWhere(t.Context(), q, u, client.BulkOptions{})
 		require.ErrorIs(t, err, client.ErrInvalidArgument)
 		require.ErrorContains(t, err, `1 of 300 failed, first: record "7" "cart"`)
-		require.Equal(t, client.BulkResult{Matched: 300, Changed: 299, Failed: 1}, r)
+		require.Equal(t, client.BulkResult{Matched: 300, Changed: 299, Failed: 1, Resume: r.Resume}, r)
+		rest := q
+		rest.Cursor = r.Resume
+		r = must(s.tab.UpdateWhere(t.Context(), rest, client.Update{Set: "n = 7"}, client.BulkOptions{}))
+		require.Equal(t, client.BulkResult{Matched: 1, Changed: 1}, r, "only the failed record is left")
 
 		s.putCarts(5000, `{"n":0}`)
 		full := s.refuse(frame.RPCArionTxn, 0, code.DiskInsufficient)

@@ -18,7 +18,7 @@ func TestChangesByFilterSendBatches(t *testing.T) {
 		r, err := s.tab.UpdateWhere(t.Context(), q, u, client.BulkOptions{})
 		require.ErrorIs(t, err, client.ErrInvalidArgument)
 		require.ErrorContains(t, err, `1 of 1100 failed, first: record "7" "cart"`)
-		require.Equal(t, client.BulkResult{Matched: 1100, Changed: 1099, Failed: 1}, r)
+		require.Equal(t, client.BulkResult{Matched: 1100, Changed: 1099, Failed: 1, Resume: r.Resume}, r)
 		require.Less(t, s.Count(frame.RPCArionTxn), 20)
 
 		q.Where = "n = 1"

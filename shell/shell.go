@@ -117,7 +117,7 @@ func Run(ctx context.Context, o Options) int {
 		}
 		return command.ExitOK
 	}
-	ctx, stop := interruptible(ctx)
+	ctx, stop := interruptible(ctx, s)
 	defer stop()
 	script := repl.Options{Name: "stdin", Variables: o.Variables, KeepGoing: o.KeepGoing, Encoding: o.Encoding}
 	switch {
@@ -153,7 +153,7 @@ func RunWords(ctx context.Context, o Options, words []string) int {
 		return s.Complain(err.Error(), "")
 	}
 	s.Stdin, s.CommandLine = os.Stdin, true
-	ctx, stop := interruptible(ctx)
+	ctx, stop := interruptible(ctx, s)
 	defer stop()
 	s.More = func(string) (string, error) { return "", io.EOF }
 	if readline.IsTerminal(int(os.Stdin.Fd())) && readline.IsTerminal(int(os.Stdout.Fd())) && readline.IsTerminal(int(os.Stderr.Fd())) {
@@ -200,19 +200,29 @@ func CompleteWords(o Options, words []string, last string) []string {
 // A script that waits for its next line cannot notice, so the process ends then.
 const interruptGrace = time.Second
 
+// reportGrace is the additional time for a command that has to report which records it has changed. Such a command
+// ends by itself once its writes are answered or abandoned, unless its output is blocked.
+const reportGrace = 30 * time.Second
+
 // interruptible returns a context that ends on SIGINT, SIGTERM or SIGHUP. Unless the returned function is
-// called within interruptGrace after that, the process exits without running deferred calls.
-func interruptible(ctx context.Context) (context.Context, func()) {
+// called within the grace periods after that, the process exits without running deferred calls.
+func interruptible(ctx context.Context, s *command.Session) (context.Context, func()) {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) { // nohup has it ignored
 		signals = append(signals, syscall.SIGHUP)
 	}
 	ctx, stop := signal.NotifyContext(ctx, signals...)
 	done := make(chan struct{})
-	context.AfterFunc(ctx, func() {
+	endsWithin := func(grace time.Duration) bool {
 		select {
 		case <-done:
-		case <-time.After(interruptGrace):
+			return true
+		case <-time.After(grace):
+			return false
+		}
+	}
+	context.AfterFunc(ctx, func() {
+		if !endsWithin(interruptGrace) && (!s.MustReport.Load() || !endsWithin(reportGrace)) {
 			os.Exit(command.ExitInterrupted)
 		}
 	})

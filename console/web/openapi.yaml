@@ -635,6 +635,8 @@ components:
         unknown: {type: integer, description: Records that may or may not have been changed.}
         index: {type: string}
         cursor: {type: string, description: Present if the change has to be continued.}
+        resume: {type: string, description: "After an error, the cursor with which the change finishes the records that are left."}
+        unlisted: {type: integer, description: Failed records that did not fit into resume.}
         may_have_missed: {type: boolean, description: "Writers can have moved matching records past the change, within its index."}
         stopped: {type: boolean, description: "The error has ended the request early, so further records may match."}
         code: {$ref: "#/components/schemas/ErrorCode"}

@@ -142,6 +142,26 @@ func TestChangesByFilter(t *testing.T) {
 	require.Equal(t, []string{"h0/s", "h2/s"}, s.keys("query?where=n<3"))
 }
 
+func TestResumeChangesOnlyTheFailedRecords(t *testing.T) {
+	s := numbered(t, 6, "")
+	s.ok("PUT records/h2/s", `{"n":2,"m":"text"}`)
+	first := decoded[tallyJSON](t, s.do("POST query/update", `{"where": "n >= 0", "set": "m += 1"}`))
+	require.Equal(t, []int64{5, 1}, []int64{first.Changed, first.Failed})
+	require.Empty(t, first.Cursor, "a client that follows cursors must come to an end")
+	a := s.ok("POST query/update", `{"where": "n >= 0", "set": "m = 1", "cursor": "`+first.Resume+`"}`)
+	require.Equal(t, tallyJSON{Matched: 1, Changed: 1}, decoded[tallyJSON](t, a))
+	require.Len(t, s.keys("query?scan=true&where=m=1"), 6)
+	s.fails(errInvalid, "POST query/delete", `{"where": "n >= 0", "cursor": "`+first.Resume+`"}`)
+}
+
+func TestTooManyFieldsNameALimit(t *testing.T) {
+	s := numbered(t, 1, "")
+	for n, want := range map[int]string{100: "100 paths exceed", 2000: "2000 paths exceed", 50_000: "longer than"} {
+		body := `{"scan": true, "fields": ["a"` + strings.Repeat(`,"a"`, n-1) + `]}`
+		require.Contains(t, s.do("POST query", body).body, want)
+	}
+}
+
 func TestPagesGetShorterWhenMemoryIsShort(t *testing.T) {
 	skip.IfShort(t)
 	s := numbered(t, 10, strings.Repeat("x", 900<<10))

@@ -32,6 +32,9 @@ type tallyJSON struct {
 	Unknown int64  `json:"unknown"`
 	Index   string `json:"index,omitempty"`
 	Cursor  string `json:"cursor,omitempty"`
+	// Resume is the cursor that finishes a change which has stopped, or has ended with failed records.
+	Resume   string `json:"resume,omitempty"`
+	Unlisted int64  `json:"unlisted,omitempty"`
 	// Stopped is true if the error in Code and Error ended the request early. Otherwise they describe the first
 	// record that failed.
 	Stopped bool   `json:"stopped,omitempty"`
@@ -82,6 +85,9 @@ func (r *request) changeWhere(ctx context.Context, s *selection, update *expr.Up
 		if err != nil && tally.Changed+tally.Unknown == 0 {
 			return fromQuery(err)
 		}
+		if update == nil && s.Limit == 0 { // only the first request finds the records that earlier requests failed on
+			tally.Resume = ""
+		}
 		r.writeTally(tally, fromQuery(err))
 		return nil
 	})
@@ -101,12 +107,12 @@ func (r *request) checkChange(s *selection) error {
 
 // writeMatch applies the write for one matching record. Because the request is already under way, throttling
 // delays the write instead of rejecting it.
-func (r *request) writeMatch(ctx context.Context, txn *kv.Txn) (query.Outcome, error) {
+func (r *request) writeMatch(ctx context.Context, txn *kv.Txn, id *kv.WriteID) (query.Outcome, error) {
 	c := route.Call{Op: load.Txn, Stage: gate.Resumed, Write: txn}
-	if r.key != "" {
-		c.ID = r.recordID(txn.HashKey, string(txn.Then[0].SortKey))
+	if r.key != "" && id.IsZero() {
+		*id = r.recordID(txn.HashKey, string(txn.Then[0].SortKey))
 	}
-	err := r.call(ctx, &c)
+	err := r.callWithID(ctx, &c, id)
 	switch {
 	case err != nil:
 		return outcomeAfter(err), err
@@ -119,13 +125,15 @@ func (r *request) writeMatch(ctx context.Context, txn *kv.Txn) (query.Outcome, e
 }
 
 // writeMatches is like writeMatch for a batch.
-func (r *request) writeMatches(ctx context.Context, batch *kv.Batch) ([]query.Result, query.Outcome, error) {
+func (r *request) writeMatches(
+	ctx context.Context, batch *kv.Batch, id *kv.WriteID,
+) ([]query.Result, query.Outcome, error) {
 	for i := 0; r.key != "" && i < len(batch.Keys); i++ {
 		_, hashKey, sortKey, _ := key.DecodeStored(batch.Keys[i]) // package query has encoded the key
 		batch.IDs = append(batch.IDs, r.recordID(hashKey, string(sortKey)))
 	}
 	c := route.Call{Op: load.Txn, Stage: gate.Resumed, Write: batch}
-	if err := r.call(ctx, &c); err != nil {
+	if err := r.callWithID(ctx, &c, id); err != nil {
 		if errors.Is(c.Err, kv.ErrInvalid) { // the leader may not have heard of the release level yet
 			return nil, query.Rejected, err
 		}
@@ -137,6 +145,18 @@ func (r *request) writeMatches(ctx context.Context, batch *kv.Batch) ([]query.Re
 		results[n-1].Err = errKeyReused
 	}
 	return results, query.Changed, nil
+}
+
+// callWithID makes a write with the ID, as query.Change.Write requires.
+func (r *request) callWithID(ctx context.Context, c *route.Call, id *kv.WriteID) error {
+	if !id.IsZero() {
+		c.ID = *id
+		return r.call(ctx, c)
+	}
+	c.ID = r.router.NewLastingID(time.Now(), query.WriteIDLife)
+	err := r.call(ctx, c)
+	*id = c.SentID()
+	return err
 }
 
 func outcomeAfter(err error) query.Outcome {
@@ -153,11 +173,15 @@ func (r *request) writeTally(t query.Tally, stoppedBy error) {
 	answer := tallyJSON{
 		Matched: t.Matched, Changed: t.Changed, Skipped: t.Skipped, Failed: t.Failed, Unknown: t.Unknown,
 		Index: t.Index, Cursor: t.Cursor, Stopped: stoppedBy != nil, MayHaveMissed: t.MayHaveMissed,
+		Resume: t.Resume, Unlisted: t.Unlisted,
 	}
 	status := http.StatusOK
 	if err := cmp.Or(stoppedBy, t.FirstFailure); err != nil {
 		status = http.StatusMultiStatus
 		answer.Code, answer.Error = asFailure(err).Code, err.Error()
+		if errors.Is(err, query.ErrForgotten) {
+			answer.Code = errOutcomeUnknown.Code
+		}
 	}
 	writeJSON(r.w, status, answer)
 }

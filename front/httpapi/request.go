@@ -104,7 +104,7 @@ func (r *request) call(ctx context.Context, c *route.Call) error {
 // address sets the fields of c that are the same for all of the request's calls.
 func (r *request) address(ctx context.Context, c *route.Call) {
 	r.shared().Address(ctx, c)
-	c.FixedID = !r.writeIDs.IsZero()
+	c.FixedID = !r.writeIDs.IsZero() || c.ID.Retry
 }
 
 // failureOf returns the error of a finished call as an HTTP failure, or nil if the call was executed.

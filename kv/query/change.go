@@ -1,10 +1,11 @@
 package query
 
 import (
+	"bytes"
 	"cmp"
 	"context"
-	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -41,18 +42,18 @@ type Change struct {
 	// DryRun only counts the matching records, without changing them.
 	DryRun bool
 	// Write applies the write for one record to the table that was read, at most once. It is called
-	// concurrently.
-	Write func(context.Context, *kv.Txn) (Outcome, error)
+	// concurrently. If the ID is zero, Write chooses one that lasts for WriteIDLife, and stores it if the outcome is
+	// Unknown. Otherwise the call repeats such a write, and must use exactly that ID.
+	Write func(context.Context, *kv.Txn, *kv.WriteID) (Outcome, error)
 	// WriteBatch, if not nil, is like Write for a kv.Batch; see changebatch.go. It returns the results for the keys
 	// that were processed, or else an error and the outcome for the whole batch.
-	WriteBatch func(context.Context, *kv.Batch) ([]Result, Outcome, error)
+	WriteBatch func(context.Context, *kv.Batch, *kv.WriteID) ([]Result, Outcome, error)
 	// Progress, if not nil, is called with the totals after each batch. If it returns an error, the run stops.
 	Progress func(Tally) error
 	// Batch, if positive, is the maximum number of records per batch. With Progress, the default is 1,000.
 	Batch int
 	// Checkpoint, if not nil, is called after each batch of an update that has no limit, even if the batch was
-	// interrupted. Its argument is the Query.Cursor for the records that have not been attempted yet, or "" if
-	// a failed write stopped the run.
+	// interrupted. Its argument is what Tally.Resume would be if the run ended there.
 	Checkpoint func(cursor string)
 	// Timeout, if not 0, pauses the run after approximately this long, and sets Tally.Cursor. A query with a
 	// limit never pauses.
@@ -80,15 +81,23 @@ type Tally struct {
 	Index string
 	// Cursor is set if the run has paused. Pass it as Query.Cursor to resume.
 	Cursor string
+	// Resume is for a run that has stopped with an error, or has ended with a FirstFailure. The same change with
+	// this Query.Cursor, which may be empty, changes exactly the records that are left.
+	Resume string
+	// Unlisted is the number of rejected records that Resume omits, because their keys exceed its size limit.
+	Unlisted int64
 	// MayHaveMissed is true if concurrent writes may have moved matching records past the run's position, and
 	// the run was not allowed to scan for them.
 	MayHaveMissed bool
-	// FirstFailure is the error for the first rejected record, and includes the record's key.
+	// FirstFailure is the error for the first record that was rejected, or that has ErrForgotten. It includes the
+	// record's key.
 	FirstFailure error
 }
 
 // Key identifies a record.
 type Key struct{ HashKey, SortKey []byte }
+
+func (k Key) stored() []byte { return key.AppendStored(nil, k.HashKey, k.SortKey) }
 
 // changeRun is the state of a Change in progress.
 type changeRun struct {
@@ -99,43 +108,83 @@ type changeRun struct {
 	began  time.Time
 	tally  Tally
 
+	reader *Run   // the latest read, which identifies the query and the table
+	start  string // the position at which the run began
+	rest   remainder
+	paused bool
+
 	unbatched bool // the run has begun to write each record separately
 }
 
 // Run applies the change to the records that match q, up to q.Limit of them. The tally is valid even if an
 // error is returned. Rejected records do not by themselves cause an error.
 func (c *Change) Run(ctx context.Context, t Table, q Query) (Tally, error) {
+	r, err := c.newRun(ctx, t, q)
 	switch {
-	case q.Where == "":
-		return Tally{},
-			refuse(ErrInvalid, "an update or delete by filter needs a filter; use exists($value) to match every record")
-	case len(q.Fields) > 0:
-		return Tally{}, refuse(ErrInvalid, "an update or delete by filter cannot return fields")
-	case q.FirstPerHashKey:
-		return Tally{},
-			refuse(ErrInvalid, "an update or delete by filter cannot be limited to the first record of each hash key")
-	}
-	filter, err := expr.ParseFilter(q.Where, q.Args...)
-	if err != nil {
-		return Tally{}, &Refusal{ErrInvalid, err}
-	}
-	q.NoValue = true
-	var needsSweep bool
-	q.Cursor, needsSweep = strings.CutPrefix(q.Cursor, sweepCursorMark)
-	r := &changeRun{Change: c, table: t, query: q, filter: filter, began: time.Now()}
-	switch {
+	case err != nil:
+		return Tally{Resume: q.Cursor}, err
 	case c.DryRun:
 		err = r.count(ctx)
-	case strings.HasPrefix(q.Cursor, keyCursorMark):
-		err = r.byKeys(ctx, q.Cursor)
-	default:
-		err = r.byPages(ctx, q.Cursor, needsSweep)
+		return r.tally, err
+	}
+	err = r.changeAll(ctx)
+	switch {
+	case err == nil && r.paused:
+		r.tally.Cursor = r.pauseCursor()
+	case err != nil || r.tally.FirstFailure != nil || len(r.rest.failed) > 0:
+		r.rest.exhausted = r.rest.exhausted || err == nil
+		r.tally.Resume = r.finishCursor()
+	}
+	if c.Update != nil {
+		r.tally.Unlisted = r.rest.unlisted
 	}
 	return r.tally, err
 }
 
+func (c *Change) newRun(ctx context.Context, t Table, q Query) (*changeRun, error) {
+	switch {
+	case q.Where == "":
+		return nil,
+			refuse(ErrInvalid, "an update or delete by filter needs a filter; use exists($value) to match every record")
+	case len(q.Fields) > 0:
+		return nil, refuse(ErrInvalid, "an update or delete by filter cannot return fields")
+	case q.FirstPerHashKey:
+		return nil,
+			refuse(ErrInvalid, "an update or delete by filter cannot be limited to the first record of each hash key")
+	}
+	filter, err := expr.ParseFilter(q.Where, q.Args...)
+	if err != nil {
+		return nil, &Refusal{ErrInvalid, err}
+	}
+	q.NoValue = true
+	r := &changeRun{Change: c, table: t, query: q, filter: filter, began: time.Now()}
+	err = r.restore(ctx)
+	r.start = r.rest.position
+	return r, err
+}
+
+// changeAll works through r.rest.
+func (r *changeRun) changeAll(ctx context.Context) error {
+	if err := r.resolveDoubts(ctx); err != nil {
+		return err
+	}
+	if err := r.writePending(ctx); err != nil {
+		return err
+	}
+	if r.paused || r.rest.exhausted || (r.rest.taken > 0 && r.left() <= 0) {
+		return nil
+	}
+	cursor, needsSweep := strings.CutPrefix(r.start, sweepCursorMark)
+	if strings.HasPrefix(cursor, keyCursorMark) {
+		return r.byKeys(ctx, cursor)
+	}
+	return r.byPages(ctx, cursor, needsSweep)
+}
+
 func (r *changeRun) count(ctx context.Context) error {
-	run, err := NewWith(r.table, r.query, r.Options)
+	q := r.query
+	q.Cursor = strings.TrimPrefix(r.start, sweepCursorMark)
+	run, err := NewWith(r.table, q, r.Options)
 	if err != nil {
 		return err
 	}
@@ -149,7 +198,7 @@ func (r *changeRun) count(ctx context.Context) error {
 const sweepCursorMark = "s."
 
 // left returns how many more matches the query's limit allows.
-func (r *changeRun) left() int { return cmp.Or(r.query.Limit, math.MaxInt) - int(r.tally.Matched) }
+func (r *changeRun) left() int { return cmp.Or(r.query.Limit, math.MaxInt) - r.rest.taken }
 
 // byPages alternates between reading a page of matching records and changing those records. A delete can miss a
 // record if a concurrent write moves the record from an unread page to a page that was already read. If that may
@@ -167,7 +216,7 @@ func (r *changeRun) byPages(ctx context.Context, cursor string, needsSweep bool)
 		if r.Update != nil && (run.Index != "" || len(r.query.OrderBy) > 0) {
 			return r.byKeys(ctx, cursor)
 		}
-		r.tally.Index = cmp.Or(run.Index, r.tally.Index)
+		r.reader, r.tally.Index = run, cmp.Or(run.Index, r.tally.Index)
 		err = r.change(ctx, keys, func(last []byte) string {
 			return run.cursorAt(boundOf(startingAfter(last, r.query.Reverse), r.query.Reverse))
 		})
@@ -184,13 +233,18 @@ func (r *changeRun) byPages(ctx context.Context, cursor string, needsSweep bool)
 		case sweeps && next == "":
 			return r.byKeys(ctx, "")
 		case sweeps:
-			r.tally.Cursor = sweepCursorMark + next
+			r.pauseAt(sweepCursorMark + next)
+		case next != "":
+			r.pauseAt(next)
+			fallthrough
 		default:
-			r.tally.Cursor, r.tally.MayHaveMissed = next, needsSweep
+			r.tally.MayHaveMissed = needsSweep
 		}
 		return nil
 	}
 }
+
+func (r *changeRun) pauseAt(position string) { r.rest.position, r.paused = position, true }
 
 func (r *changeRun) mayPause() bool { return r.Timeout > 0 && r.query.Limit == 0 }
 
@@ -215,8 +269,7 @@ func (r *changeRun) batchSize() int {
 	return min(changeBatch, r.largestBatch())
 }
 
-// largestBatch is smaller for an update, which can resume after an interruption only if its batch ends within
-// writeGrace.
+// largestBatch is smaller for an update, whose cursor may have to list the keys of a whole batch.
 func (c *Change) largestBatch() int {
 	most := deletePage
 	if c.Update != nil || (c.Progress != nil && c.Batch <= 0) {
@@ -228,49 +281,63 @@ func (c *Change) largestBatch() int {
 	return most
 }
 
-// change writes the given records in batches. cursorAfter must return the cursor that resumes an update after a
-// stored key.
+// change writes the given records in batches, and moves the position past them. cursorAfter must return the cursor
+// that resumes an update after a stored key.
 func (r *changeRun) change(ctx context.Context, keys []Key, cursorAfter func(last []byte) string) error {
 	for len(keys) > 0 {
 		batch := keys[:min(len(keys), r.batchSize())]
 		keys = keys[len(batch):]
-		before := r.tally
-		inOrder, err := r.writeAll(ctx, batch)
-		tried := batch[:r.tally.Matched-before.Matched]
-		switch {
-		case r.Checkpoint == nil || r.Update == nil || r.query.Limit > 0 || len(tried) == 0:
-		case err != nil && (!inOrder || r.tally.Unknown > 0 || r.tally.Failed > before.Failed):
-			r.Checkpoint("")
-		default:
-			last := tried[len(tried)-1]
-			r.Checkpoint(cursorAfter(key.AppendStored(nil, last.HashKey, last.SortKey)))
+		unwritten, err := r.writeAll(ctx, batch)
+		// The unwritten records at the end of the batch need not be listed, because the next run reads them again.
+		slices.SortFunc(unwritten, bytes.Compare)
+		for len(batch) > 0 {
+			last := batch[len(batch)-1].stored()
+			i, found := slices.BinarySearchFunc(unwritten, last, bytes.Compare)
+			if !found {
+				r.rest.position = cursorAfter(last)
+				break
+			}
+			unwritten, batch = slices.Delete(unwritten, i, i+1), batch[:len(batch)-1]
 		}
-		if err == nil && r.Progress != nil {
-			err = r.Progress(r.tally)
-		}
-		if err != nil {
+		r.rest.taken += len(batch)
+		r.rest.pending = append(r.rest.pending, unwritten...)
+		if err := r.report(err); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// writeAll writes the records, and counts the outcomes. After an error, inOrder reports whether the records that were
-// counted are the first ones.
-func (r *changeRun) writeAll(ctx context.Context, keys []Key) (inOrder bool, err error) {
-	left := keys
-	if r.batches() {
-		left, err = r.writeBatches(ctx, keys)
+// report calls the callbacks after a batch that has ended with err.
+func (r *changeRun) report(err error) error {
+	if r.Checkpoint != nil && r.Update != nil && r.query.Limit == 0 {
+		r.Checkpoint(r.finishCursor())
 	}
-	if err == nil && len(left) > 0 {
-		r.unbatched = true
-		err = r.tally.WriteEach(ctx, left, r.write)
+	if err == nil && r.Progress != nil {
+		return r.Progress(r.tally)
 	}
-	return len(left) == len(keys), err
+	return err
 }
 
-func (r *changeRun) write(ctx context.Context, k Key) (Outcome, error) {
-	return r.Write(ctx, GuardedWrite(k, r.Update, kv.Condition{Test: kv.IfMatch, Operand: r.filter.Encoded()}))
+// writeAll writes the records, counts the outcomes, and adds the rejected records and the doubts to r.rest. After an
+// error, unwritten has the stored keys of the other records that have not been changed or skipped.
+func (r *changeRun) writeAll(ctx context.Context, keys []Key) (unwritten [][]byte, err error) {
+	w := &writeQueue{tally: &r.tally, rest: &r.rest, keys: keys, err: ctx.Err()}
+	if r.batches() && w.err == nil {
+		w.keys = r.writeBatches(ctx, keys, w)
+	}
+	if w.err == nil && len(w.keys) > 0 {
+		r.unbatched = true
+		w.writeEach(ctx, r.write)
+	}
+	for _, k := range w.keys {
+		w.unwritten = append(w.unwritten, k.stored())
+	}
+	return w.unwritten, w.err
+}
+
+func (r *changeRun) write(ctx context.Context, k Key, id *kv.WriteID) (Outcome, error) {
+	return r.Write(ctx, GuardedWrite(k, r.Update, kv.Condition{Test: kv.IfMatch, Operand: r.filter.Encoded()}), id)
 }
 
 // GuardedWrite returns a write that updates a record, or deletes it if update is nil, provided that the
@@ -290,21 +357,33 @@ func GuardedWrite(k Key, update *expr.Update, conditions ...kv.Condition) *kv.Tx
 // WriteEach calls write concurrently for the keys, and counts the outcomes. Once ctx is done or an outcome
 // stops the run, it starts no more writes and returns the corresponding error. The error for an Unknown
 // outcome takes precedence.
-func (t *Tally) WriteEach(ctx context.Context, keys []Key, write func(context.Context, Key) (Outcome, error)) error {
+func (t *Tally) WriteEach(ctx context.Context, keys []Key, write WriteFunc) error {
+	w := &writeQueue{tally: t, rest: new(remainder), keys: keys}
+	w.writeEach(ctx, write)
+	return w.err
+}
+
+// A WriteFunc writes one record. See Change.Write for the ID.
+type WriteFunc = func(context.Context, Key, *kv.WriteID) (Outcome, error)
+
+func (w *writeQueue) writeEach(ctx context.Context, write WriteFunc) {
 	writing, cancel := withGrace(ctx)
 	defer cancel()
-	w := &writeQueue{tally: t, keys: keys}
 	var workers panics.WaitGroup
-	for range min(len(keys), maxWrites) {
+	for range min(len(w.keys), maxWrites) {
 		workers.Go(func() {
 			for k, ok := w.take(ctx); ok; k, ok = w.take(ctx) {
-				outcome, err := write(writing, k)
-				w.record(k, outcome, err)
+				d := doubt{sent: time.Now()}
+				outcome, err := write(writing, k, &d.id)
+				w.record(k, Result{outcome, err})
+				if outcome == Unknown {
+					d.keys = [][]byte{k.stored()}
+					w.addDoubt(d)
+				}
 			}
 		})
 	}
 	workers.Wait()
-	return w.err
 }
 
 // withGrace returns a context that outlives ctx by a grace period. The length of that period is writeGrace.
@@ -317,12 +396,14 @@ func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
 	}
 }
 
-// writeQueue distributes keys to the workers of WriteEach, and collects the outcomes.
+// writeQueue distributes keys to the workers of writeEach, and collects the outcomes.
 type writeQueue struct {
-	mu    sync.Mutex
-	tally *Tally
-	keys  []Key
-	err   error // the error that stopped the run
+	mu        sync.Mutex
+	tally     *Tally
+	rest      *remainder
+	keys      []Key    // not taken yet
+	unwritten [][]byte // the stored keys whose outcome is Failed
+	err       error    // the error that stopped the run
 }
 
 func (w *writeQueue) take(ctx context.Context) (k Key, ok bool) {
@@ -331,9 +412,17 @@ func (w *writeQueue) take(ctx context.Context) (k Key, ok bool) {
 	if len(w.keys) == 0 {
 		return k, false
 	}
-	w.err = cmp.Or(w.err, ctx.Err())
+	if w.err = cmp.Or(w.err, ctx.Err()); w.err != nil {
+		return k, false
+	}
 	k, w.keys = w.keys[0], w.keys[1:]
-	return k, w.err == nil
+	return k, true
+}
+
+func (w *writeQueue) addDoubt(d doubt) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.rest.doubts = append(w.rest.doubts, d)
 }
 
 func (w *writeQueue) stopped() bool {
@@ -342,15 +431,23 @@ func (w *writeQueue) stopped() bool {
 	return w.err != nil
 }
 
-func (w *writeQueue) record(k Key, outcome Outcome, err error) {
+// recordAll records the results for the first stored keys.
+func (w *writeQueue) recordAll(stored [][]byte, results []Result) {
+	for i, k := range decodeKeys(stored[:len(results)]) {
+		w.record(k, results[i])
+	}
+}
+
+func (w *writeQueue) record(k Key, result Result) {
+	err := result.Err
 	if err != nil {
-		err = fmt.Errorf("record %.64q %.64q: %w", k.HashKey, k.SortKey, err)
+		err = errorOf(k, err)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	t := w.tally
 	t.Matched++
-	switch outcome {
+	switch result.Outcome {
 	case Changed:
 		t.Changed++
 	case Skipped:
@@ -358,9 +455,11 @@ func (w *writeQueue) record(k Key, outcome Outcome, err error) {
 	case Rejected:
 		t.Failed++
 		t.FirstFailure = cmp.Or(t.FirstFailure, err)
+		w.rest.addFailed(k.stored())
 	case Failed:
 		t.Failed++
 		w.err = cmp.Or(w.err, err)
+		w.unwritten = append(w.unwritten, k.stored())
 	case Unknown:
 		t.Unknown++
 		w.err = err

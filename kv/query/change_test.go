@@ -29,3 +29,18 @@ func TestPassesOverMoreKeysThanFitGiveEachOnce(t *testing.T) {
 		require.Equal(t, want, got)
 	}
 }
+
+func FuzzRemainder(f *testing.F) {
+	keys := [][]byte{Key{HashKey: []byte("h")}.stored()}
+	example := remainder{position: "k.", pending: keys, failed: keys, doubts: []doubt{{keys: keys}}}
+	f.Add(example.encode())
+	f.Fuzz(func(t *testing.T, encoded []byte) {
+		m, err := decodeRemainder(encoded)
+		if err != nil {
+			return
+		}
+		again, err := decodeRemainder(m.encode())
+		require.NoError(t, err)
+		require.Equal(t, m.encode(), again.encode())
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/arionkv/arion/internal/panics"
 	"github.com/arionkv/arion/kv"
@@ -59,21 +60,17 @@ func ResultsOf(encoded []byte, explain func(object.Fault) error) []Result {
 // batches reports whether the records are written in batches.
 func (r *changeRun) batches() bool { return r.WriteBatch != nil && !r.unbatched }
 
-// writeBatches writes the records in batches, and counts the outcomes. It returns the keys of the batches that were
-// rejected, in their original order. Once it has started, only a failed write stops it, so that an interrupted update
-// can resume after the last of the keys.
-func (r *changeRun) writeBatches(ctx context.Context, keys []Key) (rejected []Key, _ error) {
-	if err := ctx.Err(); err != nil {
-		return keys, err
-	}
+// writeBatches writes the records in batches, and records the outcomes in w. It returns the keys that have no outcome,
+// because their batch was rejected or not sent, in their original order. Once it has started, only a failed write stops
+// it, so that an interrupted update normally has no keys to list in its cursor.
+func (r *changeRun) writeBatches(ctx context.Context, keys []Key, w *writeQueue) (rejected []Key) {
 	writing, cancel := withGrace(ctx)
 	defer cancel()
 	stored := make([][]byte, len(keys))
 	for i, k := range keys {
-		stored[i] = key.AppendStored(nil, k.HashKey, k.SortKey)
+		stored[i] = k.stored()
 	}
 	groups, shards := groupByShard(r.table.Layout, slices.SortedFunc(slices.Values(stored), bytes.Compare))
-	w := &writeQueue{tally: &r.tally}
 	var taken atomic.Int64
 	var workers panics.WaitGroup
 	for range min(len(groups), max(shards, leastBatches), maxWrites) {
@@ -90,7 +87,7 @@ func (r *changeRun) writeBatches(ctx context.Context, keys []Key) (rejected []Ke
 			rejected = append(rejected, k)
 		}
 	}
-	return rejected, w.err
+	return rejected
 }
 
 // groupByShard divides sorted stored keys into the groups for one kv.Batch each, and counts their shards. A group is
@@ -120,24 +117,31 @@ func groupByShard(layout *Layout, keys [][]byte) (groups [][][]byte, shards int)
 // stopped. It returns the keys that it has not counted.
 func (r *changeRun) writeGroup(ctx context.Context, keys [][]byte, w *writeQueue) (left [][]byte) {
 	for len(keys) > 0 && !w.stopped() {
-		batch := &kv.Batch{Filter: r.filter.Encoded(), Keys: keys}
-		if r.Update != nil {
-			batch.Update = r.Update.Encoded()
-		}
-		results, outcome, err := r.WriteBatch(ctx, batch)
-		if err == nil && (len(results) == 0 || len(results) > len(keys)) {
-			outcome, err = Unknown, fmt.Errorf("%w: %d results for %d keys", kv.ErrWire, len(results), len(keys))
-		}
+		d := doubt{sent: time.Now(), batched: true, keys: keys}
+		results, outcome, err := r.writeBatch(ctx, keys, &d.id)
 		switch {
 		case err != nil && outcome == Rejected:
 			return keys
+		case err != nil && outcome == Unknown:
+			w.addDoubt(d)
+			fallthrough
 		case err != nil:
 			results = slices.Repeat([]Result{{outcome, err}}, len(keys))
 		}
-		for i, k := range decodeKeys(keys[:len(results)]) {
-			w.record(k, results[i].Outcome, results[i].Err)
-		}
+		w.recordAll(keys, results)
 		keys = keys[len(results):]
 	}
 	return keys
+}
+
+func (r *changeRun) writeBatch(ctx context.Context, keys [][]byte, id *kv.WriteID) ([]Result, Outcome, error) {
+	batch := &kv.Batch{Filter: r.filter.Encoded(), Keys: keys}
+	if r.Update != nil {
+		batch.Update = r.Update.Encoded()
+	}
+	results, outcome, err := r.WriteBatch(ctx, batch, id)
+	if err == nil && (len(results) == 0 || len(results) > len(keys)) {
+		return nil, Unknown, fmt.Errorf("%w: %d results for %d keys", kv.ErrWire, len(results), len(keys))
+	}
+	return results, outcome, err
 }

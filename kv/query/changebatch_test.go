@@ -50,7 +50,7 @@ func (b *batchedTable) resultOf(hashKey []byte) byte {
 
 func explainFault(object.Fault) error { return errOfWrite }
 
-func (b *batchedTable) write(_ context.Context, txn *kv.Txn) (query.Outcome, error) {
+func (b *batchedTable) write(_ context.Context, txn *kv.Txn, _ *kv.WriteID) (query.Outcome, error) {
 	b.writing.Lock()
 	defer b.writing.Unlock()
 	b.singles++
@@ -58,7 +58,9 @@ func (b *batchedTable) write(_ context.Context, txn *kv.Txn) (query.Outcome, err
 	return result.Outcome, result.Err
 }
 
-func (b *batchedTable) writeBatch(_ context.Context, batch *kv.Batch) ([]query.Result, query.Outcome, error) {
+func (b *batchedTable) writeBatch(
+	_ context.Context, batch *kv.Batch, _ *kv.WriteID,
+) ([]query.Result, query.Outcome, error) {
 	b.writing.Lock()
 	defer b.writing.Unlock()
 	b.batches++
@@ -113,7 +115,7 @@ func TestBatchesCountEachRecordOnce(t *testing.T) {
 			tally, err := b.run(t.Context(), query.Change{}, query.Query{})
 			require.NoError(t, err, name)
 			require.ErrorContains(t, tally.FirstFailure, `record "8" "": the write has failed`, name)
-			tally.FirstFailure, tally.Index = nil, ""
+			tally.FirstFailure, tally.Index, tally.Resume = nil, "", ""
 			require.Equal(t, query.Tally{Matched: batchedRecords, Changed: batchedRecords - 2, Skipped: 1, Failed: 1}, tally)
 			require.Equal(t, []bool{c.batches, c.singles}, []bool{b.batches > 0, b.singles > 0}, name)
 			require.Less(t, b.batches, 25, name)
@@ -137,7 +139,7 @@ func TestABatchWithAnUnknownOutcomeCountsAllItsKeysAndStopsTheRun(t *testing.T) 
 	require.Equal(t, lost, tally.Unknown)
 	require.EqualValues(t, len(b.writes), tally.Matched-lost)
 	require.Zero(t, b.singles)
-	require.Empty(t, cursor)
+	require.Equal(t, tally.Resume, cursor)
 }
 
 func TestAnUpdateThatIsCancelledDuringItsBatchesResumesAtItsCheckpoint(t *testing.T) {

@@ -48,7 +48,12 @@ func (r *changeRun) byKeys(ctx context.Context, cursor string) error {
 			}
 			r.tally.MayHaveMissed = true
 		}
-		r.tally.Index = cmp.Or(r.tally.Index, run.Index)
+		r.reader, r.tally.Index = run, cmp.Or(r.tally.Index, run.Index)
+		if r.query.Limit > 0 { // a second read could select other records, so a cursor must list the keys
+			r.rest.pending, r.rest.exhausted = set.keys, true
+			r.rest.taken += len(set.keys)
+			return r.writePending(ctx)
+		}
 		r.began = time.Now() // a slow query must not use up the time for the writes
 		next, err := r.changeSet(ctx, run, set)
 		if err != nil || next == nil {
@@ -56,7 +61,7 @@ func (r *changeRun) byKeys(ctx context.Context, cursor string) error {
 		}
 		cursor = keyCursorMark + run.cursorAt(next)
 		if r.Timeout > 0 {
-			r.tally.Cursor = cursor
+			r.pauseAt(cursor)
 			return nil
 		}
 	}
@@ -130,7 +135,7 @@ func (r *changeRun) collect(ctx context.Context, run *Run, from []byte) (*keySet
 func decodeKeys(stored [][]byte) []Key {
 	keys := make([]Key, len(stored))
 	for i := range stored {
-		_, keys[i].HashKey, keys[i].SortKey, _ = key.DecodeStored(stored[i]) // cannot fail: collect encoded the keys
+		_, keys[i].HashKey, keys[i].SortKey, _ = key.DecodeStored(stored[i]) // cannot fail: all keys are checked
 	}
 	return keys
 }

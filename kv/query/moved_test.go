@@ -49,7 +49,7 @@ func (b *busyTable) put(i int, status string, score int) {
 	})
 }
 
-func (b *busyTable) write(_ context.Context, txn *kv.Txn) (query.Outcome, error) {
+func (b *busyTable) write(_ context.Context, txn *kv.Txn, _ *kv.WriteID) (query.Outcome, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	i, err := strconv.Atoi(string(txn.HashKey))

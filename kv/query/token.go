@@ -76,7 +76,7 @@ func DecodeToken(text string, selection []byte) (Token, error) {
 // NoteOf returns the note in the cursor of a query or a Change, or nil if there is none. It does not verify
 // the cursor's checksum; the Run does that.
 func NoteOf(text string) *string {
-	token := strings.TrimPrefix(strings.TrimPrefix(text, sweepCursorMark), keyCursorMark)
+	token := text[strings.LastIndexByte(text, '.')+1:] // after the marks of a Change
 	b, err := base64.RawURLEncoding.DecodeString(token)
 	if err != nil || len(b) <= crc32.Size || b[0] != tokenVersion {
 		return nil

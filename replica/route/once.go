@@ -13,8 +13,17 @@ import (
 
 // NewID returns an ID for a write that is first sent at the given time.
 func (rt *Router) NewID(now time.Time) kv.WriteID {
-	return rt.ids.Next(rt.gate.NowMS(now), InDoubtTimeout+AnswerTimeout)
+	return rt.NewLastingID(now, InDoubtTimeout+AnswerTimeout)
 }
+
+// NewLastingID is like NewID, for a write that may be repeated for the given time.
+func (rt *Router) NewLastingID(now time.Time, life time.Duration) kv.WriteID {
+	return rt.ids.Next(rt.gate.NowMS(now), life)
+}
+
+// SentID returns the ID of a finished call's last attempt. It differs from Call.ID if the router has corrected its
+// timestamp.
+func (c *Call) SentID() kv.WriteID { return c.state.request.ID }
 
 // identify assigns an ID to a write that has none, so that it can be retried safely after a timeout. It also
 // attaches the write's TTLs, so that the leader can compute the expiry times.

@@ -69,6 +69,11 @@ func (e *StoppedScan) shownCursor() string {
 	return "file:" + f.Name()
 }
 
+// ShownCursor returns the value to suggest for the command's --cursor; see StoppedScan.
+func (c *Run) ShownCursor(cursor string) string {
+	return (&StoppedScan{Cursor: client.Cursor(cursor), Verb: c.Verb, NoFiles: c.Session.Allow != nil}).shownCursor()
+}
+
 // Partial is the error of an operation that was only partly completed. Records is a lower bound on the number
 // of records changed, because failed or interrupted requests may also have been applied.
 type Partial struct {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/arionkv/arion/client"
@@ -51,6 +52,9 @@ type Session struct {
 	// file: arguments, resume files and --yes. Verbs that open files themselves, such as export,
 	// must be forbidden by Allow.
 	Allow func(verb string) error
+	// MustReport is true from the first write of a change that is unsafe to repeat, until the command has finished. It
+	// stays true if the command is interrupted, so that the process does not exit before it has printed the result.
+	MustReport atomic.Bool
 	// HideKeys omits record keys from the output of hot_keys and slow_log.
 	HideKeys bool
 	// Strict is the value of the program's --strict flag or of ARION_STRICT. If it is nil, the profile's

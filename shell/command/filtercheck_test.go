@@ -34,6 +34,19 @@ func TestSlowedUpdateGoesOnAfterAnInterrupt(t *testing.T) {
 	})
 }
 
+func TestAChangeWithALimitGoesOnAfterAnInterrupt(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.fill("k", 20, `{"n":0}`)
+		for _, change := range []string{"update --where 'n = 0' --set 'n += 1'", "delete --where 'n = 0' --yes"} {
+			s.ctrlCAfter(2500 * time.Millisecond)
+			cursor := s.advisedFlags(ExitInterrupted, change+" --limit 5 --rate 1")
+			s.ctrlCAfter(time.Hour)
+			require.Contains(t, s.ok(change+" --limit 5 "+cursor), "2 records")
+		}
+		require.Equal(t, "c 10", s.csv("select count(*) as c where n = 0"))
+	})
+}
+
 func TestKeyWithoutItsDollarGetsAHint(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		const statement = `select * from temp where hash_key = "u1"`

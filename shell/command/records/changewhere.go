@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/warn"
@@ -41,6 +42,7 @@ func changeWhereFlags(f *pflag.FlagSet) {
 	f.String("prefix", "", "restrict --where to sort keys that start with this prefix")
 	f.Int("limit", 0, "stop after this many records have matched --where")
 	f.Float64("rate", 0, "maximum number of matching records to change per second; 0 = no limit")
+	f.String("cursor", "", "finish an interrupted or failed --where change, from the cursor that it printed")
 	cli.AsWrittenFlag(f)
 }
 
@@ -50,10 +52,7 @@ var changeColumns = render.Columns("matched", "changed", "skipped", "failed", "u
 type change struct {
 	verb, done string // for example "update" and "updated"
 	run        func(*client.Table, client.Query, client.BulkOptions) (client.BulkResult, error)
-	// repeatable is set if the change is idempotent, so that running it again is safe.
-	repeatable bool
 	actions    *expr.Update // nil for a delete
-	cursor     string       // position from which to resume an update that stopped early
 	unfiltered bool         // the statement has no where clause
 }
 
@@ -72,7 +71,7 @@ func deleteWhere(ctx context.Context, c *cli.Run, where string) error {
 	run := func(t *client.Table, q client.Query, o client.BulkOptions) (client.BulkResult, error) {
 		return t.DeleteWhere(ctx, q, o)
 	}
-	return changeWhere(ctx, c, where, change{verb: "delete", done: "deleted", run: run, repeatable: true})
+	return changeWhere(ctx, c, where, change{verb: "delete", done: "deleted", run: run})
 }
 
 func updateWhere(ctx context.Context, c *cli.Run, where string, actions *expr.Update) error {
@@ -86,9 +85,7 @@ func updateWhere(ctx context.Context, c *cli.Run, where string, actions *expr.Up
 	run := func(t *client.Table, q client.Query, o client.BulkOptions) (client.BulkResult, error) {
 		return t.UpdateWhere(ctx, q, client.Update{Set: actions.String()}, o)
 	}
-	return changeWhere(ctx, c, where, change{
-		verb: "update", done: "updated", run: run, repeatable: actions.Idempotent(), actions: actions,
-	})
+	return changeWhere(ctx, c, where, change{verb: "update", done: "updated", run: run, actions: actions})
 }
 
 // readChangeQuery builds the query for a filtered update or delete. It rejects empty or zero values for flags
@@ -140,16 +137,17 @@ func changeWhere(ctx context.Context, c *cli.Run, where string, ch change) error
 	bar, pace := c.Progress("records"), c.Pace()
 	var before client.BulkResult
 	o := client.BulkOptions{Batch: cmp.Or(pace.Batch(), math.MaxInt32)}
-	o.Checkpoint = func(cursor string) { ch.cursor = cursor }
 	o.Progress = func(now client.BulkResult) error {
 		bar.Add(now.Matched-before.Matched, now.Failed-before.Failed)
 		pace.Wait(int(now.Matched - before.Matched))
 		before = now
 		return cli.Sleep(ctx, pace.Wait(0)) // wait after the batch, for as long as the rate limit requires
 	}
+	c.Session.MustReport.Store(true)
+	defer func() { c.Session.MustReport.Store(ctx.Err() != nil) }()
 	result, err := ch.run(t, q, o)
 	bar.End()
-	if err != nil && result.Matched == 0 {
+	if err != nil && result.Matched == 0 && ctx.Err() == nil {
 		return c.BlameModel(ctx, cli.ModelRecords, err)
 	}
 	if err == nil && result.Matched == 0 {
@@ -218,20 +216,16 @@ func (ch change) report(c *cli.Run, r client.BulkResult, err error) error {
 	partly := &cli.Refusal{
 		Code: "INCOMPLETE", What: c.Verb + ": not all matching records were " + ch.done, Cause: err.Error(),
 		Exit: cli.ExitFailed,
-		Try:  "fix the cause and repeat the command",
 	}
-	if !ch.repeatable && r.Changed+r.Unknown > 0 {
-		partly.Try = "repeating the command would change records twice, unless the filter excludes those already changed"
-	}
-	if _, reachedEnd := errors.AsType[*client.BatchError](err); !reachedEnd {
+	_, someFailed := errors.AsType[*client.BatchError](err)
+	if !someFailed && !errors.Is(err, client.ErrCannotTell) {
 		partly.What += "; the command stopped early, so more records may match"
-		if ch.cursor != "" {
-			partly.Try = "to skip the records that were already changed, repeat the command with --cursor " + ch.cursor
-		}
 	}
 	if errors.Is(err, client.ErrTableReplaced) {
 		partly.Exit = cli.ExitNotFound
 		partly.Try = "run cluster events to find the table's new name; repeating the command would change a different table"
+	} else {
+		partly.Try = adviceToFinish(c, r, err)
 	}
 	if cli.ExitHalfDone(err) == cli.ExitInterrupted {
 		partly.Exit, partly.Cause = cli.ExitInterrupted, "interrupted"
@@ -239,4 +233,25 @@ func (ch change) report(c *cli.Run, r client.BulkResult, err error) error {
 		partly.Exit = cli.ExitInDoubt
 	}
 	return partly
+}
+
+// adviceToFinish says how to change the records that are left after err. The cursor comes last, for scripts.
+func adviceToFinish(c *cli.Run, r client.BulkResult, err error) (advice string) {
+	if r.Unlisted > 0 {
+		advice = fmt.Sprintf("%d of the failed records do not fit into the cursor, so select them with another filter; ",
+			r.Unlisted)
+	}
+	switch forgotten := errors.Is(err, client.ErrCannotTell); {
+	case forgotten && r.Failed == 0:
+		return advice + "check the records whose outcome is unknown; repeating the command could change them twice"
+	case r.Unknown > 0 && !forgotten && r.Resume != "":
+		advice += fmt.Sprintf("within %.0f minutes, ", query.ResolveWithin.Minutes())
+	case cli.ExitHalfDone(err) != cli.ExitInterrupted:
+		advice += "fix the cause and "
+	}
+	if r.Resume == "" {
+		return advice + "repeat the command"
+	}
+	return advice + "finish the change, without changing any record twice: repeat the command with --cursor " +
+		c.ShownCursor(r.Resume)
 }

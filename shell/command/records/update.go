@@ -50,7 +50,6 @@ func updateFlags(f *pflag.FlagSet) {
 	f.String("if", "", "update only if the record matches this filter")
 	cli.WhereFlags(f)
 	changeWhereFlags(f)
-	f.String("cursor", "", "resume an interrupted --where update from the cursor that it printed")
 	cli.DryRunFlag(f)
 	f.Bool("yes", false, "skip the confirmation of a statement without where, or of an expiry that has passed")
 	f.Bool("create", false, "if the record does not exist, create it, starting from {}")
