@@ -3,7 +3,6 @@
 import importlib
 import inspect
 import json
-import secrets
 from collections.abc import Callable, Iterator, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, replace
@@ -16,6 +15,7 @@ from ._cluster import PAGED, SLOW, TRANSIENT, Call, Request, Write, check_option
 from ._frames import column_names, pandas_frame, polars_frame, row_of, selected_names
 from ._models import ModelCodec
 from ._records import Handle, OnTable, action_args
+from ._resume import Position, keys_of, token_of
 from ._transport import NEEDS_AIO, Response, Returned, Steps
 from ._values import (
     ALL_DECIMAL_JSON,
@@ -252,31 +252,43 @@ class QuerySteps(OnTable, Generic[V]):
         return self._cluster.read(self._request("/query/explain", self._members, PAGED), dict)
 
     @public
-    def update(self, actions: str, *args: Any, progress: Callable[[Tally], object] | None = None) -> Steps[Tally]:
-        """Update every record that matches the filter. No record is updated twice."""
-        self._check_change(progress)
+    def update(
+        self, actions: str, *args: Any, progress: Callable[[Tally], object] | None = None, resume: str = ""
+    ) -> Steps[Tally]:
+        """Update every record that matches the filter. No record is updated twice.
+
+        If the call fails or is interrupted, repeat it with the exception's `resume` to update the remaining records.
+        """
+        self._check_change(progress, resume)
         if "limit" in self._members:
-            return self._change_first({"op": "update", "set": actions, "args": action_args(args)}, progress)
-        return self._change("/query/update", {"set": actions, "set_args": action_args(args)}, progress)
+            return self._change_first({"op": "update", "set": actions, "args": action_args(args)}, progress, resume)
+        return self._update({"set": actions, "set_args": action_args(args)}, progress, resume)
 
     @public
-    def delete(self, *, progress: Callable[[Tally], object] | None = None) -> Steps[Tally]:
-        """Delete every record that matches the filter. The query must not have `fields`."""
-        self._check_change(progress)
+    def delete(self, *, progress: Callable[[Tally], object] | None = None, resume: str = "") -> Steps[Tally]:
+        """Delete every record that matches the filter. The query must not have `fields`.
+
+        `resume` is as for `update`, but only a delete with a limit needs it.
+        """
+        self._check_change(progress, resume)
         if self._members.get("fields"):
             raise InvalidArgument(
                 "delete() removes whole records, but the query has fields=, so nothing was deleted; "
                 'omit fields= to delete the records, or call update("remove NAME") to remove a field'
             )
         if "limit" in self._members:
-            return self._change_first({"op": "delete"}, progress)
-        return self._change("/query/delete", {}, progress)
+            return self._change_first({"op": "delete"}, progress, resume)
+        if resume:
+            raise InvalidArgument("a delete without a limit is finished by repeating it; omit resume")
+        return self._change("/query/delete", {}, progress, Position())
 
-    def _check_change(self, progress: object) -> None:
+    def _check_change(self, progress: object, resume: object) -> None:
         """Reject options set to None, which could select more records than intended.
 
         The blocking client also rejects an async progress callback.
         """
+        if not isinstance(resume, str):
+            raise InvalidArgument(f"resume is {resume!r}, so the change cannot be resumed; nothing was changed")
         if self._members.get("first_per_hash_key"):
             raise InvalidArgument("a filtered update or delete cannot use first_per_hash_key, so nothing was changed")
         for name in self._unset:
@@ -298,7 +310,7 @@ class QuerySteps(OnTable, Generic[V]):
                 return list(keys)
             cursor = page.cursor
 
-    def _change_first(self, operation: Object, progress: Callable[[Tally], object] | None) -> Steps[Tally]:
+    def _change_first(self, operation: Object, progress: Callable[[Tally], object] | None, resume: str) -> Steps[Tally]:
         """Update or delete the first `limit` matching records.
 
         The client selects the keys itself, because a server would select additional records if the request
@@ -311,8 +323,11 @@ class QuerySteps(OnTable, Generic[V]):
                 raise InvalidArgument(f"{name} is empty; set it or omit it")
         operation |= {"if": self._members["where"], "if_args": self._members["args"]}
         batch = BatchSteps(self._table)
-        batch._table_id = self._table_id or (yield from self._current_table_id())
-        keys = yield from self._first_keys(batch._table_id)
+        if resume:
+            batch._table_id, keys = keys_of(resume)
+        else:
+            batch._table_id = self._table_id or (yield from self._current_table_id())
+            keys = yield from self._first_keys(batch._table_id)
         for hash_key, sort_key in keys:
             if not hash_key:
                 raise InvalidArgument("records with an empty hash key can only be changed by filter without a limit")
@@ -328,24 +343,43 @@ class QuerySteps(OnTable, Generic[V]):
         if progress:
             yield Returned(progress(replace(tally)))
         if failures:
-            raise PartialError(f"{tally.failed} records failed; first error: {failures[0]}", tally) from failures[0]
+            partial = PartialError(f"{tally.failed} records failed; first error: {failures[0]}", tally)
+            settled = ConditionFailed | RecordNotFound | UnknownOutcome
+            left = [key for key, r in zip(keys, results, strict=True) if r and not isinstance(r, settled)]
+            partial.resume = token_of(batch._table_id, left)
+            raise partial from failures[0]
         return tally
 
-    def _change(self, resource: str, members: Object, progress: Callable[[Tally], object] | None) -> Steps[Tally]:
+    def _update(self, members: Object, progress: Callable[[Tally], object] | None, resume: str) -> Steps[Tally]:
+        position = Position.of(resume)
+        try:
+            return (yield from self._change("/query/update", members, progress, position))
+        except BaseException as error:
+            # An interrupted call is closed while its runner handles the real exception.
+            position.attach_to(error.__context__ if isinstance(error, GeneratorExit) else error)
+            raise
+
+    def _change(
+        self, resource: str, members: Object, progress: Callable[[Tally], object] | None, position: Position
+    ) -> Steps[Tally]:
         members |= self._unordered()
-        key = secrets.token_hex(16)
-        tally = Tally()
+        tally = position.tally = Tally()
         table_id = self._table_id
         failure: ArionError | None = None
         while True:
-            call = Write(self._cluster, self._table.path, table_id, key)
+            if position.cursor:
+                members["cursor"] = position.cursor
+            call = Write(self._cluster, self._table.path, table_id, position.key)
+            position.sending()
             try:
                 answer = yield from _change_page(call, Request("POST", self._table.path + resource, to_json(members)))
             except ArionError as error:
+                position.answered({}, call.in_doubt)
                 if "cursor" not in members:
                     raise
                 tally.exact &= not call.in_doubt
                 raise PartialError(f"stopped after {tally.changed} records were changed: {error}", tally) from error
+            position.answered(answer, call.in_doubt)
             table_id = call.table_id
             tally.changed += answer["changed"]
             tally.skipped += answer["skipped"]
@@ -361,7 +395,6 @@ class QuerySteps(OnTable, Generic[V]):
                 yield Returned(progress(replace(tally)))
             if "cursor" not in answer:
                 break
-            members["cursor"] = answer["cursor"]
         if failure:
             raise PartialError(f"{tally.failed} records were not changed; first error: {failure}", tally) from failure
         return tally

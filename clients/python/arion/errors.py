@@ -12,11 +12,13 @@ class ArionError(Exception):
     """Base class of all the client's errors.
 
     `code` is the error code if the error came from a server. In a transaction, `at` identifies the condition
-    or operation that failed.
+    or operation that failed. After a filtered update or delete, `resume` is the argument with which the same call
+    changes the remaining records, or None if there is no such argument.
     """
 
     code = ""
     at = ""
+    resume: str | None = None
 
 
 class InvalidArgument(ArionError, ValueError):

@@ -327,3 +327,43 @@ def test_a_change_that_a_full_disk_stops_tells_its_counts(arion_table: Table, pr
         proxy.connect().table(arion_table.name).query("n = 0", scan=True).update("n += 1")
     assert caught.value.result == arion.Tally(changed=7, skipped=1, failed=2)
     assert isinstance(caught.value.__cause__, arion.DiskFull)
+
+
+def counters(table: Table) -> list[object]:
+    return [table.get("h", str(i))["n"] for i in range(3)]
+
+
+def test_resume_updates_only_the_failed_records(arion_table: Table) -> None:
+    for options in ({}, {"limit": 3}):
+        for i, n in enumerate([0, "zero", 0]):
+            arion_table.set("h", str(i), {"n": n})
+        query = arion_table.query("exists(n)", hash_key="h", **options)
+        with pytest.raises(arion.PartialError) as caught:
+            query.update("n += 1")
+        arion_table.set("h", "1", {"n": 0})
+        assert query.update("n += 1", resume=caught.value.resume) == arion.Tally(changed=1)
+        assert counters(arion_table) == [1, 1, 1]
+
+
+def test_an_update_that_is_interrupted_before_its_reply_resumes_with_its_key(
+    arion_table: Table, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for i in range(3):
+        arion_table.set("h", str(i), {"n": 0})
+    query = arion_table.query("exists(n)", hash_key="h")
+
+    def interrupt(response: object) -> None:
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt) as caught:
+        patch.setattr(arion._query, "_tally_of", interrupt)
+        query.update("n += 1")
+    resume = vars(caught.value)["resume"]
+    assert resume in caught.value.__notes__[0]
+    assert query.update("n += 1", resume=resume).changed == 3
+    assert counters(arion_table) == [1, 1, 1]
+
+    key, _, cursor = resume.split("~")
+    for useless in (f"{key}~1~{cursor}", None):
+        with pytest.raises(arion.InvalidArgument, match="cannot be resumed"):
+            query.update("n += 1", resume=useless)
