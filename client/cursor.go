@@ -73,8 +73,12 @@ type cursorData struct {
 	Ended   bool  `json:",omitempty"`
 	Number  int64 `json:",omitempty"` // of the table, see pin
 	// Where is the encoded filter of Scanner.Where.
-	Where      []byte         `json:",omitempty"`
+	Where []byte `json:",omitempty"`
+	// Terms is set if the results of Where would differ below release.Terms, and the scan follows the current rules.
+	Terms      bool           `json:",omitempty"`
+	Now        int64          `json:",omitempty"`
 	TokenTable query.TableTag `json:",omitempty"`
+	TokenNow   int64          `json:",omitempty"`
 }
 
 // Cursor gives the present place. Records that were fetched and not delivered yet
@@ -88,7 +92,8 @@ func (s *Scanner) Cursor() Cursor {
 func (s *Scanner) cursorLocked() cursorData {
 	return cursorData{cursorHead: cursorHead{cursorFormat, s.t.name}, Ordered: s.ordered && !s.o.Reverse, HashKey: s.hashKey,
 		Bounds: s.bounds, Options: s.o, Slots: s.slots, Place: s.delivered, Ended: s.ended,
-		Number: s.t.pin.number.Load(), Where: s.where.Encoded(), TokenTable: s.tokenTable}
+		Number: s.t.pin.number.Load(), Where: s.where.Encoded(), Terms: s.where.DependsOnFormer() && !s.former,
+		Now: s.now, TokenTable: s.token.Table, TokenNow: s.token.Now}
 }
 
 func (d *cursorData) decode(c Cursor, table string) error {
@@ -144,13 +149,14 @@ func (s *Scanner) siblingAt(d *cursorData) *Scanner {
 	}
 	other.whereOfCursor = s.whereOfCursor
 	if !isSameFilter(d.Where, s.where) {
-		other.where = s.where
+		other.where, other.former = s.where, s.former
+		other.now = cmp.Or(d.TokenNow, s.now)
 	}
 	return other
 }
 
 // isSameFilter reports whether a cursor's encoded filter has the same text as f. The scan then continues with the
-// cursor's filter, which compares timestamps as text if the scan began below release.Times.
+// cursor's filter, which keeps the rules and the now() of the time when the scan began.
 func isSameFilter(ofCursor []byte, f *expr.Filter) bool {
 	return bytes.Equal(ofCursor, f.Encoded()) || bytes.Equal(ofCursor, f.EncodedUntimed())
 }
@@ -196,7 +202,8 @@ func (t *Table) scannerAt(d *cursorData) *Scanner {
 		ordered: d.ordered(), hashKey: d.HashKey, bounds: d.Bounds, slots: d.Slots, ended: d.Ended}
 	s.where, _ = expr.DecodeFilter(d.Where) // check has tested it
 	s.whereOfCursor = s.where != nil
-	s.tokenTable = d.TokenTable
+	s.former = s.where.DependsOnFormer() && !d.Terms
+	s.now, s.token = cmp.Or(d.Now, d.TokenNow), query.Origin{Table: d.TokenTable, Now: d.TokenNow}
 	s.beginAt(d.Place)
 	s.at.over = d.Ended
 	return s

@@ -2,7 +2,6 @@ package client
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"fmt"
 
@@ -28,8 +27,12 @@ const (
 func (s *Scanner) PageToken() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	token := query.Token{Table: cmp.Or(s.tokenTable, query.TagOf(s.t.pin.number.Load()))}
-	after := s.delivered.After
+	token := query.Token{Origin: s.token}
+	after, number := s.delivered.After, s.t.pin.number.Load()
+	// The table's number is unknown before the first page, and on servers that do not report it.
+	if s.token.Admits(number) && (number != 0 || (s.token.Table == 0 && len(after) > 0)) {
+		token.Origin = query.OriginOf(number, s.now)
+	}
 	switch {
 	case s.ended:
 		token.Bound = []byte{tokenAtEnd}
@@ -67,14 +70,14 @@ func (s *Scanner) readToken(text string, d *cursorData) bool {
 	if err != nil {
 		token, err = query.DecodeToken(text, s.identity())
 	}
-	d.TokenTable = token.Table
+	d.TokenTable, d.TokenNow = token.Table, token.Now
 	return err == nil && len(token.Bound) > 0 && d.moveTo(token.Bound[0], token.Bound[1:])
 }
 
 // checkTokenTable is called when a page arrives. It fails if the scanner was started from a token that
 // belongs to a different table.
 func (s *Scanner) checkTokenTable() error {
-	if !s.tokenTable.Admits(s.t.pin.number.Load()) {
+	if !s.token.Admits(s.t.pin.number.Load()) {
 		return &Error{
 			Op: opOpenScan.name, Table: s.t.name, Partition: -1,
 			Class: code.ClassPermanent, Kind: ErrTableNotFound, Cause: ErrTableReplaced,

@@ -20,15 +20,16 @@ import (
 //
 //	Where         string         // a filter; see docs/reference/expressions.md
 //	Args          []any          // the values for the filter's ? placeholders
+//	Now           time.Time      // the time of now(); by default, the start of the query's first page
 //	HashKey       []byte         // if not nil, read only this hash key
 //	SortKeyPrefix []byte         // the prefix that sort keys must have
 //	SortKeyFrom   []byte         // the inclusive lower bound of the sort keys
 //	SortKeyBelow  []byte         // the exclusive upper bound of the sort keys
 //	Index         string         // the index to use; by default the servers choose
 //	Scan          bool           // allow a full table scan if no index is suitable
-//	OrderBy       []string       // field paths to sort by, each optionally followed by "desc"
+//	OrderBy       []string       // terms to sort by, each optionally followed by "desc"
 //	Reverse       bool           // reverse the order
-//	Fields        []string       // field paths to return instead of the whole value
+//	Fields        []string       // paths to return instead of the whole value, or terms such as "a * b as c"
 //	NoValue       bool           // return only keys
 //	GroupBy       []string       // for Aggregate: the field paths to group by
 //	Aggregates    []string       // for Aggregate: count(*), or count, sum, min, max or avg of a path

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"time"
 
@@ -19,8 +20,16 @@ import (
 //
 // Next blocks until a record matches, no matter how many records must be skipped. A Cursor includes the
 // filter, but a PageToken does not. If the scanner's filter came from a Cursor, Where replaces that filter
-// instead of adding to it.
+// instead of adding to it. now() is the time of the first call that uses it, also after a Cursor or PageToken.
 func (s *Scanner) Where(filter string, args ...any) (*Scanner, error) {
+	return s.whereAt(time.Now(), filter, args...)
+}
+
+func (s toolScanner) WhereAt(now time.Time, filter string) (*Scanner, error) {
+	return s.whereAt(now, filter)
+}
+
+func (s *Scanner) whereAt(now time.Time, filter string, args ...any) (*Scanner, error) {
 	f, err := expr.ParseFilter(filter, args...)
 	switch {
 	case err != nil:
@@ -38,6 +47,10 @@ func (s *Scanner) Where(filter string, args ...any) (*Scanner, error) {
 	d.Place.After = clone(d.Place.After)
 	filtered := s.t.scannerAt(&d)
 	filtered.where, filtered.whereOfCursor = f, false
+	filtered.former = s.former && f == s.where
+	if f.ReadsClock() {
+		filtered.now = cmp.Or(s.now, now.UnixNano())
+	}
 	filtered.origin = s.origin
 	return filtered, nil
 }
@@ -81,7 +94,10 @@ func (r Range) sortKeys() kv.SortKeys {
 
 // expression combines the scanner's filters into one filter for a kv.Select.
 func (s *Scanner) expression() *expr.Filter {
-	where := s.where
+	where := s.where.At(time.Unix(0, s.now))
+	if s.former {
+		where = nil
+	}
 	add := func(path string, f Filter) {
 		narrower, err := query.WithKeyFilter(where, path, f.matcher())
 		if err == nil { // an error means that the combined filter would exceed the limits of an expression
@@ -120,9 +136,11 @@ func (s *Scanner) passing(rows []Row) []Row {
 	if s.where == nil || s.source.testsWhere() {
 		return rows
 	}
+	where := s.where.At(time.Unix(0, s.now))
 	rows = slices.DeleteFunc(rows, func(r Row) bool {
-		row := expr.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expire: expr.ExpireOf(r.Expires)}
-		return !s.where.Match(row)
+		return !where.Match(expr.Row{
+			HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expire: expr.ExpireOf(r.Expires), Former: s.former,
+		})
 	})
 	for i := range rows {
 		if s.o.NoValue {

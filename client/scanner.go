@@ -87,9 +87,14 @@ type Scanner struct {
 	// whereOfCursor is set if where has come from a cursor. Where then replaces it, so that a program which gives its
 	// filter again for each page does not pile up copies.
 	whereOfCursor bool
-	// tokenTable is the table of the page token at which the scanner began. Only an answer tells whether it still
+	// now is the time of now() in where, in Unix nanoseconds, or 0 if that does not use it.
+	now int64
+	// former is set if where was stored in a cursor before release.Terms. It keeps its results, so only the client can
+	// evaluate it.
+	former bool
+	// token is the origin of the page token at which the scanner began. Only an answer tells whether its table still
 	// has the name.
-	tokenTable query.TableTag
+	token query.Origin
 
 	mu sync.Mutex
 	// delivered is the position after the last row given to a caller. Cursor saves it.

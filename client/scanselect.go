@@ -21,7 +21,15 @@ type selectSource struct {
 
 func (s *selectSource) requestPage() { go s.fetchSelected() }
 
-func (*selectSource) testsWhere() bool { return true }
+func (s *selectSource) testsWhere() bool { return !s.former }
+
+// options returns the options that say which parts of a record to fetch.
+func (s *selectSource) options() ScanOptions {
+	if s.testsWhere() {
+		return s.o
+	}
+	return s.asked()
+}
 
 func (*selectSource) release() {}
 
@@ -52,11 +60,12 @@ func (s *selectSource) readSelected() (rows []Row, _ error) {
 		return nil, s.t.queryError(&opOpenScan, err)
 	}
 	var last Row
+	withExpiry := s.options().Expiry
 	for i := range a.Rows {
 		if _, last.HashKey, last.SortKey, err = key.DecodeStored(a.Rows[i].Key); err != nil {
 			return nil, s.t.queryError(&opOpenScan, err)
 		}
-		if s.o.Expiry {
+		if withExpiry {
 			last.Expires = expiresAt(a.Rows[i].Expire)
 		}
 		value := slices.Clip(a.Rows[i].Value)
@@ -88,7 +97,7 @@ func (s *selectSource) selection() *kv.Select {
 		Slots: key.Slots{From: uint32(s.at.slot()), To: s.slots.To}, Positions: s.unexamined, Reverse: s.o.Reverse,
 		Where:  s.expression(),
 		Choice: kv.Choice{MayScan: true, Settled: true},
-		Want:   kv.Want{HashKey: s.hashKey, NoValues: s.o.NoValue, MaxRows: s.pageSize()},
+		Want:   kv.Want{HashKey: s.hashKey, NoValues: s.options().NoValue, MaxRows: s.pageSize()},
 	}
 	if s.ordered {
 		q.Slots, q.SortKeys = kv.SpanOf(s.hashKey, nil).Slots(), s.narrowed().sortKeys()

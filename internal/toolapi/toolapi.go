@@ -103,8 +103,10 @@ type Ordered[R any] interface {
 	SkipVersions(ctx context.Context, next int64) error
 }
 
-// Scanner reads short pages. R is client.Row.
-type Scanner[R any] interface {
+// Scanner extends a scanner. S is *client.Scanner, and R is client.Row.
+type Scanner[S, R any] interface {
+	// WhereAt is like Where, with the time of now(). All scanners of one command use the same time.
+	WhereAt(now time.Time, filter string) (S, error)
 	// NextPageOf is like NextPage, but returns at most limit records. A limit of 0 means no limit.
 	NextPageOf(ctx context.Context, limit int) ([]R, error)
 }

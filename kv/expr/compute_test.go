@@ -169,18 +169,6 @@ func TestOptionalParameter(t *testing.T) {
 	}
 }
 
-func TestIdempotenceOfTerms(t *testing.T) {
-	for text, want := range map[string]bool{
-		`rename a to b`: true, `b = a * 2`: true, `a = max(a, b)`: true, `remove $expires`: true,
-		`$expires = min($expires, time(at) + 30d)`: true,
-
-		`a *= 2`: false, `a = now()`: false, `rename b to c, a to b`: false, `b = a * 2, a = 1`: false,
-		`b = $value.a remove a.x`: false, `b = 1 rename a to b`: false, `a = max(a * 2, 1)`: false, `$expires += 1d`: false,
-	} {
-		require.Equal(t, want, updateOf(t, text).Idempotent(), text)
-	}
-}
-
 func TestEncodingOfTerms(t *testing.T) {
 	const a, one = "\x02\x00\x01\x00\x01a", "\x01\x011"
 	for text, operand := range map[string]string{

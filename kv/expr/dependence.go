@@ -75,29 +75,6 @@ func checkRename(from, to *path) error {
 	return nil
 }
 
-// settles reports whether the term of the ith action changes nothing when the update is applied a second time.
-func (u *Update) settles(i int) bool {
-	a := &u.actions[i]
-	for t := range a.term.nodes() {
-		if t.tag == tagNow {
-			return false
-		}
-		for j := range u.actions {
-			other := &u.actions[j]
-			switch {
-			case j != i && other.affects(&a.path):
-				return false
-			case !t.readsPath() || !other.affects(&t.path):
-			case t == a.term && other.verb == verbRemove && other.path.contains(&t.path): // a rename
-			case j == i && a.term.tag.chooses() && t.isPath(&a.path) && (t == &a.term.operands[0] || t == &a.term.operands[1]):
-			default:
-				return false
-			}
-		}
-	}
-	return true
-}
-
 // Sources returns the canonical text of each field that the update's terms read.
 func (u *Update) Sources() (paths []string) {
 	for i := range u.actions {

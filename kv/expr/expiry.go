@@ -84,3 +84,13 @@ func DecodeFeedFilter(encoded []byte) (*Filter, error) {
 func ReadsExpiry(p *Paths) bool {
 	return p != nil && slices.ContainsFunc(p.list, func(t term) bool { return t.has((*term).isExpiry) })
 }
+
+// ProjectsExpiry reports whether $expires is among the paths that Paths.Project leaves out, and not a computed field.
+func ProjectsExpiry(p *Paths) bool {
+	for i := range p.Len() {
+		if p.list[i].isExpiry() && (p.names == nil || p.names[i] == "") {
+			return true
+		}
+	}
+	return false
+}

@@ -251,6 +251,13 @@ func (n *node) checkRounded() error {
 // Timed reports whether any test of the filter compares a field with a timestamp.
 func (f *Filter) Timed() bool { return f != nil && f.top.hasTest((*node).timed) }
 
+// DependsOnFormer reports whether Row.Former can change the filter's result.
+func (f *Filter) DependsOnFormer() bool {
+	return f != nil && f.top.hasTest(func(test *node) bool {
+		return test.comparesWithTimes() || test.others != nil || test.subject.path.function.isTime()
+	})
+}
+
 // EncodedUntimed is like Encoded, but encodes timed tests as comparisons of text. Consumer groups and the shell's
 // cursors identify a filter by these bytes, and a cursor that was stored below release.Times contains them.
 func (f *Filter) EncodedUntimed() []byte {

@@ -124,17 +124,6 @@ func (a *action) passes() int {
 	return len(a.path.steps)
 }
 
-// Idempotent reports whether applying the update twice is guaranteed to have the same effect as applying it
-// once.
-func (u *Update) Idempotent() bool {
-	for i, a := range u.actions {
-		if a.path.hasIndex() || a.verb == verbAdd || a.verb == verbAppend || !u.settles(i) {
-			return false
-		}
-	}
-	return true
-}
-
 // ShiftedRemoval reports whether an action uses an array index that an earlier removal has shifted, like the
 // second action of "remove l[1], l[2]".
 func (u *Update) ShiftedRemoval() bool {

@@ -156,8 +156,8 @@ func (c *Change) newRun(ctx context.Context, t Table, q Query) (*changeRun, erro
 	if err != nil {
 		return nil, &Refusal{ErrInvalid, err}
 	}
-	q.NoValue = true
-	r := &changeRun{Change: c, table: t, query: q, filter: filter, began: time.Now()}
+	q.NoValue, q.Now = true, q.now()
+	r := &changeRun{Change: c, table: t, query: q, filter: filter.At(q.Now), began: time.Now()}
 	err = r.restore(ctx)
 	r.start = r.rest.position
 	return r, err

@@ -99,7 +99,7 @@ func (r *changeRun) cursorOf(m *remainder) string {
 	if listed == 0 && m.unlisted == 0 && !m.exhausted && (m.taken == 0 || r.query.Limit == 0) {
 		return m.position
 	}
-	t := Token{Table: TagOf(r.reader.description.Number), Bound: m.encode(), Note: r.table.Note}
+	t := Token{Origin: r.reader.origin(), Bound: m.encode(), Note: r.table.Note}
 	return restCursorMark + t.Encode(r.restSelection(r.reader))
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
@@ -85,12 +84,15 @@ func (r *Run) compile(q *Query) (err error) {
 			return err
 		}
 	}
-	if s.Where, err = o.withKeyTests(where.At(time.Now())); err != nil {
+	r.now = q.now()
+	if s.Where, err = o.withKeyTests(where.At(r.now)); err != nil {
 		return err
 	}
-	if s.Fields, err = expr.ParsePaths(q.Fields...); err != nil {
+	fields, err := expr.ParseFields(q.Fields...)
+	if err != nil {
 		return err
 	}
+	s.Fields, r.readsClock = fields.At(r.now), where.ReadsClock() || expr.ReadsClock(fields)
 	if err := r.compileResult(q); err != nil {
 		return err
 	}

@@ -90,7 +90,7 @@ func (r *Run) identify() []byte {
 // the timeout, and not at a record.
 func (r *Run) cursor(ctx context.Context, paused bool) string {
 	q := &r.request
-	t := Token{Table: TagOf(r.description.Number), Index: q.Chosen, Bound: r.token.Bound, Note: r.table.Note}
+	t := Token{Origin: r.origin(), Index: q.Chosen, Bound: r.token.Bound, Note: r.table.Note}
 	switch {
 	case r.ordering.has(needsSort) && r.order.paths == nil: // ranks are stored keys, so no index is needed
 		t.Index, t.Bound = 0, boundOf(r.order.ranks, q.Reverse)
@@ -117,7 +117,7 @@ func (r *Run) cursor(ctx context.Context, paused bool) string {
 
 // cursorAt returns a cursor that resumes the query at the given stored key bound, without an index.
 func (r *Run) cursorAt(bound []byte) string {
-	return Token{Table: TagOf(r.description.Number), Bound: bound, Note: r.table.Note}.Encode(r.selection)
+	return Token{Origin: r.origin(), Bound: bound, Note: r.table.Note}.Encode(r.selection)
 }
 
 // encodeProgress encodes how far each stream has read, for storage in the cursor. It normally omits streams that
@@ -168,8 +168,15 @@ func (r *Run) resume(text string) (err error) {
 	return nil
 }
 
+func (r *Run) origin() Origin {
+	if !r.readsClock {
+		return OriginOf(r.description.Number, 0)
+	}
+	return OriginOf(r.description.Number, r.now.UnixNano())
+}
+
 func (r *Run) checkTable() error {
-	if !r.token.Table.Admits(r.description.Number) {
+	if !r.token.Admits(r.description.Number) {
 		return refuse(ErrTableChanged, "the cursor belongs to another table that had this name; restart the query")
 	}
 	return nil

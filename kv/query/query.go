@@ -22,6 +22,9 @@ type Query struct {
 	// See docs/reference/expressions.md.
 	Where string
 	Args  []any
+	// Now is the time of now(). If it is zero, that is the time at which the query starts. A cursor keeps the time of the
+	// first page.
+	Now time.Time
 	// Index is the name of the index to read, and the records are returned in index order. If Index is empty, a
 	// query on one hash key returns records in sort key order, and a query on the whole table uses the index
 	// that best fits Where.
@@ -33,8 +36,8 @@ type Query struct {
 	// FirstPerHashKey returns only the first matching record of each hash key, or the last with Reverse. The
 	// query skips the other records without reading them, and uses no index.
 	FirstPerHashKey bool
-	// Fields lists the paths to return, as a JSON document, instead of the whole value. NoValue returns only
-	// the keys.
+	// Fields lists the paths to return, as a JSON document, instead of the whole value. A computed term, or one that is
+	// followed by "as" and a name, becomes a member of that document. NoValue returns only the keys.
 	Fields  []string
 	NoValue bool
 	// Limit is the maximum number of records to return. 0 means 1,000 for a page, and no limit for an iteration
@@ -52,6 +55,17 @@ type Query struct {
 	// GroupBy lists the paths by whose values records are grouped. Aggregates are computed for each group:
 	// count(*), or count, sum, min, max or avg of a path.
 	GroupBy, Aggregates []string
+}
+
+// now returns the time of now().
+func (q *Query) now() time.Time {
+	switch first := peekToken(q.Cursor).Now; {
+	case first != 0:
+		return time.Unix(0, first)
+	case q.Now.IsZero():
+		return time.Now()
+	}
+	return q.Now
 }
 
 // The reasons why a query can be rejected.

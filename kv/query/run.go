@@ -118,7 +118,9 @@ type Run struct {
 	table      Table
 	options    Options
 	request    kv.Select
-	hashSlots  []uint16 // slots of the hash keys that the query is restricted to, if any
+	now        time.Time // of now()
+	readsClock bool      // the query uses now(), so its cursors must keep that time
+	hashSlots  []uint16  // slots of the hash keys that the query is restricted to, if any
 	order      *order
 	firsts     bool // see Query.FirstPerHashKey
 	fold       *fold

@@ -13,7 +13,7 @@ var expiresPath, _ = expr.ParsePaths(expr.ExpiresPath) // the path is valid
 // query's fields include $expires, Selected adds it as a member. A whole value is returned unchanged.
 func (r *Run) Selected(rec *Record) []byte {
 	fields := r.request.Fields
-	if !expr.ReadsExpiry(fields) || rec.Expire == 0 {
+	if !expr.ProjectsExpiry(fields) || rec.Expire == 0 {
 		return rec.Value
 	}
 	members, isObject := bytes.CutSuffix(rec.Value, []byte("}"))

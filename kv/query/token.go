@@ -28,13 +28,16 @@ const tokenVersion = 0x10
 // bytes, they ignore them and resume at Token.Bound.
 const noteMark = 0xFF
 
+// nowMark is the byte that precedes Token.Now.
+const nowMark = 0xFE
+
 // A Token is the position at which a multi-record read resumes. It remains valid across splits and failovers,
 // because servers keep no state for it. See docs/formats/queries.md.
 //
 // The checksum only detects accidental errors. It does not need to prevent forgery: a token can only narrow a
 // selection, and a shard only accepts an index that it could have chosen itself.
 type Token struct {
-	Table TableTag
+	Origin
 	// Index is the ID of the index, or 0 if the read uses none.
 	Index uint64
 	// Bound is the position after the last record that was returned. It is not encrypted.
@@ -54,6 +57,9 @@ type Token struct {
 func (t Token) Encode(selection []byte) string {
 	b := binary.AppendUvarint([]byte{tokenVersion}, uint64(t.Table))
 	b = appendField(binary.AppendUvarint(b, t.Index), t.Bound)
+	if t.Now != 0 {
+		b = binary.AppendUvarint(append(b, nowMark), uint64(t.Now))
+	}
 	if t.Note != nil {
 		b = appendField(append(b, noteMark), []byte(*t.Note))
 	}
@@ -75,22 +81,29 @@ func DecodeToken(text string, selection []byte) (Token, error) {
 
 // NoteOf returns the note in the cursor of a query or a Change, or nil if there is none. It does not verify
 // the cursor's checksum; the Run does that.
-func NoteOf(text string) *string {
+func NoteOf(text string) *string { return peekToken(text).Note }
+
+// peekToken decodes the token in a cursor without verifying it. It returns the zero Token if there is none.
+func peekToken(text string) Token {
 	token := text[strings.LastIndexByte(text, '.')+1:] // after the marks of a Change
 	b, err := base64.RawURLEncoding.DecodeString(token)
 	if err != nil || len(b) <= crc32.Size || b[0] != tokenVersion {
-		return nil
+		return Token{}
 	}
 	t, err := readToken(b[1 : len(b)-crc32.Size])
 	if err != nil {
-		return nil
+		return Token{}
 	}
-	return t.Note
+	return t
 }
 
 func readToken(fields []byte) (Token, error) {
 	c := cursor.New(fields, ErrToken)
-	t := Token{Table: TableTag(c.UpTo(math.MaxUint32)), Index: c.Uint(), Bound: c.Field()}
+	t := Token{Origin: Origin{Table: TableTag(c.UpTo(math.MaxUint32))}, Index: c.Uint(), Bound: c.Field()}
+	if c.Len() > 0 && c.Unread()[0] == nowMark {
+		c.Byte()
+		t.Now = int64(c.Uint())
+	}
 	if c.Len() > 0 && c.Unread()[0] == noteMark {
 		c.Byte()
 		t.Note = new(string(c.Field()))
@@ -110,17 +123,30 @@ func checksum(selection, body []byte) uint32 {
 // number is unknown.
 type TableTag uint32
 
-// TagOf returns the tag for the table with the given number.
-func TagOf(number int64) TableTag {
-	if number == 0 {
-		return 0
-	}
-	sum := derive("tag", binary.BigEndian.AppendUint64(nil, uint64(number)))
-	return TableTag(binary.BigEndian.Uint32(sum) | 1<<31)
+// Origin identifies the table from which a token comes, and the time for which it reads.
+type Origin struct {
+	Table TableTag
+	// Now is the time of now() in Unix nanoseconds, or 0 if the read does not use now(). Another time could widen the
+	// selection. The tag therefore covers it, and cannot be forged without the table's random number.
+	Now int64
 }
 
-// Admits reports whether a token with this tag may be used with the table that has the given number.
-func (t TableTag) Admits(number int64) bool { return t == 0 || number == 0 || t == TagOf(number) }
+// OriginOf returns the Origin for the table with the given number, which is 0 if it is unknown.
+func OriginOf(number, now int64) Origin {
+	if number == 0 {
+		return Origin{Now: now}
+	}
+	source := binary.BigEndian.AppendUint64(nil, uint64(number))
+	if now != 0 {
+		source = binary.BigEndian.AppendUint64(source, uint64(now))
+	}
+	return Origin{TableTag(binary.BigEndian.Uint32(derive("tag", source)) | 1<<31), now}
+}
+
+// Admits reports whether a token with this origin may be used with the table that has the given number.
+func (o Origin) Admits(number int64) bool {
+	return o == Origin{} || number == 0 || o == OriginOf(number, o.Now)
+}
 
 func derive(purpose string, source []byte) []byte {
 	sum := sha256.Sum256(append([]byte("arion token "+purpose), source...))

@@ -3,6 +3,7 @@ package walk
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -22,6 +23,7 @@ type Selection struct {
 	where *expr.Filter      // filter evaluated by the servers, or nil
 	value func([]byte) bool // value filter evaluated by the shell, or nil
 	mark  string            // see markOf
+	now   time.Time         // of now() in where
 	// Checks are the value filters expressed as conditions for a conditional write.
 	Checks []client.Check
 	// Within restricts the scan to a range of sort keys under HashKey. It is nil for a scan of the whole table.
@@ -55,7 +57,7 @@ func ReadSelection(c *cli.Run, spelling func(c *cli.Run, part string) (kind stri
 		return s, err
 	}
 	if s.where != nil {
-		s.mark = markOf(s.where, "")
+		s.mark, s.now = markOf(s.where, ""), time.Now()
 		s.Checks = append(s.Checks, client.Matches(nil, s.where.String()))
 	}
 	for _, part := range []string{"hash_key", "sort_key", "value"} {

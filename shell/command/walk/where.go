@@ -150,7 +150,7 @@ func (s *Selection) Narrow(scanner *client.Scanner, err error) (*client.Scanner,
 	if err != nil || s.where == nil {
 		return scanner, err
 	}
-	return scanner.Where(s.where.String())
+	return toolapi.Of(scanner).WhereAt(s.now, s.where.String())
 }
 
 // NextPage returns the next page of at most limit rows from scanner, under the session's timeout. With an
