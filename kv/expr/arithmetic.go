@@ -144,6 +144,27 @@ func rounded(v, decimals value, buf []byte) (value, Fault) {
 	return v, NoFault
 }
 
+// toInteger rounds v down if the direction is -1, and up if it is 1.
+func toInteger(v value, direction int64, buf []byte) (value, Fault) {
+	nearest, fault := rounded(v, value{kind: kindNumber}, buf)
+	if fault != NoFault || int64(compareNumbers(nearest, v)) != -direction {
+		return nearest, fault
+	}
+	return calculate(tagAdd, nearest, decimalValue(direction, 0, nil), nil)
+}
+
+// remainder returns what is left of a after subtracting whole multiples of b. It has the sign of a.
+func remainder(a, b value) (value, Fault) {
+	switch {
+	case !a.inRange() || !b.inRange():
+		return value{}, OutOfRange
+	case b.sign == 0:
+		return value{}, ZeroDivisor
+	}
+	decimals := max(0, -a.lastPlace(), -b.lastPlace())
+	return unscaled(new(big.Int).Rem(a.scaled(decimals), b.scaled(decimals)), decimals), NoFault
+}
+
 // digits returns the significant digits of a number as an integer without a sign.
 func (v value) digits() *big.Int {
 	v.sign = 1

@@ -124,11 +124,15 @@ func (n *node) readsClock() bool { return n.hasTerm((*term).isNow) }
 
 // withTerms returns a test in which change has replaced every node of the terms.
 func (n *node) withTerms(change func(term) term) node {
-	operands := mappedTerms(n.others, change)
+	return n.withSides(n.subject.mapped(change), mappedTerms(n.others, change))
+}
+
+// withSides returns a test with other terms, and the same constants. It retains operands.
+func (n *node) withSides(subject term, operands []term) node {
 	for i := range n.constants {
 		operands = append(operands, n.constants[i].term())
 	}
-	out := newTest(n.op, n.subject.mapped(change), operands)
+	out := newTest(n.op, subject, operands)
 	out.negated = n.negated
 	return out
 }
@@ -178,6 +182,9 @@ func (t *tally) admitAll(n *node) error {
 // check validates a test.
 func (n *node) check() error {
 	subject, array := &n.subject, n.array()
+	if n.op == opLike && (len(n.constants) != 1 || len(n.constants[0].data) > maxPattern) {
+		return fmt.Errorf("a pattern with _, or with %% in the middle, can have at most %d bytes", maxPattern)
+	}
 	for t := range n.terms() {
 		switch {
 		case !isOuter(t.array, array):
@@ -188,7 +195,7 @@ func (n *node) check() error {
 			return errors.New("contains cannot search one value for each element of an array")
 		case n.comparesPaths() && t.path.isExpiry() && !subject.path.function.isTime():
 			return errors.New("$expires can only be compared with a time")
-		case !n.comparesPaths() && t.gives() != anyValue && subject.gives() != anyValue && t.isTime() != subject.isTime():
+		case !n.comparesPaths() && (t.gives() == aNumber && subject.isTime() || t.isTime() && subject.gives() == aNumber):
 			return errNoTime
 		}
 	}

@@ -199,6 +199,8 @@ func (t *compiledTest) acceptsText(text []byte) bool {
 		return bytes.HasSuffix(text, t.texts[0])
 	case opContains:
 		return bytes.Contains(text, t.texts[0])
+	case opLike:
+		return isLike(text, t.texts[0])
 	}
 	return t.op.admits(bytes.Compare(text, t.texts[0]))
 }

@@ -134,18 +134,22 @@ func (p *path) appendTo(dst []byte) []byte {
 }
 
 func (t *term) appendTo(dst []byte) []byte {
-	for n := range t.nodes() {
-		dst = append(dst, byte(n.tag))
-		switch n.tag {
-		case tagConstant:
-			dst = appendBlock(dst, n.literal.appendJSON(nil))
-		case tagPath, tagRequired:
-			dst = n.path.appendTo(dst)
-		case tagApply:
-			dst = append(dst, byte(n.function))
-		case tagBucket:
-			dst = n.bucket.appendTo(dst)
-		}
+	dst = append(dst, byte(t.tag))
+	operands := t.operands
+	switch t.tag {
+	case tagConstant:
+		dst = appendBlock(dst, t.literal.appendJSON(nil))
+	case tagPath, tagRequired:
+		dst = t.path.appendTo(dst)
+	case tagApply:
+		dst = append(dst, byte(t.function))
+	case tagBucket:
+		dst = t.bucket.appendTo(dst)
+	case tagIf:
+		dst, operands = t.condition.appendTo(dst), t.branches()
+	}
+	for i := range operands {
+		dst = operands[i].appendTo(dst)
 	}
 	return dst
 }
@@ -212,7 +216,7 @@ func DecodePaths(encoded []byte) (*Paths, error) {
 			list[i] = pathTerm(d.path())
 			continue
 		}
-		names = append(names, string(d.Field()))
+		names, d.tally = append(names, string(d.Field())), tally{} // the limits on tests apply to each term
 		list[i] = d.term()
 	}
 	if !slices.ContainsFunc(names, func(name string) bool { return name != "" }) {
@@ -235,8 +239,8 @@ func DecodeUpdate(encoded []byte) (*Update, error) {
 			actions[i].term = d.termOf(actions[i].operand)
 		}
 		d.fail(actions[i].check())
+		d.fail(d.tally.nodes.admitStored(actions[i].term))
 	}
-	d.require(d.nodes <= MaxNodes)
 	if err := d.finish(firstByteOfUpdate(actions)); err != nil {
 		return nil, err
 	}
@@ -311,18 +315,18 @@ func (d *decoder) path() path {
 
 // termOf decodes the operand of an action.
 func (d *decoder) termOf(operand []byte) *term {
-	inner := decoder{Cursor: cursor.New(operand, ErrEncoding), nodes: d.nodes}
+	inner := decoder{Cursor: cursor.New(operand, ErrEncoding), nodes: d.nodes, tally: d.tally}
 	t := inner.term()
-	d.nodes = inner.nodes
+	d.nodes, d.tally = inner.nodes, inner.tally
 	d.require(inner.Finish() == nil)
 	return &t
 }
 
 // maxDecodedNodes leaves room for the lone paths and constants of a filter, which do not count against MaxNodes.
-const maxDecodedNodes = MaxNodes + 2*MaxTerms + MaxValues
+const maxDecodedNodes = 2 * (MaxNodes + MaxValues)
 
 func (d *decoder) term() term {
-	t := leaf(tag(d.count(int(tagConstant), int(tagToUnix))))
+	t := leaf(tag(d.count(int(tagConstant), int(tagAggregate-1))))
 	d.nodes++
 	switch {
 	case !d.require(d.nodes <= maxDecodedNodes):
@@ -342,12 +346,15 @@ func (d *decoder) term() term {
 	case t.tag == tagBucket:
 		t.bucket = d.bucket()
 	}
-	var operands []term
-	for range tags[t.tag].operands {
-		operands = append(operands, d.term())
+	if t.tag == tagIf {
+		t = conditional(d.node(0), d.term(), d.term())
+	} else {
+		var operands []term
+		for range tags[t.tag].takes {
+			operands = append(operands, d.term())
+		}
+		t = t.with(operands)
 	}
-	t = t.with(operands)
-	d.fail(t.check())
 	return t
 }
 

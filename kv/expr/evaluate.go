@@ -1,11 +1,8 @@
 package expr
 
 import (
-	"bytes"
 	"slices"
 	"unicode/utf8"
-
-	"github.com/arionkv/arion/kv/unicode15"
 )
 
 // A result is the value of a term. It may share memory with the record and with the evaluator.
@@ -166,30 +163,35 @@ func (e *evaluator) compute(t *term, at int32, s *slot) {
 	case tagColumn:
 		s.value = e.columns[t.column.index].v
 		return
+	case tagIf:
+		s.result = *e.branch(t, at)
+		return
 	}
-	left := e.value(&t.operands[0], at+1)
-	right := left
-	if len(t.operands) > 1 && !e.stopped() && (t.tag != tagDefault || left.isNull()) {
-		right = e.value(&t.operands[1], at+1+t.operands[0].size)
+	var results [maxOperands]*result
+	operands := results[:0]
+	for i := 0; i < len(t.operands) && !e.stopped(); i++ {
+		o := e.value(&t.operands[i], at+1)
+		operands, at = append(operands, o), at+t.operands[i].size
+		if o.kind < kindArray {
+			e.work += len(o.data)
+		}
+		if t.tag == tagDefault && !o.isNull() {
+			break
+		}
 	}
-	if left.kind < kindArray && right.kind < kindArray {
-		e.work += len(left.data) + len(right.data)
-	}
-	switch {
+	switch null := slices.IndexFunc(operands, (*result).isNull); {
 	case e.stopped():
 	case t.tag == tagDefault:
-		s.result = *right
+		s.result = *operands[len(operands)-1]
 	case t.tag.chooses():
-		s.result = e.extreme(t.tag, left, right)
-	case left.isNull():
-		s.field, s.mistyped = left.field, left.mistyped
-		s.never = left.never && t.tag == tagLater
-	case right.isNull():
-		s.field, s.mistyped = right.field, right.mistyped
+		s.result = e.extreme(t.tag, operands[0], operands[1])
+	case null >= 0:
+		s.field, s.mistyped = operands[null].field, operands[null].mistyped
+		s.never = operands[0].never && (t.tag == tagLater || t.tag == tagMonthsLater)
 	case t.tag == tagApply:
-		e.apply(t.function, left, s)
+		e.apply(t.function, operands[0], s)
 	default:
-		e.operate(t, left, right, s)
+		e.operate(t, operands, s)
 	}
 }
 
@@ -270,64 +272,4 @@ func (e *evaluator) extreme(g tag, left, right *result) result {
 		return *right
 	}
 	return *left
-}
-
-// operate evaluates an operator or function whose operands are neither missing nor null. If it has only one operand,
-// left and right are the same.
-func (e *evaluator) operate(t *term, left, right *result, s *slot) {
-	a, b := left.as(kindNumber), right.as(kindNumber)
-	var time instant
-	switch takes := tags[t.tag].takes; {
-	case takes == aText:
-		if a = left.as(kindText); a.kind != kindText {
-			e.fail(NotString, left.field)
-			return
-		}
-	case takes == aNumber && a.kind != kindNumber:
-		e.fail(NotNumber, left.field)
-		return
-	case takes == aTime && t.tag != tagToUnix && !e.row.Former && infinityOf(a) != nil:
-		s.value = textOf(infinityOf(a))
-		return
-	case takes == aTime:
-		if time = functionTime.instantOf(a); !time.valid() || (e.row.Former && !isFormerTime(a.data)) {
-			e.fail(NotTime, left.field)
-			return
-		}
-	}
-	if len(t.operands) > 1 && b.kind != kindNumber {
-		e.fail(NotNumber, right.field)
-		return
-	}
-	fault := NoFault
-	switch t.tag {
-	case tagLater:
-		s.value, fault = time.later(b, s.buf)
-	case tagFromUnix:
-		s.value, fault = instant{seconds: unixEpoch}.later(a, s.buf)
-	case tagToUnix:
-		s.value = time.unixSeconds(s.buf)
-	case tagBucket:
-		s.value, fault = t.bucket.of(time, len(a.data) == dateLen, s.buf)
-	case tagLower:
-		s.value = textOf(appendLower(s.buf, a.data))
-	case tagAbs:
-		s.value, fault = absolute(a)
-	case tagRound:
-		s.value, fault = rounded(a, b, s.buf)
-	default:
-		s.value, fault = calculate(t.tag, a, b, s.buf)
-	}
-	if fault != NoFault {
-		s.value = value{}
-		e.fail(fault, nil)
-	}
-}
-
-// appendLower appends text in lower case, by the rules of Unicode 15.0. Bytes that are not valid UTF-8 become U+FFFD.
-func appendLower(dst, text []byte) []byte {
-	if slices.ContainsFunc(text, func(c byte) bool { return c >= utf8.RuneSelf }) {
-		return append(dst, unicode15.Lower(string(bytes.ToValidUTF8(text, []byte("\ufffd"))))...)
-	}
-	return appendFolded(dst, text)
 }

@@ -42,7 +42,7 @@ var faultTexts = [...]string{
 	NotNumber: "a field to increment or compute with is not a number",
 	NotArray:  "a field to append to is not an array",
 	OutOfRange: "a value is out of range: " + errNumberRange.Error() + "; a time must be before the year 10000, " +
-		"and an expiry before February 2152",
+		"an expiry before February 2152, a position at least 1, and a string at most 64 KiB longer than its record",
 	Ambiguous:  "a member in a path occurs twice in its object",
 	NoElements: "the target field of \"add\" or \"remove\" is not an array",
 

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/arionkv/arion/kv/release"
 )
 
 // Filter is a predicate on a record. A nil Filter matches every record.
@@ -39,12 +41,14 @@ const (
 	// neither is the negation of the other.
 	opNull
 	opNotNull
+	// opLike has a pattern that none of opEqual, opBeginsWith, opEndsWith and opContains can express.
+	opLike
 	endOfOps
 )
 
 var opNames = [endOfOps]string{
 	"", "and", "or", "=", "<", "<=", ">", ">=", "in", "exists", "begins_with", "contains", "ends_with", "between",
-	"is null", "is not null",
+	"is null", "is not null", "like",
 }
 
 func (o op) joins() bool { return o == opAnd || o == opOr }
@@ -56,7 +60,9 @@ func (o op) orders() bool { return opLess <= o && o <= opGreaterOrEqual }
 // ranges reports whether the operator selects a range of values.
 func (o op) ranges() bool { return o.orders() || o == opBetween }
 
-func (o op) searches() bool { return o == opBeginsWith || o == opEndsWith || o == opContains }
+func (o op) searches() bool {
+	return o == opBeginsWith || o == opEndsWith || o == opContains || o == opLike
+}
 
 // admits reports whether a comparison with the given result satisfies an operator that orders.
 func (o op) admits(order int) bool {
@@ -154,16 +160,37 @@ func newFilter(top node, encoded []byte) (*Filter, error) {
 
 // passes returns the cost of evaluating all terms in n, measured as the number of scans over a record's value.
 func (n *node) passes() (count int) {
-	for i := range n.parts {
-		count += n.parts[i].passes()
-	}
-	for t := range n.terms() {
-		count += t.passes()
-	}
-	if n.computes() && len(n.array()) > 0 {
-		count += decodingPasses * (1 + len(n.others))
-	}
+	n.hasTest(func(test *node) bool {
+		for t := range test.terms() {
+			count += t.passes()
+		}
+		if test.computes() && len(test.array()) > 0 {
+			count += decodingPasses * (1 + len(test.others))
+		}
+		return false
+	})
+	return count + n.patternPasses()
+}
+
+func (n *node) patternPasses() (count int) {
+	n.hasTest(func(test *node) bool {
+		if test.op == opLike {
+			count += len(test.constants[0].data)
+		}
+		return false
+	})
 	return count
+}
+
+// Growth returns the number of bytes by which the strings that Match computes may be longer than the record.
+func (f *Filter) Growth() int {
+	switch {
+	case EncodedLevel(f.encoded) < release.Terms.Level():
+		return 0
+	case f.top.hasTest(func(test *node) bool { return test.hasTerm(func(t *term) bool { return t.tag.grows() }) }):
+		return maxGrowth
+	}
+	return len(f.encoded)
 }
 
 // Encoded returns the encoding that DecodeFilter accepts. The caller must not modify it.

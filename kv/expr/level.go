@@ -28,7 +28,7 @@ func LevelOf(p *Paths) int32 { return EncodedLevel(p.Encoded()) }
 
 // isGeneral reports whether a test needs the layout of release.Terms, in which both sides are terms.
 func (n *node) isGeneral() bool {
-	if n.computes() {
+	if n.computes() || n.op == opLike {
 		return !n.comparesPaths()
 	}
 	return n.op == opBetween && !n.flagged() && compareConstants(n.constants[0], n.constants[1]) > 0

@@ -100,27 +100,31 @@ func (m *matcher) compute(n *node, r *Row, doc []byte, l *locator, fields []loca
 	e := evaluators.Get().(*evaluator)
 	e.reset(*r, doc)
 	e.columns = m.columns
-	slots := n.subject.size
-	for i := range n.others {
-		slots += n.others[i].size
-	}
-	e.reserve(slots)
+	e.reserve(n.slots())
 	e.locate(l, fields, 0)
-	holds := !e.each(n.array(), func() bool { return !m.holdsIn(n, e) }, nil)
+	holds := !e.each(n.array(), func() bool { return !m.holdsIn(n, e, 0) }, nil)
 	evaluators.Put(e)
 	return holds
 }
 
-// holdsIn evaluates a test for the elements that e is visiting.
-func (m *matcher) holdsIn(n *node, e *evaluator) bool {
-	a := e.value(&n.subject, 0).value
+// slots returns the number of nodes in the terms of a test.
+func (n *node) slots() (count int32) {
+	for t := range n.terms() {
+		count += t.size
+	}
+	return count
+}
+
+// holdsIn evaluates a test, whose slots begin at the given one, for the elements that e is visiting.
+func (m *matcher) holdsIn(n *node, e *evaluator, slot int32) bool {
+	a := e.value(&n.subject, slot).value
 	switch {
 	case n.op == opNull:
 		return a.kind <= kindNull
 	case n.others == nil || a.kind == kindMissing:
 		return m.accepts(n, a)
 	}
-	slot := n.subject.size
+	slot += n.subject.size
 	for i := range n.others {
 		other, o := &n.others[i], n.op
 		switch o {
@@ -198,6 +202,8 @@ func (m *matcher) relates(o op, f function, a, b value) bool {
 		return a.kind == kindText && bytes.HasPrefix(a.data, b.data)
 	case opContains:
 		return a.kind == kindText && bytes.Contains(a.data, b.data)
+	case opLike:
+		return a.kind == kindText && isLike(a.data, b.data)
 	}
 	return o.admits(compare(a, b))
 }

@@ -116,6 +116,14 @@ func (v value) smallInteger() (n int64, ok bool) {
 	return n * int64(v.sign), true
 }
 
+// wholeNumber is like smallInteger, for a value of any kind.
+func (v value) wholeNumber() (n int64, ok bool) {
+	if v.kind != kindNumber {
+		return 0, false
+	}
+	return v.smallInteger()
+}
+
 // scaled returns v times 10^decimals. The product must be an integer.
 func (v value) scaled(decimals int) *big.Int {
 	n, _ := new(big.Int).SetString("0"+strings.Replace(string(v.data), ".", "", 1)+strings.Repeat("0", v.lastPlace()+decimals), 10)

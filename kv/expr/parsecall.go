@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,33 +10,70 @@ import (
 // call parses a function and its arguments.
 func (p *termParser) call() (w written) {
 	start, name := p.pos, p.called()
+	isExtreme := name == "least" || name == "greatest"
+	name = cmp.Or(sqlNames[name], name)
 	p.enterCall()
+	t, isSQL := p.sqlCall(start, name)
 	switch g := tagNamed(name); {
-	case name == "now":
-		w.term = leaf(tagNow)
+	case isSQL:
+		w.term = t
 	case name == "if_not_exists" || name == "coalesce":
 		w = p.defaulted()
-	case name == "min" || name == "max":
-		w = p.extreme(start, g)
+	case isExtreme || ((name == "min" || name == "max") && p.argumentCount() > 1):
+		w = p.extreme(g)
 	case slices.Contains(aggregateNames[:], name):
 		w.term = p.aggregate(start, name)
 	case name == "time":
 		w.term = p.time()
 	case name == "size":
-		w.term = p.apply(start, functionSize, p.asField(p.sum()))
+		w.term = p.apply(start, functionSize, p.asField(p.term()))
 	case name == "nocase":
 		w.term = p.apply(start, functionNoCase, p.textArgument())
-	case g == tagRound:
-		w.term = p.round()
 	case g != 0:
-		w.term = operation(g, p.argument(tags[g].takes).term)
+		w.term = p.function(g)
 	default:
 		p.failAt(start, "unknown function; %s", adviceOnFunction(name))
 		w.term = leaf(tagNow)
 	}
-	p.need(")")
+	if p.need(")"); w.isAggregate() {
+		w.term = p.filtered(w.term)
+	}
 	p.checked(start, w.term)
 	return w
+}
+
+// lastOperands holds the default of the last operand, for the functions that have one.
+var lastOperands = map[tag]string{tagRound: "0", tagSubstring: "1e9"}
+
+// function parses the arguments of a function from the table of tags.
+func (p *termParser) function(g tag) term {
+	var operands []term
+	for i, takes := range tags[g].takes {
+		if fallback := lastOperands[g]; i == len(tags[g].takes)-1 && fallback != "" && p.peek() == ')' {
+			operands = append(operands, jsonTerm([]byte(fallback)))
+			break
+		}
+		if i > 0 {
+			p.need(",")
+		}
+		var w written
+		if i > 0 && takes == aText {
+			w = p.checkedAs(takes, p.fallback())
+		} else {
+			w = p.argument(takes)
+		}
+		if count := w.mapped(sampleNow.at); i > 0 && takes == aNumber && count.tag == tagConstant {
+			least := int64(0)
+			if g == tagSplitPart || (g == tagSubstring && i == 1) {
+				least = 1
+			}
+			if n, ok := count.literal.wholeNumber(); !ok || (n < least && tags[g].gives == aText) {
+				p.failAt(w.start, "expected a whole number; positions start at 1")
+			}
+		}
+		operands = append(operands, w.term)
+	}
+	return operation(g, operands...)
 }
 
 // tagNamed returns the tag of the function with the given name, or 0.
@@ -50,46 +88,63 @@ func tagNamed(name string) tag {
 
 func adviceOnFunction(name string) string {
 	switch name {
-	case "len", "length", "char_length", "array_length", "cardinality":
+	case "len", "array_length", "cardinality":
 		return "size(a) counts elements, members or characters"
-	case "date", "date_trunc", "time_bucket", "datetime", "timestamp":
+	case "time_bucket", "datetime", "timestamp", "strftime", "to_char":
 		return `time(a) reads a timestamp, and time(a, "hour") rounds it down`
 	case "any":
 		return `a[*] = "text" tests each element of an array`
 	case "exists", "begins_with", "ends_with", "contains":
 		return fmt.Sprintf("%s is a test, and has no value", name)
 	}
-	return "the available functions are abs, coalesce, epoch, if_not_exists, lower, max, min, nocase, now, round, size, " +
-		"time and to_timestamp"
+	names := []string{"coalesce", "extract", "nocase", "size", "time"}
+	for _, g := range tags {
+		if isName(g.name) {
+			names = append(names, g.name)
+		}
+	}
+	slices.Sort(names)
+	return "the available functions are " + strings.Join(names, ", ")
 }
 
-// argument parses an argument that must be a number, a string or a time.
+// argument parses an argument of the given sort.
 func (p *termParser) argument(wanted sortOfValue) written {
-	switch wanted {
-	case aText:
-		w := p.textArgument()
-		if w.gives() == aNumber || (w.tag == tagConstant && w.literal.kind != kindText) {
-			p.failAt(w.start, "expected a string")
-		}
-		return w
-	case aNumber:
-		w := p.asField(p.sum())
-		p.checkNumber(w)
-		return w
+	if wanted == aText {
+		return p.checkedAs(wanted, p.textArgument())
 	}
-	w := p.sum()
-	if !w.isTime() {
+	return p.checkedAs(wanted, p.term())
+}
+
+// checkedAs rejects a term that cannot be of the given sort. Unless that is a string, it takes double quotes as a field.
+func (p *termParser) checkedAs(wanted sortOfValue, w written) written {
+	if wanted != aText && (wanted != aTime || !w.isTime()) {
 		w = p.asField(w)
 	}
-	if w.gives() == aNumber || (w.tag == tagConstant && !w.isTime()) {
+	switch isConstant := w.tag == tagConstant; {
+	case wanted == aNumber:
+		p.checkNumber(w)
+	case wanted == aText && (w.gives() == aNumber || (isConstant && w.literal.kind != kindText)):
+		p.failAt(w.start, "expected a string")
+	case wanted == aTime && (w.gives() == aNumber || (isConstant && !w.isTime())):
 		p.failAt(w.start, expectedTime)
 	}
 	return w
 }
 
+// fallback parses a term in a place where a string is as likely as a field.
+func (p *termParser) fallback() written {
+	w := p.term()
+	p.checkQuotes(w)
+	if p.side == leftSide {
+		p.refuseQuoted(w)
+	}
+	w.quoted = false
+	return w
+}
+
 // textArgument parses an argument for which both a field and a string make sense.
 func (p *termParser) textArgument() written {
-	w := p.sum()
+	w := p.term()
 	switch p.side {
 	case leftSide:
 		return p.asField(w)
@@ -129,7 +184,12 @@ func (p *termParser) time() term {
 		var err error
 		b.zone, err = loadZone(string(p.constant().source))
 		p.checkAt(start, err)
-	} else if b.unit != noFunction {
+	}
+	return p.bucketed(source, b)
+}
+
+func (p *termParser) bucketed(source written, b *bucket) term {
+	if b.unit != noFunction && b.zone.name == "" {
 		return p.apply(source.start, b.unit, source)
 	}
 	t := operation(tagBucket, source.term)
@@ -138,10 +198,10 @@ func (p *termParser) time() term {
 }
 
 func (p *termParser) unitOrWidth() *bucket {
-	start, size := p.pos, termParser{parser: p.parser, side: testSide, depth: p.depth, seconds: true}
+	start, size := p.pos, termParser{parser: p.parser, side: testSide, seconds: true}
 	w := size.factor()
 	var seconds value
-	if w.tag == tagConstant {
+	if w.tag == tagConstant && !w.months {
 		seconds = w.literal.value
 	}
 	if seconds.kind == kindText {
@@ -152,28 +212,12 @@ func (p *termParser) unitOrWidth() *bucket {
 			seconds = numberOf(p.secondsOf(start, string(seconds.data)))
 		}
 	}
-	var width int64
-	if seconds.kind == kindNumber {
-		width, _ = seconds.smallInteger()
-	}
+	width, _ := seconds.wholeNumber()
 	if width < 1 || width > maxWidth {
 		p.failAt(start, `expected a width from 1s to 366d, such as 15m, or a unit in quotes: "%s"`,
 			strings.Join(timeUnits, `", "`))
 	}
 	return &bucket{width: max(width, 1)}
-}
-
-func (p *termParser) round() term {
-	number, decimals := p.argument(aNumber).term, jsonTerm([]byte("0"))
-	if p.symbol(",") {
-		w := p.argument(aNumber)
-		if decimals = w.term; w.tag == tagConstant && w.literal.kind == kindNumber {
-			if _, fault := rounded(value{kind: kindNumber}, w.literal.value, nil); fault != NoFault {
-				p.failAt(w.start, "expected a whole number of decimals")
-			}
-		}
-	}
-	return operation(tagRound, number, decimals)
 }
 
 func choice(g tag, left, right written) written {
@@ -183,18 +227,13 @@ func choice(g tag, left, right written) written {
 // defaulted parses the arguments of if_not_exists or coalesce.
 func (p *termParser) defaulted() written {
 	isParameter := p.peek() == '?'
-	left := p.asField(p.sum())
+	left := p.asField(p.term())
 	if left.tag == tagConstant && !isParameter {
 		p.failAt(left.start, `expected a field; write one whose name needs quotes as $value["unit price"]`)
 	}
 	p.need(",")
 	for more := true; more; more = p.symbol(",") {
-		right := p.sum()
-		p.checkQuotes(right)
-		if p.side == leftSide {
-			p.refuseQuoted(right)
-		}
-		switch {
+		switch right := p.fallback(); {
 		case left.tag != tagConstant:
 			left = choice(tagDefault, left, right)
 			p.checked(left.start, left.term)
@@ -202,18 +241,17 @@ func (p *termParser) defaulted() written {
 			left = right
 		}
 	}
-	left.quoted = false
 	return left
 }
 
-// extreme parses the arguments of min or max. With one argument, they are aggregates.
-func (p *termParser) extreme(start int, g tag) written {
-	if p.argumentCount() == 1 {
-		return written{term: p.aggregate(start, tags[g].name)}
-	}
+// extreme parses the arguments of min or max, if those are not aggregates.
+func (p *termParser) extreme(g tag) written {
 	left := p.candidate()
-	p.need(",")
-	return choice(g, left, p.candidate())
+	for p.symbol(",") {
+		left = choice(g, left, p.candidate())
+		p.checked(left.start, left.term)
+	}
+	return left
 }
 
 // argumentCount counts the arguments up to the closing parenthesis of the current call.
@@ -234,9 +272,9 @@ func (p *termParser) argumentCount() int {
 	return count
 }
 
-// candidate parses one of two arguments of min or max.
+// candidate parses an argument of min or max.
 func (p *termParser) candidate() written {
-	w := p.sum()
+	w := p.term()
 	if w.tag == tagConstant && !w.literal.isNull() && !w.literal.kind.ordered() {
 		p.failAt(w.start, "%v", NotComparable)
 	}
@@ -261,9 +299,9 @@ func (p *termParser) aggregate(start int, name string) term {
 			p.failAt(start, "only count takes distinct")
 		}
 	}
-	aliases, argument := p.aliases, termParser{parser: p.parser, depth: p.depth}
+	aliases, argument := p.aliases, termParser{parser: p.parser}
 	p.aggregates, p.aliases = false, nil
-	w := argument.asField(argument.sum())
+	w := argument.asField(argument.term())
 	p.aggregates, p.aliases = true, aliases
 	switch {
 	case w.tag == tagConstant && w.literal.kind != kindNumber:

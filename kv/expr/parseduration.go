@@ -2,11 +2,12 @@ package expr
 
 import (
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 )
 
-// A duration is a number of seconds.
+// A duration is a number of seconds, or of months.
 //
 //	duration = number unit { number unit }, without spaces
 //	         | "interval" ( string | number word | string word )
@@ -41,21 +42,27 @@ func (p *parser) atDuration() bool {
 	return leadingDuration(p.text[p.pos:]) != ""
 }
 
-// duration parses a duration, and returns its seconds as JSON.
-func (p *parser) duration() []byte {
+var monthsText = regexp.MustCompile(`(?i)^\s*([1-9]\d{0,4})\s*(month|year)s?\s*$`)
+
+// duration parses a duration. Its term is a number of seconds or of months.
+func (p *parser) duration() written {
 	start := p.pos
-	if !p.keyword("interval") {
-		text := leadingDuration(p.text[start:])
-		p.advance(len(text))
-		return p.secondsOf(start, text)
+	text := leadingDuration(p.text[start:])
+	p.advance(len(text))
+	if text == "" && p.keyword("interval") {
+		if text = string(p.constant().source); numberOf([]byte(text)).kind == kindNumber { // as in "interval 7 day"
+			text += p.name()
+		}
 	}
-	text := p.constant().source
-	if numberOf(text).kind == kindNumber { // as in "interval 7 day"
-		unit := p.word()
-		p.advance(len(unit))
-		return p.secondsOf(start, string(text)+unit)
+	parts := monthsText.FindStringSubmatch(text[:min(len(text), maxPatternText)])
+	if parts == nil {
+		return written{term: jsonTerm(p.secondsOf(start, text)), duration: true}
 	}
-	return p.secondsOf(start, string(text))
+	months, _ := strconv.ParseInt(parts[1], 10, 64) // the pattern has matched
+	if strings.EqualFold(parts[2], "year") {
+		months *= 12
+	}
+	return written{term: jsonTerm(strconv.AppendInt(nil, months, 10)), duration: true, months: true}
 }
 
 // secondsOf converts a duration such as "1d12h" or "15 minutes" to a number of seconds, as JSON.
@@ -70,7 +77,7 @@ func (p *parser) secondsOf(start int, duration string) []byte {
 		valid = valid && count.kind == kindNumber && productFault == NoFault && sumFault == NoFault
 	}
 	if !valid {
-		p.failAt(start, "invalid duration; write it as in 30d or 1h30m, since months and years have no fixed length")
+		p.failAt(start, "invalid duration; write it as in 30d, 1h30m or interval '6 months'")
 	}
 	return sum.appendDecimal(nil)
 }

@@ -93,8 +93,7 @@ func (p *parser) enclosesTerm() bool {
 		if depth == 0 {
 			next := *p
 			next.advance(i + 1)
-			return strings.IndexByte("=!<>+-*/", next.peek()) >= 0 ||
-				slices.ContainsFunc([]string{"not", "between", "in", "like", "ilike", "is"}, next.keyword)
+			return next.atOperator()
 		}
 	}
 	return false
@@ -102,7 +101,14 @@ func (p *parser) enclosesTerm() bool {
 
 func (p *parser) atEndOfTest() bool {
 	next := *p
-	return p.pos == len(p.text) || p.peek() == ')' || next.keyword("and") || next.keyword("or")
+	return p.pos == len(p.text) || p.peek() == ')' || slices.ContainsFunc([]string{"and", "or", "then"}, next.keyword)
+}
+
+// atOperator reports whether the next token can follow a term within a test.
+func (p *parser) atOperator() bool {
+	next := *p
+	return strings.IndexByte("=!<>+-*/%|:", p.peek()) >= 0 ||
+		slices.ContainsFunc([]string{"not", "between", "in", "like", "ilike", "is"}, next.keyword)
 }
 
 // call parses a test that is written as a function call.
@@ -132,6 +138,9 @@ var comparisons = []struct {
 }
 
 func (p *parser) comparison(left written) node {
+	if p.comparesDuration() {
+		left = (&termParser{parser: p}).asDifference(left)
+	}
 	for _, c := range comparisons {
 		if !p.symbol(c.symbol) {
 			continue
@@ -172,14 +181,32 @@ func (p *parser) comparison(left written) node {
 	return n
 }
 
+// comparesDuration reports whether the next tokens are an operator that orders and a duration.
+func (p *parser) comparesDuration() bool {
+	next := *p
+	if !next.symbol("<") && !next.symbol(">") {
+		return false
+	}
+	next.symbol("=")
+	return next.atDuration()
+}
+
 func (t *term) mayBeBoolean() bool {
-	return (len(t.path.steps) > 0 && t.path.function == noFunction) || (t.tag == tagDefault && t.gives() == anyValue)
+	return (len(t.path.steps) > 0 && t.path.function == noFunction) || ((t.tag == tagDefault || t.tag == tagIf) && t.gives() == anyValue)
 }
 
 // test builds a test, and reports any error in it at the given offset.
 func (p *parser) test(offset int, o op, subject term, operands ...term) node {
 	fold := func(t term) term {
+		for _, operand := range t.operands {
+			if operand.tag == tagConstant && operand.literal.isNull() && t.branches() == nil {
+				p.failAt(offset, "an operand is null, so the term has no value")
+			}
+		}
 		t, fault := t.folded()
+		if (t.tag == tagDivide || t.tag == tagRemainder) && t.operands[1].isZero() {
+			fault = ZeroDivisor
+		}
 		if fault != NoFault {
 			p.failAt(offset, "%v", fault)
 		}
@@ -202,11 +229,9 @@ func (p *parser) against(o op, left written) node {
 
 func (p *parser) between(left written) node {
 	low := p.operand(left)
-	if !p.keyword("and") {
-		p.expected(`"and"`)
-	}
+	p.needKeyword("and")
 	high := p.operand(left)
-	if left.depth > 0 { // one element must satisfy both bounds
+	if left.mapped(sampleNow.at).depth > 0 { // one element must satisfy both bounds
 		return p.test(low.start, opBetween, left.term, low.term, high.term)
 	}
 	return joined(opAnd,
@@ -217,7 +242,7 @@ func (p *parser) between(left written) node {
 // Otherwise a string with missing quotes would be parsed as a path, and would silently match nothing.
 func (p *parser) operand(left written) written {
 	t := termParser{parser: p, side: testSide, subject: left.path.steps, seconds: left.difference}
-	w := t.sum()
+	w := t.term()
 	t.checkQuotes(w)
 	switch {
 	case w.bare:

@@ -22,6 +22,8 @@ type parser struct {
 	tally tally
 	err   error
 
+	depth int // of the terms that are being parsed; it bounds the recursion
+
 	quotedNames    bool            // see ParseSQLFilter
 	aggregates     bool            // terms may contain aggregates
 	aliases        map[string]term // the names that a statement has given to terms
@@ -111,6 +113,12 @@ func (p *parser) symbol(s string) bool {
 func (p *parser) need(symbol string) {
 	if !p.symbol(symbol) {
 		p.expected(`"` + symbol + `"`)
+	}
+}
+
+func (p *parser) needKeyword(word string) {
+	if !p.keyword(word) {
+		p.expected(`"` + word + `"`)
 	}
 }
 

@@ -2,20 +2,22 @@ package expr
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
 // termParser parses a term.
 //
+//	term    = sum { "||" sum }
 //	sum     = product { ( "+" | "-" ) product }
-//	product = factor { ( "*" | "/" ) factor }
-//	factor  = value | duration | path | name "(" arguments ")" | "(" sum ")" | "-" factor
+//	product = factor { ( "*" | "/" | "%" ) factor }
+//	factor  = ( value | duration | path | name "(" arguments ")" | "(" term ")" | "-" factor | case ) { "::" type }
+//	case    = "case" [ term ] "when" ( filter | term ) "then" term { "when" ... } [ "else" term ] "end"
 type termParser struct {
 	*parser
 	side side
 	// subject holds the steps of the field that the term is compared with or stored in; see FieldParameter.
 	subject []step
-	depth   int  // bounds the recursion
 	seconds bool // inside an operand that is added to a time, or subtracted from one
 	summand bool // directly after + or -
 }
@@ -38,6 +40,8 @@ type written struct {
 	quoted     bool
 	duration   bool // has a unit of time
 	difference bool // is the number of seconds between two times
+	months     bool // is a duration that counts months
+	date       bool // is written as an SQL date
 }
 
 var arithmeticTags = []tag{tagAdd, tagSubtract, tagMultiply, tagDivide}
@@ -45,7 +49,7 @@ var arithmeticTags = []tag{tagAdd, tagSubtract, tagMultiply, tagDivide}
 // subject parses the left side of a test, or an item of a list.
 func (p *parser) subject() written {
 	t := termParser{parser: p}
-	w := t.asField(t.sum())
+	w := t.asField(t.term())
 	text := t.textOf(w)
 	switch {
 	case w.duration && !w.difference:
@@ -91,23 +95,38 @@ func (p *termParser) asField(w written) written {
 	return written{term: p.resolved(field), start: w.start}
 }
 
-func (p *termParser) sum() written { return p.chain(arithmeticTags[:2], p.product) }
+func (p *termParser) term() written {
+	left := p.sum()
+	for p.symbol("||") {
+		right := p.sum()
+		if p.side != testSide {
+			p.refuseQuoted(left)
+			p.refuseQuoted(right)
+		}
+		left = written{term: p.checked(left.start, operation(tagConcat, left.term, right.term)), start: left.start}
+	}
+	return left
+}
 
-func (p *termParser) product() written { return p.chain(arithmeticTags[2:], p.factor) }
+func (p *termParser) sum() written { return p.chain(p.product, tagAdd, tagSubtract) }
+
+func (p *termParser) product() written {
+	return p.chain(p.factor, tagMultiply, tagDivide, tagRemainder)
+}
 
 // chain parses operands that are separated by the given operators.
-func (p *termParser) chain(operators []tag, operand func() written) written {
+func (p *termParser) chain(operand func() written, operators ...tag) written {
 	left := operand()
 	for {
 		p.refuseComment()
-		switch {
-		case p.symbol(tags[operators[0]].name):
-			left = p.combine(operators[0], left, operand)
-		case p.symbol(tags[operators[1]].name):
-			left = p.combine(operators[1], left, operand)
-		default:
+		i := slices.IndexFunc(operators, func(g tag) bool { return p.symbol(tags[g].name) })
+		if i < 0 {
+			if left.months && operators[0] == tagAdd {
+				p.failAt(left.start, strayDuration)
+			}
 			return left
 		}
+		left = p.combine(operators[i], left, operand)
 	}
 }
 
@@ -131,22 +150,30 @@ func (p *termParser) combine(g tag, left written, operand func() written) writte
 		right = p.asField(right)
 	}
 	out := written{start: left.start}
-	if g == tagSubtract && right.isTime() {
-		from := operation(tagToUnix, p.asTime(left.start, left.term))
-		out.term, out.difference = p.checked(left.start, operation(g, from, operation(tagToUnix, right.term))), true
+	if t, ok := p.ofDays(g, left, right); ok {
+		out.term = p.checked(left.start, t)
 		return out
 	}
+	if g == tagSubtract && right.isTime() {
+		return p.difference(left.start, left.term, right.term)
+	}
 	p.checkNumber(right)
-	if g.sums() && (left.isTime() || (right.duration && !left.duration && !left.difference)) {
+	if left.months || (right.months && !g.sums()) {
+		p.failAt(left.start, "months and years have no fixed length, so they can only be added to a time")
+	}
+	if g.sums() && (left.isTime() || right.months || (right.duration && !left.duration && !left.difference)) {
 		seconds := right.term
 		if g == tagSubtract {
 			seconds = seconds.negated()
 		}
-		out.term = p.checked(left.start, operation(tagLater, p.asTime(left.start, left.term), seconds))
+		if g = tagLater; right.months {
+			g = tagMonthsLater
+		}
+		out.term = p.checked(left.start, operation(g, p.asTime(left.start, left.term), seconds))
 		return out
 	}
 	p.checkNumber(left)
-	if g == tagDivide && right.tag == tagConstant && right.literal.sign == 0 {
+	if (g == tagDivide || g == tagRemainder) && right.isZero() {
 		p.failAt(right.start, "%v", ZeroDivisor)
 	}
 	out.term = p.checked(left.start, operation(g, left.term, right.term))
@@ -184,6 +211,8 @@ func (p *termParser) asTime(start int, t term) term {
 		return constantTerm(result{value: functionTime.apply(t.literal.value, nil)})
 	case t.tag.chooses():
 		return operation(t.tag, p.asTime(start, t.operands[0]), p.asTime(start, t.operands[1]))
+	case t.tag == tagIf && t.gives() != aNumber, t.tag == tagDate:
+		return applied(functionTime, t)
 	case t.isTime():
 	case (t.tag == tagPath && t.path.function == noFunction) || (t.tag == tagAggregate && t.gives() == anyValue):
 		return applied(functionTime, t)
@@ -206,19 +235,24 @@ func (t *term) negated() term {
 	return jsonTerm(append([]byte{'-'}, json...))
 }
 
-func (p *termParser) factor() (w written) {
+func (p *termParser) factor() written {
 	start, summand := p.pos, p.summand
 	p.summand = false
 	if p.depth++; p.depth > MaxNodes {
 		p.checkAt(start, errTooManyNodes)
 	}
 	p.refuseComment()
-	switch word := p.word(); {
+	word := p.word()
+	w, isTime := p.sqlTime()
+	switch {
+	case isTime:
 	case p.symbol("("):
-		w = p.sum()
+		w = p.term()
 		p.need(")")
 	case p.atDuration():
-		w = written{term: jsonTerm(p.duration()), duration: true}
+		w = p.duration()
+	case p.atCase():
+		w.term = p.caseTerm()
 	case p.peek() == '-' && !p.atNumber():
 		p.advance(1)
 		w = p.asField(p.factor())
@@ -236,7 +270,9 @@ func (p *termParser) factor() (w written) {
 		w = p.literal(summand)
 	}
 	p.depth--
-	w.start = start
+	for w.start = start; p.symbol("::"); {
+		w = written{term: p.checked(start, p.cast(w)), start: start}
+	}
 	return w
 }
 
@@ -256,9 +292,9 @@ func (p *termParser) atPath() bool {
 		next.quoted()
 		return next.peek() == '.' || next.peek() == '['
 	case p.side == leftSide && word == "":
-		return !p.atValue()
+		return !p.atValue() && p.peek() != '['
 	case p.side == leftSide:
-		return !isLiteralWord(word) || p.depth == 1
+		return !isLiteralWord(word)
 	}
 	return p.peek() == '$' || (word != "" && !isReserved(word))
 }
@@ -284,7 +320,7 @@ func (p *termParser) literal(summand bool) written {
 func (c *constant) term() term {
 	switch c.kind {
 	case kindMissing:
-		return jsonTerm([]byte(words[kindNull]))
+		return nullTerm()
 	case kindText:
 		return constantTerm(result{value: c.value})
 	}

@@ -45,7 +45,7 @@ func (p *parser) update() (*Update, error) {
 			removals = 0
 		}
 		for _, a := range added {
-			p.checkAt(start, cmp.Or(a.orderReads(actions), a.check(), p.countNodes(a.term)))
+			p.checkAt(start, cmp.Or(a.orderReads(actions), a.check(), p.tally.nodes.admitStored(a.term)))
 			actions = append(actions, a)
 		}
 	}
@@ -58,16 +58,6 @@ func (p *parser) update() (*Update, error) {
 		return nil, err
 	}
 	return &Update{actions: actions, encoded: slices.Clip(encoded)}, nil
-}
-
-func (p *parser) countNodes(t *term) error {
-	if t != nil {
-		p.tally.nodes.all += t.size
-	}
-	if p.tally.nodes.all > MaxNodes {
-		return errTooManyNodes
-	}
-	return nil
 }
 
 // encodeNormalised encodes a list of validated actions, after normalising the amount of each increment (for
@@ -164,9 +154,7 @@ func (p *parser) actions(clause verb) []action {
 	}
 	start := p.pos
 	from := p.path()
-	if !p.keyword("to") {
-		p.expected(`"to"`)
-	}
+	p.needKeyword("to")
 	to := p.path()
 	p.checkAt(start, checkRename(&from, &to))
 	return []action{{verb: verbCompute, path: to, term: new(pathTerm(from))}, {verb: verbRemove, path: from}}
@@ -189,9 +177,7 @@ func (p *parser) elementAction(v verb, preposition string) action {
 	p.field = nil
 	atValue := *p
 	p.constant()
-	if !p.keyword(preposition) {
-		p.expected(`"` + preposition + `"`)
-	}
+	p.needKeyword(preposition)
 	a := action{verb: v, path: p.path()}
 	atValue.field = a.path.steps // parse the value again, as its conversion may depend on the path
 	a.operand = atValue.document()
@@ -220,7 +206,7 @@ func (p *termParser) assignment(target *path) written {
 	if !p.symbol("=") {
 		p.expected("=, +=, -=, *= or /=")
 	}
-	w := p.sum()
+	w := p.term()
 	first := &w.term
 	for first.operands != nil {
 		first = &first.operands[0]

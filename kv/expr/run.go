@@ -92,6 +92,8 @@ func (a *action) work(r *Row) (work int) {
 		work += nodeWork
 		if t.readsPath() {
 			passes += t.path.passes()
+		} else if t.tag == tagIf {
+			passes += t.condition.patternPasses()
 		}
 	}
 	return work + passes*(len(r.HashKey)+len(r.SortKey)+len(r.Value)+len(a.operand))
@@ -138,7 +140,11 @@ func (r *updateRun) perform(a *action) (fault Fault) {
 	if a.path.wildcards() > 0 {
 		r.out.Value, fault = r.changeElements(a)
 	} else {
+		r.work = 0
 		r.out.Value, fault = r.change(a, a.path.steps, r.out.Value)
+		if a.needsLevel16() && !r.env.Spend(r.work) {
+			return TooMuch
+		}
 	}
 	if fault == NoFault && len(r.out.Value) > r.maxSize() {
 		return TooLarge
@@ -221,15 +227,21 @@ func (r *updateRun) mayKeepTarget(a *action, computed *result, hasTarget bool) b
 	switch {
 	case computed.never:
 		return a.path.isExpiry()
-	case t.isPath(&a.path):
+	case t.tag == tagMin || t.tag == tagMax:
+		return t.operands[0].isPath(&a.path) || t.operands[1].isPath(&a.path)
+	case t.hasChosen(computed.field) && computed.field.equal(&a.path):
 		return true
-	case t.tag.chooses():
-		return t.operands[1].isPath(&a.path) || (t.tag != tagDefault && t.operands[0].isPath(&a.path))
 	case len(t.path.steps) == 0 || t.path.function != noFunction:
 		return false
 	}
 	isRename := slices.ContainsFunc(r.update.actions, func(b action) bool { return b.verb == verbRemove && b.path.contains(&t.path) })
 	return isRename || (t.tag == tagPath && hasTarget)
+}
+
+// hasChosen reports whether the path, which is a part of t, is t itself or one of its branches.
+func (t *term) hasChosen(p *path) bool {
+	branches := t.branches()
+	return p == &t.path || (branches != nil && (branches[0].hasChosen(p) || branches[1].hasChosen(p)))
 }
 
 func hasField(doc []byte, steps []step) bool {

@@ -70,7 +70,8 @@ var presentKeys = Span{keysOf(kindNull).From, keysOf(kindObject).To}
 
 // unbounded reports whether the values that satisfy a test can be anywhere in the sort order.
 func (n *node) unbounded() bool {
-	return n.op == opExists || n.op == opNotNull || n.op == opContains || n.op == opEndsWith || n.others != nil
+	return n.op == opExists || n.op == opNotNull || n.op == opContains || n.op == opEndsWith || n.op == opLike ||
+		n.others != nil
 }
 
 // rawIntervals returns the ranges of raw strings that may satisfy a test.

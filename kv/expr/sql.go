@@ -121,7 +121,7 @@ func (n *node) differsFromNull() bool {
 		len(n.constants) == 1 && n.constants[0].kind == kindNull
 }
 
-// like parses a LIKE pattern, which may only have % at its start and end.
+// like parses a LIKE pattern. One that has % only at its start and end becomes a test that an index can serve.
 func (p *parser) like(left term) node {
 	start := p.pos
 	p.field = left.path.steps
@@ -130,16 +130,14 @@ func (p *parser) like(left term) node {
 		p.failAt(start, "\"like\" needs a string")
 	}
 	var text []byte
-	var openStart, openEnd, escaped bool
+	var openStart, openEnd, escaped, isGeneral bool
 	for _, b := range c.data {
 		switch {
 		case !escaped && b == '%':
 			openStart = openStart || len(text) == 0
 			openEnd = len(text) > 0
 		case openEnd, !escaped && b == '_':
-			p.failAt(start,
-				`"like" supports %% only at the ends of the pattern, and _ only as \\_; use begins_with, ends_with and contains`)
-			return joined(opAnd)
+			isGeneral, escaped = true, !escaped && b == '\\'
 		case !escaped && b == '\\':
 			escaped = true
 		default:
@@ -151,6 +149,8 @@ func (p *parser) like(left term) node {
 	}
 	o := opEqual
 	switch {
+	case isGeneral:
+		o, text = opLike, c.data
 	case openStart && openEnd:
 		o = opContains
 	case openStart && len(text) > 0:

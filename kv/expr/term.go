@@ -19,14 +19,15 @@ type term struct {
 	// array leads through the innermost array whose elements the term reads. The term has one value for each element.
 	array []step
 
-	path     path // has the root noRoot unless the term reads a path
-	literal  *result
-	bucket   *bucket
-	column   column
-	operands []term
+	path      path // has the root noRoot unless the term reads a path
+	literal   *result
+	bucket    *bucket
+	condition *node
+	column    column
+	operands  []term
 }
 
-// tag is the type of a term. The values up to tagToUnix are stored on disk and must not change.
+// tag is the type of a term. The values before tagAggregate are stored on disk and must not change.
 type tag uint8
 
 const (
@@ -52,6 +53,20 @@ const (
 	tagLower
 	tagFromUnix
 	tagToUnix
+	tagIf // see conditional.go
+	tagFloor
+	tagCeil
+	tagRemainder
+	tagToNumber
+	tagUpper
+	tagTrim
+	tagConcat
+	tagReplace
+	tagSubstring
+	tagSplitPart
+	tagDate
+	tagPart // of a time, such as its year
+	tagMonthsLater
 
 	// A Report replaces its aggregates and grouping terms with columns. Neither is ever encoded.
 	tagAggregate
@@ -69,30 +84,47 @@ const (
 	aTime
 )
 
-// tags describes the operators and functions: their names, their number of operands, what their first operand must be,
-// and what their result is.
+// tags describes the operators and functions: their names, what each operand must be, and what their result is.
 var tags = [endOfTags]struct {
-	name         string
-	operands     int
-	takes, gives sortOfValue
+	name  string
+	takes []sortOfValue
+	gives sortOfValue
 }{
-	tagAdd:      {"+", 2, aNumber, aNumber},
-	tagSubtract: {"-", 2, aNumber, aNumber},
-	tagMultiply: {"*", 2, aNumber, aNumber},
-	tagDivide:   {"/", 2, aNumber, aNumber},
-	tagMin:      {"min", 2, anyValue, anyValue},
-	tagMax:      {"max", 2, anyValue, anyValue},
-	tagDefault:  {"if_not_exists", 2, anyValue, anyValue},
-	tagNow:      {"now", 0, anyValue, aTime},
-	tagLater:    {"+", 2, aTime, aTime},
-	tagApply:    {"", 1, anyValue, anyValue},
-	tagBucket:   {"", 1, aTime, aTime},
-	tagRound:    {"round", 2, aNumber, aNumber},
-	tagAbs:      {"abs", 1, aNumber, aNumber},
-	tagLower:    {"lower", 1, aText, aText},
-	tagFromUnix: {"to_timestamp", 1, aNumber, aTime},
-	tagToUnix:   {"epoch", 1, aTime, aNumber},
+	tagAdd:       {"+", twoNumbers, aNumber},
+	tagSubtract:  {"-", twoNumbers, aNumber},
+	tagMultiply:  {"*", twoNumbers, aNumber},
+	tagDivide:    {"/", twoNumbers, aNumber},
+	tagRemainder: {"%", twoNumbers, aNumber},
+	tagRound:     {"round", twoNumbers, aNumber},
+	tagAbs:       {"abs", twoNumbers[:1], aNumber},
+	tagFloor:     {"floor", twoNumbers[:1], aNumber},
+	tagCeil:      {"ceil", twoNumbers[:1], aNumber},
+	tagToNumber:  {"to_number", twoValues[:1], aNumber},
+
+	tagMin:     {"min", twoValues, anyValue},
+	tagMax:     {"max", twoValues, anyValue},
+	tagDefault: {"if_not_exists", twoValues, anyValue},
+	tagApply:   {"", twoValues[:1], anyValue},
+
+	tagLower:     {"lower", []sortOfValue{aText}, aText},
+	tagUpper:     {"upper", []sortOfValue{aText}, aText},
+	tagTrim:      {"trim", []sortOfValue{aText}, aText},
+	tagConcat:    {"||", twoValues, aText},
+	tagReplace:   {"replace", []sortOfValue{aText, aText, aText}, aText},
+	tagSubstring: {"substring", []sortOfValue{aText, aNumber, aNumber}, aText},
+	tagSplitPart: {"split_part", []sortOfValue{aText, aText, aNumber}, aText},
+
+	tagNow:         {"now", nil, aTime},
+	tagLater:       {"+", []sortOfValue{aTime, aNumber}, aTime},
+	tagMonthsLater: {"add_months", []sortOfValue{aTime, aNumber}, aTime},
+	tagBucket:      {"", []sortOfValue{aTime}, aTime},
+	tagDate:        {"date", []sortOfValue{aTime}, aTime},
+	tagFromUnix:    {"to_timestamp", twoNumbers[:1], aTime},
+	tagToUnix:      {"epoch", []sortOfValue{aTime}, aNumber},
+	tagPart:        {"", []sortOfValue{aTime, aText}, aNumber},
 }
+
+var twoNumbers, twoValues = []sortOfValue{aNumber, aNumber}, []sortOfValue{anyValue, anyValue}
 
 var errTooManyNodes = fmt.Errorf("an expression can compute with at most %d operands and operators", MaxNodes)
 
@@ -125,6 +157,13 @@ func operation(g tag, operands ...term) term {
 
 // with returns t with other operands.
 func (t *term) with(operands []term) term {
+	if t.tag == tagIf {
+		return t.withCondition(operands)
+	}
+	return t.withOperands(operands)
+}
+
+func (t *term) withOperands(operands []term) term {
 	out := *t
 	out.operands, out.size = operands, 1
 	out.depth, out.array = 0, nil
@@ -163,8 +202,11 @@ func (t *term) gives() sortOfValue {
 		return aNumber
 	case t.tag == tagConstant && t.literal.isTime(), t.outermost().isTime(), t.path.isExpiry():
 		return aTime
-	case t.tag.chooses() && (t.operands[0].isTime() || t.operands[1].isTime()):
-		return aTime
+	case t.branches() != nil:
+		a, b := t.branches()[0].gives(), t.branches()[1].gives()
+		if a == b || a == aTime || b == aTime {
+			return max(a, b)
+		}
 	case t.tag == tagAggregate:
 		return t.column.gives(t.operands)
 	}
@@ -221,6 +263,12 @@ func mappedTerms(list []term, change func(term) term) (out []term) {
 // folded returns the constant that t computes if all its operands are constants, and otherwise t itself.
 func (t *term) folded() (term, Fault) {
 	isVariable := func(o term) bool { return o.tag != tagConstant }
+	if t.tag == tagDefault && !isVariable(t.operands[0]) {
+		if t.operands[0].literal.isNull() {
+			return t.operands[1], NoFault
+		}
+		return t.operands[0], NoFault
+	}
 	if t.operands == nil || t.tag == tagAggregate || slices.ContainsFunc(t.operands, isVariable) {
 		return *t, NoFault
 	}
@@ -255,7 +303,7 @@ func isOuter(outer, inner []step) bool {
 	return len(outer) <= len(inner) && slices.Equal(outer, inner[:len(outer)])
 }
 
-// check validates a single node. Both the parser and the decoder use it.
+// check validates a single node.
 func (t *term) check() error {
 	for i := range t.operands {
 		o := &t.operands[i]
@@ -264,6 +312,8 @@ func (t *term) check() error {
 			return errArrays
 		case o.tag == tagConstant && !o.literal.isJSON():
 			return errNotUTF8
+		case t.tag == tagPart && i == 1 && (o.tag != tagConstant || !slices.Contains(timeParts, string(o.literal.data))):
+			return errMalformed
 		}
 	}
 	return t.path.check()
@@ -277,14 +327,19 @@ func (r *result) isJSON() bool { return utf8.Valid(r.json) && (r.json != nil || 
 // no such rule, because it is charged for the work that it does.
 func (t *term) checkLinear() error {
 	isLong := func(n *term, o term) bool {
-		return o.depth < n.depth && o.gives() == anyValue && (o.tag != tagConstant || len(o.literal.data) > KeyCut)
+		isShort := o.gives() == aNumber || o.isTime() || (o.tag == tagConstant && len(o.literal.data) <= KeyCut)
+		return o.depth < n.depth && !isShort
 	}
 	repeats := t.has(func(n *term) bool {
-		return n.tag.chooses() && slices.ContainsFunc(n.operands, func(o term) bool { return isLong(n, o) })
+		strings := n.branches()
+		if tags[n.tag].gives == aText {
+			strings = n.operands
+		}
+		return (n.tag == tagReplace && n.depth > 0) || slices.ContainsFunc(strings, func(o term) bool { return isLong(n, o) })
 	})
 	if repeats {
-		return fmt.Errorf("beside a path with [*], min, max and coalesce take only paths of the same element, "+
-			"numbers, times, and strings of up to %d bytes", KeyCut)
+		return fmt.Errorf("in a read, a term with [*] cannot use replace, and can choose among or combine only paths "+
+			"of the same element, numbers, times, and strings of up to %d bytes", KeyCut)
 	}
 	return nil
 }
@@ -300,20 +355,43 @@ func (t *term) passes() (count int) {
 			count += n.path.passes()
 		case n.depth > 0:
 			count += elementPasses
-		case n.tag == tagApply || n.tag == tagLower:
+		case n.tag == tagApply || tags[n.tag].gives == aText:
 			count += decodingPasses
+		}
+		if n.tag == tagIf {
+			count += n.condition.patternPasses()
 		}
 	}
 	return count
 }
 
 // nodeCount counts the nodes of an expression against the limits. Both the parser and the decoder use it.
-type nodeCount struct{ all, ofElements int32 }
+type nodeCount struct{ all, ofElements, stored int32 }
+
+// admitStored counts the term of an action, which may be nil.
+func (c *nodeCount) admitStored(t *term) error {
+	if t != nil {
+		c.stored += t.size
+	}
+	if c.stored > MaxNodes {
+		return errTooManyNodes
+	}
+	return t.checkAll()
+}
+
+// checkAll validates every node, including those that the parser has added.
+func (t *term) checkAll() (err error) {
+	t.walk(func(n *term) bool {
+		err = n.check()
+		return err == nil
+	})
+	return err
+}
 
 // admit counts a term that is read, and not stored. A lone path or constant is free.
 func (c *nodeCount) admit(t *term) error {
-	if t.operands == nil {
-		return nil
+	if err := t.checkAll(); err != nil || t.operands == nil {
+		return err
 	}
 	c.all += t.size
 	for n := range t.nodes() {

@@ -3,6 +3,7 @@ package expr
 import (
 	"fmt"
 	"math/big"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -44,6 +45,19 @@ func TestATermHasOneValueEverywhere(t *testing.T) {
 		`coalesce(fee, none, qty)`: `3`, `coalesce(qty * fee, 0)`: `0`, `max(qty, 7)`: `7`,
 		`lower(name)`: `"ünal o'brien"`, `size(lower(name))`: `12`, `lines[1].price * qty`: `210`,
 
+		`floor(-price)`: `-20`, `ceil(price) + ceil(qty)`: `23`, `price % 4`: `3.9`, `greatest(qty, fee, 2) + 0`: `3`,
+		`upper(name)`: `"ÜNAL O'BRIEN"`, `trim(' ' || qty || ' ')`: `"3"`, `concat(fee, price, '!')`: `"19.90!"`,
+		`replace(name, 'n', 'nn')`: `"Ünnal O'Brienn"`, `substr(name, 2, 3)`: `"nal"`, `substring(name, 8)`: `"Brien"`,
+		`split_part(name, ' ', 2)`: `"O'Brien"`, `length(split_part(name, ' ', 3)) + 1`: `1`,
+		`cast(price as integer)`: `20`, `(qty || '5')::decimal(4, 1) * 2`: `70`, `coalesce(nullif(blank, ''), name || '')`: `"Ünal O'Brien"`,
+		`case when qty > 5 then 'big' when paid and name like '_n%n' then 'mid' end`: `"mid"`,
+		`case qty when 1 then 'one' when 3 then 'three' else name end`:               `"three"`,
+		`case when name * 2 > 0 or at < now() then 1 else qty end`:                   `3`,
+
+		`extract(year from at) + month(at) + date_part('dow', day)`: `2034`, `extract(epoch from at - day)`: `85210`,
+		`date(at) - 2 - day`: `-2`, `date_trunc('month', at)`: `"2031-03-01T00:00:00.000000000Z"`, `at::date + qty`: `"2031-03-05"`,
+		`date(at) - 2 + interval '1 year'`:                    `"2032-02-28T00:00:00.000000000Z"`,
+		`time(at) - 2d + 3d - interval '13 months' + 1d * 28`: `"2030-03-03T23:40:10.000000000Z"`,
 		`time(at, 15m)`: `"2031-03-02T23:30:00.000000000Z"`, `time(at, "5 minutes")`: `"2031-03-02T23:40:00.000000000Z"`,
 		`time(at, "day", "Europe/Berlin")`:     `"2031-03-03T00:00:00.000000000+01:00"`,
 		`time(at, "hour", "Asia/Kathmandu")`:   `"2031-03-03T05:00:00.000000000+05:45"`,
@@ -92,6 +106,9 @@ func TestTestsOfTerms(t *testing.T) {
 		`nocase(name) = nocase("ÜNAL o'brien")`: true, `name = nocase("ÜNAL o'brien")`: false,
 		`lower(name) like "ü%"`: true, `lower(name) = "Ünal O'Brien"`: false,
 
+		`name like '%n_l%\\_%'`: false, `name ilike 'ü%o_b%N'`: true, `name not like '%x%y%'`: true, `at - day > 23h`: true,
+		`case = 1 or case in (2) or date = 3`: false, `day >= date '2031-03-02'`: true, `qty % 2 = 1`: true,
+
 		`at > now() - 7d`: true, `at > now() + 1d`: false, `now() < $value.at`: true, `unix < epoch(now())`: true,
 		`time(at) - time(day) > 23h`: true, `blank < now()`: false, `$expires > now()`: false,
 		`at = $value.due`: true, `day < $value.at`: true, `blank < $value.at`: false, `day > $value.blank`: false,
@@ -116,8 +133,9 @@ func TestMistakesInTermsNameTheirPlace(t *testing.T) {
 		`size(a) > ^now()`: "a time can only", `a > 1 / ^0`: "zero", `^sum(a) > 1`: "aggregate", `^max(a) > 1`: "aggregate",
 		`time(a, ^0s) > now()`: "width", `time(a, "day", ^"Mars") > now()`: "unknown time zone",
 		`time(a, 15m) = ^"2031-03-02T10:10:00Z"`: "never equal", `time(a, "day") = ^now()`: "never equal",
-		`a > now() - ^interval '1 month'`: "no fixed length", `time(^"soon") > now()`: "expected a time",
+		`a > now() - ^interval '1 month' * 2`: "no fixed length", `time(^"soon") > now()`: "expected a time",
 		`^a[*] * b[*] > 1`: "same arrays", `coalesce(a[*], b) = ^1`: "same element", `round(a, ^0.5) = 1`: "whole number",
+		`substr(a, ^0) = ""`: "start at 1", `case when a then 1 ^= 1`: `"end"`,
 		`^$sort_key * 2 = 4`: "need a number",
 	} {
 		_, err := ParseFilter(strings.Replace(text, "^", "", 1))
@@ -263,6 +281,33 @@ func TestZonesAgreeWithPackageTime(t *testing.T) {
 	}
 }
 
+func TestPatternsAgreeWithRegularExpressions(t *testing.T) {
+	random := seed.Rand(t)
+	join := func(parts ...string) (text string) {
+		for range random.IntN(6) {
+			text += parts[random.IntN(len(parts))]
+		}
+		return text
+	}
+	translate := strings.NewReplacer(`\%`, "%", `\_`, "_", "%", ".*", "_", ".")
+	for range 3000 {
+		pattern, text := join("a", "é", "%", "_", `\%`, `\_`), join("a", "é", "%", "_")
+		want := regexp.MustCompile("^" + translate.Replace(pattern) + "$").MatchString(text)
+		require.Equal(t, want, filterOf(t, "$sort_key like ?", pattern).Match(Row{SortKey: []byte(text)}), "%q %q", pattern, text)
+	}
+}
+
+func TestComputedStringsAreBounded(t *testing.T) {
+	text := "s"
+	for range 20 {
+		text = fmt.Sprintf("replace(%s, 'x', 'xxxx')", text)
+	}
+	r := Row{Value: []byte(`{"s":"x"}`)}
+	_, fault := updateOf(t, "s = "+text).Apply(r)
+	require.Equal(t, OutOfRange, fault)
+	requireMatch(t, true, filterOf(t, text+" is null"), r)
+}
+
 func TestRoundAgreesWithRationalNumbers(t *testing.T) {
 	random := seed.Rand(t)
 	for range 2000 {
@@ -303,7 +348,8 @@ func TestAnUpdateFailsIfItCannotBeComputed(t *testing.T) {
 		`rename a to b`: `{"qty":3,"b":1}`, `rename a to c`: `{"qty":3,"b":1}`, `b = $value.a`: `{"qty":3,"b":1}`,
 		`b = a remove a`: `{"qty":3,"b":1}`, `b = qty`: `{"qty":3,"b":3}`, `b = qty, qty = b`: `{"qty":1,"b":3}`,
 		`c = coalesce(qty * fee, $value.c)`: `{"qty":3,"b":1}`, `b = qty + if_not_exists(tip, 0)`: `{"qty":3,"b":3}`,
-		`none[*].a = 1`: `{"qty":3,"b":1}`,
+		`c = case when b > 5 then 1 else c end`: `{"qty":3,"b":1}`,
+		`none[*].a = 1`:                         `{"qty":3,"b":1}`,
 	} {
 		u, err := DecodeUpdate(updateOf(t, updateOf(t, text).String()).Encoded())
 		require.NoError(t, err, text)
@@ -316,14 +362,15 @@ func TestAnUpdateFailsIfItCannotBeComputed(t *testing.T) {
 func TestUpdatesOfEveryElement(t *testing.T) {
 	const doc = `{"rate":2,"l":[ {"n":1,"t":["A"]}, {"n":3,"t":[]} ]}`
 	for text, want := range map[string]string{
-		`l[*].vat = 20`:                 `[ {"n":1,"t":["A"],"vat":20}, {"n":3,"t":[],"vat":20} ]`,
-		`l[*].n *= rate`:                `[ {"n":2,"t":["A"]}, {"n":6,"t":[]} ]`,
-		`l[*].n += 1 remove l[*].t`:     `[ {"n":2}, {"n":4} ]`,
-		`rename l[*].n to l[*].m`:       `[ {"t":["A"],"m":1}, {"t":[],"m":3} ]`,
-		`l[*].t[*] = lower(l[*].t[*])`:  `[ {"n":1,"t":["a"]}, {"n":3,"t":[]} ]`,
-		`l[*].t[*] = l[*].n * rate`:     `[ {"n":1,"t":[2]}, {"n":3,"t":[]} ]`,
-		`add "A" to l[*].t`:             `[ {"n":1,"t":["A"]}, {"n":3,"t":["A"]} ]`,
-		`l[*] = coalesce(l[*].v, rate)`: `[ 2, 2 ]`,
+		`l[*].vat = 20`:                                        `[ {"n":1,"t":["A"],"vat":20}, {"n":3,"t":[],"vat":20} ]`,
+		`l[*].n *= rate`:                                       `[ {"n":2,"t":["A"]}, {"n":6,"t":[]} ]`,
+		`l[*].n += 1 remove l[*].t`:                            `[ {"n":2}, {"n":4} ]`,
+		`rename l[*].n to l[*].m`:                              `[ {"t":["A"],"m":1}, {"t":[],"m":3} ]`,
+		`l[*].t[*] = lower(l[*].t[*])`:                         `[ {"n":1,"t":["a"]}, {"n":3,"t":[]} ]`,
+		`l[*].t[*] = l[*].n * rate`:                            `[ {"n":1,"t":[2]}, {"n":3,"t":[]} ]`,
+		`add "A" to l[*].t`:                                    `[ {"n":1,"t":["A"]}, {"n":3,"t":["A"]} ]`,
+		`l[*].n = case when l[*].n > 2 then 0 else l[*].n end`: `[ {"n":1,"t":["A"]}, {"n":0,"t":[]} ]`,
+		`l[*] = coalesce(l[*].v, rate)`:                        `[ 2, 2 ]`,
 	} {
 		u, err := DecodeUpdate(updateOf(t, updateOf(t, text).String()).Encoded())
 		require.NoError(t, err, text)

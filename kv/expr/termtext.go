@@ -3,14 +3,17 @@ package expr
 import (
 	"fmt"
 	"strconv"
+	"strings"
 )
 
 // precedence is higher for terms that bind more tightly.
 func (g tag) precedence() int {
 	switch g {
+	case tagConcat:
+		return 0
 	case tagAdd, tagSubtract, tagLater:
 		return 1
-	case tagMultiply, tagDivide:
+	case tagMultiply, tagDivide, tagRemainder:
 		return 2
 	}
 	return 3
@@ -23,12 +26,19 @@ func (t *term) appendText(dst []byte, masked bool) []byte {
 		return append(dst, '?')
 	case t.tag == tagConstant:
 		return t.literal.appendJSON(dst)
+	case t.tag == tagPath && t.path.function == noFunction && len(t.path.steps) == 1 &&
+		strings.EqualFold(t.path.steps[0].name, "case"):
+		return t.path.appendWithRoot(dst)
 	case t.readsPath():
 		return t.path.appendText(dst)
 	case t.tag == tagApply:
 		return t.function.appendCall(dst, t.operands[0].appendText(nil, masked))
 	case t.tag == tagBucket:
 		return t.bucket.appendCall(dst, t.operands[0].appendText(nil, masked))
+	case t.tag == tagIf:
+		return append(t.appendCase(append(dst, "case"...), masked), " end"...)
+	case t.tag == tagPart:
+		return fmt.Appendf(dst, "extract(%s from %s)", t.operands[1].literal.data, t.operands[0].appendText(nil, masked))
 	case t.tag == tagAggregate:
 		return t.column.appendCall(dst, t.operands, masked)
 	case t.tag == tagLater && !masked && t.operands[1].tag == tagConstant:
@@ -73,7 +83,7 @@ func appendDuration(dst []byte, seconds value) []byte {
 	if n, ok := seconds.smallInteger(); ok {
 		return appendSeconds(dst, n)
 	}
-	return seconds.appendDecimal(dst)
+	return seconds.appendCanonical(dst)
 }
 
 // appendSeconds appends a duration in the largest unit that divides it.

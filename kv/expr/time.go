@@ -3,6 +3,7 @@ package expr
 import (
 	"bytes"
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -325,4 +326,32 @@ func (t instant) unixSeconds(buf []byte) value {
 	}
 	sum, _ := calculate(tagAdd, decimalValue(t.seconds-unixEpoch, 0, nil), decimalValue(int64(t.nanos), -9, nil), buf)
 	return sum // 21 digits are always in range
+}
+
+// monthsLater adds whole months to t. A day that the month lacks becomes its last.
+func (t instant) monthsLater(months value, buf []byte) (value, Fault) {
+	n, ok := months.smallInteger()
+	year, month, day := t.date()
+	n += 12*year + month - 1
+	if !ok || n < 0 || n >= 12*10000 {
+		return value{}, OutOfRange
+	}
+	year, month = n/12, n%12+1
+	days := min(daysBeforeMonth(year, month)+day, daysBeforeMonth(year, month+1)) - 1
+	t.seconds = (daysBeforeYear(year)+days)*secondsPerDay + t.seconds%secondsPerDay
+	return textOf(t.appendText(buf)), NoFault
+}
+
+// timeParts lists the parts of a time. The day of the week, dow, is 0 on Sunday.
+var timeParts = []string{"year", "quarter", "month", "day", "dow", "hour", "minute"}
+
+// part returns one of timeParts, in UTC.
+func (t instant) part(name string, buf []byte) value {
+	const firstDay = 6 // 0000-01-01 was a Saturday
+	year, month, day := t.date()
+	parts := [...]int64{
+		year, (month + 2) / 3, month, day, (t.seconds/secondsPerDay + firstDay) % 7,
+		t.seconds / secondsPerHour % 24, t.seconds / secondsPerMinute % 60,
+	}
+	return decimalValue(parts[slices.Index(timeParts, name)], 0, buf)
 }

@@ -21,7 +21,7 @@ func (e *Evaluator) match(c *kv.Condition, rec *object.Record, exists bool) (kv.
 		return kv.Invalid, err
 	}
 	keys := len(e.hashKey) + len(c.SortKey) // each term of the filter may search the keys
-	if !e.Meter.spend(len(c.Operand) + f.Cost()*(itemCost+len(rec.Value)) + expr.MaxTerms*keys) {
+	if !e.Meter.spend(len(c.Operand) + f.Cost()*(itemCost+len(rec.Value)+f.Growth()) + expr.MaxTerms*keys) {
 		return kv.Invalid, nil
 	}
 	if f.ReadsClock() {
