@@ -15,16 +15,19 @@ function host.extent(t)
   return count, last
 end
 
-local function before(a, b)
-  local kind = type(a)
-  if kind ~= type(b) then return kind < type(b) end
-  return (kind == "string" or kind == "number") and a < b
-end
-
--- host.sorted_keys makes equal tables encode alike. The order of next differs between interpreters.
+-- host.sorted_keys makes equal tables encode alike. The order of next differs between interpreters. Each type is sorted
+-- separately, because table.sort then needs no comparison in Lua, whose calls would count as steps of the script.
 function host.sorted_keys(t)
-  local keys = {}
-  for key in next, t do keys[#keys + 1] = key end
-  table.sort(keys, before)
+  local keys, numbers, strings, others = {}, {}, {}, {}
+  if rawget(t, false) ~= nil then keys[1] = false end
+  if rawget(t, true) ~= nil then keys[#keys + 1] = true end
+  for key in next, t do
+    local kind = type(key)
+    local list = kind == "string" and strings or kind == "number" and numbers or kind ~= "boolean" and others
+    if list then list[#list + 1] = key end
+  end
+  table.sort(numbers)
+  table.sort(strings)
+  for _, list in ipairs({ numbers, strings, others }) do table.move(list, 1, #list, #keys + 1, keys) end
   return keys
 end
