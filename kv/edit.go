@@ -22,8 +22,8 @@ type Edit struct {
 	MaxValue uint32
 	// Lazy allows the operations to delete or expire an object of any size; see UseLazy.
 	Lazy bool
-	// Whole makes the Edit change nothing if an operation fails with object.TooMuch. The status is then Invalid. Any
-	// other failure of an operation undoes nothing. Whole implies Lazy.
+	// Whole makes the Edit change nothing if an operation exceeds a limit; see VerdictOn. The status is then Invalid.
+	// Any other failure of an operation undoes nothing. Whole implies Lazy.
 	Whole bool
 }
 

@@ -70,7 +70,7 @@ type Part struct {
 	// Do lists the mutations, which are applied in order, like a branch of a Txn.
 	Do []Mutation
 	// Ops contains encoded operations, as in an Edit. If an object.Guard fails, the transaction ends with
-	// status Unmet. The fault object.TooMuch ends it with status Invalid. Any other fault only affects the
+	// status Unmet. A limit (object.Fault.IsLimit) ends it with status Invalid. Any other fault only affects the
 	// result of its own operation.
 	Ops []byte
 	// Blind is true if the results of Ops reveal no stored data, so that the caller only needs the right to
@@ -81,13 +81,14 @@ type Part struct {
 	Large bool
 }
 
-// VerdictOn returns the transaction's verdict, given the results of one part's Ops.
-func VerdictOn(results object.Results) Verdict {
+// VerdictOn returns the transaction's verdict, given the results of one part's Ops. Unless allLimits is set, the only
+// limit that counts is object.TooMuch, as in log entries before release.WholeLimits.
+func VerdictOn(results object.Results, allLimits bool) Verdict {
 	for i := 0; len(results) > 0; i++ {
-		switch _, fault := results.Cut(); fault {
-		case object.Changed:
+		switch _, fault := results.Cut(); {
+		case fault == object.Changed:
 			return Verdict{Status: Unmet, Index: i}
-		case object.TooMuch:
+		case fault == object.TooMuch, allLimits && fault.IsLimit():
 			return Verdict{Status: Invalid, Index: i, Fault: fault}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/route"
 )
@@ -27,6 +28,19 @@ var errManyKeys = limitError(
 const errTooMuch limitError = "the commands read or change too much data for one transaction"
 
 const errLongValue limitError = "a value is larger than the table's " + setting.MaxValueSize + " allows"
+
+const errUnnamed limitError = "a hash with an empty key or field name is not supported by Arion"
+
+// limitOf returns the error of a transaction or script in which an operation has failed with the limit f.
+func limitOf(f object.Fault) error {
+	switch f {
+	case object.TooLarge:
+		return errLongValue
+	case object.Unnamed:
+		return errUnnamed
+	}
+	return errTooMuch
+}
 
 var errLocked = replyError("ERR " + kv.ErrContended.Error())
 
@@ -57,7 +71,7 @@ func (s *session) failureOf(v kv.Verdict, err error) error {
 	case v.Status == kv.Unmet:
 		return errConflict
 	case v.Status != kv.OK:
-		return errTooMuch
+		return limitOf(v.Fault)
 	}
 	return nil
 }

@@ -129,8 +129,7 @@ func TestNoLimitAppliesATransactionInPart(t *testing.T) {
 	c.script("STRLEN s -> :500000")
 
 	require.Len(t, c.exec(appends(20)...).items, 20)
-	c.transaction("APPEND s x, INCR s, SETRANGE s 2000000 x, APPEND s x",
-		"*[:500021 -"+errInteger+" -ERR string exceeds...")
+	c.transaction("APPEND s x, INCR s, APPEND s x", "*[:500021 -"+errInteger+" :500022]")
 	c.script("STRLEN s -> :500022")
 
 	s.Set(setting.RedisTransactions, "key_by_key")

@@ -390,7 +390,9 @@ func (b *batch) conclude(u *unit) {
 	case c.Err != nil && c.Op.Write() && errors.Is(c.Err, kv.ErrTooLarge):
 		// Retry as a transaction, to which the table's request size limit does not apply. A single-key write is
 		// then allowed to be as large as a multi-key one.
-		b.transactAlone(u)
+		if b.transactAlone(u); errors.Is(u.limit, errLongValue) && !u.whole {
+			u.err = faultText(object.TooLarge) // as for a smaller request
+		}
 	case c.Err == nil && c.Status == kv.Invalid && u.whole:
 		// A transaction may still succeed, because it is charged less for the expiry of a medium-sized hash.
 		b.transactAlone(u)

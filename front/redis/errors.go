@@ -59,7 +59,7 @@ func faultText(f object.Fault) string {
 	case object.TooMuch:
 		return "ERR the key is too large for one command and was not changed; process it in parts with HSCAN and HDEL"
 	case object.Unnamed:
-		return "ERR a hash with an empty key or field name is not supported by Arion"
+		return "ERR " + errUnnamed.Error()
 	}
 	return "ERR the leader's reply is malformed"
 }

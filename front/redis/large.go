@@ -66,7 +66,7 @@ func mayLockFor(ops []byte) bool {
 	return traits.Writes
 }
 
-// keepWhole sets unit.whole if the unit has several operations, because a kv.Edit that reaches object.MaxWork otherwise
+// keepWhole sets unit.whole if the unit has several operations, because a kv.Edit that exceeds a limit otherwise
 // keeps the changes of the earlier ones. guarded is true if the first operation is a guard, which changes nothing.
 func (u *unit) keepWhole(guarded bool) {
 	traits, _ := object.Check(u.ops)

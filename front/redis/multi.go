@@ -226,6 +226,8 @@ func (s *session) execAsBatch(txn *transaction) {
 	switch err := b.runGuarded(guard); {
 	case errors.Is(err, errConflict), txn.watches.endedBy(err):
 		s.out.NullArray()
+	case errors.Is(err, errLongValue), errors.Is(err, errUnnamed): // running key by key would not help
+		s.abort(err.Error())
 	case isLimit(err) && len(guard.steps) == 0 && len(b.units) > 1:
 		s.abort(err.Error() + keyByKeyHint)
 	case isLimit(err):

@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 	"github.com/arionkv/arion/test/skip"
@@ -58,7 +57,8 @@ func TestARenameThatFailsLosesNothing(t *testing.T) {
 		RENAME both to -> -` + string(errStringAndFields) + `
 		RENAME large to -> -ERR ...
 		COPY h to DB 1 REPLACE -> -ERR COPY to another database...`)
-	c.transaction(`RENAME h "", RENAME none h, COPY h h2`, "*[-"+faultText(object.Unnamed)+" -ERR no such key :1]")
+	c.transaction(`DEL to, RENAME h ""`, "-"+errAborted+errUnnamed.Error())
+	c.transaction(`RENAME none h, COPY h h2`, "*[-ERR no such key :1]")
 	c.script("MGET \"\" to -> *[$empty $old]\nEXISTS h h2 both -> :3\nHLEN large -> :17")
 }
 

@@ -351,6 +351,10 @@ func TestAScriptUsesAHashThatIsTooLargeForACopy(t *testing.T) {
 		return {on('hincrby', 'n', 1), on('hexists', 'none'), on('hdel', 'large0'), on('hset', 'new', 'v'), on('expireat', '4100000000'), on('hlen')}`
 	require.Equal(t, "*[:42 :0 :1 :1 :1 :19]", c.do("EVAL", source, "1", "h").String())
 	c.script("HINCRBY h n 0 -> :42 \n HEXISTS h large0 -> :0 \n EXPIRETIME h -> :4100000000 \n HEXPIRETIME h FIELDS 1 n -> *[:4000000000]")
+
+	const rename = `redis.call('hdel', KEYS[1], 'n') redis.call('rename', KEYS[1], KEYS[2])`
+	require.Equal(t, "-"+string(errKeyTooLarge), c.do("EVAL", rename, "2", "h", "g").String())
+	c.script("HGET h n -> $42")
 }
 
 func TestAParsedNaNHasTheSignOfItsText(t *testing.T) {

@@ -106,7 +106,7 @@ func (vs views) execute(s *session, c *command, args [][]byte, w *resp.Writer) e
 func (vs views) compose(s *session, c *command, args [][]byte, w *resp.Writer) error {
 	restore := vs.save()
 	err := c.compose(s, vs, args, w)
-	if reply, own := errors.AsType[replyError](err); own {
+	if reply, own := errors.AsType[replyError](err); own && reply != errKeyTooLarge {
 		restore()
 		w.Error(string(reply))
 		return nil
@@ -132,8 +132,8 @@ func (vs views) runSteps(s *session, c *command, args [][]byte, w *resp.Writer) 
 		if err != nil {
 			return err
 		}
-		if kv.VerdictOn(results).Fault == object.TooMuch {
-			return errTooMuch
+		if v := kv.VerdictOn(results, true); v.Status == kv.Invalid {
+			return limitOf(v.Fault)
 		}
 		if size += len(results); size > object.MaxResults {
 			return errLargeReply
@@ -162,18 +162,19 @@ func (v *view) run(op []byte) (object.Results, error) {
 }
 
 // write applies operations to the view and discards their results. It stops at the first one that fails, and
-// returns a replyError.
+// returns a limitError or a replyError.
 func (v *view) write(ops ...[]byte) error {
 	for _, op := range ops {
 		results, err := v.run(op)
 		if err != nil {
 			return err
 		}
-		switch fault := results.Next().Fault; fault {
-		case object.None:
-		case object.TooMuch:
+		switch fault := results.Next().Fault; {
+		case fault == object.TooMuch:
 			return errViewWork
-		default:
+		case fault.IsLimit():
+			return limitOf(fault)
+		case fault != object.None:
 			return replyError(faultText(fault))
 		}
 	}

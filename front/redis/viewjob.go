@@ -82,7 +82,9 @@ func (j *job) run(vs views) (replyBytes int) {
 		case step.eval != nil && time.Now().After(deadline):
 			j.err = errSlowScripts
 		case step.eval != nil:
-			step.eval.run(vs.only(step.eval.keys), &w)
+			if step.eval.run(vs.only(step.eval.keys), &w); len(j.steps) > 1 {
+				j.err = cancellation(step.eval.ended)
+			}
 		case step.cmd.plan != nil || step.cmd.compose != nil:
 			j.err = vs.execute(j.s, step.cmd, step.args, &w)
 		}
@@ -94,6 +96,14 @@ func (j *job) run(vs views) (replyBytes int) {
 		restore()
 	}
 	return replyBytes
+}
+
+// cancellation returns the error of a transaction in which a script was aborted for the given cause, which may be nil.
+func cancellation(cause error) error {
+	if _, isReply := errors.AsType[replyError](cause); cause == nil || isReply {
+		return cause
+	}
+	return limitError(cause.Error())
 }
 
 const errSlowScripts limitError = "the transaction's scripts ran for too long"

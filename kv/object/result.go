@@ -20,6 +20,9 @@ const (
 	Malformed        // the encoded results are corrupt
 )
 
+// IsLimit reports whether f comes from a limit of Arion, so that Redis would have carried out the operation.
+func (f Fault) IsLimit() bool { return f == TooLarge || f == TooMuch || f == Unnamed }
+
 // Kind is the type of a Result. The values are sent between servers and must not change.
 type Kind uint8
 

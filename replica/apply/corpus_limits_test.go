@@ -54,7 +54,7 @@ func course(t *testing.T, log [][]byte) string {
 	if v, err := kv.DecodeVerdict(out.Results); err == nil {
 		return text + fmt.Sprint(v.Status, len(v.Results))
 	}
-	return text + kv.VerdictOn(out.Results).Status.String()
+	return text + kv.VerdictOn(out.Results, false).Status.String()
 }
 
 const mb = 1 << 20

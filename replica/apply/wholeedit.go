@@ -3,6 +3,7 @@ package apply
 import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/eval"
 )
 
@@ -36,7 +37,7 @@ func (o *op) wholeEdit(s *hashStore, ops []byte, env object.Env) error {
 	results, work, err := object.Run(nil, draft, ops, env)
 	spent := o.made + max(work, base.visits*overhead)
 	defer func() { o.made = max(o.made, spent) }()
-	if err != nil || kv.VerdictOn(results).Fault == object.TooMuch {
+	if err != nil || kv.VerdictOn(results, o.has(release.WholeLimits)).Status == kv.Invalid {
 		o.out.Status, o.out.Results = kv.Invalid, []byte{byte(object.TooMuch)}
 		return err
 	}

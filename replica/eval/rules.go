@@ -36,6 +36,9 @@ const (
 	// SkipsValues does not charge for the value of a hash key's first field when an operation only needs the key's
 	// type or expiry. Without it, that value may be charged again for each operation.
 	SkipsValues
+	// AllLimits cancels a transaction if one of its operations exceeds any limit. Without it, only the limit on work
+	// and results does.
+	AllLimits
 )
 
 // Has reports whether r includes rule.
@@ -59,6 +62,7 @@ func RulesOf(w kv.Write, level int32) (rules Rules) {
 		{StampsFields, release.StampedRules.In(level)},
 		{ConditionsFirst, release.ConditionsFirst.In(level)},
 		{SkipsValues, release.WholeEdits.In(level)},
+		{AllLimits, release.WholeLimits.In(level)},
 	} {
 		if row.holds {
 			rules |= row.rule

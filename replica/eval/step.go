@@ -94,7 +94,7 @@ func (s *Step) run(p *kv.Part, out *kv.PartResult) (kv.Verdict, error) {
 		results, work, err := object.Run(nil, &s.buffer, p.Ops, s.Env(p.HashKey, s.MaxValue, s.Rules))
 		out.Results = results
 		s.spend(work)
-		return kv.VerdictOn(results), err
+		return kv.VerdictOn(results, s.Rules.Has(AllLimits)), err
 	}
 	if !s.Rules.Has(ConditionsFirst) {
 		if v, err := s.evaluator.Test(p.FirstConditions()); err != nil || v.Status != kv.OK {

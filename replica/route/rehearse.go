@@ -77,7 +77,7 @@ func (a *attempt) rehearse(ctx context.Context, large []largePart) (kv.Verdict, 
 			return kv.Verdict{}, a.rehearsalError(err)
 		}
 		for _, p := range some {
-			v := kv.VerdictOn(a.results[p.place].Results)
+			v := kv.VerdictOn(a.results[p.place].Results, true)
 			if a.room -= a.results[p.place].Size(); v.Status == kv.OK && a.room < 0 {
 				v = kv.Verdict{Status: kv.Invalid, Fault: object.TooMuch}
 			}
