@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/test/gatetest"
 	"github.com/arionkv/arion/test/skip"
 )
@@ -86,6 +87,25 @@ func TestAPipelineRenewsALargeHashOnce(t *testing.T) {
 	runAhead(s, pipeline.String())
 	require.Less(t, s.entries()-before, uint64(200))
 	c.script("HLEN h -> :1300\nPERSIST h -> :1")
+}
+
+func TestAPipelineThatRenewsAHashDoesNotVisitAllItsFields(t *testing.T) {
+	t.Parallel()
+	const fields = 4000
+	counter := &applyRows{Opener: mem.Opener{}}
+	s := start(t, gatetest.Options{Engines: counter})
+	c := s.dial()
+	c.do(fillCommand("h", fields)...)
+	var pipeline strings.Builder
+	for _, args := range renewingCounts(500) {
+		pipeline.WriteString(encode(args...))
+	}
+	before := counter.rows.Load()
+	runAhead(s, pipeline.String())
+	require.Less(t, counter.rows.Load()-before, int64(2*fields))
+	c.script("HLEN h -> :4500\nHGET h c499 -> $1")
+	s.pass(3601 * time.Second)
+	c.script("EXISTS h -> :0")
 }
 
 func TestAnExpiryThatACommandNoticesIsApplied(t *testing.T) {

@@ -205,7 +205,7 @@ func cutAtCounters(requests []*request) (pieces [][]*request) {
 func (b *batch) share(requests []*request, p purpose) error {
 	b.addAll(requests)
 	defer b.clear()
-	switch err := b.transact(p); {
+	switch err := b.runShared(p); {
 	case err == nil:
 	case isUnknown(err):
 		b.fail(err)
@@ -214,6 +214,23 @@ func (b *batch) share(requests []*request, p purpose) error {
 		return err
 	}
 	b.answer()
+	return nil
+}
+
+// runShared is like batch.transact, but sends the commands as a whole kv.Edit if they renew a single key. A transaction
+// visits thousands of fields before it changes the expiry of a hash lazily, and an Edit only a few hundred.
+func (b *batch) runShared(p purpose) error {
+	if len(b.units) != 1 || b.s.keepsOldValues() || slices.ContainsFunc(b.requests, readsValues) {
+		return b.transact(p)
+	}
+	u := b.units[0]
+	if traits, _ := object.Check(u.ops); !traits.Expires {
+		return b.transact(p)
+	}
+	u.keepWhole(false)
+	if b.run(); u.err != "" && !u.unknown {
+		return replyError(u.err)
+	}
 	return nil
 }
 
