@@ -72,3 +72,56 @@ func TestRecordDoesNotReappearAfterAnUnappliedWriteExtendsItsTTL(t *testing.T) {
 	require.Equal(t, kv.OK, status("extended"))
 	require.Equal(t, kv.NotFound, status("other"))
 }
+
+func TestOnlyReadsOfRecordsThatExpiredMeanwhileWaitForAStalledWrite(t *testing.T) {
+	var skew atomic.Int64
+	s := &slowApply{reached: make(chan struct{}), resume: make(chan struct{})}
+	n := gatetest.Start(t, gatetest.Options{
+		Engines: s, KeepsLeases: true, Skew: func() time.Duration { return time.Duration(skew.Load()) },
+	})
+	resume := sync.OnceFunc(func() { close(s.resume) })
+	defer resume()
+	now := record.SecondsAt(uint64(time.Now().UnixMilli()))
+	stored := func(name string) []byte { return key.AppendStored(nil, []byte(name), nil) }
+	for name, expire := range map[string]uint32{
+		"permanent": 0, "later": now + 5000, "earlier": now - 100, "extended": now + 100, "other": now + 100,
+	} {
+		n.Must(t, gatetest.WriteCall("", load.Put, &kv.Put{Key: stored(name), Value: []byte("1"), Expire: expire}))
+	}
+	// reads returns one call of each kind for a record, and found reports whether such a call has returned the record.
+	reads := func(name string) []*route.Call {
+		want := kv.Want{HashKey: []byte(name)}
+		return []*route.Call{
+			gatetest.GetCall("", name),
+			gatetest.QueryCall("", &kv.Range{Span: kv.ObjectSpan(want.HashKey, nil), Want: want}),
+			gatetest.QueryCall("", &kv.Lookup{Keys: [][]byte{stored(name)}, Want: want}),
+		}
+	}
+	found := func(c *route.Call) bool {
+		require.NoError(t, c.Err)
+		return c.Status == kv.OK && (c.Query == nil || len(c.Rows) == 1)
+	}
+
+	s.paused.Store(true)
+	written := n.Begin(gatetest.WriteCall("", load.Put, &kv.Add{Key: stored("extended"), Delta: 1, Expire: now + 5000}))
+	<-s.reached
+	skew.Store(int64(200 * time.Second))
+	waiting := map[string][]func() *route.Call{}
+	for _, name := range []string{"extended", "other"} {
+		for _, c := range reads(name) {
+			waiting[name] = append(waiting[name], n.Begin(c))
+		}
+	}
+	for name, alive := range map[string]bool{"permanent": true, "later": true, "earlier": false, "absent": false} {
+		for i, c := range reads(name) {
+			require.Equal(t, alive, found(n.Do(c)), "%s, read %d", name, i)
+		}
+	}
+	resume()
+	require.EqualValues(t, 2, written().Outcome.Sum)
+	for name, calls := range waiting {
+		for i, wait := range calls {
+			require.Equal(t, name == "extended", found(wait()), "%s, read %d", name, i)
+		}
+	}
+}

@@ -111,7 +111,7 @@ func (b *Burst) read(r *host.Replica) {
 		return
 	}
 	defer eng.Release()
-	b.memory = read.Memory{Engine: eng.Engine, Repeatable: true, RowCacheOnly: r.Reads.Cold()}
+	b.memory = read.Memory{Engine: b.view.Checked(eng.Engine), Repeatable: true, RowCacheOnly: r.Reads.Cold()}
 	b.view.Engine = &b.memory
 	defer panics.Contain("read", b.readSingly) // so that only the get which causes it fails
 	r.Reads.GetMany(b.view, b.keys, &b.record, b.onAnswer, b.onLarge)

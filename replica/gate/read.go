@@ -46,11 +46,11 @@ func (p *Pass) read() {
 	}
 	defer eng.Release()
 	if p.Op.Point() {
-		v.Engine = p.disk.Source(eng.Engine, p.Repeatable)
+		v.Engine = p.disk.Source(v.Checked(eng.Engine), p.Repeatable)
 		p.get(v)
 	} else {
 		v.TimeForms = eng
-		p.runQuery(v, eng.Engine)
+		p.runQuery(v, v.Checked(eng.Engine))
 	}
 }
 
@@ -80,10 +80,13 @@ func (p *Pass) view() read.View {
 }
 
 func (p *Pass) viewOf(r *host.Replica) read.View {
-	nowMS := r.ReadMS()
+	nowMS, pendingMS := r.ReadMS()
+	if pendingMS != 0 && p.anyReplica() { // a stale read never waits
+		nowMS, pendingMS = pendingMS, 0
+	}
 	watch := read.DropsWatch{Shard: r, Sequence: r.DropsSequence()}
 	return read.View{
-		NowMS: nowMS, NowSec: record.SecondsAt(nowMS), Time: p.table.Settings.IterationTime,
+		NowMS: nowMS, NowSec: record.SecondsAt(nowMS), PendingMS: pendingMS, Time: p.table.Settings.IterationTime,
 		Slots: r.Slots(), Drops: r.Drops(), Watch: watch, Indexes: r.Indexes(),
 	}
 }
@@ -192,6 +195,9 @@ func (p *Pass) unreadable(err error) bool {
 		return false
 	case errors.Is(err, engine.ErrNotInMemory):
 		p.disk.Missed(err, p.Alone, p.begin)
+		return true
+	case errors.Is(err, read.ErrPending):
+		go p.awaitPending()
 		return true
 	case errors.Is(err, kv.ErrForeign):
 		p.failed(err)

@@ -67,7 +67,7 @@ func (s *scheduled) LookUp(fetched bool) (found bool, miss error) {
 		return false, nil
 	}
 	defer eng.Release()
-	v.Engine, p.readSec = p.disk.Source(eng.Engine, p.Repeatable), v.NowSec
+	v.Engine, p.readSec = p.disk.Source(v.Checked(eng.Engine), p.Repeatable), v.NowSec
 	p.buf, p.status, err = p.replica.Reads.Get(v, p.key, p.buf[:0], &p.record)
 	if errors.Is(err, engine.ErrNotInMemory) {
 		return false, err

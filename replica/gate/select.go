@@ -89,7 +89,7 @@ func (n *neighbours) open(slot uint16) (*read.Reader, read.View) {
 		return nil, read.View{}
 	}
 	n.opened = append(n.opened, neighbour{r, eng})
-	v.Engine, v.TimeForms = read.SourceLike(n.source, eng.Engine), eng
+	v.Engine, v.TimeForms = read.SourceLike(n.source, v.Checked(eng.Engine)), eng
 	return r.Reads, v
 }
 

@@ -8,7 +8,7 @@
 // An error beside a status means that the engine failed. The status tells the
 // client; the error is for the log and the metrics.
 //
-// The exceptions are kv.ErrForeign, which says that the keys belong to another shard, and
+// The exceptions are kv.ErrForeign, which says that the keys belong to another shard, ErrPending, and
 // engine.ErrNotInMemory from a read that was confined to Memory.
 //
 // Package gate is the caller. It has established beforehand that the replica may answer, and passes
@@ -51,6 +51,8 @@ type View struct {
 	NowSec uint32
 	// NowMS is the same moment in Unix milliseconds.
 	NowMS uint64
+	// PendingMS, unless it is 0, is the time of an overdue write that may still extend a record's life. See Checked.
+	PendingMS uint64
 	// Paged says that the caller continues a range at kv.Rows.Next, so a page may be empty.
 	Paged bool
 	// Time bounds one read of several records, 0 = none.

@@ -54,7 +54,7 @@ func (r *Reader) resume(v View, id kv.Resume) (kv.Rows, error) {
 	case v.ownsSpan(span):
 		if s, ok := r.Contexts.take(id); ok {
 			rows, err := r.scan(v, s)
-			if metDisk(err) || errors.Is(err, errStaleDrops) {
+			if metDisk(err) || errors.Is(err, errStaleDrops) || errors.Is(err, ErrPending) {
 				r.Contexts.putAs(id, s)
 			}
 			return rows, err

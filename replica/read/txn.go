@@ -33,7 +33,7 @@ func (r *Reader) txnGet(v View, q *kv.TxnGet) (kv.Status, error) {
 			q.Record = kv.Record{Value: l.Row, Expire: l.Expire, Version: h.Index, WriteTimeMS: h.WriteTimeMS}
 			return kv.OK, nil
 		default:
-			return kv.NotFound, nil
+			return kv.NotFound, v.uncertainty().check(record.LastMS(l.Expire))
 		}
 	}
 	if _, status, err := r.get(v, q.Key, nil, &q.Record); status != kv.NotFound {

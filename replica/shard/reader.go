@@ -26,7 +26,6 @@ type reader struct {
 var (
 	errReadBusy    = fmt.Errorf("%w: too many reads are waiting", kv.ErrBusy)
 	errReadTimeout = fmt.Errorf("%w: no quorum has confirmed the leader", kv.ErrTimeout)
-	errLogStalled  = fmt.Errorf("%w: an earlier write has not been committed yet", kv.ErrTimeout)
 )
 
 // put queues a read for the next ReadIndex round. If it returns an error, done is never called.
@@ -83,31 +82,18 @@ func (r *reader) run() {
 }
 
 // confirm returns nil once a quorum has confirmed this leader after the call, and everything
-// committed before the call is applied here. It also waits for entries that are older than maxReadLag.
+// committed before the call is applied here.
 func (r *reader) confirm() error {
-	began, timeout := time.Now(), time.After(readTimeout)
 	result := make(chan error, 1)
 	r.readIndex(func(err error) { result <- err })
 	select {
 	case err := <-result:
-		if err != nil {
-			return readError(err)
-		}
-	case <-timeout:
+		return readError(err)
+	case <-time.After(readTimeout):
 		return errReadTimeout
 	case <-r.p.closing:
 		return errClosing
 	}
-	for r.p.readTimeLags(began) {
-		select {
-		case <-time.After(readLagPoll):
-		case <-timeout:
-			return errLogStalled
-		case <-r.p.closing:
-			return errClosing
-		}
-	}
-	return nil
 }
 
 // readIndex begins a round and counts it.

@@ -1,6 +1,8 @@
 package shard
 
 import (
+	"context"
+	"fmt"
 	"math"
 	"slices"
 	"sync"
@@ -13,15 +15,15 @@ import (
 )
 
 // Apply judges expiry by an entry's timestamp, so an entry that was proposed before a record expired can still extend
-// the record's life. If a read had reported the record as expired in the meantime, the record would reappear. The time
-// of a leader's reads therefore does not pass the timestamp of such an entry until the entry is applied or lost.
+// the record's life. If a read had reported the record as expired in the meantime, the record would reappear. A
+// leader therefore does not report a record as expired while such an entry is pending, that is, neither applied nor
+// lost.
 
-// maxReadLag is how far the time of a read may be behind the server's time when the read arrives. Beyond it, the read
-// waits for the entry, so that a stalled log does not keep expired records readable.
+// maxReadLag is how long the time of reads stays at the timestamp of a pending entry. After that, a read that meets a
+// record which has expired since then waits for the entry, so that a stalled log does not keep the record readable.
 const maxReadLag = time.Second
 
-// readLagPoll is how often waiting reads check for that entry.
-const readLagPoll = 5 * time.Millisecond
+var errLogStalled = fmt.Errorf("%w: an earlier write has not been committed yet", kv.ErrTimeout)
 
 // stamping is the value of unapplied.oldestMS while the first entry is getting its timestamp.
 const stamping = math.MaxUint64
@@ -32,6 +34,7 @@ type unapplied struct {
 
 	mu      sync.Mutex
 	entries []stampedEntry // oldest first; limited by raft.max_in_mem_log
+	removed chan struct{}  // closed at the next removal; nil unless a read waits
 }
 
 type stampedEntry struct{ sequence, stampMS uint64 }
@@ -67,6 +70,10 @@ func (u *unapplied) remove(sequence uint64) {
 		return
 	}
 	u.entries = slices.Delete(u.entries, i, i+1)
+	if u.removed != nil {
+		close(u.removed)
+		u.removed = nil
+	}
 	if len(u.entries) == 0 {
 		u.oldestMS.Store(0)
 	} else {
@@ -84,18 +91,50 @@ func (u *unapplied) oldest() uint64 {
 	return u.oldestMS.Load()
 }
 
-// ReadMS returns the time by which a client's read judges expiry, in Unix milliseconds. It must be called before the
-// engine is read.
-func (p *Shard) ReadMS() uint64 {
-	nowMS := p.NowMS() // first; see unapplied.add
-	if oldest := p.proposer.unapplied.oldest(); oldest != 0 && p.leadership.get().mine {
-		nowMS = min(nowMS, oldest)
+// nextRemoval returns a channel that is closed when an entry is removed, or nil if no entry is older than beforeMS.
+func (u *unapplied) nextRemoval(beforeMS uint64) <-chan struct{} {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if len(u.entries) == 0 || u.entries[0].stampMS >= beforeMS {
+		return nil
 	}
-	return max(nowMS, p.ClockMS())
+	if u.removed == nil {
+		u.removed = make(chan struct{})
+	}
+	return u.removed
 }
 
-// readTimeLags reports whether a read that arrived at the given time must wait; see maxReadLag.
-func (p *Shard) readTimeLags(arrived time.Time) bool {
-	oldest := p.proposer.unapplied.oldest()
-	return oldest != 0 && oldest+uint64(maxReadLag.Milliseconds()) < p.o.Clock.UnixMS(arrived)
+// ReadMS returns the time by which a client's read judges expiry, in Unix milliseconds. It must be called before the
+// engine is read. pendingMS is 0 unless an entry has been pending for longer than maxReadLag. A read that meets a
+// record which expired between pendingMS and nowMS must then call AwaitPending, and start again.
+func (p *Shard) ReadMS() (nowMS, pendingMS uint64) {
+	nowMS = p.NowMS() // first; see unapplied.add
+	oldest, clockMS := p.proposer.unapplied.oldest(), p.ClockMS()
+	switch {
+	case oldest == 0 || !p.leadership.get().mine:
+	case oldest+uint64(maxReadLag.Milliseconds()) < nowMS:
+		pendingMS = max(oldest, clockMS)
+	default:
+		nowMS = min(nowMS, oldest)
+	}
+	return max(nowMS, clockMS), pendingMS
+}
+
+// AwaitPending waits for the entries that have been pending for longer than maxReadLag. If ctx ends first, or has
+// ended already, the error is a kv.ErrTimeout.
+func (p *Shard) AwaitPending(ctx context.Context) error {
+	beforeMS := p.NowMS() - uint64(maxReadLag.Milliseconds())
+	for ctx.Err() == nil {
+		removed := p.proposer.unapplied.nextRemoval(beforeMS)
+		if removed == nil {
+			return nil
+		}
+		select {
+		case <-removed:
+		case <-ctx.Done():
+		case <-p.closing:
+			return errClosing
+		}
+	}
+	return errLogStalled
 }

@@ -1,6 +1,8 @@
 package shard
 
 import (
+	"cmp"
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +13,12 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
+// readMS returns the time up to which reads report records as expired without waiting.
+func (p *proposing) readMS() uint64 {
+	nowMS, pendingMS := p.ReadMS()
+	return cmp.Or(pendingMS, nowMS)
+}
+
 func TestReadTimeStopsAtTheOldestUnappliedEntry(t *testing.T) {
 	whileLeading(t, func(t *testing.T, p *proposing) {
 		p.count("a")
@@ -19,11 +27,11 @@ func TestReadTimeStopsAtTheOldestUnappliedEntry(t *testing.T) {
 		second := p.NowMS()
 		p.count("b")
 		p.pass(time.Second)
-		require.EqualValues(t, soloStartMS, p.ReadMS(), "an entry that has timed out may still be applied")
+		require.EqualValues(t, soloStartMS, p.readMS(), "an entry that has timed out may still be applied")
 		p.commit(0)
-		require.Equal(t, second, p.ReadMS())
+		require.Equal(t, second, p.readMS())
 		p.report(1, raft.ErrNotLeader)
-		require.Equal(t, p.NowMS(), p.ReadMS())
+		require.Equal(t, p.NowMS(), p.readMS())
 	})
 }
 
@@ -43,31 +51,37 @@ func TestReadTimeContinuesUnlessALeaderMayExtendALife(t *testing.T) {
 		whileLeading(t, func(t *testing.T, p *proposing) {
 			propose(p)
 			p.pass(time.Second)
-			require.Equal(t, p.NowMS(), p.ReadMS(), name)
+			require.Equal(t, p.NowMS(), p.readMS(), name)
 		})
 	}
 }
 
-func TestReadsWaitForAStalledEntry(t *testing.T) {
+func TestOnlyAwaitPendingWaitsForAStalledEntry(t *testing.T) {
 	whileLeading(t, func(t *testing.T, p *proposing) {
 		p.raft.leased = time.Now()
 		p.count("a")
 		p.pass(maxReadLag)
-		require.True(t, p.TryRead())
+		nowMS, pendingMS := p.ReadMS()
+		require.Equal(t, []uint64{soloStartMS, 0}, []uint64{nowMS, pendingMS})
 		p.pass(time.Millisecond)
+		nowMS, pendingMS = p.ReadMS()
+		require.Equal(t, []uint64{p.NowMS(), soloStartMS}, []uint64{nowMS, pendingMS})
+		require.True(t, p.TryRead())
 
 		answers := make(chan error, 1)
-		read := func() {
-			p.ReadBarrier(func(err error) { answers <- err })
-			(<-p.raft.rounds)(nil)
+		wait := func() {
+			go func() {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				answers <- p.AwaitPending(ctx)
+			}()
 			synctest.Wait()
 			require.Empty(t, answers)
 		}
-		read()
+		wait()
 		require.ErrorIs(t, <-answers, kv.ErrTimeout)
-		read()
+		wait()
 		p.commit(0)
 		require.NoError(t, <-answers)
-		require.True(t, p.TryRead())
 	})
 }

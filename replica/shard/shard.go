@@ -474,7 +474,7 @@ func (p *Shard) TryReadAt(now time.Time) bool {
 	}
 	p.group.NoteRead()
 	_, ok := p.group.LeaseAge(now)
-	return ok && !p.readTimeLags(now)
+	return ok
 }
 
 // ReadBarrier calls done(nil) when a read of the local engine is linearizable,
