@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/sirupsen/logrus"
+	logtest "github.com/sirupsen/logrus/hooks/test"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/raft"
@@ -50,6 +52,33 @@ func TestEachStallIsCountedOnceAndEnds(t *testing.T) {
 
 	p.stall.end(p)
 	require.Equal(t, map[string]float64{"write_stalls_total": 2}, values())
+}
+
+func TestAStallIsAWarningIfCompactionsCauseItOrItLasts(t *testing.T) {
+	logger, logged := logtest.NewNullLogger()
+	p, start := &Shard{log: logrus.NewEntry(logger)}, time.Now()
+	values := scraped(t, p)
+	// warnings samples a stall at the given times, and then ends it.
+	warnings := func(pending uint64, after ...time.Duration) (texts []string) {
+		logged.Reset()
+		for _, d := range after {
+			p.stall.lookAtStop(p, engine.Stats{WriteStopped: true, PendingCompactionBytes: pending}, start.Add(d))
+		}
+		require.NotEmpty(t, logged.AllEntries(), "every stall is logged")
+		p.stall.end(p)
+		for _, e := range logged.AllEntries() {
+			if text, _, _ := strings.Cut(e.Message, ";"); e.Level == logrus.WarnLevel {
+				texts = append(texts, text)
+			}
+		}
+		return texts
+	}
+	require.Empty(t, warnings(0, 0, 320*time.Millisecond))
+	require.Equal(t, []string{"storage engine has stalled writes, although no compactions are pending"},
+		warnings(0, 0, longStop, 2*longStop))
+	require.Equal(t, []string{"storage engine has stalled writes until compactions catch up"},
+		warnings(1<<30, 0, longStop))
+	require.Equal(t, map[string]float64{"write_stalls_total": 3}, values())
 }
 
 // Operators tell harmless refusals from writes that may or may not have happened by these counters.

@@ -15,8 +15,11 @@ import (
 // follower's engine that is overwhelmed blocks apply, which is logged and counted. Both are sampled, and
 // so is the pace of the followers.
 type stall struct {
-	stopped atomic.Bool
-	rate    atomic.Uint64 // bytes per second, 0 = any
+	stopMu    sync.Mutex
+	stoppedAt time.Time // when the engine was first seen to stop writes; zero while it accepts them
+	warned    bool      // of the current stop
+
+	rate atomic.Uint64 // bytes per second, 0 = any
 	// followersRate is like rate, for a majority that is behind.
 	followersRate atomic.Uint64
 	proposedBytes atomic.Uint64
@@ -75,17 +78,44 @@ func (s *stall) look(p *Shard, st engine.Stats) {
 	case st.WriteBytesPerSec == 0 && was > 0:
 		p.metrics.slowed.Dec()
 	}
-	was := s.stopped.Swap(st.WriteStopped)
-	switch {
-	case st.WriteStopped && !was:
+	s.lookAtStop(p, st, time.Now())
+}
+
+// longStop is how long the engine must stop writes before they are rejected.
+const longStop = time.Second
+
+// lookAtStop counts and logs a stop of all writes. RocksDB also stops them for a moment while it flushes, so a stop
+// that compactions do not explain gets a warning only if it lasts.
+func (s *stall) lookAtStop(p *Shard, st engine.Stats, now time.Time) {
+	const rejected = "; writes that wait for a second are rejected as busy"
+	s.stopMu.Lock()
+	defer s.stopMu.Unlock()
+	was := !s.stoppedAt.IsZero()
+	if !st.WriteStopped {
+		if was {
+			p.metrics.stalled.Dec()
+			p.log.Info("storage engine accepts writes again")
+		}
+		s.stoppedAt, s.warned = time.Time{}, false
+		return
+	}
+	if !was {
+		s.stoppedAt = now
 		p.metrics.stalls.Inc()
 		p.metrics.stalled.Inc()
+	}
+	switch {
+	case s.warned:
+	case st.PendingCompactionBytes > 0:
+		s.warned = true
 		p.log.WithField("pending_compaction_bytes", st.PendingCompactionBytes).
-			Warn("storage engine has stalled writes until compactions catch up; writes that wait for a second are rejected " +
-				"as busy")
-	case !st.WriteStopped && was:
-		p.metrics.stalled.Dec()
-		p.log.Info("storage engine accepts writes again")
+			Warn("storage engine has stalled writes until compactions catch up" + rejected)
+	case now.Sub(s.stoppedAt) >= longStop:
+		s.warned = true
+		p.log.WithField("running_flushes", st.RunningFlushes).
+			Warn("storage engine has stalled writes, although no compactions are pending" + rejected)
+	case !was:
+		p.log.WithField("running_flushes", st.RunningFlushes).Info("storage engine has paused writes")
 	}
 }
 
