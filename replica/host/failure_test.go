@@ -35,7 +35,7 @@ func TestOnlyANewOrderToSkipEndsThePause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, all := returned(t)
 		var opened [][]int64
-		h.o.Open = func(a *arion.ReplicaAssignment, _ string, _ shard.Replay, _ func()) (*shard.Shard, error) {
+		h.o.Open = func(a *arion.ReplicaAssignment, _ string, _ shard.Replay, _ Hooks) (*shard.Shard, error) {
 			opened = append(opened, a.SkipEntries)
 			return nil, &shard.StuckError{Index: 9}
 		}

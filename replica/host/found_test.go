@@ -37,7 +37,7 @@ func returned(t *testing.T) (*Host, map[string]*arion.ReplicaAssignment) {
 	h.o.LogEnd = func(int64, int64) (shard.LogEnd, error) { return shard.LogEnd{}, nil }
 	h.o.Throttles = throttle.NewRegistry()
 	t.Cleanup(h.o.Throttles.Close)
-	h.o.Open = func(*arion.ReplicaAssignment, string, shard.Replay, func()) (*shard.Shard, error) {
+	h.o.Open = func(*arion.ReplicaAssignment, string, shard.Replay, Hooks) (*shard.Shard, error) {
 		return nil, errors.New("not here")
 	}
 	h.serving.Store(&serving{})

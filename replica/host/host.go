@@ -77,10 +77,12 @@ const (
 	reopenDelay = 5 * time.Second
 )
 
-// OpenFunc opens the replica of an assignment with its data in dir. The replica calls changed when
-// its leadership or membership has changed. replay is nil unless the table is restored to a point
-// in time. Several calls run at once, but never two for the same shard.
-type OpenFunc func(a *arion.ReplicaAssignment, dir string, replay shard.Replay, changed func()) (*shard.Shard, error)
+// OpenFunc opens the replica of an assignment with its data in dir. replay is nil unless the table is restored to a
+// point in time. Several calls run at once, but never two for the same shard.
+type OpenFunc func(a *arion.ReplicaAssignment, dir string, replay shard.Replay, hooks Hooks) (*shard.Shard, error)
+
+// Hooks are the host's values for the shard.Options of the same names.
+type Hooks struct{ Changed, Configure func(*shard.Shard) }
 
 // Options of a Host. All fields are needed.
 type Options struct {
@@ -595,13 +597,29 @@ func (h *Host) acceptTablesLocked(configs []*arion.TableConfig) {
 	}
 }
 
-// use applies the settings that the shard stamps into log entries, and then publishes t.
-// Duplication reads the change feed, so it turns the feed on even without changes.keep.
+// configure applies the settings that a shard stamps into log entries. Duplication reads the change feed, so it turns
+// the feed on even without changes.keep.
+func configure(p *shard.Shard, t *table.Table, releaseLevel int32) {
+	p.SetReleaseLevel(releaseLevel)
+	p.SetDefaultTTL(t.Settings.DefaultTTL)
+	p.KeepChanges(t.Settings.Changes.Keep > 0 || len(t.Settings.Duplicates) > 0)
+	p.KeepDetails(t.Settings.Changes)
+}
+
+// hooks returns the Hooks for a replica of the given table.
+func (h *Host) hooks(tableID int32) Hooks {
+	return Hooks{Changed: func(*shard.Shard) { h.Poke() }, Configure: func(p *shard.Shard) {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		if t := h.tables[tableID]; t != nil {
+			configure(p, t, h.ReleaseLevel())
+		}
+	}}
+}
+
+// use configures the shard, and then publishes t.
 func (r *Replica) use(t *table.Table, releaseLevel int32) {
-	r.SetReleaseLevel(releaseLevel)
-	r.SetDefaultTTL(t.Settings.DefaultTTL)
-	r.KeepChanges(t.Settings.Changes.Keep > 0 || len(t.Settings.Duplicates) > 0)
-	r.KeepDetails(t.Settings.Changes)
+	configure(r.Shard, t, releaseLevel)
 	r.table.Store(t) // last: writes are let in from now on
 }
 

@@ -23,7 +23,7 @@ func TestOutdatedStaysClosed(t *testing.T) {
 	log, _ := test.NewNullLogger()
 	h := &Host{
 		o: Options{
-			Open: func(*arion.ReplicaAssignment, string, shard.Replay, func()) (*shard.Shard, error) {
+			Open: func(*arion.ReplicaAssignment, string, shard.Replay, Hooks) (*shard.Shard, error) {
 				t.Error("opened")
 				return nil, context.Canceled
 			},

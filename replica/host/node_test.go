@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,6 +21,7 @@ import (
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/release"
@@ -37,6 +39,8 @@ type node struct {
 	*Host
 	t    *testing.T
 	raft *raft.Host
+	// opened, if set, runs between the start of a replica and the host's taking it over.
+	opened atomic.Pointer[func(*shard.Shard)]
 
 	metaMu  sync.Mutex
 	desired arion.SyncResponse
@@ -73,11 +77,16 @@ func startNode(t *testing.T) *node {
 	t.Cleanup(func() { throttles.Close() })
 	n.Host, err = Open(Options{
 		Dir: dir, Metas: []string{"meta:1"}, Pool: n, Clock: clock.New(clock.Options{}), Log: log, Disk: storage.NewDisk(dir, 0, log), Throttles: throttles,
-		Open: func(a *arion.ReplicaAssignment, dir string, _ shard.Replay, changed func()) (*shard.Shard, error) {
-			return shard.Open(context.Background(), shard.Options{
+		Open: func(a *arion.ReplicaAssignment, dir string, _ shard.Replay, hooks Hooks) (*shard.Shard, error) {
+			p, err := shard.Open(context.Background(), shard.Options{
 				Assignment: a, Dir: dir, ParentDir: shard.DirOf(filepath.Dir(dir), 1, 0, 1, assigned(0).Group),
-				Raft: n.raft, Opener: mem.Opener{}, Metrics: metrics, Log: log, Changed: func(*shard.Shard) { changed() },
+				Raft: n.raft, Opener: mem.Opener{}, Metrics: metrics, Log: log,
+				Changed: hooks.Changed, Configure: hooks.Configure,
 			})
+			if delay := n.opened.Load(); err == nil && delay != nil {
+				(*delay)(p)
+			}
+			return p, err
 		},
 		Life:  Life{Log: n.raft.LogPosition, Accepted: func() error { return nil }},
 		Learn: func(int64, []*arion.NodeEndpoint) {}, Publish: func([]*arion.ReplicaReport) {},
@@ -327,4 +336,27 @@ func TestUnreadableRulesLeaveTheOldOnes(t *testing.T) {
 	require.NotNil(t, before)
 	n.tell(func(r *arion.SyncResponse) { r.Rules = "{" })
 	require.Same(t, before, n.Rules())
+}
+
+// The leader of a child proposes its first entry by itself, and on a busy machine before the host has taken it over.
+func TestFirstEntryOfAChildKeepsTheChangeFeed(t *testing.T) {
+	n := startNode(t)
+	n.configure(func(c *arion.TableConfig) { c.Envs = map[string]string{setting.KeepChanges: "3600"} })
+	lower := n.leader(0)
+	require.NoError(t, put(lower.Shard, 1))
+	oldest := lower.OldestPosition()
+	parent, child := splitting(key.SlotCount)
+	n.assign(parent)
+	n.await("the base", func() bool { return lower.Report().BaseReady })
+	n.opened.Store(new(func(p *shard.Shard) {
+		n.await("the first entry", func() bool { return p.AppliedIndex() > 0 })
+	}))
+	n.assign(parent, child)
+	upper := n.leader(1)
+	require.NoError(t, wait.Callback(t.Context(), upper.PushClock))
+
+	cut, begin := upper.ChangesBegin()
+	require.Equal(t, cut, begin.Version, "the archive of the child continues that of its parent")
+	_, err := upper.ChangesAfter(oldest, 1<<20)
+	require.NoError(t, err, "a consumer continues across the split")
 }

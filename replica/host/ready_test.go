@@ -20,7 +20,7 @@ func TestReadyWithFailedReplicas(t *testing.T) {
 	h := &Host{
 		o: Options{
 			Dir: t.TempDir(),
-			Open: func(*arion.ReplicaAssignment, string, shard.Replay, func()) (*shard.Shard, error) {
+			Open: func(*arion.ReplicaAssignment, string, shard.Replay, Hooks) (*shard.Shard, error) {
 				return nil, damage
 			},
 		},

@@ -44,7 +44,7 @@ func (h *Host) prepareSource(a *arion.ReplicaAssignment) {
 		log.WithError(err).Error(
 			"shard recovery cannot read the surviving replica's whole raft log; its latest writes may be lost")
 	}
-	p, err := h.o.Open(old, dir, nil, func() {})
+	p, err := h.o.Open(old, dir, nil, h.hooks(a.TableID))
 	if err != nil {
 		log.WithError(err).Error("shard recovery cannot open the surviving replica; the shard continues from the " +
 			"flushed records, without the raft log")

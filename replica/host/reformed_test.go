@@ -46,14 +46,15 @@ func TestSurvivorAppliesItsLog(t *testing.T) {
 	h.o.CommitAll = func(group, replica int64) error { return nodeHost.CommitAll(uint64(group), uint64(replica)) }
 	h.o.LogEnd = func(group, replica int64) (shard.LogEnd, error) { return shard.EndOfLog(nodeHost, group, replica) }
 	h.log.Logger.SetOutput(obs.Discard().Logger.Out)
-	h.o.Open = func(a *arion.ReplicaAssignment, dir string, _ shard.Replay, changed func()) (*shard.Shard, error) {
+	h.o.Open = func(a *arion.ReplicaAssignment, dir string, _ shard.Replay, hooks Hooks) (*shard.Shard, error) {
 		opened++
 		return shard.Open(context.Background(), shard.Options{Assignment: a, Dir: dir, Raft: nodeHost, Opener: opener,
-			Metrics: metrics, Log: obs.Discard(), Changed: func(*shard.Shard) { changed() }})
+			Metrics: metrics, Log: obs.Discard(),
+			Changed: hooks.Changed, Configure: hooks.Configure})
 	}
 	member := []*arion.ReplicaMember{{ReplicaID: 3, NodeID: testNode, Voting: true}}
 	old := &arion.ReplicaAssignment{TableID: 1, Group: 1<<62 | 1<<12, ReplicaID: 3, MadeEnd: key.SlotCount, InitialMembers: member}
-	p, err := h.o.Open(old, h.DirOf(old), nil, func() {})
+	p, err := h.o.Open(old, h.DirOf(old), nil, Hooks{})
 	require.NoError(t, err)
 	for i := range testWrites {
 		require.Eventually(t, func() bool { return put(p, byte(i)) == nil }, testPatience, time.Millisecond)
@@ -115,7 +116,7 @@ func TestGroupIsNotFormedAnewWhileTheServerStops(t *testing.T) {
 	h, all := returned(t)
 	h.ctx, h.cancel = context.WithCancel(t.Context())
 	var opened []int64
-	h.o.Open = func(a *arion.ReplicaAssignment, _ string, _ shard.Replay, _ func()) (*shard.Shard, error) {
+	h.o.Open = func(a *arion.ReplicaAssignment, _ string, _ shard.Replay, _ Hooks) (*shard.Shard, error) {
 		opened = append(opened, a.Group)
 		h.cancel()
 		return nil, os.ErrClosed

@@ -212,7 +212,7 @@ func TestOnlyTheFirstOpeningTakesATurnOfTheRestores(t *testing.T) {
 	r.source.UntilMS = 1
 	require.NoError(t, os.MkdirAll(r.restoreDir(), 0o700))
 	var turns []int
-	r.o.Open = func(_ *arion.ReplicaAssignment, dir string, _ shard.Replay, _ func()) (*shard.Shard, error) {
+	r.o.Open = func(_ *arion.ReplicaAssignment, dir string, _ shard.Replay, _ Hooks) (*shard.Shard, error) {
 		turns = append(turns, r.restoring())
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "CURRENT"), nil, 0o600))
 		return nil, os.ErrClosed

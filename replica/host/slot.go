@@ -245,13 +245,13 @@ func (h *Host) openShard(s *slot) (p *shard.Shard, err error) {
 	dir, replay := h.DirOf(&a), h.replay(s)
 	if replay == nil || shard.HasData(dir) {
 		err = h.WithHeadroom(&a, func() error { // opening a database writes files
-			p, err = h.o.Open(&a, dir, replay, h.Poke)
+			p, err = h.o.Open(&a, dir, replay, h.hooks(a.TableID))
 			return err
 		})
 		return p, err
 	}
 	err = h.aside(s, func(context.Context) error {
-		p, err = h.o.Open(&a, dir, replay, h.Poke)
+		p, err = h.o.Open(&a, dir, replay, h.hooks(a.TableID))
 		return err
 	})
 	return p, err

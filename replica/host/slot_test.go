@@ -51,7 +51,7 @@ func TestFailedOpeningIsRepeatedAfterAPause(t *testing.T) {
 		h, all := returned(t)
 		var attempts []time.Duration
 		begin := time.Now()
-		h.o.Open = func(*arion.ReplicaAssignment, string, shard.Replay, func()) (*shard.Shard, error) {
+		h.o.Open = func(*arion.ReplicaAssignment, string, shard.Replay, Hooks) (*shard.Shard, error) {
 			attempts = append(attempts, time.Since(begin))
 			return nil, os.ErrPermission
 		}
@@ -118,7 +118,7 @@ func TestRandomAnswersAgainstAModel(t *testing.T) {
 			}
 			return some
 		}
-		h.o.Open = func(a *arion.ReplicaAssignment, _ string, _ shard.Replay, _ func()) (*shard.Shard, error) {
+		h.o.Open = func(a *arion.ReplicaAssignment, _ string, _ shard.Replay, _ Hooks) (*shard.Shard, error) {
 			assert.Contains(t, wanted, a, "seed %d", seed)
 			return nil, os.ErrClosed
 		}
@@ -149,7 +149,7 @@ func TestOpeningsAreBoundedAndEndWithTheHost(t *testing.T) {
 		h, _ := returned(t)
 		h.ctx, h.cancel = context.WithCancel(t.Context())
 		var begun atomic.Int32
-		h.o.Open = func(*arion.ReplicaAssignment, string, shard.Replay, func()) (*shard.Shard, error) {
+		h.o.Open = func(*arion.ReplicaAssignment, string, shard.Replay, Hooks) (*shard.Shard, error) {
 			begun.Add(1)
 			time.Sleep(time.Second)
 			return nil, os.ErrClosed

@@ -55,6 +55,9 @@ type Options struct {
 	// Changed, if set, is told after leadership or membership changed. It runs
 	// on a goroutine of the shard.
 	Changed func(*Shard)
+	// Configure, if set, is called before the replica can lead. It must apply the settings that log entries carry,
+	// because a leader proposes some entries by itself, and one without KeepChanges would delete the change feed.
+	Configure func(*Shard)
 	// ReadIndexOnly switches leases off: every read is confirmed by a quorum.
 	ReadIndexOnly bool
 
@@ -276,6 +279,9 @@ func (p *Shard) start(ctx context.Context) error {
 		return err
 	}
 	p.machine.logEnd = func() (uint64, bool) { return p.o.Raft.LogEnd(p.shardID, p.replicaID) }
+	if p.o.Configure != nil {
+		p.o.Configure(p)
+	}
 	if err := p.startRaft(ctx); err != nil {
 		return errors.Join(p.Failure(), err, p.machine.Close())
 	}

@@ -204,10 +204,11 @@ func (n *Node) openHost(dir string) {
 	}
 	n.Host, err = host.Open(host.Options{
 		Dir: dir, Endpoint: &arion.NodeEndpoint{NodeID: self}, Metas: []string{"meta"}, Pool: metas{n}, Clock: n.Clock, Log: log,
-		Open: func(a *arion.ReplicaAssignment, dir string, _ shard.Replay, changed func()) (*shard.Shard, error) {
+		Open: func(a *arion.ReplicaAssignment, dir string, _ shard.Replay, hooks host.Hooks) (*shard.Shard, error) {
 			return shard.Open(context.Background(), shard.Options{
 				Assignment: a, Dir: dir, ParentDir: shard.DirOf(filepath.Dir(dir), Table, 0, self, firstGroup),
-				Raft: groups, Opener: engines, Metrics: metrics, Clock: n.Clock, Log: log, Changed: func(*shard.Shard) { changed() },
+				Raft: groups, Opener: engines, Metrics: metrics, Clock: n.Clock, Log: log,
+				Changed: hooks.Changed, Configure: hooks.Configure,
 			})
 		},
 		Life:  host.Life{Log: groups.LogPosition, Accepted: func() error { return nil }},

@@ -43,7 +43,7 @@ func (s *Server) opener(deps Deps, scheduler *jobs.Scheduler, disk *storage.Disk
 		return nil, err
 	}
 	known := apply.NewKnown(int64(s.cfg.Replica.BlockCache) / knownShare)
-	return func(a *arion.ReplicaAssignment, dir string, replay shard.Replay, changed func()) (*shard.Shard, error) {
+	return func(a *arion.ReplicaAssignment, dir string, replay shard.Replay, hooks host.Hooks) (*shard.Shard, error) {
 		limit := openTimeout
 		if replay != nil {
 			limit = replayTimeout
@@ -54,7 +54,8 @@ func (s *Server) opener(deps Deps, scheduler *jobs.Scheduler, disk *storage.Disk
 			Assignment: a, Dir: dir, ParentDir: parentDir(a, dir), Raft: s.raft, Opener: deps.Opener, Clock: s.clock,
 			Metrics: metrics, Limiter: scheduler.Pacer(jobs.Repair), CompareRate: scheduler.Pacer(jobs.Compare), Known: known,
 			Log:             deps.Log.WithField("component", "shard"),
-			Changed:         func(*shard.Shard) { changed() },
+			Changed:         hooks.Changed,
+			Configure:       hooks.Configure,
 			HasRoom:         func(bytes int64) bool { return disk.KeepsReserve(dir, bytes) },
 			Replay:          replay,
 			ReadIndexOnly:   s.cfg.Replica.ReadConsistency == config.ReadIndex,
