@@ -124,7 +124,9 @@ func (b *Batch) Visit(v Visitor) {
 }
 
 // Space implements Write.
-func (b *Batch) Space() Space { return Space{ValueBytes: len(b.Update), Frees: len(b.Update) == 0} }
+func (b *Batch) Space() Space {
+	return Space{ValueBytes: len(b.Update), Frees: len(b.Update) == 0 || !patchGrows(b.Update)}
+}
 
 // Valid implements Write.
 func (b *Batch) Valid() bool {

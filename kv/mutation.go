@@ -115,7 +115,7 @@ func CountKind(list []Mutation, kind Kind) (n int) {
 func spaceOf(mutations []Mutation) Space {
 	s := Space{Frees: true}
 	for i := range mutations {
-		if m := &mutations[i]; m.kind().grows {
+		if m := &mutations[i]; m.kind().grows && (m.Kind != KindPatch || patchGrows(m.Value)) {
 			s = Space{ValueBytes: s.ValueBytes + len(m.Value)}
 		}
 	}

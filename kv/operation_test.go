@@ -8,6 +8,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -48,6 +49,22 @@ func TestWhatAWriteStoresAndFrees(t *testing.T) {
 		{&kv.TxnStep{Do: kv.TxnRollBack}, 0, true},
 	} {
 		require.Equal(t, kv.Space{ValueBytes: c.bytes, Frees: c.frees}, c.write.Space(), "case %d", i)
+	}
+}
+
+func TestAnUpdateOfOnlyTheExpiryFreesSpace(t *testing.T) {
+	for text, frees := range map[string]bool{
+		"set $expires = now() + 1h": true, "set $expires = min($expires, time(at) + 7d)": true, "remove $expires": true,
+		"set n = 1": false, "set $expires = now() + 1h, n = 1": false,
+	} {
+		u, err := expr.ParseUpdate(text)
+		require.NoError(t, err)
+		patch := []kv.Mutation{{Kind: kv.KindPatch, Value: u.Encoded()}}
+		for _, w := range []kv.Write{
+			&kv.Txn{Then: patch}, &kv.Batch{Update: u.Encoded()}, &kv.KeyStep{Parts: []kv.Part{{Do: patch}}},
+		} {
+			require.Equal(t, frees, w.Space().Frees, "%s in a %T", text, w)
+		}
 	}
 }
 

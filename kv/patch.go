@@ -20,6 +20,12 @@ func validPatch(encoded []byte) bool {
 	return err == nil
 }
 
+// patchGrows reports whether an encoded update may store a new value, rather than only change an expiry.
+func patchGrows(encoded []byte) bool {
+	u, err := expr.DecodeUpdate(encoded)
+	return err != nil || u.ChangesValue()
+}
+
 // HasFilter reports whether any condition in list uses the test IfMatch.
 func HasFilter(list []Condition) bool {
 	return slices.ContainsFunc(list, func(c Condition) bool { return c.Test == IfMatch })
