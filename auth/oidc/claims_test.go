@@ -24,11 +24,14 @@ func TestClaimNameMayBeAPath(t *testing.T) {
 	p := oidctest.Start(t)
 	token := p.Token(object{
 		"realm_access":              object{"roles": []string{"a", "b"}},
-		"resource_access":           object{"arion": object{"roles": "c"}},
+		"resource_access":           object{"arion": object{"roles": "c"}, "arion.example.com": object{"roles": "e"}},
+		"kubernetes":                object{"io": object{}},
+		"kubernetes.io":             object{"namespace": "f"},
 		"https://example.com/roles": "d",
 	})
 	for name, want := range map[string][]string{
 		"realm_access.roles": {"a", "b"}, "resource_access.arion.roles": {"c"}, "https://example.com/roles": {"d"},
+		"resource_access.arion.example.com.roles": {"e"}, "kubernetes.io.namespace": {"f"}, "kubernetes.namespace": nil,
 		"realm_access": nil, "realm_access.other": nil, "email.roles": nil, "": nil,
 	} {
 		p.GroupsClaim = name

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
 
@@ -84,14 +83,17 @@ func (v *Verifier) lacksKeys() bool {
 const logoutEvent = "http://schemas.openid.net/event/backchannel-logout"
 
 // claimAt returns the claim with the given name, or nil. A name such as realm_access.roles is a path into nested
-// objects, unless a claim has the whole name: some providers name their claims with URLs.
+// objects. Each name on the path may itself contain dots, as kubernetes.io and URLs do, so every dot is tried.
 func claimAt(claims map[string]any, name string) any {
 	if claim, ok := claims[name]; ok {
 		return claim
 	}
-	first, rest, _ := strings.Cut(name, ".")
-	if nested, ok := claims[first].(map[string]any); ok {
-		return claimAt(nested, rest)
+	for i, c := range name {
+		if nested, ok := claims[name[:i]].(map[string]any); ok && c == '.' {
+			if claim := claimAt(nested, name[i+1:]); claim != nil {
+				return claim
+			}
+		}
 	}
 	return nil
 }
