@@ -134,12 +134,18 @@ func checkKeys(keys []string, path string) error {
 // removing the key if no name is close. The first wins a tie, so known must be in a fixed order.
 func remedy(key string, known []string) string {
 	const maxEdits = 4
-	edits := func(name string) int { return edlib.OSADamerauLevenshteinDistance(key, name) }
-	nearest := slices.MinFunc(known, func(a, b string) int { return edits(a) - edits(b) })
-	if edits(nearest) > maxEdits {
+	name, edits := nearest(key, known)
+	if edits > maxEdits {
 		return "remove it, or look up the name in docs/reference/settings.md"
 	}
-	return "did you mean " + nearest + "?"
+	return "did you mean " + name + "?"
+}
+
+// nearest returns the first of the known names that key differs least from, and the number of edits between them.
+func nearest(key string, known []string) (name string, edits int) {
+	distance := func(name string) int { return edlib.OSADamerauLevenshteinDistance(key, name) }
+	name = slices.MinFunc(known, func(a, b string) int { return distance(a) - distance(b) })
+	return name, distance(name)
 }
 
 // lineOf finds where a TOML file sets a key, 0 = not found.

@@ -138,18 +138,24 @@ func requireUnit(from, to reflect.Type, data any) (any, error) {
 	return data, nil
 }
 
-// checkEnvNames finds ARION_<SECTION>_... variables that name no key. Others
-// with the prefix belong to tools and are left alone.
+// checkEnvNames finds ARION_ variables that name no setting, although they start with a section or are spelt almost
+// like a setting. Others with the prefix belong to tools and are left alone.
 func checkEnvNames(environ []string) error {
+	const maxTypos = 2
 	known, sections := envNames()
+	names := slices.Sorted(maps.Keys(known))
 	var problems Problems
 	for _, entry := range withoutServiceLinks(environ) {
 		name, _, _ := strings.Cut(entry, "=")
 		rest, ok := strings.CutPrefix(name, envPrefix+"_")
 		// ARION_META alone is a setting of the shell, like ARION_TABLE.
 		section, _, further := strings.Cut(rest, "_")
-		if ok && further && sections[section] && !known[name] {
-			text := "is not a setting; " + remedy(name, slices.Sorted(maps.Keys(known)))
+		if !ok || known[name] {
+			continue
+		}
+		upper := strings.ToUpper(name)
+		if _, edits := nearest(upper, names); further && sections[section] || edits <= maxTypos {
+			text := "is not a setting; " + remedy(upper, names)
 			problems = append(problems, Problem{Key: name, Text: text})
 		}
 	}

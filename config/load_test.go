@@ -129,6 +129,21 @@ func TestMistypedEnvironment(t *testing.T) {
 	require.EqualError(t, err, "ARION_RAFT_TICKS is not a setting; did you mean ARION_RAFT_TICK?")
 }
 
+func TestMistypedSectionInTheEnvironment(t *testing.T) {
+	for _, name := range []string{
+		"ARION_TSL_CERTS", "ARION_SSL_CERTS", "ARION_TLSCERTS", "ARION__TLS_CERTS", "ARION_TSL_CERT", "ARION_tls_certs",
+	} {
+		err := checkEnvNames([]string{name + "=x"})
+		require.EqualError(t, err, name+" is not a setting; did you mean ARION_TLS_CERTS?")
+	}
+	for _, ofATool := range strings.Fields(`BACKUP_DIR BIN CA CERT CLUSTER_ID CTX HISTORY HOST LIB LOGIN META METAS
+		NEW_PASSWORD ONEBOX_ADVERTISE ONEBOX_LISTEN ONEBOX_REMOTE_ADMIN ONEBOX_TABLES OUTPUT PASSWORD PORT PROFILES SEED
+		SERVERS SERVER_NAME STRICT TABLE TEST_LOG TIMEOUT TOKEN USER`) {
+		require.NoError(t, checkEnvNames([]string{"ARION_" + ofATool + "=x"}))
+	}
+	require.NoError(t, checkEnvNames([]string{"ARION_TLS_CERTS=x", "ORION_LOG_LEVEL=x"}))
+}
+
 func TestTypedOverrides(t *testing.T) {
 	c, err := Load("", map[string]any{
 		"meta.servers":        []string{"127.0.0.1:1601"},
