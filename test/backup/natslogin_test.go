@@ -108,3 +108,46 @@ func TestSecuredNATS(t *testing.T) {
 		require.Contains(t, string(m.Data), `"omitted":true`)
 	}
 }
+
+func TestOnlyAResumedFeedRepeatsItsNATSMessageIDs(t *testing.T) {
+	t.Parallel()
+	f := start(t)
+	f.shell(0, "create users -e changes.keep=600,storage.shards=1")
+	f.fill(f.admin.Client().Table("users"), 3, "v")
+	broker, err := server.NewServer(&server.Options{
+		Host: "127.0.0.1", Port: -1, JetStream: true, StoreDir: t.TempDir(), NoLog: true, NoSigs: true,
+	})
+	require.NoError(t, err)
+	broker.Start()
+	t.Cleanup(func() { broker.Shutdown(); broker.WaitForShutdown() })
+	require.True(t, broker.ReadyForConnections(30*time.Second))
+	conn, err := nats.Connect(broker.ClientURL(), nats.Timeout(30*time.Second))
+	require.NoError(t, err)
+	t.Cleanup(conn.Close)
+	js, err := jetstream.New(conn)
+	require.NoError(t, err)
+	stream, err := js.CreateStream(f.ctx, jetstream.StreamConfig{
+		Name: "users", Subjects: []string{"users"}, Duplicates: time.Hour,
+	})
+	require.NoError(t, err)
+	// publish purges the stream, runs a feed until it has read n changes, and returns the number of messages.
+	publish := func(start, cursor string, n int) int {
+		require.NoError(t, stream.Purge(f.ctx))
+		f.shell(0, fmt.Sprintf("changes users %s -n %d --cursor_file %s --to nats://%s/users",
+			start, n, cursor, broker.Addr()))
+		info, err := stream.Info(f.ctx)
+		require.NoError(t, err)
+		return int(info.State.Msgs)
+	}
+	var cursor string
+	for _, start := range []string{"--copy", "--copy", "--start oldest", "--start oldest"} {
+		cursor = filepath.Join(t.TempDir(), "cursor")
+		require.Equal(t, 3, publish(start, cursor, 3), start)
+	}
+
+	saved, err := os.ReadFile(cursor)
+	require.NoError(t, err)
+	f.fill(f.admin.Client().Table("users"), 1, "later")
+	require.Equal(t, 1, publish("--start oldest", cursor, 1))
+	require.Zero(t, publish("--start oldest", f.file(saved), 1), "as after a crash before the cursor was saved")
+}

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -59,6 +60,8 @@ type checkpoint struct {
 	Cursor client.ChangesCursor
 	File   string // base name of --to; only this file may be truncated to Bytes
 	Bytes  int64  // length of the output file
+	// Replay is the random part of the NATS message IDs of a feed that began with a copy or in the past.
+	Replay string `json:",omitempty"`
 }
 
 // A sink is the destination of a change feed. It is not safe for concurrent use.
@@ -111,6 +114,9 @@ func runChanges(ctx context.Context, c *cli.Run) error {
 	if err := cli.ReadCursor(kept, &from); err != nil {
 		return err
 	}
+	if isNATS(to) && from.File == "" && start != client.StartNow {
+		from.Replay = rand.Text()
+	}
 	out, err := openSink(c, to, from)
 	if err != nil {
 		return err
@@ -131,7 +137,7 @@ func runChanges(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	defer func() { _ = follower.Close() }()
-	return followChanges(ctx, c, follower, out, kept)
+	return followChanges(ctx, c, follower, out, kept, from.Replay)
 }
 
 // keepEvery is the minimum interval between checkpoints. Each checkpoint syncs the output and the cursor
@@ -145,8 +151,8 @@ const keepEvery = time.Second
 // cursor. Later checkpoints are saved only between pages of the feed, so that a checkpoint never separates the
 // changes of one atomic write. For the same reason, the current page is finished even after --count is reached.
 // No checkpoint is saved after the sink fails.
-func followChanges(ctx context.Context, c *cli.Run, follower *client.Changes, out sink, kept string) error {
-	at := checkpoint{File: filepath.Base(c.FlagText("to"))}
+func followChanges(ctx context.Context, c *cli.Run, follower *client.Changes, out sink, kept, replay string) error {
+	at := checkpoint{File: filepath.Base(c.FlagText("to")), Replay: replay}
 	var last time.Time
 	keep := func() (err error) {
 		if at.Bytes, err = out.keep(ctx); err != nil {
@@ -199,7 +205,7 @@ func deliver(ctx context.Context, out sink, c *client.Change) error {
 // returns an error for a non-empty file if the checkpoint was saved for a different file.
 func openSink(c *cli.Run, to string, from checkpoint) (sink, error) {
 	if isNATS(to) {
-		return connectNATS(c, to)
+		return connectNATS(c, to, from.Replay)
 	}
 	if err := refuseNATSFlags(c); err != nil {
 		return nil, err

@@ -29,6 +29,7 @@ type natsSink struct {
 	conn      *nats.Conn
 	js        jetstream.JetStream
 	subject   string
+	replay    string // see messageID
 	omitLarge bool
 	// endless is set for a feed without --count. Such a feed waits indefinitely for a server that is
 	// unreachable or busy, and reports the wait through say.
@@ -75,15 +76,18 @@ const (
 // messageID returns the deterministic ID under which change c is published to subject. The ID includes the
 // subject because a stream detects duplicates across all its subjects. Its length is bounded because
 // JetStream limits the size of headers.
-func messageID(subject string, c *client.Change) string {
-	digest := sha256.Sum256([]byte(subject))
+//
+// A stream remembers IDs even after a purge, so a feed that publishes earlier changes again needs IDs of its own.
+// replay is its checkpoint.Replay.
+func messageID(subject, replay string, c *client.Change) string {
+	digest := sha256.Sum256([]byte(subject + replay))
 	return fmt.Sprintf("%s-%x", c.ID(), digest[:8])
 }
 
 // put publishes a change without waiting for its acknowledgement, but may block until earlier messages are
 // acknowledged.
 func (s *natsSink) put(ctx context.Context, c *client.Change, line []byte) error {
-	m := &natsMessage{change: *c, line: line, id: messageID(s.subject, c)}
+	m := &natsMessage{change: *c, line: line, id: messageID(s.subject, s.replay, c)}
 	m.repeat, s.lastID = m.id == s.lastID, m.id
 	if s.busy == nil {
 		s.busy, s.fresh = map[string]bool{}, map[uint32]struct{}{}

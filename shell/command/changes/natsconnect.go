@@ -38,8 +38,8 @@ func refuseNATSFlags(c *cli.Run) error {
 	return nil
 }
 
-// connectNATS calls openNATS with the options given by the command's flags.
-func connectNATS(c *cli.Run, to string) (sink, error) {
+// connectNATS calls openNATS with the options given by the command's flags. See messageID for replay.
+func connectNATS(c *cli.Run, to, replay string) (sink, error) {
 	if err := c.RefuseEmpty(natsFiles...); err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func connectNATS(c *cli.Run, to string) (sink, error) {
 	if err != nil {
 		return nil, err
 	}
-	out.omitLarge = c.FlagOn("omit_large")
+	out.replay, out.omitLarge = replay, c.FlagOn("omit_large")
 	out.endless, out.say = c.FlagInt("count") == 0, c.Say
 	return out, nil
 }
