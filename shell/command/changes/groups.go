@@ -105,6 +105,10 @@ var adviceByState = map[string]string{
 }
 
 func startFlag(c *cli.Run, flag string) (client.GroupStart, error) {
+	if _, lacksZone := cli.ParseTime(c.FlagText(flag) + "Z"); lacksZone {
+		return "", cli.Usagef("--" + flag + " " + cli.Quoted(c.FlagText(flag)) +
+			" has no time zone; add Z for UTC, or an offset such as +09:00")
+	}
 	start := client.GroupStart(c.FlagText(flag))
 	if at, err := c.Moment(flag); err == nil {
 		start = client.StartAt(at)
