@@ -25,7 +25,7 @@ type settingView struct {
 var (
 	fixedSettings = []string{
 		setting.ModelName, setting.KeyOrderName, setting.PythonShardsName, setting.Shards, setting.RestoredFrom,
-		setting.BulkLoadName, setting.DuplicateTo, setting.IndexesName,
+		setting.BulkLoadName, setting.DuplicateTo, setting.IndexesName, setting.NamedAt,
 	}
 	// choiceForm matches a Form that lists choices, such as "none, writes or all".
 	choiceForm = regexp.MustCompile(`^\w+(, \w+)* or \w+$`)

@@ -261,6 +261,7 @@ func (a *Admin) ensureDestinationTable(ctx context.Context, d Duplication, other
 	for _, own := range []string{setting.DuplicateTo, setting.RestoredFrom, setting.ArchiveChanges, setting.DenyClients, setting.LeaderZones} {
 		delete(envs, own)
 	}
+	delete(envs, setting.NamedAt)
 	if err := other.checkLevelFor(ctx, envs); err != nil {
 		return false, err
 	}

@@ -157,7 +157,8 @@ func (r *restore) noteChanges(p *pick, known *plan.Known) {
 // isTransientSetting reports whether a setting only records the state of a job, so that there is no need to
 // restore it.
 func isTransientSetting(name string) bool {
-	return name == setting.BulkLoadName || name == setting.RestoredFrom || strings.HasPrefix(name, "manual_compact.once.")
+	return name == setting.BulkLoadName || name == setting.RestoredFrom || name == setting.NamedAt ||
+		strings.HasPrefix(name, "manual_compact.once.")
 }
 
 // accountForTheRest adds notes on the tables, backup plans and users that a restore of all tables does not

@@ -110,8 +110,10 @@ const (
 	UnchangedExpiry Feature = 16
 	// InstantKeys makes a new index order timestamps by their instants.
 	InstantKeys Feature = 16
-	// WholeLimits makes a transaction or script on one Redis key change nothing if a value becomes too large.
+	// WholeLimits makes a Redis transaction change nothing if a value becomes too large or a field has no name.
 	WholeLimits Feature = 16
+	// NamingTimes makes the catalog record when a swap, a rename or a recall gave a table its name.
+	NamingTimes Feature = 16
 )
 
 // Latest is the highest release level that this build supports.

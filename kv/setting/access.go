@@ -52,6 +52,7 @@ var accessRules = map[string]Access{
 	MaxValueSize:      ByOwner,
 	ModelName:         ByOwner,
 	MultiGetRows:      ByOwner,
+	NamedAt:           ByOwner,
 	PartitioningKey:   ByOwner,
 	PrimaryKey:        ByOwner,
 	PythonShardsName:  ByOwner,

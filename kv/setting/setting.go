@@ -53,6 +53,7 @@ const (
 	DenyClients       = "replica.deny_client_request"
 	DuplicateTo       = "duplicate.to"
 	IndexesName       = "bins.indexes"
+	NamedAt           = "storage.named_at"
 	RestoredFrom      = "storage.restored_from"
 	Shards            = "storage.shards"
 	UsageScenario     = "rocksdb.usage_scenario"
@@ -200,6 +201,9 @@ var All = []Setting{
 	{ModelName, "records, ordered or bins", "records", "the data model: bytes under a hash key and a sort key " +
 		"(records), sorted keys (ordered), or named fields (bins); can only be set at creation",
 		into(model, func(v *Values) *Model { return &v.Model })},
+	{NamedAt, "unix milliseconds", "", "when a swap, a rename or a recall gave the table its name; a change feed " +
+		"cannot start at an earlier time",
+		into(number[uint64](0, 1000*maxUnixSec), func(v *Values) *uint64 { return &v.NamedAtMS })},
 	{PythonShardsName, "merged or real", "merged", "how an ordered table appears to Oxia's Python client: as one " +
 		"shard (merged), or as its partitions (real); can only be set at creation",
 		into(word[PythonShards]("merged", "real"), func(v *Values) *PythonShards { return &v.PythonShards })},

@@ -67,6 +67,7 @@ var swapRules = map[string]SwapRule{
 	"rocksdb.write_buffer_size":                           WithData,
 	"storage.compression":                                 WithData,
 	BulkLoadName:                                          WithData,
+	NamedAt:                                               WithData,
 	RestoredFrom:                                          WithData,
 	Shards:                                                WithData,
 

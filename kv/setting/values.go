@@ -26,6 +26,7 @@ type Values struct {
 	RecordIndexes []Index // of a table of model records
 	BulkLoad      BulkLoad
 	Duplicates    []Duplication
+	NamedAtMS     uint64 // 0 if the table is not known to have had another name
 	Source        Source // of the backup that it began with
 	Changes       Changes
 	Throttling    Throttling

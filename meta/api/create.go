@@ -38,6 +38,7 @@ func (s *Service) CreateTable(ctx context.Context, state *catalog.State, spec Ta
 		return 0, fault.Wrap(fault.Invalid, err)
 	}
 	delete(spec.Settings, setting.BulkLoadName) // tools copy all settings of an existing table
+	delete(spec.Settings, setting.NamedAt)
 	if t := state.TableNamed(spec.Name); t != nil && s.Placeholders != nil && s.Placeholders(ctx, t, spec) {
 		if err := s.DropTable(ctx, t.Name, t.ID, 0, true); err != nil {
 			return 0, err

@@ -210,6 +210,7 @@ func (s *Service) restoreCommand(t *backup.Table, from setting.Source, name stri
 	}
 	delete(c.Envs, setting.DuplicateTo) // the destinations belong to the original table
 	delete(c.Envs, setting.BulkLoadName)
+	delete(c.Envs, setting.NamedAt)
 	c.Envs[setting.RestoredFrom] = from.String()
 	for i := range t.Shards {
 		c.FirstSlots = append(c.FirstSlots, t.Shards[i].Slots.From)

@@ -48,6 +48,8 @@ func checkSettings(state *catalog.State, t *catalog.Table, keys, values []string
 			return errors.New(k + " can only be set when the table is created")
 		case setting.BulkLoadName:
 			return errors.New(k + " is set by `bulk_load start`")
+		case setting.NamedAt:
+			return errors.New(k + " is set when the table is swapped or renamed")
 		case setting.Shards:
 			return errors.New(k + " can only be set when the table is created; use `shard.split` to add shards")
 		}

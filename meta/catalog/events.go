@@ -38,6 +38,9 @@ func (c *WithEvents) fields(f *codec) {
 
 func (c *WithEvents) apply(s *State) Result {
 	r := c.Command.apply(s)
+	if r.Err() == nil && len(c.Events) > 0 { // only the events have the proposer's time
+		s.noteNewNames(c.Command, r, c.Events[0].UnixMS)
+	}
 	s.events = newest(slices.Concat(s.events, c.Events))
 	return r
 }

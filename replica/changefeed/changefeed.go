@@ -192,7 +192,7 @@ func (f *Follow) admit(g *gate.Gate) (*host.Replica, gate.Visible, error) {
 func (f *Follow) readThrottled(r *host.Replica, shows filter, meter *quota.Meter, quotaWait time.Duration) (shard.Changes, error) {
 	switch {
 	case f.SinceMS != 0 && f.After == feed.Position{}:
-		at, err := r.PositionAt(f.SinceMS)
+		at, err := r.PositionAt(f.SinceMS, r.Table().Settings.NamedAtMS)
 		return shard.Changes{At: at}, err
 	case f.Oldest && f.After == feed.Position{}:
 		_, err := r.ChangesAfter(f.After, 0)

@@ -16,7 +16,9 @@ const maxStartAheadMS = 5000
 // PositionAt returns the position before the first change whose stamp is at or after a time in Unix milliseconds. It
 // fails with kv.ErrOutdated if the feed may lack changes since then, with kv.ErrInvalid if the time is in the future,
 // and with kv.ErrDenied if the table keeps no changes.
-func (p *Shard) PositionAt(ms uint64) (feed.Position, error) {
+//
+// namedAtMS is when the table got its name, or 0. Earlier changes under that name may have been made to another table.
+func (p *Shard) PositionAt(ms, namedAtMS uint64) (feed.Position, error) {
 	k := p.machine.kept.Load()
 	now, err := p.ChangesAfter(feed.Position{}, 0)
 	if err != nil {
@@ -26,10 +28,14 @@ func (p *Shard) PositionAt(ms uint64) (feed.Position, error) {
 		return feed.Position{}, fmt.Errorf("%w: the start time %s is in the future; the server's time is %s",
 			kv.ErrInvalid, timeText(ms), timeText(nowMS))
 	}
+	if ms < namedAtMS {
+		return feed.Position{}, fmt.Errorf("%w: the table was swapped or renamed, and has had its name only since %s, "+
+			"not since %s; start at a later time, or with a copy", kv.ErrOutdated, timeText(namedAtMS), timeText(ms))
+	}
 	at := now.At
 	at.Version, err = p.versionBefore(ms, k, now)
 	if after := p.machine.kept.Load(); after.from != k.from || after.history != k.history {
-		return p.PositionAt(ms) // rows were deleted during the search
+		return p.PositionAt(ms, namedAtMS) // rows were deleted during the search
 	}
 	return at, err
 }

@@ -42,7 +42,7 @@ func (f *recordedFeed) idleFor(ms uint64) {
 // earliestStart tries every start time. Each must be refused, or deliver exactly the writes since then.
 func (f *recordedFeed) earliestStart() (earliest uint64) {
 	for ms := uint64(soloStartMS - 1); ms <= f.stampMS+2; ms++ {
-		at, err := f.PositionAt(ms)
+		at, err := f.PositionAt(ms, 0)
 		if err != nil && earliest == 0 {
 			require.ErrorIs(f.t, err, kv.ErrOutdated)
 			continue
@@ -100,12 +100,12 @@ func TestFeedDoesNotCoverTheWritesBeforeIt(t *testing.T) {
 	f := newRecordedFeed(t)
 	f.finalize(release.FeedTimes)
 	f.putAfter(5)
-	_, err := f.PositionAt(soloStartMS)
+	_, err := f.PositionAt(soloStartMS, 0)
 	require.ErrorIs(t, err, kv.ErrDenied)
 	f.KeepChanges(true)
 	f.putAfter(20)
 	require.EqualValues(t, soloStartMS+6, f.earliestStart())
-	_, err = f.PositionAt(soloStartMS)
+	_, err = f.PositionAt(soloStartMS, 0)
 	require.ErrorContains(t, err, "only since 2027-01-15T08:00:00.006Z")
 
 	restored := &recordedFeed{solo: f.restoring(), stamps: f.stamps}
@@ -140,10 +140,10 @@ func TestStartTimeMayBeAheadOfAnIdleShardButNotInTheFuture(t *testing.T) {
 		f.putAfter(0)
 		time.Sleep(time.Hour)
 		nowMS := uint64(time.Now().UnixMilli())
-		at, err := f.PositionAt(nowMS + maxStartAheadMS)
+		at, err := f.PositionAt(nowMS+maxStartAheadMS, 0)
 		require.NoError(t, err)
 		require.Equal(t, f.machine.version.Load(), at.Version)
-		_, err = f.PositionAt(nowMS + maxStartAheadMS + 1)
+		_, err = f.PositionAt(nowMS+maxStartAheadMS+1, 0)
 		require.ErrorIs(t, err, kv.ErrInvalid)
 	})
 }
@@ -158,6 +158,6 @@ func TestChangesDeletedDuringTheSearchAreReportedLost(t *testing.T) {
 	f.faults.Add(faulty.Fault{Op: faulty.NewIter, Times: 1, Hook: func() {
 		f.update(f.entry(command.KindForget, forget.AppendTo(nil)))
 	}})
-	_, err := f.PositionAt(f.stamps[0])
+	_, err := f.PositionAt(f.stamps[0], 0)
 	require.ErrorIs(t, err, kv.ErrOutdated)
 }

@@ -95,6 +95,61 @@ func TestFeedAndGroupStartAtAPastTime(t *testing.T) {
 	})
 }
 
+func TestFeedCannotStartBeforeItsTableGotItsName(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster.Cluster) {
+		now := func() client.GroupStart {
+			time.Sleep(time.Second)
+			defer time.Sleep(time.Second)
+			return client.StartAt(time.Now())
+		}
+		table := func(name string) *client.Table { return c.Connect().Table(name) }
+		groups := 0
+		delivers := func(start client.GroupStart, want map[string]int) {
+			groups++
+			o := client.ConsumeOptions{Group: fmt.Sprint("g", groups), Start: start}
+			require.Equal(t, want, countByValue(consumeBriefly(t, table("inbox"), o)))
+		}
+		beforeCreation := now()
+		shell(t, c, "table create inbox -e changes.keep=3600,storage.shards=2")
+		fill(t, table("inbox"), 10, "first")
+		delivers(beforeCreation, map[string]int{"first": 10})
+
+		for _, replace := range [][]string{
+			{"table swap inbox next --yes"},
+			{"table rename inbox older", "table rename next inbox"},
+		} {
+			shell(t, c, "table create next -e changes.keep=3600,storage.shards=2")
+			fill(t, table("next"), 10, "loaded")
+			before := now()
+			fill(t, table("inbox"), 10, "omitted")
+			for _, command := range replace {
+				shell(t, c, command)
+			}
+			after := now()
+			fill(t, table("inbox"), 10, "new")
+
+			_, err := table("inbox").Changes(t.Context(), client.ChangesOptions{Start: before})
+			require.ErrorIs(t, err, client.ErrChangesLost, replace)
+			_, since, _ := strings.Cut(err.Error(), "has had its name only since ")
+			since, _, _ = strings.Cut(since, ",")
+			require.ErrorIs(t, table("inbox").CreateGroup(t.Context(), "late", before), client.ErrChangesLost)
+			require.Equal(t, "changes_lost", (&poller{t: t, c: c}).post(fmt.Sprint("changes?start=", before)))
+			delivers(client.GroupStart(since), map[string]int{"new": 10})
+			shell(t, c, "shard split inbox.0")
+			delivers(after, map[string]int{"new": 10})
+			if len(replace) == 1 {
+				shell(t, c, "table drop next --yes")
+			}
+		}
+
+		before := now()
+		fill(t, table("inbox"), 10, "last")
+		shell(t, c, "table drop inbox --yes")
+		shell(t, c, "table recall inbox")
+		delivers(before, map[string]int{"last": 10})
+	})
+}
+
 func TestWipeIsABatchOfItsOwn(t *testing.T) {
 	cluster.Virtual(t, cluster.Options{Log: io.Discard}, func(t *testing.T, c *cluster.Cluster) {
 		shell(t, c, "table create inbox -e changes.keep=3600,storage.shards=1")
