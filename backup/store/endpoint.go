@@ -2,16 +2,30 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
+	"strings"
 )
 
-// IgnoredEndpoint returns an error if text is an s3:// URL without an endpoint, although the environment sets one in
-// the way that Amazon's tools accept. Honouring these variables would redirect the URLs of existing backups.
+// IgnoredEndpoint returns an error if text is an s3:// URL whose requests may not go where its author means: its
+// endpoint is empty or has a path, or it has none although the environment sets one in the way that Amazon's tools
+// accept. Such a URL still opens, because existing backups and archives may use it.
 func IgnoredEndpoint(text string) error {
 	u, _ := url.Parse(text) // Open reports a malformed URL
-	if u == nil || u.Scheme != "s3" || u.Query().Get("endpoint") != "" {
+	if u == nil || u.Scheme != "s3" {
+		return nil
+	}
+	if q := u.Query(); q.Has("endpoint") {
+		switch at, _ := url.Parse(q.Get("endpoint")); {
+		case q.Get("endpoint") == "":
+			return errors.New("the endpoint is empty, which would mean Amazon: give the server's URL, or remove " +
+				"endpoint= to use Amazon")
+		case at != nil && at.Host != "" && strings.Trim(at.Path, "/") != "":
+			return fmt.Errorf("the endpoint's path %q would be ignored: give only the host and port, and name the "+
+				"bucket and prefix after s3://", at.Path)
+		}
 		return nil
 	}
 	for _, name := range []string{"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"} {
@@ -31,8 +45,8 @@ func RefuseNew(text string) error {
 	return nil
 }
 
-// CheckEndpoint refuses to write to s, the store at the given URL, if IgnoredEndpoint makes it doubtful that Amazon is
-// meant. A location that already holds backups is accepted.
+// CheckEndpoint refuses to write to s, the store at the given URL, if IgnoredEndpoint makes its server doubtful.
+// A location that already holds backups is accepted.
 func CheckEndpoint(ctx context.Context, s Store, text string) error {
 	refusal := RefuseNew(text)
 	if refusal == nil {

@@ -9,7 +9,7 @@ import (
 )
 
 // CheckEndpoint is store.CheckEndpoint, but sends no request to a location that the cluster has never used. That
-// request would go to Amazon, with credentials that may be meant for another server.
+// request might go to Amazon, with credentials that may be meant for another server.
 func (k *Scheduler) CheckEndpoint(ctx context.Context, at store.Store, url string) error {
 	refusal := store.RefuseNew(url)
 	if refusal == nil {

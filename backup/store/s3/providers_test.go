@@ -148,6 +148,6 @@ func TestErrorSaysThatTheEndpointsPathWasIgnored(t *testing.T) {
 		require.Error(t, err)
 		return err.Error()
 	}
-	require.Contains(t, failure("/storage/s3"), `path "/storage/s3" was ignored`)
+	require.Contains(t, failure("/storage/s3"), `path "/storage/s3" would be ignored`)
 	require.NotContains(t, failure("/"), "ignored")
 }

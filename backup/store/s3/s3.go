@@ -33,9 +33,6 @@ type bucket struct {
 	keys   *keyChain
 	name   string
 	prefix string // ends with a slash, or is empty
-	// ignoredPath is the path component of the endpoint URL, which the library does not support. It is kept for
-	// error messages.
-	ignoredPath string
 	// ignoredEndpoint is the result of store.IgnoredEndpoint.
 	ignoredEndpoint error
 }
@@ -71,7 +68,6 @@ func open(u *url.URL) (store.Store, error) {
 		return nil, err
 	}
 	b := &bucket{keys: newKeyChain(), name: u.Host, prefix: strings.Trim(u.Path, "/")}
-	b.ignoredPath = strings.TrimRight(at.Path, "/")
 	b.ignoredEndpoint = store.IgnoredEndpoint(u.String())
 	o := minio.Options{Secure: at.Scheme == "https", Region: q.Get("region"), Transport: transport, Creds: credentials.New(b.keys)}
 	o.Region = cmp.Or(o.Region, s3utils.GetRegionFromURL(*at))
@@ -127,9 +123,6 @@ func (b *bucket) failed(name string, err error) error {
 		err = fmt.Errorf("%w: restore it with the provider's tools, and check the lifecycle rules", store.ErrCold)
 	case reply.StatusCode == http.StatusForbidden, reply.StatusCode == http.StatusUnauthorized:
 		err = fmt.Errorf("%w (%s; backups need s3:ListBucket, GetObject, PutObject and DeleteObject)", err, b.keys.describe())
-	}
-	if b.ignoredPath != "" {
-		err = fmt.Errorf("%w (the endpoint's path %q was ignored: only its host and port are used)", err, b.ignoredPath)
 	}
 	if b.ignoredEndpoint != nil {
 		err = fmt.Errorf("%w (%w)", err, b.ignoredEndpoint)
