@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/arionkv/arion/auth/acl"
@@ -14,6 +15,7 @@ import (
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 )
@@ -105,7 +107,7 @@ func (s *Service) PreviewRestore(ctx context.Context, state *catalog.State, r *R
 	if len(t.Shards) > 0 && from.UntilMS == 0 {
 		var gap error
 		// the backup itself is still usable
-		p.Reach, gap = s.Backups.Reach(ctx, r.at, from.URL, from.Backup, t, 0)
+		p.Reach, gap = s.reach(ctx, r.at, t, from)
 		if gap != nil {
 			p.Unread = !backup.IsDamage(gap)
 			p.Gap, p.Unarchived = gap.Error(), errors.Is(gap, backup.ErrNotArchived) && t.Envs[setting.ArchiveChanges] == ""
@@ -167,6 +169,28 @@ func (s *Service) manifest(ctx context.Context, url, id string) (*backup.Manifes
 // archiveLag is a generous upper bound on how far a healthy archive lags behind its table.
 const archiveLag = 15 * time.Second
 
+const (
+	// firstHeadTimeout is how long reach waits for a shard to start its archive, which normally takes a second.
+	firstHeadTimeout = 5 * time.Second
+	firstHeadPoll    = 200 * time.Millisecond
+)
+
+// reach returns how far the archive of a backed-up table extends. A shard that has just been created or split off has
+// no file in the archive yet, so reach waits for that file if the table is being archived to this location.
+func (s *Service) reach(ctx context.Context, at store.Store, t *backup.Table, from setting.Source) (plan.Reach, error) {
+	archived := slices.ContainsFunc(s.Group.State().Tables(), func(live *catalog.Table) bool {
+		url := live.Envs[setting.ArchiveChanges]
+		return live.Number == t.Number && live.Live() && url != "" && s.Stores.Same(url, from.URL)
+	})
+	for deadline := time.Now().Add(firstHeadTimeout); ; {
+		reach, err := s.Backups.Reach(ctx, at, from.URL, from.Backup, t, lastRead(from))
+		headless := errors.Is(err, backup.ErrNotArchived) && !backup.IsGap(err)
+		if !archived || !headless || time.Now().After(deadline) || !wait.Sleep(ctx, firstHeadPoll) {
+			return reach, err
+		}
+	}
+}
+
 // restorable validates the target time of a point-in-time restore. Changes can only be replayed forwards, so
 // no shard in the backup may be newer than from.UntilMS, and the archive must extend to that time.
 func (s *Service) restorable(ctx context.Context, at store.Store, t *backup.Table, from setting.Source) (reach plan.Reach, err error) {
@@ -179,7 +203,7 @@ func (s *Service) restorable(ctx context.Context, at store.Store, t *backup.Tabl
 				invalid("backup %s already contains changes up to %s: choose an older backup", from.Backup, moment(shard.UntilMS))
 		}
 	}
-	reach, err = s.Backups.Reach(ctx, at, from.URL, from.Backup, t, lastRead(from))
+	reach, err = s.reach(ctx, at, t, from)
 	if err != nil || reach.UntilMS >= int64(from.UntilMS) {
 		return reach, err
 	}

@@ -279,6 +279,43 @@ func TestServersAgreeOnTheKeyBeforeAnyUpload(t *testing.T) {
 }
 
 // No request can reach Amazon: withBuckets replaces the S3 client.
+func TestNewLocationNeedsAnEndpointWithoutAPath(t *testing.T) {
+	withBuckets(t, nil, func(f *fixture, a bucket) {
+		for url, why := range map[string]string{
+			"s3://a?endpoint=": "endpoint is empty", "s3://a?region=north&endpoint": "endpoint is empty",
+			"s3://a?endpoint=http://127.0.0.1:9/storage/s3": "would be ignored",
+		} {
+			f.refuses("backup create "+url+" users", why)
+			f.refuses("backup create "+url+" users --every 1h", why)
+			f.refuses("envs set changes.archive "+url+" --table users", why)
+		}
+		require.Empty(f, a.below(""))
+		f.must("backup create s3://a?endpoint=http://127.0.0.1:9/ users --wait")
+	})
+}
+
+func TestRestoreWaitsForTheFirstFileOfAShard(t *testing.T) {
+	withBuckets(t, nil, func(f *fixture, _ bucket) {
+		now := func() string { return time.Now().UTC().Format(time.RFC3339Nano) }
+		for i, until := range []func() string{now, func() string { return "latest" }} {
+			name := fmt.Sprint("notes", i)
+			f.must("create " + name + " -r 1 -e changes.archive=s3://a,storage.shards=1")
+			f.must("set key sort first --table " + name)
+			f.must("backup create s3://a " + name + " --wait --name " + name)
+			f.must(fmt.Sprintf("backup restore s3://a %s --as %[1]s_new --until %s --wait", name, until()))
+			require.Contains(f, f.must("get key sort --table "+name+"_new"), "first")
+		}
+		for i := range 5 { // the split meets each phase of the archive's rounds
+			time.Sleep(1100 * time.Millisecond)
+			f.must("shard split notes0.0")
+			f.must(fmt.Sprint("set key sort split", i, " --table notes0"))
+			time.Sleep(time.Millisecond)
+			f.must(fmt.Sprintf("backup restore s3://a notes0 --as split%d --until %s --wait", i, now()))
+			require.Contains(f, f.must(fmt.Sprint("get key sort --table split", i)), fmt.Sprint("split", i))
+		}
+	})
+}
+
 func TestNewLocationNeedsAnEndpointWhileTheEnvironmentSetsOne(t *testing.T) {
 	for _, variable := range []string{"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"} {
 		t.Run(variable, func(t *testing.T) {
