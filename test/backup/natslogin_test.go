@@ -114,13 +114,8 @@ func TestOnlyAResumedFeedRepeatsItsNATSMessageIDs(t *testing.T) {
 	f := start(t)
 	f.shell(0, "create users -e changes.keep=600,storage.shards=1")
 	f.fill(f.admin.Client().Table("users"), 3, "v")
-	broker, err := server.NewServer(&server.Options{
-		Host: "127.0.0.1", Port: -1, JetStream: true, StoreDir: t.TempDir(), NoLog: true, NoSigs: true,
-	})
-	require.NoError(t, err)
-	broker.Start()
+	broker := serveNATS(t, t.TempDir(), -1)
 	t.Cleanup(func() { broker.Shutdown(); broker.WaitForShutdown() })
-	require.True(t, broker.ReadyForConnections(30*time.Second))
 	conn, err := nats.Connect(broker.ClientURL(), nats.Timeout(30*time.Second))
 	require.NoError(t, err)
 	t.Cleanup(conn.Close)

@@ -126,6 +126,12 @@ func TestNATSDropsOnlyRepeatedChanges(t *testing.T) {
 	require.Equal(t, want, <-stored)
 }
 
+func TestMessageIDsDifferBySubjectAndReplay(t *testing.T) {
+	c := new(client.Change)
+	require.NotEqual(t, messageID("one", "", c), messageID("two", "", c))
+	require.NotEqual(t, messageID("one", "", c), messageID("one", "R", c))
+}
+
 // Errors end up in logs, which must not get the password of the URL.
 func TestUnreachableNATSIsNamedWithoutItsPassword(t *testing.T) {
 	_, err := openNATS("nats://ada:secret@127.0.0.1:1/subject")
