@@ -37,7 +37,7 @@ const (
 //
 // If the update changes only $expires, the value need not be JSON, and an absent row stays absent.
 func (u *Update) Run(r Row, env Env) (Result, Fault) {
-	changesValue := slices.ContainsFunc(u.actions, func(a action) bool { return !a.path.isExpiry() })
+	changesValue := u.ChangesValue()
 	permanent := !r.Absent && r.Expire == 0
 	switch {
 	case r.Absent && !changesValue:
@@ -71,6 +71,11 @@ func (u *Update) Run(r Row, env Env) (Result, Fault) {
 		return Result{}, TooLarge
 	}
 	return run.out, NoFault
+}
+
+// ChangesValue reports whether the update may change more than $expires.
+func (u *Update) ChangesValue() bool {
+	return slices.ContainsFunc(u.actions, func(a action) bool { return !a.path.isExpiry() })
 }
 
 // Apply returns the value that Run gives a row at the Unix epoch. It is for tools that examine an update.

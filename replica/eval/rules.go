@@ -41,6 +41,9 @@ const (
 	// KeepsEqualExpiry leaves a record's expiries alone if an update sets $expires to its current value. Without it,
 	// the expiry of the hash key becomes the record's own.
 	KeepsEqualExpiry
+	// AllLimits cancels a transaction if one of its operations exceeds any limit. Without it, only the limit on work
+	// and results does.
+	AllLimits
 )
 
 // Has reports whether r includes rule.
@@ -66,6 +69,7 @@ func RulesOf(w kv.Write, level int32) (rules Rules) {
 		{ConditionsFirst, release.ConditionsFirst.In(level)},
 		{SkipsValues, release.WholeEdits.In(level)},
 		{KeepsEqualExpiry, release.UnchangedExpiry.In(level)},
+		{AllLimits, release.WholeLimits.In(level)},
 	} {
 		if row.holds {
 			rules |= row.rule
