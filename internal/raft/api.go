@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"io"
+	"time"
 
 	"github.com/arionkv/arion/internal/raft/core"
 	"github.com/arionkv/arion/internal/raft/proto"
@@ -141,6 +142,8 @@ type Spec struct {
 	// MustSync selects commands that must be synced to disk before they are acknowledged, even if
 	// Options.SyncInterval is set. If it is nil, no command is selected.
 	MustSync func(cmd []byte) bool
+	// TimeOf returns when a command was proposed, so that Options.LogRetention holds across restarts. It may be nil.
+	TimeOf func(cmd []byte) time.Time
 	// HasRoom reports whether the state machine's disk has space for the given number of additional snapshot
 	// bytes. If it is nil, space is not checked.
 	HasRoom func(bytes int64) bool

@@ -108,7 +108,7 @@ func (g *Group) recover(spec Spec) (c *core.Core, err error) {
 		ShardID: spec.ShardID, ReplicaID: spec.ReplicaID, Rooted: spec.Rooted, Check: spec.Check, Seed: h.o.Env.Uint64(),
 		Tick: h.o.Tick, ElectionTicks: h.o.ElectionTicks, HeartbeatTicks: h.o.HeartbeatTicks, MaxLease: h.maxLease,
 		MaxUnapplied: h.o.MaxInMemLogBytes, SnapshotEntries: spec.SnapshotEntries, KeepEntries: spec.KeepEntries,
-		Delivering: h.links.delivering,
+		Delivering: h.links.delivering, AgeStep: h.o.LogRetention / retentionSteps, TimeOf: spec.TimeOf,
 	}, core.Stored{
 		Log: replicaLog{h.wal, g.id}, State: stored.State, Snapshot: stored.Snapshot, Compacted: stored.Compacted, Last: stored.Last,
 		DataIndex: g.machine.Applied(), New: isNew, Promised: h.promised,

@@ -193,6 +193,15 @@ func Decode(b []byte) (Entry, error) {
 	return e, e.check()
 }
 
+// StampOf returns the Header.StampMS of an encoded entry, or 0 if its header is invalid.
+func StampOf(b []byte) uint64 {
+	e, err := decodeHeader(b)
+	if err != nil {
+		return 0
+	}
+	return e.StampMS
+}
+
 // decodeHeader is Decode without the check of the body.
 func decodeHeader(b []byte) (Entry, error) {
 	if len(b) == 0 {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/arionkv/arion/replica/command"
 )
@@ -55,6 +56,12 @@ func checkEntry(b []byte) error {
 func mustSync(b []byte) bool {
 	_, body, err := openEnvelope(b)
 	return err != nil || command.MustSync(body)
+}
+
+// timeOf returns when a log entry was proposed.
+func timeOf(b []byte) time.Time {
+	_, body, _ := openEnvelope(b) // an entry that cannot be decoded stops the replica when it is applied
+	return time.UnixMilli(int64(command.StampOf(body)))
 }
 
 // openEnvelope splits a log entry. The command aliases b.

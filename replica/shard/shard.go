@@ -340,7 +340,7 @@ func (p *Shard) startRaft(ctx context.Context) error {
 	g, err := p.o.Raft.Start(ctx, raft.Spec{
 		ShardID: p.shardID, ReplicaID: p.replicaID, Table: uint64(p.id.TableID), Members: members, Join: p.machine.dataDir.id.Join, Rooted: p.machine.dataDir.id.Rooted,
 		Check: p.o.check, SnapshotEntries: p.o.SnapshotEntries, KeepEntries: p.o.SnapshotEntries / overheadShare,
-		HasRoom: p.o.HasRoom, MustSync: mustSync,
+		HasRoom: p.o.HasRoom, MustSync: mustSync, TimeOf: timeOf,
 		Events: raft.Events{Leader: p.onLeader, Members: p.onMembers, Removed: p.onRemoved, Failed: p.onFailed},
 	}, p.machine)
 	if errors.Is(err, raft.ErrDataLost) {

@@ -4,6 +4,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,7 +70,13 @@ type Deps struct {
 	// Linger makes Close first redirect clients to the new leaders, which takes a few seconds. Set it if the
 	// rest of the cluster keeps running after this server stops.
 	Linger bool
+	// LogRetention, if not 0, replaces logRetention. It is for tests.
+	LogRetention time.Duration
 }
+
+// logRetention is the time within which a write, and so the value of a deleted record, leaves the raft log's files;
+// docs/operating/erasure.md states it. A follower that has missed writes for a quarter of it may need a snapshot.
+const logRetention = 24 * time.Hour
 
 // Server is a running replica server.
 type Server struct {
@@ -150,6 +157,7 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 	}
 	if s.raft, err = s.node.OpenRaft(raft.Options{
 		Dir: filepath.Join(cfg.Node.Dir, identity.RaftDir), Address: cfg.RaftAddress(), NodeID: int64(id.NodeID), SyncInterval: cfg.Raft.SyncInterval,
+		LogRetention: cmp.Or(deps.LogRetention, logRetention),
 	}); err != nil {
 		return nil, err
 	}

@@ -53,6 +53,7 @@ func (c *Core) replay(stored Stored) error {
 	err := stored.Log.Scan(stored.Compacted+1, func(e *proto.Entry) error {
 		c.log.extend(position{e.Index, e.Term})
 		c.noteChange(e)
+		c.dateStored(e)
 		if e.Index != c.applied.Index+1 || e.Index > c.state.Commit || e.Index > stored.DataIndex && e.Kind == proto.EntryCommand {
 			return nil
 		}

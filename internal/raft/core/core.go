@@ -30,6 +30,10 @@ type Config struct {
 	// SnapshotEntries is the number of entries between two log truncations, and KeepEntries is the number that
 	// a truncation retains.
 	SnapshotEntries, KeepEntries uint64
+	// AgeStep, if not 0, also truncates the log by age: an applied entry is removed after one to two steps. TimeOf
+	// returns when a command was proposed. If it is nil, the age of stored entries counts from the start.
+	AgeStep time.Duration
+	TimeOf  func(cmd []byte) time.Time
 	// Delivering reports whether entries are in flight to a host and the transfer is making progress.
 	Delivering func(proto.Target) bool
 }
@@ -94,6 +98,7 @@ type Core struct {
 	applying
 	snapshots
 	backlogs
+	aging
 	stalls
 	persistentFaults
 }
@@ -198,6 +203,7 @@ func (c *Core) Tick(now Conditions, pulse bool) {
 	c.commitStall.tick(c.state.Commit, c.log.last)
 	c.applyStall.tick(c.applied.Index, c.state.Commit)
 	c.truncateDeferred()
+	c.truncateByAge()
 	if c.leads() {
 		c.tickLeader(pulse)
 	} else {

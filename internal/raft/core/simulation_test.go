@@ -68,6 +68,7 @@ func (s *simulation) step() {
 	s.now += simStep
 	for len(s.troubles) < len(s.nodes) {
 		s.nodes[len(s.troubles)].drift = time.Duration(s.random.IntN(201) - 100)
+		s.nodes[len(s.troubles)].ageStep = time.Duration(s.seed%2) * time.Second
 		s.troubles = append(s.troubles, trouble{cutFrom: map[uint64]time.Duration{}, down: s.now + time.Duration(s.random.IntN(5))*simStep})
 	}
 	if !s.calm {

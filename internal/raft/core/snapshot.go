@@ -60,10 +60,16 @@ func (c *Core) truncateIfDue() {
 	if c.dropAll {
 		keep = 0
 	}
-	c.syncing = &Truncation{Snapshot: c.applied, UpTo: c.applied.Index - min(keep, c.applied.Index)}
-	c.marks = append(c.marks, mark{c.applied.Index, c.appliedBytes})
+	c.beginTruncation(max(c.applied.Index-min(keep, c.applied.Index), c.aged))
 	c.droppingAll, c.dropAll = c.dropAll, false
-	c.newEntries, c.newBytes, c.out.Sync = 0, 0, true
+	c.newEntries, c.newBytes = 0, 0
+}
+
+// beginTruncation asks for a sync of the state machine, after which the entries up to the given index are removed.
+func (c *Core) beginTruncation(upTo uint64) {
+	c.syncing = &Truncation{Snapshot: c.applied, UpTo: upTo}
+	c.marks = append(c.marks, mark{c.applied.Index, c.appliedBytes})
+	c.droppingAll, c.out.Sync = false, true
 }
 
 // Synced notifies the core whether the state machine was made durable. If it was not, the log is left for the
@@ -77,6 +83,7 @@ func (c *Core) Synced(durable bool) {
 			limit = c.truncationLimit(limit)
 		}
 		c.truncate(t, limit)
+		c.forgetSpans(t.UpTo)
 	}
 	c.truncateIfDue()
 }
@@ -156,6 +163,7 @@ func (c *Core) accept() proto.Snapshot {
 	s := *c.arriving
 	c.arriving, c.snapshotIndex, c.deferred = nil, s.Index, nil
 	c.abandonProposals()
+	c.spans, c.dated = nil, s.Index
 	c.log.reset(position{s.Index, s.Term})
 	c.setMembers(s.Members)
 	c.steps = append(c.steps, step{

@@ -41,6 +41,7 @@ type world struct {
 	sums     map[uint64]uint64 // of the machines, by the index of their last command
 	applied  map[string]bool
 	refused  map[string]bool
+	proposed map[string]time.Time
 	// acknowledged is the highest index that a proposer has been told is applied.
 	acknowledged uint64
 	counts       map[string]int
@@ -66,6 +67,7 @@ type node struct {
 	election, heartbeat int
 	longestPromise      time.Duration
 	delivering          bool
+	ageStep             time.Duration
 
 	disk           disk
 	machine, saved state
@@ -132,7 +134,7 @@ func target(id uint64) proto.Target { return proto.NodeTarget(int64(id)) }
 
 func newWorld(t testing.TB, name string, seed uint64, founders int, rooted bool, trace func(string, ...any)) *world {
 	w := &world{
-		t: t, name: name, seed: seed, rooted: rooted, trace: trace,
+		t: t, name: name, seed: seed, rooted: rooted, trace: trace, proposed: map[string]time.Time{},
 		leaders: map[uint64]uint64{}, sums: map[uint64]uint64{}, applied: map[string]bool{}, refused: map[string]bool{}, counts: map[string]int{},
 	}
 	members := map[uint64]proto.Target{}
@@ -180,6 +182,7 @@ func (w *world) start(n *node) {
 	n.core, err = New(Config{
 		ShardID: 1, ReplicaID: n.id, Tick: testTick, ElectionTicks: n.election, HeartbeatTicks: n.heartbeat, Seed: w.seed + uint64(n.lives),
 		Rooted: w.rooted, MaxUnapplied: 20 * entryOverhead, SnapshotEntries: 30, KeepEntries: 5,
+		AgeStep: n.ageStep, TimeOf: func(cmd []byte) time.Time { return w.proposed[string(cmd)] },
 		Delivering: func(proto.Target) bool { return n.delivering },
 	}, Stored{
 		Log: &n.disk, State: n.disk.State, Snapshot: n.disk.snapshot, Compacted: n.disk.compacted, Last: n.disk.last(),
@@ -392,6 +395,7 @@ func (w *world) sendSnapshot(n *node, arrives, confirmed bool) {
 }
 
 func (w *world) propose(n *node, cmd string) {
+	w.proposed[cmd] = w.conditions(n).Time
 	outcome := func(a Answer) {
 		w.trace("%d answers %s: %v", n.id, cmd, describeError(a.Err))
 		switch {

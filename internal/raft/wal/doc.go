@@ -19,6 +19,7 @@
 // keeper.go    makes segments ahead and frees old ones; who may do what
 // spare.go     new files and used ones
 // mover.go     empties old segments
+// erase.go     limits how long files keep entries that are no longer needed
 // read.go      reads entries back
 // damage.go    the errors of a damaged log
 // whole.go     commits a whole log, to form a group anew from one replica

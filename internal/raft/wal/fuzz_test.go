@@ -40,7 +40,7 @@ func FuzzRecord(f *testing.F) {
 
 // FuzzManifest: a list that is accepted is what was written.
 func FuzzManifest(f *testing.F) {
-	f.Add(manifest{Format: format, Segments: []listedFile{{1, 8192, 100}, {Seq: 2, Size: 8192}}}.encode())
+	f.Add(manifest{Format: format, Segments: []listedFile{{1, 8192, 100, 1e12}, {Seq: 2, Size: 8192}}}.encode())
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		m, err := decodeManifest(raw)
 		if err == nil && len(m.Segments) == 0 {

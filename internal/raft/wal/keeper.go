@@ -139,7 +139,9 @@ func (s *Store) fillLocked() {
 
 // tidy runs one round of the keeper. It frees before it prepares, because on a full disk the next
 // segment needs the space of an old one.
-func (s *Store) tidy() error { return errors.Join(s.free(), s.release(), s.prepare()) }
+func (s *Store) tidy() error {
+	return errors.Join(s.review(), s.free(), s.release(), s.prepare(), s.sealOverdue())
+}
 
 // free moves segments without live entries or readers to s.gone. It first syncs the compactions and
 // moves that emptied them; otherwise recovery after a crash would find entries missing.
@@ -212,7 +214,7 @@ func (s *Store) release() error {
 	return nil
 }
 
-// prepare makes the next segment when the one in use is half full, or when somebody
+// prepare makes the next segment when the one in use is half full or overdue, or when somebody
 // waits for it.
 //
 // The segment is published as s.next only after the manifest lists it. If writing the manifest
@@ -220,8 +222,8 @@ func (s *Store) release() error {
 func (s *Store) prepare() error {
 	s.mu.Lock()
 	s.awaitThawAndRelock()
-	want, half := s.want, s.leftLocked() < s.cur.room()/2
-	if s.err != nil || (want == 0 && (s.next != nil || !half)) {
+	want, soon := s.want, s.leftLocked() < s.cur.room()/2 || s.cur.overdue
+	if s.err != nil || (want == 0 && (s.next != nil || !soon)) {
 		s.mu.Unlock()
 		return nil
 	}
@@ -260,7 +262,7 @@ func (s *Store) makeNext(seq uint64, want int64) (*segment, error) {
 	s.mu.Lock()
 	list := s.listLocked()
 	s.mu.Unlock()
-	list.Segments = append(list.Segments, listedFile{Seq: seq, Size: g.size})
+	list.Segments = append(list.Segments, listedFile{Seq: seq, Size: g.size, StaleMS: g.staleMS})
 	if err := s.writeManifest(list); err != nil {
 		s.gone = append(s.gone, g)
 		return nil, err
@@ -273,10 +275,10 @@ func (s *Store) makeNext(seq uint64, want int64) (*segment, error) {
 func (s *Store) listLocked() manifest {
 	m := manifest{Format: format}
 	for _, g := range s.segs {
-		m.Segments = append(m.Segments, listedFile{g.seq, g.size, g.end})
+		m.Segments = append(m.Segments, listedFile{g.seq, g.size, g.end, g.staleMS})
 	}
 	if s.next != nil {
-		m.Segments = append(m.Segments, listedFile{Seq: s.next.seq, Size: s.next.size})
+		m.Segments = append(m.Segments, listedFile{Seq: s.next.seq, Size: s.next.size, StaleMS: s.next.staleMS})
 	}
 	var bytes int64
 	for _, l := range m.Segments {

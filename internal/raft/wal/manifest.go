@@ -31,6 +31,8 @@ type listedFile struct {
 	// End is the position behind the last record once the segment is full; the
 	// one after it is in use then.
 	End uint64 `json:"end,omitempty"`
+	// StaleMS is segment.staleMS.
+	StaleMS int64 `json:"stale_ms,omitempty"`
 }
 
 func segmentName(seq uint64) string { return fmt.Sprintf("%016x.log", seq) }

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -26,7 +27,8 @@ const (
 // The loop terminates because each victim ends up empty or marked as stuck, and is not chosen
 // again. It gains space because less than half of a victim is live.
 func (s *Store) moveAll() (more bool) {
-	for victim := s.victim(); victim != nil; victim = s.victim() {
+	// Only one overdue segment is emptied per call, which spreads the writes if many are.
+	for victim := cmp.Or(s.overdueVictim(), s.victim()); victim != nil; victim = s.victim() {
 		err := s.empty(victim)
 		if errors.Is(err, errNotNow) {
 			return true
@@ -67,6 +69,18 @@ func (s *Store) victim() (victim *segment) {
 		return nil
 	}
 	return victim
+}
+
+// overdueVictim returns a sealed segment whose live entries keep it from being erased in time, or nil.
+func (s *Store) overdueVictim() *segment {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, g := range s.segs {
+		if s.err == nil && g.overdue && !s.cur.overdue && !g.stuck && g.live > 0 {
+			return g
+		}
+	}
+	return nil
 }
 
 // span is a run of entries that are needed.

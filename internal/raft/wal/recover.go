@@ -73,7 +73,7 @@ func OpenReadOnly(dir string) (*Store, error) {
 // nothing and runs no goroutines. Until Open starts those, recovery needs no mutex.
 func newStore(o Options, readOnly bool) (*Store, error) {
 	s := &Store{
-		o: o, disk: o.disk, replicas: map[proto.ID]*replica{},
+		o: o, disk: o.disk, replicas: map[proto.ID]*replica{}, spareStaleMS: map[string]int64{},
 		wake: make(chan struct{}, 1), stop: make(chan struct{}),
 	}
 	s.cond = sync.NewCond(&s.mu)
@@ -323,7 +323,9 @@ func (s *Store) openSegments(m manifest) error {
 		if err != nil {
 			return err
 		}
-		s.segs = append(s.segs, &segment{file: f, seq: l.Seq, size: l.Size, end: l.End})
+		// An earlier process may have left entries in the file that recovery does not see.
+		g := &segment{file: f, seq: l.Seq, size: l.Size, end: l.End, stale: true, staleMS: l.StaleMS}
+		s.segs = append(s.segs, g)
 		size, err := f.Size()
 		if err != nil {
 			return err

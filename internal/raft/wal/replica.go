@@ -164,6 +164,7 @@ func (p *page) share(n int) int64 {
 func (r *replica) drop(i, j int) {
 	for k := i; k < j; k++ {
 		r.pages[k].seg.live -= r.pages[k].bytes
+		r.pages[k].seg.stale = true
 	}
 	r.pages = slices.Delete(r.pages, i, j)
 }

@@ -28,6 +28,11 @@ type segment struct {
 	refs int    // readers
 
 	stuck bool // an entry in it cannot be read, so it is not emptied
+
+	// stale means that the file may hold entries that are no longer needed, and staleMS is the Unix time at which the
+	// keeper noticed that, or 0. An overdue segment has been stale for Options.EraseAfter.
+	stale, overdue bool
+	staleMS        int64
 }
 
 // offset is where the record at pos is in the file.

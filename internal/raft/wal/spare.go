@@ -39,7 +39,7 @@ func (s *Store) makeSegment(seq uint64, size int64) (*segment, error) {
 	}
 	from, f := sparePrefix+"new", file(nil)
 	for _, n := range names {
-		if strings.HasPrefix(n, sparePrefix) && n != from {
+		if strings.HasPrefix(n, sparePrefix) && n != from && s.reusable(s.spareStaleMS[n]) {
 			if f, err = s.openSized(n, size); err == nil {
 				from = n
 				break
@@ -67,7 +67,9 @@ func (s *Store) makeSegment(seq uint64, size int64) (*segment, error) {
 	if err != nil {
 		return nil, closeFile(f, err)
 	}
-	return &segment{file: f, seq: seq, size: size}, nil
+	g := &segment{file: f, seq: seq, size: size, stale: from != sparePrefix+"new", staleMS: s.spareStaleMS[from]}
+	delete(s.spareStaleMS, from)
+	return g, nil
 }
 
 // provide allocates the space of a new segment. Reserving comes first because it fails early,
@@ -114,8 +116,12 @@ func (s *Store) recycle(g *segment) error {
 	if err != nil {
 		return err
 	}
-	if n := segmentName(g.seq); g.size == s.maxSegment() && spares(names) < maxSpares {
-		err = s.disk.Rename(n, fmt.Sprintf("%s%016x", sparePrefix, g.seq))
+	staleMS := cmp.Or(g.staleMS, s.now().UnixMilli())
+	if n := segmentName(g.seq); g.size == s.maxSegment() && spares(names) < maxSpares && s.reusable(staleMS) {
+		spare := fmt.Sprintf("%s%016x", sparePrefix, g.seq)
+		if err = s.disk.Rename(n, spare); err == nil && s.o.EraseAfter > 0 {
+			s.spareStaleMS[spare] = staleMS
+		}
 	} else {
 		err = s.disk.Remove(n)
 	}

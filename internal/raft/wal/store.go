@@ -24,6 +24,8 @@ type Options struct {
 	// this interval. A machine crash can then lose the latest entries; a process crash cannot.
 	// Terms, votes, membership changes and snapshots are always synced first.
 	SyncInterval time.Duration
+	// EraseAfter, if not 0, is about how long a file may keep entries that are no longer needed.
+	EraseAfter time.Duration
 	// OnSync is told how long each sync took; may be nil.
 	OnSync func(time.Duration)
 	Log    *logrus.Entry // may be nil
@@ -33,6 +35,7 @@ type Options struct {
 	// disk is for tests. maxSegment too; 0 = maxSegmentBytes.
 	disk       disk
 	maxSegment int64
+	now        func() time.Time // for tests; nil = time.Now
 }
 
 // Store is the raft log of a node. All methods are safe for concurrent use.
@@ -79,6 +82,11 @@ type Store struct {
 	// Of the keeper alone.
 	gone   []*segment // not part of the log any more, but their files are there
 	warned time.Time
+
+	// The keeper's state for erasing; see erase.go.
+	spareStaleMS map[string]int64 // segment.staleMS of each spare, by name
+	reviewed     time.Time
+	undated      bool // the manifest lacks the staleMS of some segment
 
 	deleted reclaim.Queue
 
