@@ -182,7 +182,7 @@ func rest(rec Record) State {
 // start runs a compaction in the background, unless the scheduler is closed.
 func (r *Runner) start(j *job, t Target, bottom setting.Bottom, now time.Time) bool {
 	_, started := r.running.Start(j, fmt.Sprintf("%d.%d", t.ID.Table, t.ID.Shard), struct{}{}, func(ctx context.Context) {
-		r.finish(j, t, now, t.Compact(ctx, engine.CompactOptions{Bottom: bottom}))
+		r.finish(j, t, now, t.Compact(ctx, engine.CompactOptions{Bottom: bottom, Erase: bottom != setting.BottomSkip}))
 	}, func(err error) { r.finish(j, t, now, err) })
 	return started
 }

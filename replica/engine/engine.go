@@ -282,6 +282,8 @@ type CompactOptions struct {
 	// AwaitSnapshots first lets the snapshots from before the last write end, since the compaction would keep the
 	// deleted records that they see. The wait is bounded.
 	AwaitSnapshots bool
+	// Erase also removes the keys of the dropped records from the engine's own lists of files.
+	Erase bool
 }
 
 // Tuner is an Engine whose settings can change while it runs. The engine that

@@ -5,13 +5,16 @@ import "C"
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/lsm"
 )
 
 // Compact implements engine.Engine. It may last for minutes, and Close has to wait for it, so it is
@@ -49,6 +52,14 @@ func (s *store) compactInTurn(ctx context.Context, o engine.CompactOptions) erro
 	case <-ctx.Done():
 		return errCancelled
 	}
+	if err := s.rewrite(ctx, o); err != nil || !o.Erase {
+		return err
+	}
+	return s.renewManifest(ctx)
+}
+
+// rewrite compacts the tables that o selects.
+func (s *store) rewrite(ctx context.Context, o engine.CompactOptions) error {
 	if o.AwaitSnapshots {
 		if err := s.awaitSnapshots(ctx); err != nil {
 			return err
@@ -69,6 +80,20 @@ func (s *store) compactInTurn(ctx context.Context, o engine.CompactOptions) erro
 		return nil
 	}
 	return s.compactor.order(ctx, o.From, o.To, o.Bottom != setting.BottomSkip)
+}
+
+// renewManifest rewrites the smallest table of the last level. That starts a manifest without the first and last keys
+// of the tables that the previous merge has replaced; see SetShortManifests in options.cc.
+func (s *store) renewManifest(ctx context.Context) error {
+	defer s.compactor.pause()()
+	last := slices.DeleteFunc(s.liveTables(), func(t *lsm.Table) bool { return t.Level != lsm.LastLevel })
+	if len(last) == 0 {
+		return nil
+	}
+	smallest := slices.MinFunc(last, func(a, b *lsm.Table) int { return cmp.Compare(a.Bytes, b.Bytes) })
+	_, err := s.merge(ctx, &lsm.Job{Inputs: []*lsm.Table{smallest}, Level: lsm.LastLevel})
+	s.direct.merged()
+	return err
 }
 
 // awaitSnapshots waits until every open snapshot sees the writes so far. A snapshot lasts for one request. If one

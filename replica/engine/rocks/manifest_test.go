@@ -35,7 +35,7 @@ func TestManifestMayBeCutButNotDamaged(t *testing.T) {
 func TestManifestOfSeveralBlocksIsSound(t *testing.T) {
 	s := open(t, newOpener(t, DefaultConfig()), t.TempDir())
 	for i := range 12 {
-		require.NoError(t, s.Apply(putsOf(string(bytes.Repeat([]byte{byte('a' + i)}, 5000+i)))))
+		require.NoError(t, s.Apply(putsOf(string(bytes.Repeat([]byte{byte('a' + i)}, logBlockBytes+i)))))
 		require.NoError(t, s.Flush())
 	}
 	require.NoError(t, s.Close())

@@ -102,11 +102,18 @@ static void SetFrugal(Options& o) {
   o.stats_dump_period_sec = 0;
   o.stats_persist_period_sec = 0;
   o.table_cache_numshardbits = 2;
-  o.max_manifest_file_size = 16 << 20;
   o.allow_fallocate = false;  // otherwise each manifest would preallocate 4 MB, and each new table 70 MB
   o.skip_stats_update_on_db_open = true;
   // the default starts 15 threads twice per database; databases are opened in parallel anyway
   o.max_file_opening_threads = 1;
+}
+
+// A manifest records the first and last key of each table, and would keep the keys of deleted records for as long as
+// it is appended to. RocksDB cannot be asked for a new manifest, so every change to the set of tables starts one. It
+// lists the tables from before that change, followed by the change.
+static void SetShortManifests(auto& o) {
+  o.max_manifest_file_size = 1;
+  if constexpr (requires { o.max_manifest_space_amp_pct; }) o.max_manifest_space_amp_pct = 0;
 }
 
 // In a table file from an earlier release, the whole filter is a single cache entry, which takes a megabyte
@@ -136,6 +143,7 @@ arion_opener* arion_opener_new(const arion_config* c) {
   SetCompactions(o);
   SetWritePath(o);
   SetFrugal(o);
+  SetShortManifests(o);
   Env::Default()->IncBackgroundThreadsIfNeeded(c->threads, Env::LOW);             // gradual compactions
   Env::Default()->IncBackgroundThreadsIfNeeded((c->threads + 1) / 2, Env::HIGH);  // flushes
   return opener;
