@@ -115,16 +115,13 @@ func (p *Shard) detailsFor(kind command.Kind) command.Details {
 // The argument is the retention period, or 0 if changes are not trimmed by age. The leader calls the method
 // about once a second. It does not block.
 func (p *Shard) PushClockForFeed(keep time.Duration) {
-	const (
-		worthBytes = 1 << 20 // minimum feed size that justifies waking an idle shard
-		pause      = 2 * time.Second
-	)
+	const pause = 2 * time.Second
 	k := p.machine.kept.Load()
 	if k.from == 0 || p.ClockAhead().Abs() < pause {
 		return
 	}
 	due := !p.follow.Load()
-	if !due && keep > 0 && k.bytes >= worthBytes {
+	if !due && keep > 0 {
 		// A read error is ignored here, because ForgetChanges will encounter it too.
 		_ = p.eachChange(k.from, k.base+p.AppliedIndex(), func(_ uint64, batch []byte) bool {
 			end := feed.Stamp(batch) + uint64((keep + keep/slack).Milliseconds())
