@@ -89,7 +89,7 @@ func decodeSelectedAcross(c *pendingCall, body []byte) (query.Answer, error) {
 	if err != nil {
 		return a, err
 	}
-	return a, c.checkExtent(acl.Extent(wire.ExtentBehindBlob(body)))
+	return a, c.checkExtent(acl.Extent(wire.BehindBlob(body).Extent))
 }
 
 func decodeSelected(c *pendingCall, body []byte) (a query.Answer, _ error) {

@@ -40,5 +40,9 @@ func (c *nativeRequest) Query(key.Slots) (kv.Query, error) {
 // Rows implements gate.Caller.
 func (c *nativeRequest) Rows(rows kv.Rows) {
 	defer rows.Release()
-	c.Reply(&kvcode.SelectReply{Rows: rows, Extent: string(c.pass.Extent())})
+	reply := &kvcode.SelectReply{Rows: rows, Extent: string(c.pass.Extent())}
+	if c.selection.Mode == kv.SelectPlan {
+		reply.HashKeysExpire, reply.DefaultTTL = c.pass.ExpiryRules()
+	}
+	c.Reply(reply)
 }

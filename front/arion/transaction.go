@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/internal/kvrpc"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/route"
 )
@@ -58,10 +59,18 @@ func decodeTransaction(b []byte) (kv.Transaction, error) {
 	if err != nil {
 		return t, fmt.Errorf("%w: %w", kv.ErrInvalid, err)
 	}
-	if t.Pipeline || slices.ContainsFunc(t.Parts, func(p kv.Part) bool { return p.Blind || len(p.Ops) > 0 }) {
-		return t, fmt.Errorf("%w: a client's transaction may contain only conditions and mutations", kv.ErrInvalid)
+	if t.Pipeline || slices.ContainsFunc(t.Parts, isForServers) {
+		return t, fmt.Errorf("%w: a client's transaction may access values only through conditions and mutations",
+			kv.ErrInvalid)
 	}
 	return t, t.Check()
+}
+
+// isForServers reports whether only a server may send p. Clients use object operations for the expiry of a whole hash
+// key, which no mutation can read or set, but not for values.
+func isForServers(p kv.Part) bool {
+	traits, _ := object.Check(p.Ops) // Transaction.Check rejects malformed operations
+	return p.Blind || traits.Grows || traits.Values || traits.Walks
 }
 
 // coordinate calls run and replies to req with the resulting verdict. The context passed to run expires at

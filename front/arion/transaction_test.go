@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -42,6 +43,22 @@ func TestTransactionRunsInTheCallersName(t *testing.T) {
 	require.Equal(t, kv.Late, outcome(root, "id"), "ids belong to their user")
 	v := root.verdictOf(root.transact(counting("", "a1", "b").AppendTo(nil)))
 	require.Equal(t, "2 1", string(v.Results[0].Got[0].Value)+" "+string(v.Results[1].Got[0].Value))
+}
+
+func TestClientsUseObjectOperationsOnlyWithoutValues(t *testing.T) {
+	root, _ := connect(t, gatetest.Options{})
+	run := func(ops []byte) code.Code {
+		sent := kv.Transaction{Parts: []kv.Part{{HashKey: []byte("h"), Ops: ops}}}
+		return root.transact(sent.AppendTo(nil)).Err.Code()
+	}
+	require.Equal(t, code.OK, run(object.AppendOp(nil, object.ExpiryOf, 0, 0)))
+	require.Equal(t, code.OK, run(object.AppendOp(nil, object.Expire, object.Timed, 1000)))
+	for _, ops := range [][]byte{
+		object.AppendOp(nil, object.GetString, 0, 0), object.AppendOp(nil, object.CountFields, 0, 0),
+		object.AppendOp(nil, object.SetString, 0, 0, []byte("v")), {0xff},
+	} {
+		require.Equal(t, code.InvalidParameters, run(ops))
+	}
 }
 
 func TestMalformedTransactionIsRejectedWithItsCause(t *testing.T) {

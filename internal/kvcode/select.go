@@ -16,6 +16,9 @@ import (
 type SelectReply struct {
 	kv.Rows
 	Extent string // an acl.Extent
+	// HashKeysExpire means that some hash key of the shard may expire as a whole, and DefaultTTL that the table has a
+	// default TTL. Both are reported only in the mode kv.SelectPlan.
+	HashKeysExpire, DefaultTTL bool
 }
 
 var errSelectCodec = errors.New("a select reply must be written with a binproto.Writer and read as a blob")
@@ -47,7 +50,17 @@ func (r *SelectReply) Write(_ context.Context, to thrift.TProtocol) error {
 	}
 	binary.BigEndian.PutUint32(w.Buf[lengthAt:], uint32(len(w.Buf)-start))
 	WriteExtent(w, r.Extent)
+	const hashKeysExpireField, defaultTTLField = 102, 103
+	writeIfTrue(w, hashKeysExpireField, r.HashKeysExpire)
+	writeIfTrue(w, defaultTTLField, r.DefaultTTL)
 	return nil
+}
+
+func writeIfTrue(w *binproto.Writer, field int16, value bool) {
+	if value {
+		w.FieldHeader(thrift.BOOL, field)
+		w.Buf = append(w.Buf, 1)
+	}
 }
 
 // WriteExtent appends e, the acl.Extent that describes which part of the table the user may read, to a scan

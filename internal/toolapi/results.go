@@ -2,6 +2,7 @@ package toolapi
 
 import (
 	"errors"
+	"time"
 
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
@@ -53,4 +54,20 @@ type Placed[R any] struct {
 	// maps to the same partition in a table with the same number of Partitions.
 	PartitionKey string
 	Partitions   int
+}
+
+// ExpiryRules says what determines the expiry of a table's records, apart from their own TTLs.
+type ExpiryRules struct {
+	Default  bool // the table has a default TTL
+	HashKeys bool // some hash key may expire as a whole
+}
+
+// HashExpiry describes a hash key as a Redis hash.
+type HashExpiry struct {
+	Unsupported bool // the servers have no hashes, as in Apache Pegasus
+	Exists      bool // the hash key has a record
+	// Key is the expiry of the whole hash. It is zero if there is none, or if the hash key is not a hash.
+	Key time.Time
+	// Fields has the own expiry of each requested field that exists, or the zero time. It is nil if Key is zero.
+	Fields map[string]time.Time
 }

@@ -54,7 +54,7 @@ type Client interface {
 	FinalCluster() int64
 }
 
-// Table duplicates changes to a table, and inspects its change feed and indexes.
+// Table duplicates changes to a table, inspects its change feed and indexes, and copies its expiries.
 type Table interface {
 	// Duplicate sends changes from another cluster's table, whose number is sender. Without changes, it only describes
 	// the shard that stores the slot.
@@ -85,6 +85,13 @@ type Table interface {
 	// VerifyIndex looks for records without an index entry, and for entries without a record, on the shards' leaders.
 	// Writes may continue during the check.
 	VerifyIndex(ctx context.Context, index string) (IndexReport, error)
+	// ExpiryRules asks every shard how the records of a table with the records model can expire. Apache Pegasus reports
+	// no rules.
+	ExpiryRules(ctx context.Context) (ExpiryRules, error)
+	// HashExpiry returns the expiry of a Redis hash, and the own expiries of the given fields.
+	HashExpiry(ctx context.Context, hashKey []byte, fields [][]byte) (HashExpiry, error)
+	// ExpireHash sets the expiry of a Redis hash, as PEXPIREAT does. With ifNone, it keeps an existing expiry.
+	ExpireHash(ctx context.Context, hashKey []byte, at time.Time, ifNone bool) error
 }
 
 // TableWithQuery is a Table that also reads long results. P is client.QueryPage.

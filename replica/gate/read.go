@@ -160,6 +160,12 @@ func (p *Pass) takeQuery() bool {
 // Extent returns the parts of the table to which the rows of a query are confined. Only Caller.Rows may call it.
 func (p *Pass) Extent() acl.Extent { return p.parts.Extent() }
 
+// ExpiryRules reports whether hash keys may expire as a whole in the shard of a query, and whether its table has a
+// default TTL. Only Caller.Rows may call it.
+func (p *Pass) ExpiryRules() (hashKeysExpire, defaultTTL bool) {
+	return p.replica.HashKeysExpire(), p.table.Settings.DefaultTTL > 0
+}
+
 // queryWithin runs the query within the caller's parts of the table.
 func (p *Pass) queryWithin(v read.View) (rows kv.Rows, allowed bool, err error) {
 	v.Paged = p.Paged

@@ -17,3 +17,6 @@ func (p *Shard) PushClockForExpiry() {
 		p.PushClock(func(error) {}) // on failure, the next call retries
 	}
 }
+
+// HashKeysExpire reports whether some hash key of the shard may have an expiry of its own, as a Redis hash can.
+func (p *Shard) HashKeysExpire() bool { return p.machine.keysExpireMS.Load() > p.NowMS() }

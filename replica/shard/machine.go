@@ -126,6 +126,7 @@ type machine struct {
 	counts    counts
 	// dropsSequence lets readers notice that the engine is ahead of drops; see Shard.DropsSequence.
 	dropsSequence atomic.Uint64
+	keysExpireMS  atomic.Uint64 // see apply.State.KeysExpireMS
 	// splits and changed are told before and after a split is applied. They must not block.
 	splits, changed func()
 	loaded          chan struct{} // see Shard.truncateLoad

@@ -255,6 +255,7 @@ func (m *machine) announceDrops(next *kv.Drops) {
 
 // publishOwned tells readers and reports what is owned, after it has been stored.
 func (m *machine) publishOwned(st apply.State) {
+	m.keysExpireMS.Store(st.KeysExpireMS)
 	if st.Drops != m.drops.Load() {
 		m.drops.Store(st.Drops)
 	}

@@ -26,8 +26,11 @@ func (r *request) transact() frame.Message {
 		return nil
 	}
 	t, err := kv.DecodeTransaction(q.Transaction)
-	if err != nil || slices.ContainsFunc(t.Parts, func(p kv.Part) bool { return len(p.Ops) > 0 }) {
+	if err != nil {
 		return nil
+	}
+	if slices.ContainsFunc(t.Parts, func(p kv.Part) bool { return len(p.Ops) > 0 }) {
+		return &arion.TransactResponse{Err: errName(code.NotImplemented), Hint: "no hashes", Verdict: []byte{}}
 	}
 	if err := t.Check(); err != nil {
 		return rejection(err)

@@ -89,7 +89,7 @@ var rules = []rule{
 		allows: []string{
 			"auth/acl", "auth/secrets", "backup/plan", "client", "idl", "kv", "ops",
 			"internal/duration", "internal/subbatch", "internal/mux", "internal/optionalreply", "internal/plural", "internal/toolapi",
-			"internal/wait",
+			"internal/wait", "internal/hashexpiry",
 		},
 		instead: "client/admin may use what client does, and the plain data of reports and backups",
 	}, {
@@ -106,7 +106,7 @@ var rules = []rule{
 		allows: []string{
 			"auth", "shell", "client", "config", "idl", "kv", "ops", "internal/duration", "internal/toolapi",
 			"internal/durable", "internal/subbatch", "internal/optionalreply", "internal/plural", "internal/textfile",
-			"internal/extsort", "internal/panics",
+			"internal/extsort", "internal/panics", "internal/hashexpiry",
 		},
 		instead: "shell speaks to servers through client only",
 	}, {

@@ -13,7 +13,9 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/hashexpiry"
 	"github.com/arionkv/arion/internal/subbatch"
+	"github.com/arionkv/arion/internal/toolapi"
 )
 
 const (
@@ -36,6 +38,10 @@ func (c *Copy) copyRecords(ctx context.Context, table string, p *Progress) error
 	if err != nil {
 		return err
 	}
+	rules, err := toolapi.Of(from).ExpiryRules(ctx)
+	if err != nil {
+		return fmt.Errorf("source cluster: %w", err)
+	}
 	lanes, ctx := errgroup.WithContext(ctx)
 	lanes.SetLimit(cmp.Or(c.Lanes, 8))
 	for i, cursor := range slices.Clone(p.Cursors) {
@@ -51,7 +57,7 @@ func (c *Copy) copyRecords(ctx context.Context, table string, p *Progress) error
 				if err := checkExpiry(ctx, from, rows); err != nil {
 					return err
 				}
-				if err := write(ctx, to, rows); err != nil {
+				if err := copyPage(ctx, from, to, rules, rows); err != nil {
 					return err
 				}
 				if err := c.advance(p, i, s.Cursor(), rows); err != nil || c.Read == nil {
@@ -109,6 +115,18 @@ func checkExpiry(ctx context.Context, from *client.Table, rows []client.Row) err
 			"written to, or the source's scans do not return expiry times", from.Name())
 	}
 	return err
+}
+
+// copyPage writes the rows of a scan of from, together with the expiries of their Redis hashes.
+func copyPage(ctx context.Context, from, to *client.Table, rules toolapi.ExpiryRules, rows []client.Row) (err error) {
+	var times []*hashexpiry.Times
+	if rules.HashKeys {
+		if times, err = hashexpiry.Read(ctx, toolapi.Of(from), rows); err != nil {
+			return fmt.Errorf("source cluster: %w", err)
+		}
+	}
+	hashes := hashexpiry.Writer[client.Row]{Table: toolapi.Of(to)}
+	return hashes.Write(ctx, rows, times, func(rows []client.Row) error { return write(ctx, to, rows) })
 }
 
 func write(ctx context.Context, to *client.Table, rows []client.Row) error {

@@ -21,6 +21,8 @@ type Rows struct {
 	EndSlot int32
 	// Extent is the acl.Extent of a user who may read only parts of the table.
 	Extent string
+	// HashKeysExpire and DefaultTTL are as in kvcode.SelectReply.
+	HashKeysExpire, DefaultTTL bool
 }
 
 const typeList = 15
@@ -45,12 +47,12 @@ func ReadRows(body []byte) RowReader {
 	return r
 }
 
-// ExtentBehindBlob returns the field Extent if it follows the blob with which a body begins.
-func ExtentBehindBlob(body []byte) string {
+// BehindBlob returns the fields that follow the blob with which a body begins.
+func BehindBlob(body []byte) Rows {
 	r := RowReader{f: fieldsOf(body)}
 	r.f.blob()
 	r.toList()
-	return r.rows.Extent
+	return r.rows
 }
 
 // Len returns the number of rows left. It has been checked against the size of the reply, so it is
@@ -104,6 +106,10 @@ func (r *RowReader) toList() {
 			r.rows.EndSlot = f.i32()
 		case f.id == 101 && f.typ == typeString:
 			r.rows.Extent = string(f.blob())
+		case f.id == 102 && f.typ == typeBool:
+			r.rows.HashKeysExpire = f.u8() != 0
+		case f.id == 103 && f.typ == typeBool:
+			r.rows.DefaultTTL = f.u8() != 0
 		default:
 			f.skip()
 		}
