@@ -89,7 +89,7 @@ func TestFilesKeepBytes(t *testing.T) {
 	for _, format := range []transfer.Format{transfer.JSONL, transfer.CSV, transfer.Binary} {
 		var records []transfer.Record
 		var file bytes.Buffer
-		w, err := transfer.NewWriter(format, &file, false)
+		w, err := transfer.NewWriter(format, &file, transfer.Marks{}, false)
 		require.NoError(t, err)
 		for range 500 {
 			x := transfer.Record{HashKey: append([]byte{'k'}, randomBytes(r)...), SortKey: randomBytes(r), Value: randomBytes(r)}
@@ -145,7 +145,7 @@ func TestJSONSchema(t *testing.T) {
 func FuzzReaders(f *testing.F) {
 	for _, format := range []transfer.Format{transfer.JSONL, transfer.CSV, transfer.Binary} {
 		var file bytes.Buffer
-		w, _ := transfer.NewWriter(format, &file, false)
+		w, _ := transfer.NewWriter(format, &file, transfer.Marks{}, false)
 		_ = w.Write(transfer.Record{HashKey: []byte("k"), SortKey: []byte("s"), Value: []byte{0, 255}})
 		_ = w.End()
 		f.Add(file.Bytes())

@@ -25,6 +25,28 @@ var (
 	OrderedColumns = []string{"key", "value", "indexes", "partition_key", "partitions"}
 )
 
+// These columns follow RecordColumns in the export of a table whose expiries need them.
+const (
+	// PermanentColumn says whether a record has no expiry although its table has a default TTL.
+	PermanentColumn = "permanent"
+	// HashExpiresColumn has the expiry of the Redis hash that a record belongs to, and FieldExpiresColumn then has the
+	// record's own expiry.
+	HashExpiresColumn  = "hash_expires"
+	FieldExpiresColumn = "field_expires"
+)
+
+// RecordColumnsWith returns RecordColumns, followed by the columns for permanent records and for hashes if requested.
+func RecordColumnsWith(permanent, hashes bool) []string {
+	names := slices.Clone(RecordColumns)
+	if permanent {
+		names = append(names, PermanentColumn)
+	}
+	if hashes {
+		names = append(names, HashExpiresColumn, FieldExpiresColumn)
+	}
+	return names
+}
+
 // IsBase64Column reports whether import would take a column with this name for Base64Column.
 func IsBase64Column(name string) bool { return strings.TrimLeft(name, "_") == Base64Column }
 

@@ -38,7 +38,9 @@ func Recognise(names []string, csv bool) *Header {
 	if h.List < 0 {
 		return nil
 	}
-	h.Whole = h.List == len(names)-1 && HasEscapes(names[:h.List])
+	records := RecordColumnsWith(slices.Contains(names, PermanentColumn), slices.Contains(names, HashExpiresColumn))
+	own := names[:h.List]
+	h.Whole = h.List == len(names)-1 && (slices.Equal(own, records) || slices.Equal(own, OrderedColumns))
 	return h
 }
 

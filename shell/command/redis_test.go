@@ -1,7 +1,6 @@
 package command
 
 import (
-	"fmt"
 	"net"
 	"os/exec"
 	"strings"
@@ -65,7 +64,7 @@ func TestCopyOfRedis(t *testing.T) {
 
 	result := s.object(run + " --cursor_file cursor")
 	require.Equal(t, []any{1504.0, 4.0}, []any{result["copied"], result["verified"]})
-	require.Contains(t, fmt.Sprint(result["warnings"]), "the expiry of a hash became the TTL of each of its records")
+	require.Empty(t, result["warnings"])
 	require.Contains(t, s.ok(run+" --compare_only"), `4 keys verified in "temp"`)
 	require.Equal(t, `"\xFF\x00"`, s.ok("get text ''"))
 	require.InDelta(t, 3600, s.object("ttl text ''")["ttl_seconds"], 600)
@@ -97,7 +96,8 @@ func TestCopyOfRedis(t *testing.T) {
 	s.ok(run + " --source_database 2 --match 'else*' --table other")
 	require.Equal(t, 1, s.kv.Len("other"))
 	s.ok("envs set default_ttl 60")
-	require.Contains(t, s.ends(ExitRefused, run), "keys without an expiry would expire")
+	s.ok(run + " --source_database 2 --yes")
+	require.Contains(t, s.ok("ttl elsewhere ''"), "Infinite", "a key without an expiry stays permanent")
 }
 
 func TestCopyOfRedisTakesNoKeyInPart(t *testing.T) {

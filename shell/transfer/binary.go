@@ -15,17 +15,24 @@ import (
 
 // The compact form. Numbers are little endian, varints as encoding/binary has them:
 //
-//	file:   "ARIONEXP" | version u16 = 1 | records | end
-//	record: 1 u8 | hash key length varint | sort key length varint | value length varint |
+//	file:   "ARIONEXP" | version u16 | records | end
+//	record: kind u8 | hash key length varint | sort key length varint | value length varint |
 //	        expiry varint (unix seconds, 0 = never) | hash key | sort key | value |
 //	        crc32c u32 of all before it in the record
 //	end:    0 u8 | number of records u64, of this run of the writer
+//
+// Version 1 has only records of kind 1. Version 2 is for exports with Marks, and adds kind 2 for a permanent record and
+// kind 3 for a field of a hash that expires. In kind 3, the expiry is followed by those of the hash and of the field,
+// as varints in unix milliseconds (0 = never).
 //
 // A file without end was cut off.
 const (
 	binaryMagic   = "ARIONEXP"
 	binaryVersion = 1
+	markedVersion = 2
 	markRecord    = 1
+	markPermanent = 2
+	markField     = 3
 	markEnd       = 0
 )
 
@@ -43,12 +50,16 @@ type binaryWriter struct {
 	count uint64
 }
 
-func newBinaryWriter(w io.Writer, resume bool) (*binaryWriter, error) {
+func newBinaryWriter(w io.Writer, marks Marks, resume bool) (*binaryWriter, error) {
 	b := &binaryWriter{out: bufio.NewWriterSize(w, 1<<20)}
 	if resume {
 		return b, nil
 	}
-	_, err := b.out.Write(binary.LittleEndian.AppendUint16([]byte(binaryMagic), binaryVersion))
+	version := uint16(binaryVersion)
+	if marks != (Marks{}) {
+		version = markedVersion
+	}
+	_, err := b.out.Write(binary.LittleEndian.AppendUint16([]byte(binaryMagic), version))
 	return b, err
 }
 
@@ -62,12 +73,25 @@ func (w *binaryWriter) Write(r Record) error {
 		at = uint64(max(1, r.Expires.Unix()))
 	}
 	b = binary.AppendUvarint(b, at)
+	if r.Hash != nil {
+		b[0] = markField
+		b = binary.AppendUvarint(binary.AppendUvarint(b, toUnixMS(r.Hash.Key)), toUnixMS(r.Hash.Field))
+	} else if r.Permanent {
+		b[0] = markPermanent
+	}
 	b = append(append(append(b, r.HashKey...), r.SortKey...), r.Value...)
 	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 	w.buf = b
 	w.count++
 	_, err := w.out.Write(b)
 	return err
+}
+
+func toUnixMS(t time.Time) uint64 {
+	if t.IsZero() {
+		return 0
+	}
+	return uint64(max(1, t.UnixMilli()))
 }
 
 func (w *binaryWriter) Flush() error { return w.out.Flush() }
@@ -91,7 +115,7 @@ func newBinaryReader(r io.Reader) (*binaryReader, error) {
 	if _, err := io.ReadFull(b.in, head[:]); err != nil || string(head[:len(binaryMagic)]) != binaryMagic {
 		return nil, errors.New("the file is not an Arion binary export")
 	}
-	if v := binary.LittleEndian.Uint16(head[len(binaryMagic):]); v != binaryVersion {
+	if v := binary.LittleEndian.Uint16(head[len(binaryMagic):]); v != binaryVersion && v != markedVersion {
 		return nil, fmt.Errorf("unsupported binary export version %d", v)
 	}
 	b.offset = int64(len(head))
@@ -124,10 +148,10 @@ func (r *binaryReader) Next() (Record, error) {
 		return Record{}, err
 	case mark == markEnd:
 		return Record{}, r.end()
-	case mark != markRecord:
+	case mark > markField:
 		return Record{}, r.damaged(fmt.Errorf("unknown record marker %d", mark))
 	}
-	return r.record()
+	return r.record(mark)
 }
 
 // end returns io.EOF if nothing follows the end mark. The mark has no checksum, so this is what
@@ -154,9 +178,13 @@ func (r *binaryReader) damaged(cause error) error {
 
 // record reads what follows a record's mark. The lengths have to be used before the checksum can be
 // verified, so each is bounded first.
-func (r *binaryReader) record() (Record, error) {
-	var n [4]uint64
-	for i, most := range []uint64{maxKey, maxValue, maxValue, 1 << 40} {
+func (r *binaryReader) record(mark byte) (Record, error) {
+	var n [6]uint64
+	limits := []uint64{maxKey, maxValue, maxValue, 1 << 40, 1 << 50, 1 << 50}
+	if mark != markField {
+		limits = limits[:4]
+	}
+	for i, most := range limits {
 		var err error
 		if n[i], err = binary.ReadUvarint(r); err != nil {
 			return Record{}, r.damaged(err)
@@ -180,6 +208,9 @@ func (r *binaryReader) record() (Record, error) {
 	record := Record{HashKey: data[:n[0]], SortKey: data[n[0] : n[0]+n[1]], Value: data[n[0]+n[1]:]}
 	if n[3] > 0 {
 		record.Expires = time.Unix(int64(n[3]), 0)
+	}
+	if record.Permanent = mark == markPermanent; n[4] > 0 {
+		record.Hash = &HashExpiry{Key: fromUnixMS(int64(n[4])), Field: fromUnixMS(int64(n[5]))}
 	}
 	return record, nil
 }

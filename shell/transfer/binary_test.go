@@ -31,7 +31,7 @@ func TestDamagedBinary(t *testing.T) {
 		{HashKey: bytes.Repeat([]byte("k"), 130), SortKey: []byte("s"), Value: []byte("v")},
 	}
 	var file bytes.Buffer
-	w, err := NewWriter(Binary, &file, false)
+	w, err := NewWriter(Binary, &file, Marks{}, false)
 	require.NoError(t, err)
 	for _, r := range records {
 		require.NoError(t, w.Write(r))
@@ -66,8 +66,8 @@ func TestClaimedLength(t *testing.T) {
 	require.ErrorContains(t, err, "record 1, byte")
 	_, err = readAll(append(head, markRecord, 0xff, 0xff, 0xff, 0xff, 0x0f))
 	require.ErrorContains(t, err, "length 4294967295")
-	_, err = readAll([]byte(binaryMagic + "\x02\x00"))
-	require.ErrorContains(t, err, "version 2")
+	_, err = readAll([]byte(binaryMagic + "\x03\x00"))
+	require.ErrorContains(t, err, "version 3")
 }
 
 // An export that goes on where it stopped makes one file in every form.
@@ -76,7 +76,7 @@ func TestResume(t *testing.T) {
 		t.Run(string(f), func(t *testing.T) {
 			var file bytes.Buffer
 			for i, resume := range []bool{false, true} {
-				w, err := NewWriter(f, &file, resume)
+				w, err := NewWriter(f, &file, Marks{}, resume)
 				require.NoError(t, err)
 				require.NoError(t, w.Write(Record{HashKey: []byte{'a' + byte(i)}, SortKey: []byte("s"), Value: []byte("v")}))
 				if resume {

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"io"
 
-	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/shell/cells"
 )
 
@@ -67,10 +66,10 @@ type csvRecordWriter struct {
 	csv *csvWriter
 }
 
-func (w *csvRecordWriter) Encode(dst []byte, rows []client.Row) (_ []byte, err error) {
+func (w *csvRecordWriter) Encode(dst []byte, records []Record) (_ []byte, err error) {
 	var row [][]byte
-	for i := 0; i < len(rows) && err == nil; i++ {
-		row, err = w.rowOf(row, RecordOf(&rows[i]))
+	for i := 0; i < len(records) && err == nil; i++ {
+		row, err = w.rowOf(row, records[i])
 		dst = w.csv.appendRow(dst, row)
 	}
 	return dst, err

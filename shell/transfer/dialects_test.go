@@ -83,7 +83,7 @@ func TestRandomExportsSurviveBeingSavedAgain(t *testing.T) {
 		text := func() string { return randomText(random, "\x00", "\u202e", "東") }
 		records := randomRecords(random, func() string { return text() + pick(random, "", "", "", "\xff") })
 		var file bytes.Buffer
-		w, err := NewWriter(format, &file, false)
+		w, err := NewWriter(format, &file, Marks{}, false)
 		if model == setting.ModelOrdered {
 			file.Reset()
 			w, err = NewOrderedWriter(format, &file)

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cells"
 )
@@ -54,6 +53,9 @@ const (
 	sortKeyPlace
 	valuePlace // used for values that are not JSON objects
 	expiresPlace
+	permanentPlace
+	hashExpiresPlace
+	fieldExpiresPlace
 	firstFieldPlace
 )
 
@@ -70,7 +72,7 @@ func NewFieldWriter(f Format, out io.Writer, fields []string) (_ *FieldWriter, e
 	if f == Binary {
 		return nil, errors.New("the binary format has no columns; use csv, xlsx, parquet or jsonl")
 	}
-	for _, name := range cells.RecordColumns {
+	for _, name := range cells.RecordColumnsWith(true, true) {
 		w.columns = append(w.columns, fieldColumn{Column: Column{Name: name}})
 	}
 	for _, text := range fields {
@@ -154,7 +156,7 @@ func (w *FieldWriter) placeOfMember(name string) (int, error) {
 
 // Write implements Writer.
 func (w *FieldWriter) Write(r Record) error {
-	row, err := w.Encode(nil, []client.Row{{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expires: r.Expires}})
+	row, err := w.Encode(nil, []Record{r})
 	if err != nil {
 		return err
 	}
@@ -173,17 +175,17 @@ func (w *FieldWriter) Flush() error { return nil }
 // header returns the columns of the file and their places.
 func (w *FieldWriter) header() (columns []Column, places []int) {
 	for i, c := range w.columns {
-		if (i == valuePlace || i == expiresPlace) && c.seen == 0 {
+		if i >= valuePlace && i < firstFieldPlace && c.seen == 0 {
 			continue
-		}
-		if i < firstFieldPlace {
-			c.Name = w.unusedName(c.Name)
 		}
 		if c.given == "" {
 			c.Type = c.seen.columnType()
 		}
-		if i == expiresPlace {
-			c.Type = TimeColumn
+		if i >= expiresPlace && i < firstFieldPlace {
+			c.Type = ownColumn(c.Name).Type
+		}
+		if i < firstFieldPlace {
+			c.Name = w.unusedName(c.Name)
 		}
 		c.Optional = i > sortKeyPlace
 		columns = append(columns, c.Column)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/expr"
 )
 
@@ -63,7 +62,7 @@ func (s *fieldSplitter) widen(columns int) {
 }
 
 // Encode implements PageWriter.
-func (w *FieldWriter) Encode(dst []byte, rows []client.Row) (_ []byte, err error) {
+func (w *FieldWriter) Encode(dst []byte, rows []Record) (_ []byte, err error) {
 	s := w.splitters.Get().(*fieldSplitter)
 	defer w.splitters.Put(s)
 	for i := range rows {
@@ -83,7 +82,7 @@ func (w *FieldWriter) Encode(dst []byte, rows []client.Row) (_ []byte, err error
 }
 
 // split fills s.cells from a record, and adds a column for each new field.
-func (s *fieldSplitter) split(r *client.Row) (err error) {
+func (s *fieldSplitter) split(r *Record) (err error) {
 	w := s.w
 	clear(s.cells)
 	s.cells[hashKeyPlace] = fieldCell{text: r.HashKey, set: true}
@@ -96,8 +95,8 @@ func (s *fieldSplitter) split(r *client.Row) (err error) {
 			s.cells[firstFieldPlace+i] = cellOfJSON(s.document.Extract(path.Paths, 0))
 		}
 	}
-	if w.all && !r.Expires.IsZero() {
-		s.cells[expiresPlace] = fieldCell{text: r.Expires.UTC().AppendFormat(nil, time.RFC3339), set: true}
+	if w.all {
+		s.setExpiry(r)
 	}
 	if w.all && !decodes {
 		s.cells[valuePlace] = fieldCell{text: r.Value, set: true}
@@ -111,6 +110,19 @@ func (s *fieldSplitter) split(r *client.Row) (err error) {
 		}
 	}
 	return err
+}
+
+// setExpiry fills the cells for the expiry of r and for its marks.
+func (s *fieldSplitter) setExpiry(r *Record) {
+	setTime := func(place int, t time.Time) {
+		s.cells[place] = fieldCell{text: appendMarkTime(nil, t), set: !t.IsZero()}
+	}
+	setTime(expiresPlace, r.Expires.Truncate(time.Second))
+	setTime(hashExpiresPlace, r.hashTimes().Key)
+	setTime(fieldExpiresPlace, r.hashTimes().Field)
+	if r.Permanent {
+		s.cells[permanentPlace] = cellOfJSON([]byte("true"))
+	}
 }
 
 func (s *fieldSplitter) setMember(name string, value []byte) (err error) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/internal/textfile"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/cells"
 	"github.com/arionkv/arion/shell/warn"
 )
 
@@ -32,6 +33,7 @@ type mapper struct {
 
 	// The columns with a special role. Each is nil if it does not apply to the data model or the options.
 	key, sortKey, value, set, expires, ttl *wanted
+	permanent, hashExpires, fieldExpires   *wanted
 	ignore, textColumns                    []*wanted
 
 	needed []*wanted // columns that a header must contain
@@ -80,6 +82,11 @@ func newMapper(o Options, f Format) *mapper {
 	if o.Model != setting.ModelOrdered {
 		m.expires = m.want(o.ExpiresColumn, expires, "--expires_column")
 		m.ttl = m.want(o.TTLColumn, ttl, "--ttl_column")
+	}
+	if o.Model == setting.ModelRecords {
+		mark := func(name string) *wanted { return m.want("", m.exportColumnName(name), "") }
+		m.permanent = mark(cells.PermanentColumn)
+		m.hashExpires, m.fieldExpires = mark(cells.HashExpiresColumn), mark(cells.FieldExpiresColumn)
 	}
 	return m
 }

@@ -16,36 +16,39 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cells"
 	"github.com/arionkv/arion/test/oddtext"
 	"github.com/arionkv/arion/test/seed"
 )
 
-func writePage(t *testing.T, w Writer, rows []client.Row) {
+func writePage(t *testing.T, w Writer, rows []Record) {
 	page, err := w.(PageWriter).Encode(nil, rows)
 	require.NoError(t, errors.Join(err, w.(PageWriter).WriteEncoded(page), w.End()))
 }
 
 func TestPagesAreEncodedLikeSingleRecords(t *testing.T) {
 	r := seed.Rand(t)
-	var rows []client.Row
+	var rows []Record
 	for range 2000 {
-		rows = append(rows, client.Row{
+		rows = append(rows, Record{
 			HashKey: oddtext.Bytes(r), SortKey: oddtext.Bytes(r), Value: oddtext.Bytes(r),
-			Expires: pick(r, time.Time{}, time.Unix(1e9+r.Int64N(3e9), 0)),
+			Expires: pick(r, time.Time{}, time.Unix(1e9+r.Int64N(3e9), 0)), Permanent: r.IntN(2) == 0,
 		})
+		if r.IntN(4) == 0 {
+			at := time.UnixMilli(1e12 + r.Int64N(3e12))
+			rows[len(rows)-1].SetHashExpiry(HashExpiry{Key: at, Field: pick(r, time.Time{}, at.Add(time.Minute))})
+		}
 	}
 	for _, format := range []Format{JSONL, CSV, TSV} {
 		var want, got strings.Builder
-		single, err := NewWriter(format, &want, false)
+		single, err := NewWriter(format, &want, Marks{true, true}, false)
 		require.NoError(t, err)
 		for i := range rows {
-			require.NoError(t, single.Write(RecordOf(&rows[i])))
+			require.NoError(t, single.Write(rows[i]))
 		}
 		require.NoError(t, single.End())
-		paged, err := NewWriter(format, &got, false)
+		paged, err := NewWriter(format, &got, Marks{true, true}, false)
 		require.NoError(t, err)
 		writePage(t, paged, rows)
 		require.Equal(t, want.String(), got.String())
@@ -63,7 +66,7 @@ func oddDocument(r *rand.Rand) []byte {
 }
 
 // plainFieldsCSV exports fields one step at a time, with the libraries.
-func plainFieldsCSV(t *testing.T, rows []client.Row, fields []string) string {
+func plainFieldsCSV(t *testing.T, rows []Record, fields []string) string {
 	paths, err := expr.ParsePaths(fields...)
 	require.NoError(t, err)
 	table := [][]string{slices.Concat([]string{"hash_key", "sort_key"}, fields, []string{cells.Base64Column})}
@@ -100,9 +103,9 @@ func plainFieldsCSV(t *testing.T, rows []client.Row, fields []string) string {
 func TestFieldsAgreeWithAPlainExport(t *testing.T) {
 	r := seed.Rand(t)
 	for range 2000 {
-		var rows []client.Row
+		var rows []Record
 		for range r.IntN(3) {
-			rows = append(rows, client.Row{HashKey: oddtext.Bytes(r), Value: oddDocument(r)})
+			rows = append(rows, Record{HashKey: oddtext.Bytes(r), Value: oddDocument(r)})
 		}
 		fields := []string{"a", "b", "c", "b.x", "c.x[1]", "d", "e", "f", "g"}[:1+r.IntN(9)]
 		var file strings.Builder
@@ -122,7 +125,7 @@ func TestConcurrentPagesShareTheirNewColumns(t *testing.T) {
 	pages, errs := make([][]byte, 8), make([]error, 8)
 	var lanes sync.WaitGroup
 	for i := range pages {
-		rows := []client.Row{{Value: fmt.Appendf(nil, `{"f%d":%d,"f%d":"\u00e9"}`, i, i, i+1)}}
+		rows := []Record{{Value: fmt.Appendf(nil, `{"f%d":%d,"f%d":"\u00e9"}`, i, i, i+1)}}
 		lanes.Go(func() { pages[i], errs[i] = w.Encode(nil, rows) })
 	}
 	lanes.Wait()

@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -15,9 +14,6 @@ import (
 	"github.com/arionkv/arion/shell/warn"
 )
 
-// HashExpiry holds the expiry times of a Redis hash and of one of its fields. A zero time means no expiry.
-type HashExpiry struct{ Key, Field time.Time }
-
 var (
 	errEmptyField = errors.New("it has a field with an empty name, which Arion cannot store")
 	errLongKey    = errors.New("its name is too long")
@@ -29,13 +25,8 @@ const longestKey = 1<<16 - 2
 
 // RedisRecord returns the record for a Redis string (if field is nil) or for one field of a Redis hash.
 func RedisRecord(key, field, value []byte, e HashExpiry) (Record, error) {
-	r := Record{HashKey: key, SortKey: field, Value: value, Expires: cmp.Or(e.Key, e.Field)}
-	if !e.Field.IsZero() && e.Field.Before(r.Expires) {
-		r.Expires = e.Field
-	}
-	if !r.Expires.IsZero() { // round up, because records expire at whole seconds and must not expire early
-		r.Expires = r.Expires.Add(time.Second - 1).Truncate(time.Second)
-	}
+	r := Record{HashKey: key, SortKey: field, Value: value, Expires: e.Earlier()}
+	r.Permanent = r.Expires.IsZero()
 	if field != nil && !e.Key.IsZero() {
 		r.Hash = &e
 	}
@@ -150,7 +141,8 @@ func (r *rdbReader) Next() (record Record, err error) {
 		r.ahead = nil
 		return record, err
 	}
-	record, r.ahead, r.begun = r.ahead[0], r.ahead[1:], true
+	record, r.ahead = r.ahead[0], r.ahead[1:]
+	record.BeginsKey, r.begun = !r.begun, true
 	return record, nil
 }
 

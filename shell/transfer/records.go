@@ -18,6 +18,9 @@ func (m *mapper) plainRecords(out []Record, r *row) ([]Record, error) {
 	if record.Expires, err = m.expiryOf(r); err != nil {
 		return nil, err
 	}
+	if err := m.readMarks(r, &record); err != nil {
+		return nil, err
+	}
 	if m.Spread {
 		return m.spread(out, r, record)
 	}

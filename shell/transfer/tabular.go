@@ -62,6 +62,7 @@ func CellsOf(texts ...string) [][]byte {
 type tabularWriter struct {
 	RowWriter
 	header []string
+	marks  Marks
 	row    [][]byte
 }
 
@@ -81,15 +82,11 @@ func newRowWriter(f Format, out io.Writer, columns []Column) (RowWriter, error) 
 	return create(out, columns)
 }
 
-func newTabularWriter(f Format, out io.Writer, names []string, resume bool) (Writer, error) {
+func newTabularWriter(f Format, out io.Writer, names []string, marks Marks, resume bool) (Writer, error) {
 	header := append(slices.Clone(names), cells.Base64Column)
 	var columns []Column
 	for _, name := range header {
-		c := Column{Name: name}
-		if name == "expires" {
-			c.Type, c.Optional = TimeColumn, true
-		}
-		columns = append(columns, c)
+		columns = append(columns, ownColumn(name))
 	}
 	rows, err := newRowWriter(f, out, columns)
 	if err == nil && !f.HasFooter() && !resume {
@@ -98,7 +95,7 @@ func newTabularWriter(f Format, out io.Writer, names []string, resume bool) (Wri
 	if err != nil {
 		return nil, err
 	}
-	w := &tabularWriter{RowWriter: rows, header: header}
+	w := &tabularWriter{RowWriter: rows, header: header, marks: marks}
 	if c, ok := rows.(*csvWriter); ok {
 		return &csvRecordWriter{w, c}, nil
 	}
@@ -118,6 +115,7 @@ func (w *tabularWriter) Write(r Record) (err error) {
 // rowOf returns the cells of a record, using buf as storage. It is safe for concurrent use.
 func (w *tabularWriter) rowOf(buf [][]byte, r Record) ([][]byte, error) {
 	row, err := r.appendCells(buf[:0])
+	row = w.marks.appendCells(row, &r)
 	var encoded cells.Base64List
 	for i, b := range row {
 		if (len(b) > 0 && needsBase64(w.RowWriter, b)) || (i == 0 && r.isKeyless()) {

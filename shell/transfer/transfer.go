@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/hashexpiry"
 	"github.com/arionkv/arion/internal/textfile"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -33,8 +34,21 @@ type Record struct {
 	Ordered *OrderedParts     // only for the model ordered
 	// Hash is set for a field of a Redis hash that expires as a whole. Expires is then the earlier of its times.
 	Hash *HashExpiry
-	// Permanent exempts a record without Expires from the table's default TTL. Readers do not set it.
+	// Permanent exempts a record without Expires from the table's default TTL.
 	Permanent bool
+	// BeginsKey marks the first record of a key of a Redis snapshot, which replaces the stored key as a whole.
+	BeginsKey bool
+}
+
+// SetHashExpiry makes r a field of a Redis hash that expires. Times that no record can store are reduced to
+// hashexpiry.Latest, as a scan reports them.
+func (r *Record) SetHashExpiry(times HashExpiry) {
+	for _, t := range []*time.Time{&times.Key, &times.Field} {
+		if t.After(hashexpiry.Latest) {
+			*t = hashexpiry.Latest
+		}
+	}
+	r.Hash, r.Expires = &times, times.Earlier()
 }
 
 // Format is the form of a file.

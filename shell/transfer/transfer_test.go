@@ -17,7 +17,7 @@ import (
 
 func exportOf(t *testing.T, f Format, records ...Record) []byte {
 	var file bytes.Buffer
-	w, err := NewWriter(f, &file, false)
+	w, err := NewWriter(f, &file, Marks{}, false)
 	require.NoError(t, err)
 	for _, r := range records {
 		require.NoError(t, w.Write(r))
@@ -101,7 +101,7 @@ func TestRecordsStayValidWhileTheReaderAdvances(t *testing.T) {
 func TestFlushEndsAtARecordBoundary(t *testing.T) {
 	for _, format := range []Format{JSONL, CSV, Binary} {
 		var file bytes.Buffer
-		w, err := NewWriter(format, &file, false)
+		w, err := NewWriter(format, &file, Marks{}, false)
 		require.NoError(t, err)
 		var ends []int
 		for _, value := range []string{"", "two\nlines", "größe"} {
@@ -127,7 +127,7 @@ func TestBufferingHidesNoWriteError(t *testing.T) {
 	require.NoError(t, closed.Close())
 	for _, format := range []Format{JSONL, CSV, Binary} {
 		for _, finish := range []func(Writer) error{Writer.Flush, Writer.End} {
-			w, err := NewWriter(format, closed, false)
+			w, err := NewWriter(format, closed, Marks{}, false)
 			require.NoError(t, err)
 			require.NoError(t, w.Write(Record{HashKey: []byte("k")}))
 			require.ErrorIs(t, finish(w), io.ErrClosedPipe, format)

@@ -29,8 +29,8 @@ type Writer interface {
 // PageWriter is a Writer for a table with the records model that can encode pages of records on several cores.
 type PageWriter interface {
 	Writer
-	// Encode appends the encoding of rows to dst. It may be called concurrently with itself, WriteEncoded and Flush.
-	Encode(dst []byte, rows []client.Row) ([]byte, error)
+	// Encode appends the encoding of records to dst. It may be called concurrently with itself, WriteEncoded and Flush.
+	Encode(dst []byte, records []Record) ([]byte, error)
 	// WriteEncoded writes the records that one call to Encode has encoded. It does not retain page.
 	WriteEncoded(page []byte) error
 }
@@ -43,16 +43,16 @@ func RecordOf(r *client.Row) Record {
 	return Record{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expires: r.Expires}
 }
 
-// NewWriter returns a Writer for a table with the records model. If resume is true, it continues an existing
-// file and writes no header.
-func NewWriter(f Format, w io.Writer, resume bool) (Writer, error) {
+// NewWriter returns a Writer for a table with the records model, whose records may have the given marks. If resume is
+// true, it continues an existing file and writes no header.
+func NewWriter(f Format, w io.Writer, marks Marks, resume bool) (Writer, error) {
 	switch f {
 	case Binary:
-		return newBinaryWriter(w, resume)
+		return newBinaryWriter(w, marks, resume)
 	case JSONL:
 		return newJSONLWriter(w), nil
 	}
-	return newTabularWriter(f, w, cells.RecordColumns, resume)
+	return newTabularWriter(f, w, marks.columns(), marks, resume)
 }
 
 // NewOrderedWriter returns a Writer for a table with the ordered model. The binary format is not supported
@@ -61,7 +61,7 @@ func NewOrderedWriter(f Format, w io.Writer) (Writer, error) {
 	if f == JSONL {
 		return newJSONLWriter(w), nil
 	}
-	return newTabularWriter(f, w, cells.OrderedColumns, false)
+	return newTabularWriter(f, w, cells.OrderedColumns, Marks{}, false)
 }
 
 // JSON returns the value to marshal for the record's line in a JSON Lines file.
@@ -72,7 +72,11 @@ func (r Record) JSON() any {
 	case r.Ordered != nil:
 		return orderedLine{string(r.HashKey), r.Value, r.Ordered.Indexes, r.Ordered.PartitionKey, r.Ordered.Partitions}
 	}
-	return recordLine{r.HashKey, r.SortKey, r.Value, r.Expires.UTC().Truncate(time.Second)}
+	times := r.hashTimes()
+	return recordLine{
+		r.HashKey, r.SortKey, r.Value, r.Expires.UTC().Truncate(time.Second), r.Permanent, times.Key.UTC(),
+		times.Field.UTC(),
+	}
 }
 
 type recordLine struct {
@@ -80,6 +84,10 @@ type recordLine struct {
 	SortKey jsonBytes `json:"sort_key"`
 	Value   jsonBytes `json:"value"`
 	Expires time.Time `json:"expires,omitzero"`
+
+	Permanent    bool      `json:"permanent,omitzero"`
+	HashExpires  time.Time `json:"hash_expires,omitzero"`
+	FieldExpires time.Time `json:"field_expires,omitzero"`
 }
 
 type orderedLine struct {
@@ -126,16 +134,16 @@ func (w *jsonlWriter) Write(r Record) error {
 }
 
 // Encode gives the same bytes as Write, without reflection.
-func (*jsonlWriter) Encode(dst []byte, rows []client.Row) ([]byte, error) {
-	for i := range rows {
-		r := &rows[i]
+func (*jsonlWriter) Encode(dst []byte, records []Record) ([]byte, error) {
+	for i := range records {
+		r := &records[i]
 		dst = appendJSONBytes(append(dst, `{"hash_key":`...), r.HashKey)
 		dst = appendJSONBytes(append(dst, `,"sort_key":`...), r.SortKey)
 		dst = appendJSONBytes(append(dst, `,"value":`...), r.Value)
 		if !r.Expires.IsZero() {
 			dst = append(r.Expires.UTC().AppendFormat(append(dst, `,"expires":"`...), time.RFC3339), '"')
 		}
-		dst = append(dst, "}\n"...)
+		dst = append(appendJSONMarks(dst, r), "}\n"...)
 	}
 	return dst, nil
 }

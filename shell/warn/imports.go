@@ -39,7 +39,7 @@ var (
 	RejectedRows = Define("rejected-rows",
 		"Rows cannot be read or stored, and go to the rejects file.")
 	TableNotEmpty = Define("table-not-empty",
-		"A Redis snapshot is merged with the records that the table already has.")
+		"A Redis snapshot is imported into a table that keeps the keys which the snapshot lacks.")
 	ValueChanged = Define("value-changed",
 		"A value does not fit its type exactly, and loses digits or leading zeros, or becomes null.")
 )

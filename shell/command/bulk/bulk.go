@@ -88,8 +88,8 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 		return previewCopy(ctx, c, selected, target)
 	}
 	selected.Expiry, selected.PageSize = !c.FlagOn("no_ttl"), c.FlagInt("max_batch_count")
-	expiry, err := expiryRulesOfCopy(ctx, c, target)
-	if err != nil {
+	expiry := expiryRules{onlyNew: c.FlagOn("no_overwrite")}
+	if err := expiry.fitTo(ctx, c, target); err != nil {
 		return err
 	}
 	var mu sync.Mutex
@@ -97,6 +97,12 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 	w, err := walk.New(ctx, c, selected, &state)
 	if err != nil {
 		return err
+	}
+	var marks transfer.Marks
+	if selected.Expiry {
+		if marks, err = marksOf(ctx, c, w.Table); err != nil {
+			return err
+		}
 	}
 	occupied, _ := hasRecords(ctx, target) // a write-only user cannot scan, and gets no warning
 	if err := c.KeepTable(ctx, target, &state.Target); err != nil {
@@ -108,14 +114,21 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 	}
 	err = w.Run(ctx, func(ctx context.Context, rows []client.Row) error {
 		alive, expired := unexpired(rows, time.Now().Add(clusterAhead(ctx, target)))
+		records, err := appendMarked(ctx, nil, w.Table, marks, alive)
+		if err != nil {
+			return err
+		}
 		mu.Lock()
-		for i, row := range alive {
-			r := transfer.Record{HashKey: row.HashKey, Expires: row.Expires}
-			expiry.apply(&r)
-			alive[i].Permanent = r.Permanent
+		for i := range records {
+			expiry.apply(&records[i])
 		}
 		mu.Unlock()
-		kept, err := copyPage(ctx, c, target, alive)
+		var kept int64
+		write := func(ctx context.Context, batch []transfer.Record) (_ map[int]error, err error) {
+			kept, err = copyPage(ctx, c, target, rowsOf(batch))
+			return nil, err
+		}
+		_, err = withHashExpiries(c, target, expiry.onlyNew, write)(ctx, records)
 		if err != nil {
 			return err
 		}

@@ -2,14 +2,13 @@ package bulk
 
 import (
 	"context"
-	"math"
 	"time"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/hashexpiry"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/internal/toolapi"
-	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
@@ -18,7 +17,7 @@ import (
 )
 
 // latestExpiry is the latest expiry time that a record can store.
-var latestExpiry = time.Unix(key.EpochUnix+math.MaxUint32, 0).UTC()
+var latestExpiry = hashexpiry.Latest
 
 // expiryRules adjusts the expiry times of records for a target table, and counts the records whose expiry
 // will differ from the source.
@@ -28,6 +27,7 @@ type expiryRules struct {
 	merges     bool          // a record that has no expiry keeps the stored one
 	onlyNew    bool          // defaultTTL does not affect records that exist
 	permanent  bool          // a record that has no expiry is written as permanent
+	keepsMarks bool          // so is a record that its source has marked as permanent
 	far        int64         // records that expire after latestExpiry
 	defaulted  int64
 }
@@ -43,9 +43,10 @@ func (e *expiryRules) apply(r *transfer.Record) {
 			r.Expires = latestExpiry
 		}
 	}
-	switch {
+	permanent := e.permanent || (e.keepsMarks && r.Permanent)
+	switch r.Permanent = false; {
 	case !r.Expires.IsZero():
-	case e.permanent && (len(r.HashKey) > 0 || !e.onlyNew): // a permanent write with a condition needs a hash key
+	case permanent && (len(r.HashKey) > 0 || !e.onlyNew): // a permanent write with a condition needs a hash key
 		r.Permanent = true
 	case e.defaultTTL > 0:
 		e.defaulted++
@@ -75,14 +76,14 @@ func (e *expiryRules) warnings() (all []warn.Warning) {
 	return all
 }
 
-// optionalSettings returns the settings of t, which may be in another cluster. It returns the defaults if the
-// settings cannot be read, because the user may have only the right to write to the table.
-func optionalSettings(ctx context.Context, c *cli.Run, t *client.Table) setting.Values {
+// optionalSettings returns the settings of t, which may be in another cluster. It returns the defaults and false if
+// the settings cannot be read, because the user may have only the right to write to the table.
+func optionalSettings(ctx context.Context, c *cli.Run, t *client.Table) (_ setting.Values, known bool) {
 	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
 	defer cancel()
-	info, _ := admin.New(t.Client()).GetTable(ctx, t.Name()) // on error, info has no settings and the defaults apply
-	values, _ := setting.Parse(info.Envs)                    // settings that fail to parse are not in effect
-	return values
+	info, err := admin.New(t.Client()).GetTable(ctx, t.Name())
+	values, _ := setting.Parse(info.Envs) // settings that fail to parse are not in effect
+	return values, err == nil
 }
 
 // allowsPermanent reports whether t's cluster accepts writes that bypass a default TTL.
@@ -95,15 +96,17 @@ func allowsPermanent(ctx context.Context, c *cli.Run, t *client.Table) (allows b
 	return allows, err
 }
 
-// expiryRulesOfCopy returns the rules for a copy of the current table. A record that is permanent despite that table's
-// default TTL stays permanent, so that copying it back from a restored table does not make it expire.
-func expiryRulesOfCopy(ctx context.Context, c *cli.Run, target *client.Table) (e expiryRules, err error) {
-	e = expiryRules{table: target.Name(), onlyNew: c.FlagOn("no_overwrite")}
-	e.defaultTTL = time.Duration(optionalSettings(ctx, c, target).DefaultTTL) * time.Second
-	if e.defaultTTL > 0 && !c.FlagOn("no_ttl") && c.Session.DefaultTTLOf(ctx, c.Session.Table) > 0 {
-		e.permanent, err = allowsPermanent(ctx, c, target)
+// fitTo completes the rules for writing to t, a table with the records model. On entry, e.permanent says whether the
+// user has asked for permanent records.
+func (e *expiryRules) fitTo(ctx context.Context, c *cli.Run, t *client.Table) (err error) {
+	settings, known := optionalSettings(ctx, c, t)
+	e.table, e.defaultTTL = t.Name(), time.Duration(settings.DefaultTTL)*time.Second
+	// Otherwise an ordinary write is permanent too, and is cheaper.
+	if e.permanent || e.impliesExpiry() || !known {
+		e.keepsMarks, err = allowsPermanent(ctx, c, t)
+		e.permanent = e.permanent && e.keepsMarks
 	}
-	return e, err
+	return err
 }
 
 // clusterAhead returns how far the clock of t's cluster is ahead of the local clock. It returns 0 if the

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -64,6 +65,7 @@ type exporter struct {
 	file   *output // nil when writing to standard output
 	out    *exportWriter
 	fields []string // the value of --fields
+	table  *client.Table
 	// isStream is true if the output has no position, and the export therefore cannot be resumed.
 	isStream bool
 	// Bytes is the length of the file after the last complete page. A resumed export truncates the file to this
@@ -77,6 +79,8 @@ type exporter struct {
 	// truncate the existing file.
 	Staged      string `json:"staged,omitempty"`
 	StagedBytes int64  `json:"staged_bytes,omitempty"`
+	// Marks are chosen at the start, because the header depends on them.
+	Marks transfer.Marks `json:"marks,omitzero"`
 }
 
 // checkForm prevents a resumed export from appending data in a different format or compression than the file
@@ -138,6 +142,12 @@ func runExport(ctx context.Context, c *cli.Run) error {
 	if err := e.checkForm(c, format); err != nil {
 		return err
 	}
+	e.table = w.Table
+	if !c.Flags.Changed("resume") && (len(fields) == 0 || slices.Contains(fields, transfer.AllFields)) {
+		if e.Marks, err = marksOf(ctx, c, w.Table); err != nil {
+			return err
+		}
+	}
 	if format.HasFooter() || len(fields) > 0 || isStream {
 		w.Path = "" // not resumable, so write no resume file
 	}
@@ -178,7 +188,7 @@ func exportedFields(c *cli.Run) ([]string, error) {
 
 func (e *exporter) newWriter(c *cli.Run, format transfer.Format, to io.Writer) (transfer.Writer, error) {
 	if len(e.fields) == 0 {
-		return transfer.NewWriter(format, to, c.Flags.Changed("resume"))
+		return transfer.NewWriter(format, to, e.Marks, c.Flags.Changed("resume"))
 	}
 	w, err := transfer.NewFieldWriter(format, to, e.fields)
 	if err != nil {
@@ -249,19 +259,27 @@ func (e *exporter) run(ctx context.Context, w *walk.Walk, format transfer.Format
 	return e.out.End()
 }
 
-// encodedPages holds the buffers in which the lanes encode their pages.
-var encodedPages = sync.Pool{New: func() any { return new([]byte) }}
+// pageBuffers holds the records of the page that a lane is exporting, and their encoding.
+type pageBuffers struct {
+	records []transfer.Record
+	encoded []byte
+}
+
+var idlePageBuffers = sync.Pool{New: func() any { return new(pageBuffers) }}
 
 // encode does as much of the work on a page as the format allows without holding e.mu. It returns a function that
 // writes the page, and must be called with e.mu held.
-func (e *exporter) encode(buf *[]byte, rows []client.Row) (write func() error, err error) {
+func (e *exporter) encode(ctx context.Context, buf *pageBuffers, rows []client.Row) (write func() error, err error) {
+	if buf.records, err = appendMarked(ctx, buf.records[:0], e.table, e.Marks, rows); err != nil {
+		return nil, err
+	}
 	if w, ok := e.out.Writer.(transfer.PageWriter); ok {
-		*buf, err = w.Encode((*buf)[:0], rows)
-		return func() error { return w.WriteEncoded(*buf) }, err
+		buf.encoded, err = w.Encode(buf.encoded[:0], buf.records)
+		return func() error { return w.WriteEncoded(buf.encoded) }, err
 	}
 	return func() (err error) {
-		for i := 0; i < len(rows) && err == nil; i++ {
-			err = e.out.Write(transfer.RecordOf(&rows[i]))
+		for i := 0; i < len(buf.records) && err == nil; i++ {
+			err = e.out.Write(buf.records[i])
 		}
 		return err
 	}, nil
@@ -269,10 +287,10 @@ func (e *exporter) encode(buf *[]byte, rows []client.Row) (write func() error, e
 
 // page appends rows to the output. It flushes before it returns, so that the walk's cursor never
 // advances past records that are only in the buffer.
-func (e *exporter) page(_ context.Context, rows []client.Row) error {
-	buf := encodedPages.Get().(*[]byte)
-	defer encodedPages.Put(buf)
-	write, err := e.encode(buf, rows)
+func (e *exporter) page(ctx context.Context, rows []client.Row) error {
+	buf := idlePageBuffers.Get().(*pageBuffers)
+	defer idlePageBuffers.Put(buf)
+	write, err := e.encode(ctx, buf, rows)
 	if err != nil {
 		return err
 	}

@@ -84,7 +84,9 @@ func runBinsExport(ctx context.Context, c *cli.Run) error {
 	}
 	defer func() { _ = b.Close() }() // the connection was only used for reads
 	e := &scanExport{
-		newWriter: func(w io.Writer) (transfer.Writer, error) { return transfer.NewWriter(transfer.JSONL, w, false) },
+		newWriter: func(w io.Writer) (transfer.Writer, error) {
+			return transfer.NewWriter(transfer.JSONL, w, transfer.Marks{}, false)
+		},
 		scan: func(write func(transfer.Record) error) error {
 			return b.Scan(ctx, "", 0, func(r *client.BinRecord) error { return write(transfer.Record{Bins: r}) })
 		},

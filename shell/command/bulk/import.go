@@ -116,14 +116,11 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	if err := c.KeepTable(ctx, t, &m.state.TableNumber); err != nil {
 		return err
 	}
-	settings := optionalSettings(ctx, c, t)
-	if m.expiry.table = t.Name(); model == setting.ModelRecords {
-		m.expiry.defaultTTL = time.Duration(settings.DefaultTTL) * time.Second
+	if model == setting.ModelRecords {
 		m.expiry.merges, m.expiry.onlyNew = m.options.Merge, !m.options.Replaces()
-		if c.FlagText("ttl") == cli.Never {
-			if m.expiry.permanent, err = allowsPermanent(ctx, c, t); err != nil {
-				return err
-			}
+		m.expiry.permanent = c.FlagText("ttl") == cli.Never
+		if err := m.expiry.fitTo(ctx, c, t); err != nil {
+			return err
 		}
 	}
 	if m.dry {
@@ -134,22 +131,18 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 		return err
 	}
 	defer func() { _ = release() }() // no writes are pending
-	hashes := newHashExpiries(c, t, &settings)
-	defer hashes.close()
 	switch {
 	case m.options.Merge:
 		m.target = m.merge
 	case m.options.NoOverwrite:
 		m.target = m.addMissing
-	default:
-		m.target = hashes.around(m.target)
 	}
+	m.target = withHashExpiries(c, t, !m.options.Replaces(), m.target)
 	m.setOldRejectsAside()
 	err = m.run(ctx, m.writeInOrder)
 	if lost := m.commitRejects(); lost != nil {
 		m.path, err = "", errors.Join(err, lost) // not resumable: a resumed run would skip the lost rejects
 	}
-	m.findings.add(hashes.warnings()...)
 	if m.unreadable && m.state.Records == 0 {
 		m.path = "" // nothing was imported, and resuming would fail in the same way
 	}

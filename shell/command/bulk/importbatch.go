@@ -16,7 +16,8 @@ const usualBatchSize = 2000
 
 // An inputBatch is the result of reading a part of a file.
 type inputBatch struct {
-	importBatch // the records that are well formed and have not expired
+	importBatch          // the records that are well formed and have not expired
+	wholeKeys   [][]byte // see transfer.Record.BeginsKey
 	rejects     []rejectedRow
 	expired     int64
 	read        int     // counts all of these, because a resumed import must skip them all

@@ -25,6 +25,8 @@ type importPlan struct {
 	TypeFlags []string `json:"type_flags,omitempty"`
 	// ChangeLog is true if the files are incremental exports, of which only the newest changes are imported.
 	ChangeLog bool `json:"change_log,omitempty"`
+	// ReplacesKeys is true if the table may already have the keys of a Redis snapshot, which must then be cleared.
+	ReplacesKeys bool `json:"replaces_keys,omitempty"`
 }
 
 // trialPrefix is a placeholder for the prefix of generated keys in passes that write nothing.

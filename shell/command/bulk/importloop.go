@@ -69,6 +69,11 @@ func (m *importer) step(ctx context.Context, batch *inputBatch, write batchWrite
 		m.unreadable = batch.unreadable
 		return batch.err
 	}
+	if m.state.Plan.ReplacesKeys && !m.dry {
+		if err := clearHashKeys(ctx, m.table, batch.wholeKeys); err != nil {
+			return err
+		}
+	}
 	if err := write(ctx, &batch.importBatch); err != nil {
 		return err
 	}
@@ -98,7 +103,11 @@ func (m *importer) read(ctx context.Context) *inputBatch {
 			break
 		}
 		if m.options.NoTTL {
-			r.Expires, r.Hash = time.Time{}, nil
+			r.Expires, r.Hash, r.Permanent = time.Time{}, nil, false
+		}
+		if r.BeginsKey {
+			batch.wholeKeys = append(batch.wholeKeys, r.HashKey)
+			batch.bytes += len(r.HashKey)
 		}
 		switch bad, malformed := errors.AsType[*transfer.Malformed](err); {
 		case malformed:

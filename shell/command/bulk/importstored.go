@@ -133,7 +133,7 @@ func (m *importer) addStoredKeys(ctx context.Context, keys *transfer.KeyCheck) e
 }
 
 // checkStoredRecords refuses a key that the import has chosen, if some row lacks it or would replace a different
-// record. It also says if a snapshot or rows without keys are merged with other records.
+// record. It also says if a snapshot or rows without keys are added to other records.
 func (m *importer) checkStoredRecords(ctx context.Context, pass *checkedRows) error {
 	column := m.state.Plan.KeyColumn
 	appends := m.state.Plan.GeneratesKeys && !m.c.FlagOn("generate_keys")
@@ -141,13 +141,14 @@ func (m *importer) checkStoredRecords(ctx context.Context, pass *checkedRows) er
 		return nil
 	}
 	stored, err := m.sample(ctx, 1, func([]byte) {})
+	m.state.Plan.ReplacesKeys = pass.snapshot && (stored > 0 || err != nil || len(m.files) > 1)
 	switch {
 	case stored > 0 && appends:
 		m.findings.add(warn.Warning{Text: "the table was not empty, and rows without a key are added to its records; " +
 			m.keyFlag() + " names a key by which rows replace records"})
 	case stored > 0 && pass.snapshot:
-		m.findings.add(warn.TableNotEmpty.New("the table is not empty, and existing keys keep the fields that " +
-			"are not in the snapshot; copy_redis replaces whole keys"))
+		m.findings.add(warn.TableNotEmpty.New("the table is not empty: each key of the snapshot replaces all " +
+			"records under that hash key, and other keys stay"))
 	}
 	if column == "" { // an error only suppresses the warning
 		return nil

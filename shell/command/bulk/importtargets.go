@@ -52,11 +52,16 @@ func rowOf(r transfer.Record) client.Row {
 	return client.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expires: r.Expires, Permanent: r.Permanent}
 }
 
-func writeRows(ctx context.Context, c *cli.Run, t *client.Table, batch []transfer.Record) (map[int]error, error) {
+func rowsOf(batch []transfer.Record) []client.Row {
 	rows := make([]client.Row, len(batch))
 	for i, r := range batch {
 		rows[i] = rowOf(r)
 	}
+	return rows
+}
+
+func writeRows(ctx context.Context, c *cli.Run, t *client.Table, batch []transfer.Record) (map[int]error, error) {
+	rows := rowsOf(batch)
 	call, cancel := context.WithTimeout(ctx, c.Session.Timeout)
 	defer cancel()
 	errs, err := t.SetRows(call, rows)

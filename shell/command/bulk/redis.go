@@ -56,7 +56,7 @@ func copyRedisFlags(f *pflag.FlagSet) {
 // table. Keys that cannot be copied or that differ do not stop the copy, but the command fails at the end.
 func runCopyRedis(ctx context.Context, c *cli.Run) error {
 	r := &redisCopy{Run: c, pace: c.Pace()}
-	settings, err := r.prepare(ctx)
+	err := r.prepare(ctx)
 	if err != nil {
 		return err
 	}
@@ -75,18 +75,17 @@ func runCopyRedis(ctx context.Context, c *cli.Run) error {
 			return err
 		}
 	}
-	hashes := newHashExpiries(c, r.table, &settings)
-	defer hashes.close()
-	r.write = hashes.around(func(ctx context.Context, batch []transfer.Record) (map[int]error, error) {
+	write := func(ctx context.Context, batch []transfer.Record) (map[int]error, error) {
 		return writeRows(ctx, c, r.table, batch)
-	})
+	}
+	r.write = withHashExpiries(c, r.table, false, write)
 	if copies {
 		err = r.copyAll(ctx)
 	}
 	if err == nil {
 		err = r.compareAll(ctx)
 	}
-	r.warnings = slices.Concat(r.warnings, hashes.warnings(), r.expiry.warnings())
+	r.warnings = append(r.warnings, r.expiry.warnings()...)
 	if err == nil {
 		r.warnings = append(r.warnings, r.surplusWarnings()...)
 		err = r.conclude()
@@ -98,44 +97,42 @@ func runCopyRedis(ctx context.Context, c *cli.Run) error {
 	return cmp.Or(ctx.Err(), err)
 }
 
-// prepare parses the flags, loads the cursor file, validates the source and the target table, and returns the
-// table's settings.
-func (r *redisCopy) prepare(ctx context.Context) (settings setting.Values, err error) {
+// prepare parses the flags, loads the cursor file, and validates the source and the target table.
+func (r *redisCopy) prepare(ctx context.Context) (err error) {
 	if r.Session.Allow != nil {
-		return settings,
-			cli.Usagef("copy_redis needs to connect to other servers and read files, which this session does not allow")
+		return cli.Usagef(
+			"copy_redis needs to connect to other servers and read files, which this session does not allow")
 	}
 	if r.source, err = redisSource(r.Run); err != nil {
-		return settings, err
+		return err
 	}
 	if r.table, _, err = r.Session.ExistingTable(ctx); err != nil {
-		return settings, err
+		return err
 	}
 	if err := r.WrongModel(cli.ModelRecords, r.Session.ModelOf(ctx, r.table.Name()), cli.ExitFailed); err != nil {
-		return settings, err
+		return err
 	}
-	if settings = optionalSettings(ctx, r.Run, r.table); settings.DefaultTTL > 0 && !r.FlagOn("compare_only") {
-		return settings, &cli.Refusal{Code: "DEFAULT_TTL", What: r.Verb + ": table " + cli.Quoted(r.table.Name()) + " has a default_ttl",
-			Cause: "keys without an expiry would expire", Try: "run envs del default_ttl, and set it again after the copy"}
+	if err := r.expiry.fitTo(ctx, r.Run, r.table); err != nil {
+		return err
 	}
 	if err := r.loadCursor(); err != nil {
-		return settings, err
+		return err
 	}
 	if len(r.cursor.Servers) == 0 || r.cursor.Verified || r.FlagOn("compare_only") { // this run does not resume a copy
 		r.cursor.TableNumber = 0
 	}
 	if err := r.KeepTable(ctx, r.table, &r.cursor.TableNumber); err != nil {
-		return settings, err
+		return err
 	}
 	if err := r.checkSurplusFlags(); err != nil {
-		return settings, err
+		return err
 	}
 	if err := r.survey(ctx); err != nil {
-		return settings, unreadableSource(ctx, r.Run, r.source.Address+" cannot be read", err, adviceOnSource(&r.source, err))
+		return unreadableSource(ctx, r.Run, r.source.Address+" cannot be read", err, adviceOnSource(&r.source, err))
 	}
 	r.source.ClockAhead = clusterAhead(ctx, r.table)
 	r.replaces, err = hasRecords(ctx, r.table)
-	return settings, err
+	return err
 }
 
 func adviceOnSource(source *live.RedisSource, err error) string {

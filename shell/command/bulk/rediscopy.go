@@ -197,7 +197,7 @@ func (r *redisCopy) copyKeys(ctx context.Context, server *live.RedisServer, keys
 			replaced = append(replaced, k.Name)
 		}
 	}
-	if err := r.clear(ctx, replaced); err != nil {
+	if err := clearHashKeys(ctx, r.table, replaced); err != nil {
 		return err
 	}
 	outcomes := map[string]keyOutcome{}
@@ -225,7 +225,7 @@ func (r *redisCopy) copyKeys(ctx context.Context, server *live.RedisServer, keys
 		r.refused.Add(o.refusal, k.Name)
 		spoilt = append(spoilt, k.Name)
 	}
-	return r.clear(ctx, spoilt)
+	return clearHashKeys(ctx, r.table, spoilt)
 }
 
 // keyOutcome is the result of writing the records of one key.
@@ -234,16 +234,16 @@ type keyOutcome struct {
 	refusal string // why the table rejected a record; empty if it accepted all
 }
 
-// clear deletes all of the table's records under the given hash keys.
-func (r *redisCopy) clear(ctx context.Context, hashKeys [][]byte) error {
+// clearHashKeys deletes all of t's records under the given hash keys.
+func clearHashKeys(ctx context.Context, t *client.Table, hashKeys [][]byte) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(keysAtOnce)
 	for _, name := range hashKeys {
 		group.Go(func() error {
 			if len(name) == 0 { // an empty key can only be a string, and does not support range deletes
-				return r.table.Del(ctx, nil, nil)
+				return t.Del(ctx, nil, nil)
 			}
-			_, err := r.table.DelRange(ctx, name, client.Range{})
+			_, err := t.DelRange(ctx, name, client.Range{})
 			return err
 		})
 	}

@@ -82,7 +82,7 @@ func (r *redisCopy) findSurplus(ctx context.Context) error {
 			return nil
 		}
 		removing = removing || len(names) > 0
-		return r.clear(ctx, names)
+		return clearHashKeys(ctx, r.table, names)
 	})
 	if err != nil && !removing {
 		return err
