@@ -60,6 +60,11 @@ var Subjects = []Subject{
 		Page:     "docs/operating/troubleshooting.md",
 	},
 	{
+		Terms:    []string{"erasure", "GDPR", "right to be forgotten"},
+		Commands: []string{"del", "multi_del_range", "compact start"},
+		Page:     "docs/operating/erasure.md",
+	},
+	{
 		Terms:    []string{"disaster recovery", "recovery", "corruption", "data loss"},
 		Commands: []string{"doctor", "shard recover", "node replace", "backup restore", "table recall", "dup switch"},
 		Page:     "docs/operating/recovery.md",
