@@ -30,6 +30,9 @@ func (s *testShell) interrupt(line string) (resume string) {
 func (s *testShell) interruptAt(match fakekv.Match, line string) (resume string) {
 	s.t.Helper()
 	defer s.kv.Script(match, 0, fakekv.Action{Error: "ERR_DISK_INSUFFICIENT"}).Remove()
+	if strings.HasPrefix(line, "export") || strings.HasPrefix(line, "copy_data") { // they first ask how records expire
+		defer s.kv.Script(fakekv.Match{RPC: frame.RPCArionSelect}, 0, fakekv.Action{}).Remove()
+	}
 	output := s.ends(ExitBusy, line)
 	resume = regexp.MustCompile(` --resume \S+`).FindString(output)
 	require.NotEmpty(s.t, resume, output)

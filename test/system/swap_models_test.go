@@ -19,6 +19,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/bins"
+	kvobject "github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
@@ -143,11 +144,13 @@ func TestPinnedRedisConnectionNeverReachesTheOtherTable(t *testing.T) {
 // expiryWatcher is a connection that calls a function before it sends an expiry.
 type expiryWatcher struct {
 	net.Conn
+	atMS   int64
 	before func()
 }
 
 func (w expiryWatcher) Write(b []byte) (int, error) {
-	if bytes.Contains(b, []byte("PEXPIREAT")) {
+	expire := kvobject.AppendOp(nil, kvobject.Expire, kvobject.Timed|kvobject.Absolute, w.atMS)
+	if bytes.Contains(b, expire) {
 		w.before()
 	}
 	return w.Conn.Write(b)
@@ -159,7 +162,8 @@ func TestImportGivesTheOtherTableNoExpiry(t *testing.T) {
 		s.shell("table create other -r 1")
 		s.shell("set h f kept --table other")
 		// A snapshot with the hash h, which expires in a minute, and without a checksum.
-		dump := binary.LittleEndian.AppendUint64([]byte("REDIS0009\xfc"), uint64(time.Now().Add(time.Minute).UnixMilli()))
+		atMS := time.Now().Add(time.Minute).UnixMilli()
+		dump := binary.LittleEndian.AppendUint64([]byte("REDIS0009\xfc"), uint64(atMS))
 		dump = append(dump, "\x04\x01h\x01\x01f\x01v\xff"+strings.Repeat("\x00", 8)...)
 		file := filepath.Join(t.TempDir(), "dump.rdb")
 		require.NoError(t, os.WriteFile(file, dump, 0o600))
@@ -167,7 +171,7 @@ func TestImportGivesTheOtherTableNoExpiry(t *testing.T) {
 		swap := sync.OnceFunc((&trial{scene: s}).swap)
 		dialer := client.WithDialer(func(ctx context.Context, _, address string) (net.Conn, error) {
 			nc, err := s.admin.Client().Dial(ctx, address)
-			return expiryWatcher{nc, swap}, err
+			return expiryWatcher{nc, atMS, swap}, err
 		})
 		var out bytes.Buffer
 		session := &command.Session{

@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -90,7 +91,9 @@ func optionalSettings(ctx context.Context, c *cli.Run, t *client.Table) (_ setti
 func allowsPermanent(ctx context.Context, c *cli.Run, t *client.Table) (allows bool, err error) {
 	err = c.Brief(ctx, func(ctx context.Context) error {
 		routing, err := toolapi.Of(t.Client()).QueryRouting(ctx, t.Name())
-		allows = err == nil && routing.ReleaseLevel != nil && release.Retention.In(*routing.ReleaseLevel)
+		// Only Arion reports its time, and it may omit the latest level.
+		allows = err == nil && routing.NowUnixMs != nil &&
+			release.Retention.In(*cmp.Or(routing.ReleaseLevel, new(int32(release.Latest))))
 		return err
 	})
 	return allows, err

@@ -115,6 +115,13 @@ func (r *redisCopy) prepare(ctx context.Context) (err error) {
 	if err := r.expiry.fitTo(ctx, r.Run, r.table); err != nil {
 		return err
 	}
+	if r.expiry.defaultTTL > 0 && !r.expiry.keepsMarks && !r.FlagOn("compare_only") { // a table of Apache Pegasus
+		return &cli.Refusal{
+			Code: "DEFAULT_TTL", What: r.Verb + ": table " + cli.Quoted(r.table.Name()) + " has a default_ttl",
+			Cause: "keys without an expiry would expire",
+			Try:   "run envs del default_ttl, and set it again after the copy",
+		}
+	}
 	if err := r.loadCursor(); err != nil {
 		return err
 	}
