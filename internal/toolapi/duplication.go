@@ -24,6 +24,9 @@ type Leftovers struct {
 	Known uint64
 	// Relayed includes the records that came from a third table. Those from the sender always count.
 	Relayed bool
+	// Origins are third tables whose records the sender has passed on. A receiver that has never had another source
+	// deletes such leftovers instead of reporting them.
+	Origins []uint64 `json:",omitempty"`
 }
 
 // Progress says that a page of the change feed completes the delivery of a sending shard's changes up to Version. The
@@ -38,25 +41,18 @@ type Progress struct {
 type Standing struct {
 	// Received is the highest version that a Progress has reported for the sender's history and slots.
 	Received uint64
-	Links
-	// Lateness describes the opposite duplication.
-	Lateness
-}
-
-// Links describes what a receiving shard exchanges with tables other than the sending one.
-type Links struct {
-	// Onward is set if the shard duplicates to one of them.
-	Onward bool `json:",omitempty"`
-	// HeardMS is when one of them last sent it a Progress, or 0.
+	// HeardMS is when another table last sent the shard a Progress, or 0.
 	HeardMS uint64 `json:",omitempty"`
+	Outgoing
 }
 
-// Lateness says whether a duplication is further behind than tombstones last.
-type Lateness struct {
-	// Late is set if deletes of that age may be undelivered.
-	Late bool
-	// OldCopy is set if a full copy began that long ago, and the duplication has not caught up since.
-	OldCopy bool
+// Outgoing describes the duplications of a receiving shard.
+type Outgoing struct {
+	// Paired is set if one leads back to the sending table, and Onward if one leads elsewhere.
+	Paired, Onward bool
+	// The other fields describe the duplication that leads back. Late is set if it is further behind than tombstones
+	// last, and OldCopy if it is in a full copy that began so long ago.
+	Filtered, Late, OldCopy bool
 }
 
 // Rules is Table.DuplicateRules.

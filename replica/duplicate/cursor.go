@@ -32,9 +32,8 @@ type cursor struct {
 	// Anew is set when a sender starts over. It forces a copy even if the duplication was set up
 	// without one, because the destination may have missed changes.
 	Anew bool `json:",omitempty"`
-	// Recovered is set until the end of the first copy after this shard was formed anew. The shard
-	// may have lost records that only the destination still has, so that copy deletes nothing there
-	// but by tombstones.
+	// Recovered says that this shard was rebuilt since the duplication began. It may have lost records that only the
+	// destination still has, so copies delete nothing there but by tombstones.
 	Recovered bool `json:",omitempty"`
 	// Filtered says that records may have been withheld; see filter.go.
 	Filtered bool `json:",omitempty"`
@@ -63,26 +62,22 @@ type cursor struct {
 	First bool `json:",omitempty"`
 	// Had is the version up to which the destination had received all changes before the current copy.
 	Had uint64 `json:",omitempty"`
-	// BeyondMS, if not 0, is the time since which full copies have sent records that At has yet to reach. Beyond is
-	// the shard's version when the last copy ended. See opposite.go.
-	BeyondMS, Beyond uint64 `json:",omitempty"`
-	// Interrupted is set once the current copy has stopped with errCopyInterrupted.
-	Interrupted bool `json:",omitempty"`
+	// Refill says that the destination may have lost anything that it had received before the current copy.
+	Refill bool `json:",omitempty"`
+	// BeyondMS, if not 0, is the time since which a copy may have delivered records beyond From.
+	BeyondMS uint64 `json:",omitempty"`
 	origins
 }
 
-// origins says where else the shard's records were written or sent.
+// origins says where else the shard's records were written.
 type origins struct {
 	// Returns says that the destination table has been duplicated to this shard, and Relays that the shard has held
 	// records from a third table.
 	Returns bool `json:",omitempty"`
 	Relays  bool `json:",omitempty"`
-	// Forks says that the table has had another duplication besides this one.
-	Forks bool `json:",omitempty"`
+	// Origins are the numbers of those third tables. Release 1.4 stores only Relays.
+	Origins []uint64 `json:",omitempty"`
 }
-
-// owedForever is the OwedMS of a destination that may lack deletes of any age.
-const owedForever = 1
 
 // anew returns the cursor with which a sender starts over; see begin.
 func (c *cursor) anew() cursor {
@@ -90,6 +85,7 @@ func (c *cursor) anew() cursor {
 		Anew: true, At: c.At, Recovered: c.Recovered, RestampedMS: c.RestampedMS, Former: cmp.Or(c.Table, c.Former),
 		Metas: c.Metas, Given: c.Given, Cluster: c.Cluster, Filtered: c.Filtered, OwedMS: cmp.Or(c.OwedMS, c.UntilMS),
 		Places: c.Places, First: c.First, Had: c.delivered(), BeyondMS: c.BeyondMS, origins: c.origins,
+		Refill: c.Refill,
 	}
 }
 
@@ -102,12 +98,13 @@ func (c *cursor) delivered() uint64 {
 }
 
 // distrust notes that the destination may have lost anything that it has received.
-func (c *cursor) distrust() { c.OwedMS, c.Had = owedForever, 0 }
+func (c *cursor) distrust() { c.Refill, c.Had = true, 0 }
 
 // meet adapts a cursor that has yet to begin to the destination's shards, as they are now.
 func (c *cursor) meet(places []toolapi.Duplicated) {
 	if table := places[0].Table; table != c.Former {
 		c.OwedMS, c.Had = 0, 0
+		c.Recovered, c.Refill = false, false
 		if c.Former != 0 && places[0].Restored {
 			c.distrust()
 		}
@@ -129,8 +126,6 @@ type remoteShard struct {
 	Known   uint64 // see toolapi.Duplicated; when the copy began
 	// Received is the version up to which that shard had this shard's changes then, by its own account; see progress.go.
 	Received uint64 `json:",omitempty"`
-	// Links are zero unless that shard had acknowledged changes before the copy; see routes.go.
-	toolapi.Links
 }
 
 func (c *cursor) encode() []byte {

@@ -36,8 +36,7 @@ func TestOrderOfTheBeginning(t *testing.T) {
 			return nil
 		}
 		w.run(0)
-		require.Equal(t, []string{"barrier", "load", "noted", "changes", "noted", "part", "changes", "noted"},
-			calls[:8])
+		require.Equal(t, []string{"barrier", "load", "noted", "changes", "noted", "part", "noted"}, calls[:7])
 	})
 }
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 
-	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/replica/shard"
@@ -15,39 +15,14 @@ import (
 // records that the copy lacks, if the sender is known to have had them; see kv.Copied. That is not enough in two cases:
 //
 //   - Before the first copy, the sender may have lost records by a wipe that the duplication must not carry.
-//   - The receiver cannot tell whether the sender has had a record from a third table, or one of the receiver's own if
-//     no duplication leads back.
+//   - The receiver cannot tell whether the sender has had a record that a removed duplication has carried.
 //
 // The receiver then only looks for such records, which are called leftovers. The sender stops if there is one.
 
-// copyAfresh does not name the destination, which is the live table if the sender is a standby.
-const copyAfresh = "to copy the table afresh, remove the duplications between the two tables with dup rm, rename or " +
-	"drop the table whose latest writes you do not need, and run dup add on the other"
+var errLeftovers = errors.New("the destination has records that the copy lacks")
 
-var (
-	errLeftovers     = errors.New("the destination has records that the copy lacks")
-	errDeletesMissed = stopped("the destination may lack deletes that this table no longer remembers; %s", copyAfresh)
-	errLostEarlier   = stopped("the destination has records that were deleted or wiped here before the duplication "+
-		"was added; to get them back, add a new duplication in the opposite direction; %s", copyAfresh)
-)
-
-// isLate reports whether the destination may lack deletes whose tombstones have expired.
-func (s *sending) isLate() bool { return outlastsTombstones(s.cursor.OwedMS, s.runner.now()) }
-
-// checkCopy returns an error if a full copy would miss deletes, or send records that a filter had excluded.
-//
-// A filtered copy, or one to Apache Pegasus, does not delete the records that it lacks. It carries deletes only as
-// tombstones, which expire.
-func (s *sending) checkCopy() error {
-	switch {
-	case s.cursor.Filtered && s.filter == nil:
-		return stopped("a full copy is needed, which would send the records that the removed filter had excluded; %s",
-			copyAfresh)
-	case s.isLate() && (s.cursor.Filtered || s.To.ToPegasus()):
-		return errDeletesMissed
-	}
-	return nil
-}
+const errLostEarlier lateError = "the destination has records that were deleted or wiped here before the duplication " +
+	"was added, which a new duplication in the opposite direction would bring back"
 
 // setCopyRange makes r cover the keys in [from, to), and sets what the receiver does with its records in that range
 // that the copy lacks.
@@ -67,23 +42,31 @@ func (s *sending) setCopyRange(r *request, from, to []byte) {
 	}
 	if s.isLate() {
 		r.check.Relayed = c.Relays
+		if !c.First {
+			r.check.Origins = c.Origins
+		}
 		if unsure {
 			r.check.Known = math.MaxUint64
 		}
 	}
 }
 
-// noteOrigin records where a change was made. A new kind of origin is stored before the change is sent, because a later
-// sender may find no trace of the change.
+// isRelayed reports whether a change was made in a third table.
+func (s *sending) isRelayed(c *feed.Change) bool {
+	return c.Origin.Table != 0 && c.Origin.Table != s.Number && c.Origin.Table != s.cursor.Table
+}
+
+// noteOrigin records where a change was made. A new origin is stored before the change is sent, because a later sender
+// may find no trace of the change.
 func (s *sending) noteOrigin(ctx context.Context, change *feed.Change) error {
-	switch from := change.Origin.Table; {
-	case !ofRecord(change) || from == 0 || from == s.Number:
-	case from == s.cursor.Table:
-		s.cursor.Returns = true
-	default:
-		s.cursor.Relays = true
+	switch c, from := &s.cursor, change.Origin.Table; {
+	case !ofRecord(change):
+	case from == c.Table:
+		c.Returns = true
+	case s.isRelayed(change) && !slices.Contains(c.Origins, from):
+		c.Relays, c.Origins = true, append(c.Origins, from)
 	}
-	if s.cursor.origins == s.stored {
+	if s.cursor.Returns == s.stored.Returns && len(s.cursor.Origins) == len(s.stored.Origins) {
 		return nil
 	}
 	return s.note(ctx)
@@ -117,7 +100,7 @@ func (s *sending) nextPart(ctx context.Context) (shard.Part, error) {
 			return shard.Part{}, errRecovered
 		}
 	}
-	places, err := s.remoteShards(ctx)
+	places, err := s.remoteShards(ctx, s.cursor.At.History)
 	if err != nil {
 		return shard.Part{}, err
 	}
@@ -131,24 +114,21 @@ func (s *sending) nextPart(ctx context.Context) (shard.Part, error) {
 	return part, err
 }
 
-// If the receiver duplicates back, or has links to a third table, a later copy must not bring back a record that was
-// deleted there more than a day ago. A record that was delivered before, or was written in the receiver, is therefore
-// sent as a placeholder: a delete that is older than any write. It changes nothing, but shows that the sender still has
-// the record.
+// A record is delivered only once, because the receiver may have deleted it since, and forgotten the delete. A copy
+// sends a placeholder for a record that the receiver has had, or that the change feed will bring: a delete that is
+// older than any write. It changes nothing, but shows that the sender still has the record.
 const placeholderMS = 1
 
 // needsOnlyKey reports whether a copy sends a placeholder for the record c, which has the given version.
 func (s *sending) needsOnlyKey(version uint64, c *feed.Change) bool {
 	at := &s.cursor
-	if at.Had == 0 || at.Filtered || !ofRecord(c) || c.TimeMS <= placeholderMS {
+	if !ofRecord(c) || c.TimeMS <= placeholderMS {
 		return false
 	}
-	p := at.placeOfKey(c.Key)
-	if !at.Returns && (p == nil || p.Links == toolapi.Links{}) {
-		return false
+	if p := at.placeOfKey(c.Key); version > at.At.Version || (p != nil && version <= p.Received) {
+		return true
 	}
-	received := p != nil && version <= p.Received
-	return received || c.Origin.Table == at.Table || (version <= at.Had && c.TimeMS < at.OwedMS)
+	return at.Had > 0 && (c.Origin.Table == at.Table || (version <= at.Had && c.TimeMS < at.OwedMS))
 }
 
 // isPlaceholder reports whether c is the tombstone that a placeholder has left. In a copy, it would keep the receiver

@@ -11,8 +11,8 @@
 //
 // Errors are retried from the cursor. The sender starts over with a full copy (errAnew) if the
 // changes it needs are gone, if it is more than maxBehind behind, or if the other table may have
-// lost data. It writes to one table of one cluster only; see receiver.go. The receiving side is in
-// packages inbound and apply.
+// lost data; late.go decides whether that copy is safe. It writes to one table of one cluster only;
+// see receiver.go. The receiving side is in packages inbound and apply.
 package duplicate
 
 import (
@@ -58,10 +58,12 @@ type Source interface {
 	Sent(duplication uint64) ([]byte, error)
 	NoteSent(duplication uint64, cursor []byte, done func(error))
 	Received(sender, history uint64, slots key.Slots) (version uint64, _ error)
+	HeardFromOthers(sender uint64) (ms uint64, _ error)
 	Restamp(r command.Restamp, done func(error))
 	Applied() <-chan struct{}
 	PushClock(done func(error))
 	ReadBarrier(done func(error))
+	Destination() shard.Destination
 	Slots() key.Slots
 	Unlocked() bool
 }
@@ -78,8 +80,8 @@ type remote interface {
 	Partitions(ctx context.Context) (int, error)
 }
 
-// Target pairs a shard with one destination. A running sender takes only Ends from later calls of
-// Tick.
+// Target pairs a shard with one destination. A running sender takes only Table and Ends from later
+// calls of Tick.
 type Target struct {
 	Number uint64 // of the table
 	Table  string
@@ -147,6 +149,7 @@ func (r *Runner) Tick(targets []Target) {
 		s.ends(t.Ends) // before it can start
 		s, _ = r.jobs.Start(i, fmt.Sprintf("shard %d of %s to %s", t.Shard, t.Table, s.status.To), s, s.run, s.report)
 		s.ends(t.Ends)
+		s.rename(t.Table)
 	}
 	r.jobs.Keep(func(i id, _ *sending, _ bool) bool { return wanted[i] })
 	r.mu.Lock()
@@ -286,6 +289,11 @@ func (s *sending) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		late := errors.As(err, new(lateError))
+		scanned := errors.Is(err, errEarlierWipe) || errors.Is(err, errLostEarlier) || errors.Is(err, errDeletesMissed)
+		if late {
+			err = stopped("%w; %s", err, s.afreshAdvice())
+		}
 		s.report(err)
 		var anew errAnew
 		switch {
@@ -303,8 +311,10 @@ func (s *sending) run(ctx context.Context) {
 			log.WithError(err).Warn("cannot send changes to the destination cluster; retrying")
 			failing = true
 		}
-		if errors.Is(err, errEarlierWipe) || errors.Is(err, errLostEarlier) || errors.Is(err, errDeletesMissed) {
+		if scanned {
 			wait.Sleep(ctx, stoppedRest*time.Since(began))
+		} else if late {
+			wait.Sleep(ctx, noteEvery) // each attempt stores the cursor
 		}
 		wait.Sleep(ctx, pause)
 	}
@@ -324,7 +334,6 @@ func (s *sending) step(ctx context.Context) error {
 	}
 	// A time from a clock that was ahead would hide all lag until it has come.
 	s.cursor.UntilMS = min(s.cursor.UntilMS, uint64(s.runner.now().UnixMilli()))
-	s.noteFork()
 	if s.To.Paused {
 		return s.watch(ctx)
 	}
@@ -371,6 +380,9 @@ func (s *sending) loadCursor(ctx context.Context) error {
 		// A split that was tried again: meanwhile the parent has passed over the changes of this half.
 		s.cursor.Copying, s.cursor.Had = true, 0
 		return errAnew{"the shard inherited a cursor for a different slot range"}
+	}
+	if s.cursor.Copying && s.cursor.At.History != s.Source.Destination().History {
+		return errAnew{"the shard was rebuilt during a full copy"}
 	}
 	return err
 }

@@ -89,6 +89,7 @@ func TestLag(t *testing.T) {
 func TestLagAfterAClockWasAhead(t *testing.T) {
 	inWorld(t, toArion, func(t *testing.T, w *world) {
 		ahead := cursor{Table: w.number, Slots: key.AllSlots, Copying: true, UntilMS: nowMS() + 3_600_000}
+		ahead.At.History = 1
 		w.cursor, w.fail = ahead.encode(), cut
 		require.EqualValues(t, 60_000, w.run(time.Minute).BehindMS)
 	})

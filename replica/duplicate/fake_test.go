@@ -172,6 +172,13 @@ func (w *world) NoteSent(_ uint64, cursor []byte, done func(error)) {
 
 func (*world) Received(_, _ uint64, _ key.Slots) (uint64, error) { return 0, nil }
 
+func (*world) HeardFromOthers(uint64) (uint64, error) { return 0, nil }
+
+func (w *world) Destination() shard.Destination {
+	defer w.lock()()
+	return shard.Destination{History: 1 + w.recovered}
+}
+
 func (w *world) Restamp(r command.Restamp, done func(error)) {
 	defer w.lock()()
 	for _, k := range r.Keys {

@@ -24,22 +24,50 @@ func completed(at feed.Position, rules []unfinished) uint64 {
 	return version
 }
 
-// addProgress adds the version that a page completes to its last requests.
-func (s *sending) addProgress(requests []request, own key.Slots, version uint64) {
-	if version == 0 || s.cursor.Filtered {
+// addProgress adds the version that a page completes to its last requests. If everywhere is set, it does so for empty
+// requests too, so that each shard of the destination knows that it has this sender.
+func (s *sending) addProgress(requests []request, own key.Slots, version uint64, everywhere bool) {
+	if version == 0 {
 		return
 	}
 	progress := &toolapi.Progress{Slots: own, History: s.cursor.At.History, Version: version}
 	for i := range requests {
-		if r := &requests[i]; len(r.Page) > 0 {
+		if r := &requests[i]; len(r.Page) > 0 || everywhere {
 			r.check.Progress = progress
 		}
 	}
 }
 
-// remoteShards describes s.places for a full copy. Stored progress only extends what a sender's cursor vouches for,
-// because it may be left from an earlier duplication, or from before a shard was recovered.
-func (s *sending) remoteShards(ctx context.Context) ([]remoteShard, error) {
+// reportCopy makes the sender known to the destination during a full copy, whose parts carry no progress.
+func (s *sending) reportCopy(ctx context.Context) error {
+	if !s.isReportDue() {
+		return nil
+	}
+	if err := s.ask(ctx); err != nil {
+		return err
+	}
+	requests := s.requests(nil)
+	for i := range requests {
+		version := uint64(1) // 0 would be a query
+		if p := s.cursor.placeOf(requests[i].Slots.From); p != nil {
+			version = max(version, p.Received)
+		}
+		s.addProgress(requests[i:i+1], s.Source.Slots(), version, true)
+	}
+	err := s.deliver(ctx, requests)
+	if err == nil {
+		s.reportedAt = s.runner.now()
+	}
+	return err
+}
+
+func (s *sending) isReportDue() bool {
+	return !s.To.ToPegasus() && s.runner.now().Sub(s.reportedAt).Abs() > idleNote
+}
+
+// remoteShards describes s.places for a full copy of this shard, which has the given history. Stored progress may be
+// left from an earlier duplication. A first copy therefore ignores it, and it only extends the opposite cursor.
+func (s *sending) remoteShards(ctx context.Context, history uint64) ([]remoteShard, error) {
 	all := make([]remoteShard, len(s.places))
 	for i, d := range s.places {
 		all[i] = remoteShard{Slots: d.Slots, History: d.History}
@@ -50,12 +78,12 @@ func (s *sending) remoteShards(ctx context.Context) ([]remoteShard, error) {
 			}
 			all[i].Known = max(d.Known, stored)
 		}
-		if s.cursor.Had > 0 {
-			standing, err := s.standingAt(ctx, &d)
+		if !s.cursor.First {
+			standing, err := s.standingAt(ctx, &d, history)
 			if err != nil {
 				return nil, err
 			}
-			all[i].Received, all[i].Links = standing.Received, standing.Links
+			all[i].Received = standing.Received
 		}
 	}
 	return all, nil

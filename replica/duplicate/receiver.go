@@ -46,7 +46,7 @@ func (s *sending) adoptSuccessor(ctx context.Context) error {
 	number, err := s.to.Successor(ctx, s.Model)
 	if err == nil && number != 0 {
 		next.Into = number
-		err = (*edit)(s.Table, s.To, next)
+		err = (*edit)(s.tableName(), s.To, next)
 	}
 	if err != nil {
 		return stopped(text+" (cannot check the table: %w)", s.To.Table, err)

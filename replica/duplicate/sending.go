@@ -43,7 +43,8 @@ type sending struct {
 
 	settledAt   time.Time // of the last report, see track.go
 	announcedAt time.Time // of the last report or announcement, see receipts.go
-	comparedAt  time.Time // of the last check that has passed, see opposite.go
+	reportedAt  time.Time // of the last progress that went to all shards, see progress.go
+	checkedAt   time.Time // of the last check that has passed, see late.go
 	receiptsMS  uint64    // when the last copy of the stored receipts began
 
 	mu     sync.Mutex
@@ -64,6 +65,19 @@ func (s *sending) told(now time.Time) ops.Duplication {
 	d.Slots, d.BehindMS = slots, max(0, now.UnixMilli()-int64(d.UntilMS))
 	d.Drained = s.end == endSent && d.State == ops.DuplicationFollows && d.Error == ""
 	return d
+}
+
+// tableName returns the current name of the sending table.
+func (s *sending) tableName() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.status.Table
+}
+
+func (s *sending) rename(table string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.status.Table = table
 }
 
 // end tracks the draining of a table that denies writes, as before a switchover to the other
@@ -246,37 +260,39 @@ func (s *sending) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	next := cursor{Table: pegasusTable, At: now.At, BeganMS: now.UntilMS, UntilMS: now.UntilMS, Copying: !s.To.NoCopy || s.cursor.Anew}
-	next.Metas, next.Given, next.RestampedMS = s.cursor.Metas, s.cursor.Given, s.cursor.RestampedMS
-	next.Cluster = s.cursor.Cluster
-	earlier := s.cursor.At.History
-	next.Recovered = s.cursor.Recovered || (earlier != 0 && earlier != now.At.History)
+	c, earlier := &s.cursor, s.cursor.At.History
+	c.Recovered = c.Recovered || (earlier != 0 && earlier != now.At.History)
+	table, places := uint64(pegasusTable), []remoteShard(nil)
 	if !s.To.ToPegasus() {
 		s.places = nil
 		if err := s.ask(ctx); err != nil {
 			return err
 		}
-		s.cursor.meet(s.places)
+		c.meet(s.places)
 		if earlier == 0 && s.To.Into == 0 { // whoever sets Into has made this check
 			if err := s.checkEarlierWipes(ctx); err != nil {
 				return err
 			}
 		}
-		next.Table = s.places[0].Table
-		if next.Places, err = s.remoteShards(ctx); err != nil {
+		table = s.places[0].Table
+		if places, err = s.remoteShards(ctx, now.At.History); err != nil {
 			return err
 		}
 	}
-	next.Filtered, next.OwedMS = s.cursor.Filtered, s.cursor.OwedMS
-	next.First, next.BeyondMS = s.cursor.First, cmp.Or(s.cursor.BeyondMS, now.UntilMS)
-	next.origins = s.cursor.origins
-	if !next.Recovered {
-		next.Had = s.cursor.Had
+	s.checkedAt = time.Time{}
+	if err := s.checkCopy(ctx); err != nil {
+		return err
 	}
-	before := s.cursor
-	s.cursor, s.announcedAt = next, time.Time{}
+	before := *c
+	c.Table, c.Places = table, places
+	c.At, c.BeganMS, c.UntilMS = now.At, now.UntilMS, now.UntilMS
+	c.Copying, c.Anew, c.Former = !s.To.NoCopy || c.Anew, false, 0
+	s.announcedAt, s.reportedAt = time.Time{}, time.Time{}
+	if c.Copying {
+		c.BeyondMS = cmp.Or(c.BeyondMS, uint64(s.runner.now().UnixMilli()))
+	}
 	if err = s.note(ctx); err != nil {
-		s.cursor = before // it has not begun before the next leader would know
+		*c = before // it has not begun before the next leader would know
 	}
 	return err
 }
@@ -284,10 +300,10 @@ func (s *sending) begin(ctx context.Context) error {
 // copy sends the next part of the initial copy. Progress is stored only every noteEvery and at the
 // end, so a new leader may send some parts again.
 func (s *sending) copy(ctx context.Context) error {
-	if err := s.checkCopy(); err != nil {
+	if err := s.checkCopy(ctx); err != nil {
 		return err
 	}
-	if err := s.checkOpposite(ctx); err != nil {
+	if err := s.reportCopy(ctx); err != nil {
 		return err
 	}
 	if err := s.announce(ctx); err != nil {
@@ -312,7 +328,7 @@ func (s *sending) copy(ctx context.Context) error {
 	if part.Last {
 		return s.endCopy(ctx)
 	}
-	s.cursor.From = part.To
+	s.cursor.From, s.cursor.BeyondMS = part.To, uint64(s.runner.now().UnixMilli())
 	if s.runner.now().Sub(s.notedAt) > noteEvery {
 		return s.note(ctx)
 	}
@@ -321,15 +337,11 @@ func (s *sending) copy(ctx context.Context) error {
 
 // endCopy stores that the last part of a copy has been delivered.
 func (s *sending) endCopy(ctx context.Context) error {
-	newest, err := s.Source.ChangesAfter(feed.Position{}, 0)
-	if err != nil {
-		return err
-	}
 	c := &s.cursor
 	c.Copying, c.From = false, nil
-	c.Recovered, c.First = false, false
-	c.OwedMS, c.Had = 0, 0
-	c.Beyond = newest.At.Version
+	c.First, c.Refill = false, false
+	c.OwedMS, c.Had, c.BeyondMS = 0, 0, 0
+	s.reportedAt = time.Time{}
 	return s.note(ctx)
 }
 
@@ -362,9 +374,14 @@ func (s *sending) follow(ctx context.Context) error {
 			return err
 		}
 	}
+	caughtUp := len(out.Page) == 0
 	tracked.completes = completed(out.At, tracked.unfinished)
+	tracked.everywhere = caughtUp && !out.Owed && s.isReportDue()
 	if err := s.send(ctx, out.Page, nil, tracked); err != nil {
 		return err
+	}
+	if tracked.everywhere {
+		s.reportedAt = s.runner.now()
 	}
 	s.cursor.Unfinished = tracked.unfinished
 	if s.cursor.Receipts && out.UntilMS+uint64(letIn.Milliseconds()) >= s.receiptsMS && mayLackReceipts(out.Page) {
@@ -374,14 +391,13 @@ func (s *sending) follow(ctx context.Context) error {
 		s.settledAt = s.runner.now()
 		s.announcedAt = s.settledAt
 	}
-	caughtUp := len(out.Page) == 0
 	s.cursor.At, s.cursor.UntilMS = out.At, max(s.cursor.UntilMS, out.UntilMS)
 	if caughtUp && !out.Owed {
 		s.cursor.UntilMS = max(s.cursor.UntilMS, now)
+		s.cursor.BeyondMS = 0 // a copy of release 1.4 leaves it set
 	}
 	s.news = s.news || !caughtUp
-	passed := s.cursor.passCopies()
-	if age := s.runner.now().Sub(s.notedAt); passed || (s.news && age > noteEvery) || age > idleNote {
+	if age := s.runner.now().Sub(s.notedAt); (s.news && age > noteEvery) || age > idleNote {
 		if err := s.note(ctx); err != nil {
 			return err
 		}
@@ -446,12 +462,14 @@ type request struct {
 	check toolapi.Check // To is empty if there is nothing to search
 }
 
+func (r *request) hasCheck() bool { return len(r.check.To) > 0 || r.check.Progress != nil }
+
 // send gives the changes of a page to the shards that take them over. part says that it is that of a
 // copy.
 //
 // After an error some shards may have applied their share. The caller sends the whole page again.
 func (s *sending) send(ctx context.Context, page []byte, part *shard.Part, tracked tracking) error {
-	if len(page) == 0 && part == nil && tracked.settledMS == 0 {
+	if len(page) == 0 && part == nil && tracked.settledMS == 0 && !tracked.everywhere {
 		return nil
 	}
 	if s.To.ToPegasus() {
@@ -492,7 +510,7 @@ func (s *sending) send(ctx context.Context, page []byte, part *shard.Part, track
 	if err != nil {
 		return err
 	}
-	s.addProgress(requests, own, tracked.completes)
+	s.addProgress(requests, own, tracked.completes, tracked.everywhere)
 	return s.deliver(ctx, requests)
 }
 
@@ -558,8 +576,8 @@ func (s *sending) route(ctx context.Context, requests []request, own key.Slots, 
 	if copied && s.needsOnlyKey(version, c) {
 		*c = feed.Change{Kind: feed.Remove, Key: c.Key, TimeMS: placeholderMS}
 	}
-	if copied && s.mayRestore(version, c) {
-		return errOtherRoute
+	if err := s.checkRelayed(ctx, c); err != nil {
+		return err
 	}
 	full := false
 	for i := range requests {
@@ -603,7 +621,7 @@ func (s *sending) deliver(ctx context.Context, requests []request) error {
 	errs := make([]error, len(requests))
 	var all panics.WaitGroup
 	for i := range requests {
-		if r := &requests[i]; len(r.Page) > 0 || len(r.Copied.To) > 0 || len(r.check.To) > 0 || r.Track.SettledMS > 0 {
+		if r := &requests[i]; len(r.Page) > 0 || len(r.Copied.To) > 0 || r.hasCheck() || r.Track.SettledMS > 0 {
 			all.Go(func() { errs[i] = s.request(ctx, r) })
 		}
 	}
@@ -621,7 +639,7 @@ func (s *sending) deliver(ctx context.Context, requests []request) error {
 //
 // Calls run concurrently, and only read the cursor.
 func (s *sending) request(ctx context.Context, r *request) error {
-	checks := len(r.check.To) > 0 || r.check.Progress != nil
+	checks := r.hasCheck()
 	if len(r.Copied.To) > 0 || !checks {
 		err := s.repeat(&r.Copied.From, func() (toolapi.Duplicated, error) {
 			return s.to.Duplicate(ctx, uint16(r.Slots.From), s.Number, &r.Duplicate)

@@ -288,7 +288,7 @@ func TestBusySenderNoticesARecoveredDestination(t *testing.T) {
 }
 
 // After a recovery the destination may hold the only copy of some acknowledged writes. Their absence
-// here must not count as a delete, also if the copy has to start over.
+// here must not count as a delete, also in a later copy.
 func TestCopyOfARecoveredShardImpliesNoDeletes(t *testing.T) {
 	inWorld(t, toArion, func(t *testing.T, w *world) {
 		impliesDeletes := func() bool {
@@ -301,22 +301,19 @@ func TestCopyOfARecoveredShardImpliesNoDeletes(t *testing.T) {
 
 		w.recovered++
 		w.fill("new")
-		w.fail = func(uint16) error {
-			if len(w.received) == 5 { // amid the copy
-				w.history++
-			}
-			return nil
-		}
 		w.run(look)
-		require.NotZero(t, w.history)
 		require.Equal(t, w.records, w.there)
 		require.False(t, impliesDeletes())
 
-		w.fail = nil
 		w.put(0, "missed")
 		w.forgotten = uint64(len(w.batches))
 		w.run(look)
-		require.True(t, impliesDeletes(), "a later copy has to make up for deletes that were never sent")
+		require.Equal(t, w.records, w.there)
+		require.False(t, impliesDeletes())
+
+		w.history++ // the destination may have lost deletes, which only such a copy could repeat
+		require.Contains(t, w.run(time.Minute).Error, errBrokenHistory)
+		require.False(t, impliesDeletes())
 	})
 }
 

@@ -36,6 +36,7 @@ type tracking struct {
 	marks      []byte       // a feed batch of transaction marks, or nil
 	unfinished []unfinished // deferred rules still unfinished after the page
 	completes  uint64       // the version up to which the page completes the delivery, or 0; see progress.go
+	everywhere bool         // completes goes to the shards without changes too
 	// These fields are copied into the kv.Track.
 	settledMS        uint64
 	receipts, closed bool

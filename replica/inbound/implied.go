@@ -2,9 +2,12 @@ package inbound
 
 import (
 	"bytes"
+	"slices"
 
+	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/record"
 	"github.com/arionkv/arion/replica/shard"
@@ -31,20 +34,22 @@ func writePage(r *host.Replica, w *kv.Duplicate, done shard.Done) {
 			done(out, err)
 			return
 		}
-		go writeImplied(r, w, done) // the search must not block the shard's goroutine
+		had := func(h record.Header) bool { return senderHasHad(w, h) }
+		go writeImplied(r, w, w.Copied.From, w.Copied.To, had, done) // the search must not block the shard's goroutine
 	})
 }
 
-// writeImplied needs no lock between its search and its write, because a delete loses against any newer write.
-func writeImplied(r *host.Replica, part *kv.Duplicate, done shard.Done) {
+// writeImplied deletes the records in [from, to) that part lacks, and that the sender has had. It needs no lock between
+// its search and its write, because a delete loses against any newer write.
+func writeImplied(r *host.Replica, part *kv.Duplicate, from, to []byte, had func(record.Header) bool, done shard.Done) {
 	deletes := &kv.Duplicate{Sender: part.Sender, Table: part.Table, Slots: part.Slots}
 	var rest []byte
-	full, next, err := r.FindLeftover(part, part.Copied.From, part.Copied.To, func(stored []byte, h record.Header) bool {
+	full, next, err := r.FindLeftover(part, from, to, func(stored []byte, h record.Header) bool {
 		if len(deletes.Page) >= impliedBytes {
 			rest = bytes.Clone(stored)
 			return true
 		}
-		if senderHasHad(part, h) {
+		if had(h) {
 			c := feed.Change{Kind: feed.Remove, Key: stored, TimeMS: h.WriteTimeMS + 1}
 			c.Origin.Table = part.Table // with version 0, which loses against the sender's writes of the same time
 			deletes.Page = c.AppendTo(deletes.Page, h.Index)
@@ -62,6 +67,27 @@ func writeImplied(r *host.Replica, part *kv.Duplicate, done shard.Done) {
 		out.Next = next
 		done(out, err)
 	})
+}
+
+// deleteRelayed deletes the leftovers of l.Origins, if they can only have come from the sender. It returns the key from
+// which that is still to be done, if any.
+func deleteRelayed(r *host.Replica, part *kv.Duplicate, l *toolapi.Leftovers) (next []byte, _ error) {
+	if len(l.Origins) == 0 || r.Table().Settings.Source != (setting.Source{}) {
+		return nil, nil
+	}
+	if heardMS, err := r.HeardFromOthers(part.Table); err != nil || heardMS != 0 {
+		return nil, err
+	}
+	had := func(h record.Header) bool {
+		return h.WriteTimeMS < l.BeforeMS && slices.Contains(l.Origins, h.Origin.Table)
+	}
+	done := make(chan error, 1)
+	writeImplied(r, part, l.From, l.To, had, func(out kv.Outcome, err error) {
+		next = out.Next
+		done <- err
+	})
+	err := <-done
+	return next, err
 }
 
 // senderHasHad reports whether a record of the receiver had reached the sender, or came from it, before the copy began.

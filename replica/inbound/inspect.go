@@ -48,8 +48,18 @@ func (in *Receiver) DuplicateChecked(
 		}
 		return (l.Relayed || h.Origin.Table == w.Table) && h.WriteTimeMS < l.BeforeMS
 	}
-	find := func(r *host.Replica, out *Duplicated) (err error) {
+	find := func(r *host.Replica, out *Duplicated) error {
+		rest, err := deleteRelayed(r, w, &l.Leftovers)
+		if err != nil {
+			return err
+		}
+		if len(rest) > 0 {
+			l.To = rest
+		}
 		out.Hidden, out.Next, err = r.FindLeftover(w, l.From, l.To, mayHaveHad)
+		if len(out.Next) == 0 {
+			out.Next = rest
+		}
 		return err
 	}
 	in.Duplicate(who, table, slot, w.Table, w, func(out Duplicated, err error) {

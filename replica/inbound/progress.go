@@ -55,11 +55,9 @@ func (in *Receiver) duplicateWithProgress(
 
 // standingOf describes r to the shard of the table sender that p names.
 func standingOf(r *host.Replica, sender uint64, p toolapi.Progress, now time.Time) (s toolapi.Standing, _ error) {
-	var errs [4]error
-	outgoing := r.Table().Settings.Duplicates
+	var errs [3]error
 	s.Received, errs[0] = r.Received(sender, p.History, p.Slots)
 	s.HeardMS, errs[1] = r.HeardFromOthers(sender)
-	s.Onward, errs[2] = duplicate.Onward(r.Shard, outgoing, sender)
-	s.Lateness, errs[3] = duplicate.Lateness(r.Shard, outgoing, sender, now)
+	s.Outgoing, errs[2] = duplicate.Outgoing(r.Shard, r.Table().Settings.Duplicates, sender, now)
 	return s, cmp.Or(errs[:]...)
 }

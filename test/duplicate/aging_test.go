@@ -19,7 +19,7 @@ import (
 
 const day = 24 * time.Hour
 
-// site is a simulated cluster with one replica server, for tests in which days pass.
+// site is a simulated cluster with one replica server by default, for tests in which days pass.
 type site struct {
 	*cluster.Cluster
 	t      *testing.T
@@ -28,7 +28,7 @@ type site struct {
 }
 
 func startSite(t *testing.T, w *cluster.World, o cluster.Options) *site {
-	o.Replicas, o.Log = 1, io.Discard
+	o.Replicas, o.Log = max(o.Replicas, 1), io.Discard
 	c := w.Start(o)
 	return &site{Cluster: c, t: t, client: c.Connect()}
 }

@@ -109,7 +109,7 @@ func TestFilterRemovedThroughTheSettingStillWithholdsEarlierWrites(t *testing.T)
 	})
 }
 
-func TestLateCopyStopsRatherThanMissARelayedDelete(t *testing.T) {
+func TestLateCopyDeliversARelayedDelete(t *testing.T) {
 	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
 		sites := startSites(t, w, "records", 1, 1, 2)
 		origin, relay := sites[0], sites[1]
@@ -133,8 +133,6 @@ func TestLateCopyStopsRatherThanMissARelayedDelete(t *testing.T) {
 		last.awaitRecords(table, "deleted", "kept", "new", "own")
 
 		lateCopyAfter(func() { origin.remove("deleted") })
-		relay.awaitOutput("dup ls -o json", "may lack deletes")
-		last.remove("deleted")
 		relay.awaitDelivery()
 		last.awaitRecords(table, "kept", "new", "own")
 	})
@@ -155,7 +153,7 @@ func TestPauseJustAfterTheFirstRelayedWriteMissesNoDelete(t *testing.T) {
 		relay.remove("deleted")
 		forgetDeletes(sites...)
 		relay.run("dup resume %s", table)
-		relay.awaitOutput("dup ls -o json", "may lack deletes")
+		last.awaitRecords(table)
 	})
 }
 
@@ -235,6 +233,6 @@ func TestStateOfADuplicationSurvivesSplitsAndSnapshots(t *testing.T) {
 		a.run("job wait split:%s.0", table)
 		pass(2*day, a, b)
 		a.run("dup resume %s", table)
-		a.awaitOutput("dup ls -o json", "may lack deletes")
+		a.awaitOutput("dup ls -o json", "a filter has withheld records")
 	})
 }

@@ -164,9 +164,9 @@ func TestFilteredDuplicationDeliversDeletesOrStops(t *testing.T) {
 		a.awaitOutput("dup ls -o json", "copy the table afresh")
 		require.Contains(t, a.run("dup ls -o json"), `"stopped"`)
 
-		a.run("dup rm %s", table)
-		b.run("table drop %s", table)
-		a.duplicateTo(b, "--name eu --xdr_filter "+above(2))
+		a.putInSet(table, "withheld", 1)
+		a.copyAfresh(b)
+		a.awaitDelivery()
 		b.awaitSets(table, "kept")
 	})
 }

@@ -136,15 +136,15 @@ func TestTruncationOutlastsAPauseOfThreeDays(t *testing.T) {
 func TestWipeReachesThreeClustersAndIsThenForgotten(t *testing.T) {
 	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
 		sites := startSites(t, w, "records", 4, 1, 2)
-		for i, s := range sites {
-			s.duplicateTo(sites[(i+1)%len(sites)], "")
+		for _, l := range chain {
+			sites[l[0]].duplicateTo(sites[l[1]], "")
 		}
 		a, b := sites[0], sites[1]
 		c := sites[2]
 		a.put(table, "kept")
 		c.put(table, "wiped/own") // a full copy alone would leave a record that was written here
-		b.awaitRecords(table, "kept", "wiped/own")
-		c.awaitRecords(table, "kept", "wiped/own")
+		a.put(table, "wiped/sent")
+		c.awaitRecords(table, "kept", "wiped/own", "wiped/sent")
 		b.run("dup pause %s", table)
 		b.awaitOutput("dup ls", "paused")
 		time.Sleep(2 * time.Second) // for the sender to stop
@@ -164,12 +164,8 @@ func TestWipeReachesThreeClustersAndIsThenForgotten(t *testing.T) {
 		for _, s := range sites {
 			s.awaitRecords(table, "kept")
 		}
-		for range 2 { // the wipe reaches the first cluster again, as part of a copy
-			for _, s := range sites {
-				s.awaitSweeps()
-			}
-			pass(day+time.Hour, sites...)
-		}
+		c.awaitSweeps()
+		pass(day+time.Hour, sites...)
 		for _, s := range sites {
 			s.awaitNoRules()
 			s.awaitRecords(table, "kept")

@@ -29,16 +29,31 @@ var (
 		{1, (*history).split}, {1, (*history).outage}, {3, (*history).wait},
 	}
 	duplicationOperations = []operation{
-		{8, (*history).addDuplication}, {3, (*history).removeDuplication}, {2, (*history).pauseOrResume},
-		{4, (*history).longPause}, {3, (*history).removeFilter}, {3, (*history).switchOver},
+		{8, (*history).addDuplication}, {3, onSent((*history).removeDuplication)},
+		{3, onSent((*history).pauseOrResume)}, {4, onSent((*history).longPause)}, {4, onSent((*history).failOver)},
+		{3, onSent((*history).removeFilter)}, {3, onSent((*history).switchOver)},
 		{3, (*history).allowWrites}, {4, (*history).wipe}, {3, (*history).wait},
-		{1, (*history).reinstall}, {3, (*history).confirmReceiver},
+		{1, onSent((*history).reinstall)}, {3, onSent((*history).confirmReceiver)},
 	}
 	backupOperations = []operation{
 		{8, (*history).backUp}, {1, (*history).cancelPlan}, {4, (*history).damage}, {2, (*history).restore},
 		{1, (*history).restoreArchive},
 	}
 )
+
+// onSent makes an operation of a command for one of a table's duplications.
+func onSent(do func(*history, *duplication)) func(*history, *watchedTable) {
+	return func(h *history, t *watchedTable) {
+		if len(t.sends) > 0 {
+			do(h, pick(h, t.sends...))
+		}
+	}
+}
+
+// on runs a subcommand of dup for a duplication.
+func (h *history) on(d *duplication, verb, more string) bool {
+	return h.command(d.from.site, "dup %s %s %s --to %s --as %s", verb, d.from.name, more, d.to.Metas[0], d.to.Table)
+}
 
 var (
 	tableNames = []string{table, "u", "v"}
@@ -161,17 +176,54 @@ func (h *history) wait(*watchedTable) {
 	h.pass(d)
 }
 
-// outage stops the replica server of t's cluster, while the writer continues in the other cluster.
+// outage stops the replica server of t's cluster, while the writer continues in the other clusters.
 func (h *history) outage(t *watchedTable) {
-	s, d := t.site, pick(h, 0, 16*time.Hour, 32*time.Hour)
-	h.note("%s> down for %v", s.name, d)
 	h.counts["outage"]++
-	s.Stop(s.Replicas()[0])
-	for range 3 {
-		h.writeRecord(h.pickTable(s.other))
+	h.stopFor(t.site, pick(h, 0, 16*time.Hour, 32*time.Hour), func() {
+		for range 3 {
+			h.writeRecord(h.pickTable(pick(h, h.others(t.site)...)))
+		}
+	})
+}
+
+// failOver loses a sender just after its last writes, and promotes the receiver. The sender returns later.
+func (h *history) failOver(d *duplication) {
+	promoted := d.holder()
+	if promoted == nil {
+		return
 	}
-	for _, t := range s.other.live() {
-		h.readTable(t) // a backup may see a delete that a full copy undoes after the outage
+	h.counts["failover"]++
+	for range h.random.IntN(3) {
+		h.writeRecord(d.from)
+	}
+	h.stopFor(d.from.site, pick(h, 16*time.Hour, 32*time.Hour, 3*day), func() {
+		h.allowWrites(promoted)
+		delete(promoted.envs, setting.DenyClients)
+		time.Sleep(2 * settleTime)
+		h.spread()
+		h.readTable(promoted)
+		for range 3 {
+			time.Sleep(10 * time.Millisecond)
+			h.next()
+			h.setRecord(promoted, pick(h, recordKeys...), 0, 0)
+		}
+		h.writeRecord(promoted)
+		if h.oneIn(4) {
+			h.wipe(promoted)
+		}
+	})
+}
+
+func (h *history) stopFor(s *historySite, d time.Duration, meanwhile func()) {
+	h.note("%s> down for %v", s.name, d)
+	s.Stop(s.Replicas()[0])
+	meanwhile()
+	time.Sleep(settleTime) // for the other clusters to exchange their changes
+	h.spread()
+	for _, other := range h.others(s) {
+		for _, t := range other.live() {
+			h.readTable(t)
+		}
 	}
 	h.pass(d)
 	if d > 0 {
@@ -183,12 +235,9 @@ func (h *history) outage(t *watchedTable) {
 	}
 }
 
-// reinstall replaces the cluster to which t is duplicated by an unrelated one, with a table of the receiver's name.
-func (h *history) reinstall(t *watchedTable) {
-	if t.sends == nil {
-		return
-	}
-	s := t.site.other
+// reinstall replaces the receiving cluster by an unrelated one, with a table of the receiver's name.
+func (h *history) reinstall(to *duplication) {
+	s := to.there
 	h.note("%s> reinstall", s.name)
 	h.counts["reinstall"]++
 	for _, name := range slices.Backward(s.Names()) {
@@ -211,17 +260,15 @@ func (h *history) reinstall(t *watchedTable) {
 	s.tables = nil
 	s.backups = backups{}
 	s.installs++
-	h.createTable(s, t.sends.to.Table)
+	h.createTable(s, to.to.Table)
 }
 
 // confirmReceiver lets a duplication continue into a reinstalled cluster, where it counts as new.
-func (h *history) confirmReceiver(t *watchedTable) {
-	d, there := t.sends, t.site.other
-	if d != nil && d.installs != there.installs && h.command(t.site, "dup move %s %s", t.name, there.MetaList()) {
-		d.installs = there.installs
+func (h *history) confirmReceiver(d *duplication) {
+	if d.installs != d.there.installs && h.on(d, "move", d.there.MetaList()) {
+		d.installs = d.there.installs
 		d.added = h.stepBegan
 		d.followed = 0
-		d.delivered = map[value]bool{}
 	}
 }
 
@@ -266,48 +313,58 @@ func (h *history) recall(t *watchedTable) {
 	}
 }
 
-// addDuplication uses dup add, or sets the setting without any check, as Pegasus's add_dup does.
-func (h *history) addDuplication(t *watchedTable) {
-	if t == nil || t.sends != nil {
+func (h *history) addDuplication(t *watchedTable) { h.duplicate(t, pick(h, h.others(t.site)...)) }
+
+// duplicate uses dup add, or sets the setting without any check, as Pegasus's add_dup does.
+func (h *history) duplicate(t *watchedTable, there *historySite) {
+	if t == nil || slices.ContainsFunc(t.sends, func(d *duplication) bool { return d.there == there }) {
 		return
 	}
-	to := setting.Duplication{ID: uint64(h.next()), Metas: t.site.other.Metas(), Table: pick(h, table, table, table, "u")}
+	to := setting.Duplication{ID: uint64(h.next()), Metas: there.Metas(), Table: table}
+	if h.oneIn(2 * len(h.sites)) {
+		to.Table = "u"
+	}
 	flags := ""
-	if h.model == "bins" && h.oneIn(2) {
-		to.Name, flags = "eu", "--name eu --xdr_filter "+above(0)
+	if h.model == "bins" && h.oneIn(len(h.sites)) {
+		to.Name, flags = there.name, "--name "+there.name+" --xdr_filter "+above(0)
 		to.Filter, _ = base64.StdEncoding.DecodeString(above(0)) // it has just been encoded
 	}
-	if t.site.other.named(to.Table) != nil && h.oneIn(3) {
+	if there.named(to.Table) != nil && h.oneIn(3) {
 		h.setDuplication(t, to)
 	} else {
 		h.command(t.site, "dup add %s --to %s --as %s %s", t.name, to.Metas[0], to.Table, flags)
 	}
 }
 
+// setDuplication adds or replaces one of t's duplications.
 func (h *history) setDuplication(t *watchedTable, to setting.Duplication) bool {
-	text := setting.DuplicationsText([]setting.Duplication{to})
-	return h.command(t.site, "envs set %s %s --table %s", setting.DuplicateTo, text, t.name)
+	all := []setting.Duplication{to}
+	for _, d := range t.sends {
+		if d.to.ID != to.ID {
+			all = append(all, d.to)
+		}
+	}
+	return h.command(t.site, "envs set %s %s --table %s", setting.DuplicateTo, setting.DuplicationsText(all), t.name)
 }
 
-func (h *history) removeDuplication(t *watchedTable) {
-	if t.sends != nil && h.command(t.site, "dup rm %s", t.name) {
+func (h *history) removeDuplication(d *duplication) {
+	if h.on(d, "rm", "") {
 		time.Sleep(2 * settleTime) // for the senders to stop
 	}
 }
 
-func (h *history) pauseOrResume(t *watchedTable) {
-	switch {
-	case t.sends == nil:
-	case t.sends.to.Paused:
-		h.command(t.site, "dup resume %s", t.name)
-	default:
-		h.command(t.site, "dup pause %s", t.name)
+func (h *history) pauseOrResume(d *duplication) {
+	if d.to.Paused {
+		h.on(d, "resume", "")
+	} else {
+		h.on(d, "pause", "")
 	}
 }
 
 // longPause lets the writer work only after the table has been idle for a while, or at once.
-func (h *history) longPause(t *watchedTable) {
-	if t.sends == nil || t.sends.to.Paused || !h.command(t.site, "dup pause %s", t.name) {
+func (h *history) longPause(d *duplication) {
+	t := d.from
+	if d.to.Paused || !h.on(d, "pause", "") {
 		return
 	}
 	h.step(func() {
@@ -316,36 +373,37 @@ func (h *history) longPause(t *watchedTable) {
 		}
 		h.listTables()
 		for range 3 {
-			h.writeRecord(pick(h, t, t, h.pickTable(t.site.other)))
+			h.writeRecord(pick(h, t, t, h.pickTable(d.there)))
 		}
 	})
 	h.step(func() { h.wait(t) })
-	h.command(t.site, "dup resume %s", t.name)
+	h.on(d, "resume", "")
 }
 
-func (h *history) removeFilter(t *watchedTable) {
-	if t.sends == nil || len(t.sends.to.Filter) == 0 {
+func (h *history) removeFilter(d *duplication) {
+	t := d.from
+	if len(d.to.Filter) == 0 {
 		return
 	}
 	if h.oneIn(2) {
-		to := t.sends.to
+		to := d.to
 		to.Filter = nil
 		require.True(h.t, h.setDuplication(t, to))
 	} else {
-		h.note("%v> xdr-set-filter null", t)
+		h.note("%v> xdr-set-filter %s null", t, d.to.Name)
 		require.NoError(h.t, t.site.withBins(t.name, func(b *client.Bins) error {
-			answer, err := b.Info(h.t.Context(), "xdr-set-filter:dc=eu;exp=null;namespace="+t.name)
+			answer, err := b.Info(h.t.Context(), "xdr-set-filter:dc="+d.to.Name+";exp=null;namespace="+t.name)
 			require.Equal(h.t, "ok", answer)
 			return err
 		}))
 	}
 	h.counts["filter removed"]++
-	t.sends.filterRemoved = h.next()
+	d.filterRemoved = h.next()
 }
 
-func (h *history) switchOver(t *watchedTable) {
-	if t.sends != nil && t.sends.follows {
-		h.command(t.site, "dup switch %s %s", t.name, pick(h, "", "--keep_later_writes"))
+func (h *history) switchOver(d *duplication) {
+	if d.follows {
+		h.on(d, "switch", pick(h, "", "--keep_later_writes"))
 	}
 }
 

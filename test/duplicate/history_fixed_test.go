@@ -57,7 +57,7 @@ func TestTableIsAdoptedWhileItIsBrieflyEmpty(t *testing.T) {
 		require.True(h.t, h.command(b, "table swap %s u", table))
 		time.Sleep(deliveryTime)
 		h.settle()
-		require.NotContains(h.t, a.named(table).sends.receivers, successor)
+		require.NotContains(h.t, a.named(table).sends[0].receivers, successor)
 
 		h.next()
 		h.setRecord(successor, "y1", 0, 0)

@@ -44,7 +44,7 @@ type watchedTable struct {
 	number uint64
 	name   string // empty while it is dropped
 	envs   map[string]string
-	sends  *duplication
+	sends  []*duplication
 
 	records contents
 	past    []pastContents
@@ -52,6 +52,8 @@ type watchedTable struct {
 	lost    map[value]int  // the moment at which each former value was seen to go
 	// permitted are the values that may have reached the table.
 	permitted map[value]bool
+	// requested are the values that a first copy may have brought, directly or not, with the last moment of that copy.
+	requested map[value]int
 	// senders are the tables that have ever been duplicated to it.
 	senders map[*watchedTable]bool
 	// removals are those that may have reached the table, with the latest moment at which they may have arrived.
@@ -63,6 +65,7 @@ func (t *watchedTable) String() string { return fmt.Sprintf("%s.%s(%d)", t.site.
 
 type duplication struct {
 	from      *watchedTable
+	there     *historySite
 	to        setting.Duplication
 	added     int
 	removed   bool
@@ -75,8 +78,7 @@ type duplication struct {
 	follows  bool
 	followed int // the moment at which it was first seen to have delivered everything
 	carried  map[*removal]*watchedTable
-	// delivered are the values that the receiver has had.
-	delivered map[value]bool
+	filled   *watchedTable // the receiver whose first copy has ended
 }
 
 func (d *duplication) passes(v value) bool {
@@ -84,7 +86,7 @@ func (d *duplication) passes(v value) bool {
 }
 
 // holder returns the table that has the name of the receiver, or nil.
-func (d *duplication) holder() *watchedTable { return d.from.site.other.named(d.to.Table) }
+func (d *duplication) holder() *watchedTable { return d.there.named(d.to.Table) }
 
 func (h *history) inOrder() []*duplication {
 	return slices.SortedFunc(maps.Values(h.duplications), func(a, b *duplication) int { return a.added - b.added })
@@ -136,7 +138,7 @@ func (h *history) watch(s *historySite, l admin.Table) *watchedTable {
 	return &watchedTable{
 		site: s, id: l.ID, number: uint64(*routing.TableNumber), records: contents{}, changed: map[string]int{},
 		lost: map[value]int{}, permitted: map[value]bool{}, removals: map[*removal]int{},
-		senders: map[*watchedTable]bool{},
+		senders: map[*watchedTable]bool{}, requested: map[value]int{},
 	}
 }
 
@@ -147,22 +149,24 @@ func (h *history) listDuplication(t *watchedTable) {
 			d.removed = true
 		}
 	}
+	t.sends = nil
 	if text == "" {
-		t.sends = nil
 		return
 	}
 	all, err := setting.ParseDuplications(text)
 	require.NoError(h.t, err)
-	for _, to := range all { // a switch can add a second one, which the commands leave alone
+	for _, to := range all {
 		if h.duplications[to.ID] == nil {
+			i := slices.IndexFunc(h.sites, func(s *historySite) bool { return s.Metas()[0] == to.Metas[0] })
+			there := h.sites[i]
 			h.duplications[to.ID] = &duplication{
 				from: t, added: h.stepBegan, filtered: len(to.Filter) > 0, carried: map[*removal]*watchedTable{},
-				delivered: map[value]bool{}, installs: t.site.other.installs,
+				there: there, installs: there.installs,
 			}
 		}
 		h.duplications[to.ID].to = to
+		t.sends = append(t.sends, h.duplications[to.ID])
 	}
-	t.sends = h.duplications[all[0].ID]
 }
 
 // written notes that the writer sets a record, or deletes it.
@@ -248,8 +252,12 @@ func (h *history) spread() {
 		for _, d := range h.duplications {
 			for _, to := range d.receivers {
 				for v := range d.from.permitted {
-					if d.passes(v) {
-						to.permitted[v] = true
+					if !d.passes(v) {
+						continue
+					}
+					to.permitted[v], to.requested[v] = true, max(to.requested[v], d.from.requested[v])
+					if d.filled != to && d.from.records[h.writes[v].key] == v {
+						to.requested[v] = h.moment
 					}
 				}
 				for r, arrived := range d.from.removals {
@@ -294,7 +302,7 @@ func (h *history) checkChange(t *watchedTable, key string, before, now value) {
 	case now == 0:
 	case !t.permitted[now] || h.writes[now].key != key:
 		h.violated("leak", "%v has received %s = %d", t, key, now)
-	case t.lost[now] > 0 && h.mustStayDeleted(t, now):
+	case t.lost[now] > t.requested[now]: // only a copy that an operator has asked for sends a record again
 		h.violated("resurrection", "%v has got %s = %d back", t, key, now)
 	}
 }
@@ -320,33 +328,6 @@ func (h *history) hasExpired(v value) bool {
 	return !h.writes[v].expires.IsZero() && h.now().After(h.writes[v].expires)
 }
 
-// mustStayDeleted reports whether v can only have come back from a table that t's own duplication owes its deletion.
-func (h *history) mustStayDeleted(t *watchedTable, v value) bool {
-	back := t.sends
-	if back == nil || back.filtered || back.followed == 0 || back.followed >= t.lost[v] || len(back.receivers) > 1 {
-		return false
-	}
-	for _, d := range h.duplications {
-		if slices.Contains(d.receivers, t) && (d.filtered || !d.delivered[v] || d.from != back.receivers[0]) {
-			return false
-		}
-	}
-	return !h.mayComeFromThirdTable(t, back.receivers[0], v)
-}
-
-// mayComeFromThirdTable reports whether the deletion of v has reached the other table, and a third table that kept v
-// may have sent it there afterwards. The other table has then changed the record later, and sends that change to t.
-func (h *history) mayComeFromThirdTable(t, other *watchedTable, v value) bool {
-	for third := range other.senders {
-		kept := third.records[h.writes[v].key] == v || third.lost[v] > other.lost[v]
-		if third != t && other.lost[v] > 0 && kept {
-			h.counts["from a third table"]++
-			return true
-		}
-	}
-	return false
-}
-
 // checkDeliveries returns an error if a duplication is still starting, or follows but has not delivered everything, or
 // follows although its receiver is gone.
 func (h *history) checkDeliveries() (pending error) {
@@ -359,14 +340,14 @@ func (h *history) checkDeliveries() (pending error) {
 		}
 		all, err := d.from.site.admin.Duplications(h.t.Context(), d.from.name)
 		require.NoError(h.t, err)
-		s := all[slices.IndexFunc(all, func(s admin.DuplicationStatus) bool { return s.As == d.to.Table })]
+		s := all[slices.Index(d.from.sends, d)]
 		follows := s.State == "follows" && (s.Trouble == "" || strings.HasPrefix(s.Trouble, "the copy is incomplete"))
 		switch {
 		case !intended && follows:
 			pending = fmt.Errorf("the duplication of %v follows, although its receiver is gone", d.from)
 		case !intended:
 		case s.State == "stopped":
-			h.note("    %v is stopped: %.70s", d.from, s.Trouble)
+			h.note("    %v to %v is stopped: %.130s", d.from, to, s.Trouble)
 			h.counts["stopped"]++
 			pending = errors.Join(pending, h.checkStop(d, s.Trouble))
 		case !follows:
@@ -380,21 +361,37 @@ func (h *history) checkDeliveries() (pending error) {
 
 // checkStop returns an error if a duplication to the right table has stopped for a reason that cannot apply.
 func (h *history) checkStop(d *duplication, reason string) error {
-	replaced := len(d.receivers) > 1
+	to, replaced, late := d.holder(), len(d.receivers) > 1, h.skipped >= day
+	back := slices.IndexFunc(to.sends, func(back *duplication) bool { return slices.Contains(back.receivers, d.from) })
+	filtered := d.filtered || (back >= 0 && to.sends[back].filtered)
+	third := to.hasOtherThan(d.from) || (back >= 0 && d.from.hasOtherThan(to))
 	for words, possible := range map[string]bool{
 		"was wiped or truncated earlier":   d.followed == 0 && h.wiped,
-		"before the duplication was added": len(d.holder().records) > 0,
-		"may lack deletes":                 h.skipped >= day || replaced,
-		"has interrupted a full copy":      h.skipped >= day,
+		"before the duplication was added": len(to.records) > 0,
+		"a third table is or was involved": late && third,
+		"a filter has withheld records":    (late || replaced) && filtered,
+		"may or may not have been here":    late && len(d.from.senders) > 0,
+		"a full copy was interrupted":      late && (third || back >= 0 || len(d.from.senders) > 0),
 		"the removed filter had excluded":  d.filterRemoved > 0,
 		"has passed to another table":      replaced,
-		"now points to cluster":            d.installs != d.from.site.other.installs,
+		"now points to cluster":            d.installs != d.there.installs,
 	} {
 		if possible && strings.Contains(reason, words) {
 			return nil
 		}
 	}
 	return fmt.Errorf("the duplication of %v has stopped needlessly: %s", d.from, reason)
+}
+
+// hasOtherThan reports whether t duplicates to a table other than peer, or has ever received from one.
+func (t *watchedTable) hasOtherThan(peer *watchedTable) bool {
+	for sender := range t.senders {
+		if sender != peer {
+			return true
+		}
+	}
+	elsewhere := func(d *duplication) bool { return !slices.Equal(d.receivers, []*watchedTable{peer}) }
+	return t.envs[setting.RestoredFrom] != "" || len(t.sends) > 1 || slices.ContainsFunc(t.sends, elsewhere)
 }
 
 func (h *history) checkDelivery(d *duplication, to *watchedTable) error {
@@ -414,12 +411,9 @@ func (h *history) checkDelivery(d *duplication, to *watchedTable) error {
 		}
 	}
 	h.counts["follows"]++
-	d.follows = true
+	d.follows, d.filled = true, to
 	if d.followed == 0 {
 		d.followed = h.moment
-	}
-	for key, v := range d.from.records {
-		d.delivered[v] = d.delivered[v] || to.records[key] == v
 	}
 	for r := range d.from.removals {
 		d.carried[r] = to

@@ -19,8 +19,8 @@ import (
 	"github.com/arionkv/arion/test/skip"
 )
 
-// A history is a random sequence of an operator's commands on two clusters, with a writer between them. Any command may
-// be refused. After each, all tables are read and compared with what the commands permit:
+// A history is a random sequence of an operator's commands on two or three clusters, with a writer between them. Any
+// command may be refused. After each, all tables are read and compared with what the commands permit:
 //
 //	history_commands_test.go  the operator and the writer
 //	history_records_test.go   why a record may appear or disappear, and what a duplication must deliver
@@ -59,7 +59,7 @@ type history struct {
 	t       *testing.T
 	random  *rand.Rand
 	model   string
-	sites   [2]*historySite
+	sites   []*historySite
 	journal strings.Builder
 	counts  map[string]int // of successful commands and of checks
 	skipped time.Duration  // by which the servers' clocks are ahead
@@ -77,7 +77,6 @@ type history struct {
 type historySite struct {
 	*site
 	name   string
-	other  *historySite
 	admin  *admin.Admin
 	tables []*watchedTable // including the dropped ones
 	// installs counts how often the cluster has been replaced by an empty one at the same addresses.
@@ -91,14 +90,13 @@ func newHistory(t *testing.T, w *cluster.World, seed uint64, counts map[string]i
 		writes: map[value]*write{}, duplications: map[uint64]*duplication{},
 	}
 	h.model = pick(h, "records", "bins")
-	for i, name := range []string{"a", "b"} {
+	for _, name := range []string{"a", "b", "c"}[:pick(h, 2, 2, 3)] {
 		s := startSite(t, w, cluster.Options{Name: name, Change: func(_ string, c *config.Config) {
 			// No group has a second member, so frequent ticks would only cost time.
 			c.Raft.Tick = 300 * time.Millisecond
 		}})
-		h.sites[i] = &historySite{site: s, name: name, admin: admin.New(s.client)}
+		h.sites = append(h.sites, &historySite{site: s, name: name, admin: admin.New(s.client)})
 	}
-	h.sites[0].other, h.sites[1].other = h.sites[1], h.sites[0]
 	return h
 }
 
@@ -112,10 +110,10 @@ func (h *history) run() {
 	defer h.logIfFailed()
 	h.step(func() { h.createTable(h.sites[0], table) })
 	operations := slices.Concat(tableOperations, backupOperations)
-	if !h.oneIn(4) {
+	if len(h.sites) > 2 || !h.oneIn(4) {
 		operations = slices.Concat(pick(h, tableOperations, operations), duplicationOperations)
-		for _, s := range h.sites[:pick(h, 1, 2)] {
-			h.step(func() { h.addDuplication(s.named(table)) })
+		for _, l := range h.firstLinks() {
+			h.step(func() { h.duplicate(h.sites[l[0]].named(table), h.sites[l[1]]) })
 		}
 	}
 	// Each history has its own mix, so that some repeat a few commands in many orders.
@@ -126,14 +124,27 @@ func (h *history) run() {
 		}
 	}
 	for done, tries := 0, 0; done < historySteps && tries < 10*historySteps; tries++ {
-		o, t := pick(h, mix...), h.pickTable(pick(h, h.sites[:]...))
+		o, t := pick(h, mix...), h.pickTable(pick(h, h.sites...))
 		if t == nil {
-			h.step(func() { h.createTable(pick(h, h.sites[:]...), table) })
+			h.step(func() { h.createTable(pick(h, h.sites...), table) })
 		} else if h.step(func() { o.do(h, t) }) {
 			done++
 		}
 	}
 	h.restoreAll()
+}
+
+// firstLinks returns the duplications with which the history begins.
+func (h *history) firstLinks() []link {
+	if len(h.sites) == 2 {
+		return pick(h, oneWay, pair)
+	}
+	return pick(h, chain, twoCopies, twoSenders, hub, detour, ring, mesh)
+}
+
+// others returns all sites but s.
+func (h *history) others(s *historySite) []*historySite {
+	return slices.DeleteFunc(slices.Clone(h.sites), func(other *historySite) bool { return other == s })
 }
 
 // step runs a command and lets the writer follow at once. It returns false if do has found no command that applies.
@@ -146,7 +157,7 @@ func (h *history) step(do func()) bool {
 	}
 	h.listTables()
 	for range h.random.IntN(6) {
-		h.writeRecord(h.pickTable(pick(h, h.sites[:]...)))
+		h.writeRecord(h.pickTable(pick(h, h.sites...)))
 	}
 	h.settle()
 	return true

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/memnet"
+	"github.com/arionkv/arion/test/skip"
 )
 
 // These tests make a sender so late that the tombstones have expired before its full copy.
@@ -174,7 +175,7 @@ func TestCopyThatALongOutageInterruptsStopsBothDirections(t *testing.T) {
 		time.Sleep(requestTime)
 		a.Restart(a.Replicas()[0])
 		for _, s := range []*site{a, b} {
-			s.awaitOutput("dup ls", "has interrupted a full copy")
+			s.awaitOutput("dup ls", "a full copy was interrupted")
 		}
 
 		// The operator keeps b. Neither the first dup rm nor a restart may let the copy into b continue.
@@ -182,7 +183,7 @@ func TestCopyThatALongOutageInterruptsStopsBothDirections(t *testing.T) {
 		a.Stop(a.Replicas()[0])
 		a.Restart(a.Replicas()[0])
 		time.Sleep(time.Minute)
-		a.awaitOutput("dup ls", "has interrupted a full copy")
+		a.awaitOutput("dup ls", "a full copy was interrupted")
 		_, err := b.client.Table(table).Get(t.Context(), []byte(arrived), []byte(arrived))
 		require.ErrorIs(t, err, client.ErrNotFound)
 
@@ -197,7 +198,20 @@ func TestCopyThatALongOutageInterruptsStopsBothDirections(t *testing.T) {
 	})
 }
 
-func TestCopyContinuesAfterAShortOutageOrAOneSidedPause(t *testing.T) {
+func TestOneWayCopyThatALongOutageInterruptsStops(t *testing.T) {
+	skip.IfShort(t)
+	withLinks(t, oneWay, func(t *testing.T, a, b, c *site) {
+		_, arrived := beginLongCopy(t, a, b)
+		a.outage(func() {
+			b.Net().Heal()
+			b.remove(arrived)
+		}, b, c)
+		a.awaitStop(b, "a full copy was interrupted")
+		b.requireAbsent([]string{arrived})
+	})
+}
+
+func TestCopyContinuesAfterAShortOutageOrPause(t *testing.T) {
 	for name, interrupt := range map[string]func(a, b *site, meanwhile func()){
 		"outage": func(a, b *site, meanwhile func()) {
 			a.Stop(a.Replicas()[0])
@@ -210,7 +224,7 @@ func TestCopyContinuesAfterAShortOutageOrAOneSidedPause(t *testing.T) {
 			a.pause()
 			meanwhile()
 			b.awaitDelivery()
-			pass(2*day, a, b)
+			pass(16*time.Hour, a, b)
 			a.run("dup resume %s", table)
 		},
 	} {

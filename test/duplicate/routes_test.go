@@ -1,12 +1,17 @@
 package duplicate
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/skip"
 )
@@ -17,8 +22,15 @@ import (
 type link [2]int
 
 var (
-	mesh = []link{{0, 1}, {1, 0}, {0, 2}, {2, 0}, {1, 2}, {2, 1}}
-	ring = []link{{0, 1}, {1, 2}, {2, 0}}
+	oneWay     = []link{{0, 1}}
+	pair       = []link{{0, 1}, {1, 0}}
+	chain      = []link{{0, 1}, {1, 2}}
+	twoCopies  = []link{{0, 1}, {0, 2}}
+	twoSenders = []link{{0, 1}, {2, 1}}
+	hub        = []link{{0, 1}, {1, 0}, {0, 2}, {2, 0}}
+	detour     = []link{{0, 1}, {0, 2}, {2, 1}}
+	ring       = []link{{0, 1}, {1, 2}, {2, 0}}
+	mesh       = []link{{0, 1}, {1, 0}, {0, 2}, {2, 0}, {1, 2}, {2, 1}}
 )
 
 func withLinks(t *testing.T, links []link, test func(t *testing.T, a, b, c *site)) {
@@ -59,165 +71,152 @@ func (s *site) pauseTo(other *site) {
 	time.Sleep(3 * time.Second) // for the sender to stop
 }
 
-// relayAndDelete lets records of a reach c only through b, and deletes them on c during an outage of a.
-func relayAndDelete(t *testing.T, links []link, beforeOutage func(a, b, c *site)) {
-	withLinks(t, links, func(_ *testing.T, a, b, c *site) {
-		keys := spreadKeys("relayed")
-		a.pauseTo(c)
-		a.putAll(keys)
-		c.awaitRecords(table, keys...)
-		beforeOutage(a, b, c)
-		a.outage(func() { c.removeAll(keys) }, b, c)
-		a.run("dup resume %s --to %s", table, c.MetaList())
-		time.Sleep(time.Minute)
-		c.requireAbsent(keys)
-		a.awaitOutput("dup ls", "through a third table")
-	})
+// duplicationTo returns the status of the site's duplication to another site.
+func (s *site) duplicationTo(other *site) admin.DuplicationStatus {
+	all, err := admin.New(s.client).Duplications(s.t.Context(), table)
+	require.NoError(s.t, err)
+	return all[slices.IndexFunc(all, func(d admin.DuplicationStatus) bool { return d.Metas[0] == other.Metas()[0] })]
 }
 
-func TestLateCopyStopsAtARecordThatMayHaveTakenAnotherRoute(t *testing.T) {
-	skip.IfShort(t)
-	t.Run("mesh", func(t *testing.T) {
-		relayAndDelete(t, mesh, func(a, b, _ *site) { b.pauseTo(a) }) // or its copy might delete the records in time
-	})
-	t.Run("one-way detour", func(t *testing.T) {
-		relayAndDelete(t, []link{{0, 2}, {2, 0}, {0, 1}, {1, 2}}, func(_, _, _ *site) {})
-	})
-	t.Run("removed detour", func(t *testing.T) {
-		relayAndDelete(t, mesh, func(a, b, c *site) {
-			for _, s := range []*site{a, c} {
-				s.run("dup rm %s --to %s", table, b.MetaList())
-				b.run("dup rm %s --to %s", table, s.MetaList())
-			}
-		})
-	})
-}
-
-func TestLateCopyStopsAtARecordThatItsOriginInARingMayHaveDeleted(t *testing.T) {
-	skip.IfShort(t)
-	withLinks(t, ring, func(_ *testing.T, a, b, c *site) {
-		keys := spreadKeys("relayed")
-		a.pause()
-		c.putAll(keys)
-		a.awaitRecords(table, keys...)
-		c.pause()
-		a.outage(func() { c.removeAll(keys) }, b, c)
-		a.run("dup resume %s", table)
-		a.awaitOutput("dup ls", "through a third table")
-		c.requireAbsent(keys)
-	})
-}
-
-// The copy continues once the record that has stopped it is gone. By then, later records can be as old.
-func TestCopyThatHasWaitedForDaysStopsAtLaterRecordsToo(t *testing.T) {
-	skip.IfShort(t)
-	withLinks(t, []link{{0, 1}, {0, 2}, {1, 2}}, func(_ *testing.T, a, b, c *site) {
-		a.pauseTo(c)
-		a.put(table, "first")
-		c.awaitRecords(table, "first")
-		a.outage(func() {}, b, c)
-		a.run("dup resume %s --to %s", table, c.MetaList())
-		a.awaitOutput("dup ls", "through a third table")
-
-		keys := spreadKeys("later")
-		a.putAll(keys)
-		c.awaitRecords(table, append([]string{"first"}, keys...)...)
-		a.outage(func() { b.removeAll(keys) }, b, c)
-		a.remove("first")
-		time.Sleep(time.Minute)
-		c.awaitRecords(table)
-		a.awaitOutput("dup ls", "through a third table")
-	})
-}
-
-func TestLateCopyKeepsTheDeletesOfAnotherSender(t *testing.T) {
-	withLinks(t, []link{{0, 1}, {0, 2}, {1, 2}}, func(_ *testing.T, a, b, c *site) {
-		keys := spreadKeys("deleted")
-		a.putAll(keys)
-		time.Sleep(10 * time.Second)
-		a.outage(func() { b.removeAll(keys) }, b, c)
-		a.put(table, "new")
-		b.awaitRecords(table, "new")
-		c.awaitRecords(table, "new")
-	})
-}
-
-func TestClusterThatHadDeliveredEverythingReturnsToAMesh(t *testing.T) {
-	skip.IfShort(t)
-	withLinks(t, mesh, func(t *testing.T, a, b, c *site) {
-		deleted := spreadKeys("deleted")
-		a.putAll(deleted)
-		a.put(table, "kept")
-		time.Sleep(10 * time.Second)
-		a.outage(func() { c.removeAll(deleted) }, b, c)
-		b.put(table, "new")
-		for _, s := range []*site{a, b, c} {
-			s.awaitRecords(table, "kept", "new")
-			require.NotContains(t, s.run("dup ls"), "stopped")
+func (s *site) awaitStop(other *site, reason string) {
+	s.t.Helper()
+	s.Eventually("a stop because "+reason, func() error {
+		if d := s.duplicationTo(other); d.State != "stopped" || !strings.Contains(d.Trouble, reason) {
+			time.Sleep(time.Second)
+			return fmt.Errorf("%w: %+v", errDifferent, d)
 		}
+		return nil
 	})
 }
 
-func TestLateCopyInARingRestoresNoDeletedRecord(t *testing.T) {
-	withLinks(t, ring, func(t *testing.T, a, b, c *site) {
-		keys := spreadKeys("deleted")
-		a.putAll(keys)
-		c.awaitRecords(table, keys...)
-		a.outage(func() { b.removeAll(keys) }, b, c)
-		b.requireAbsent(keys)
-		c.requireAbsent(keys)
-		c.awaitOutput("dup ls", "may lack deletes")
-	})
+// advice returns the commands with which a stopped duplication says to overwrite the other table, and the one with
+// which it says to give up the site's own.
+func (s *site) advice(other *site) (remove, dropThere, add, dropHere string) {
+	parts := strings.Split(s.duplicationTo(other).Trouble, "`")
+	require.Len(s.t, parts, 9)
+	return parts[1], parts[3], parts[5], parts[7]
 }
 
-func TestLateCopyDeliversOldWritesThatHaveOnlyOneRoute(t *testing.T) {
-	skip.IfShort(t)
-	for name, links := range map[string][]link{
-		"chain":       {{0, 1}, {1, 2}},
-		"ring":        ring,
-		"two copies":  {{0, 1}, {0, 2}},
-		"hub":         {{0, 1}, {1, 0}, {0, 2}, {2, 0}},
-		"edge of hub": {{0, 1}, {1, 0}, {1, 2}, {2, 1}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withLinks(t, links, func(_ *testing.T, a, b, c *site) {
-				a.pauseTo(b)
-				a.put(table, "waiting")
-				a.outage(func() {}, b, c)
-				a.run("dup resume %s --to %s", table, b.MetaList())
-				b.awaitRecords(table, "waiting")
-				c.awaitRecords(table, "waiting")
-			})
-		})
-	}
+// copyAfresh follows the advice of a stopped duplication, and keeps the site's table.
+func (s *site) copyAfresh(other *site) {
+	remove, drop, add, _ := s.advice(other)
+	s.run("%s", remove)
+	other.run("%s", drop)
+	s.run("%s", add)
 }
 
-func TestReceiverThatWasAwayGetsRelayedWritesThatHaveOnlyOneRoute(t *testing.T) {
+const thirdTable = "a third table is or was involved"
+
+func TestLateCopyContinuesOnlyToALoneReceiverOrWithinALonePair(t *testing.T) {
 	skip.IfShort(t)
-	for name, links := range map[string][]link{
-		"chain":    {{2, 0}, {0, 1}},
-		"fed pair": {{2, 0}, {0, 1}, {1, 0}},
-		"hub":      {{2, 0}, {0, 2}, {0, 1}, {1, 0}},
+	for name, tc := range map[string]struct {
+		links     []link
+		continues bool
+	}{
+		"one way":        {oneWay, true},
+		"pair":           {pair, true},
+		"two copies":     {twoCopies, true},
+		"end of a chain": {[]link{{2, 0}, {0, 1}}, true},
+		"chain":          {chain, false},
+		"two senders":    {twoSenders, false},
+		"fed pair":       {[]link{{0, 1}, {1, 0}, {2, 0}}, false},
+		"hub":            {hub, false},
+		"detour":         {detour, false},
+		"ring":           {ring, false},
+		"mesh":           {mesh, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withLinks(t, links, func(t *testing.T, a, b, c *site) {
-				c.put(table, "early")
+			withLinks(t, tc.links, func(t *testing.T, a, b, c *site) {
+				a.putAll([]string{"deleted here", "deleted there", "kept"})
+				b.awaitRecords(table, "deleted here", "deleted there", "kept")
 				time.Sleep(10 * time.Second)
-				b.outage(func() {
-					a.put(table, "own")
-					c.put(table, "relayed")
-				}, a, c)
-				b.awaitRecords(table, "early", "own", "relayed")
-				require.NotContains(t, a.run("dup ls")+b.run("dup ls"), "stopped")
+				a.run("envs set %s %s --table %s", setting.DuplicateTo, a.pausedSetting(), table)
+				time.Sleep(3 * time.Second) // for the senders to stop
+				a.put(table, "waiting")
+				a.remove("deleted here")
+				a.outage(func() { b.remove("deleted there") }, b, c)
+				a.run("dup resume %s --to %s", table, b.MetaList())
+				if tc.continues {
+					b.awaitRecords(table, "kept", "waiting")
+					return
+				}
+				a.awaitStop(b, thirdTable)
+				b.awaitRecords(table, "deleted here", "kept")
+
+				a.copyAfresh(b)
+				b.awaitRecords(table, "deleted there", "kept", "waiting")
 			})
 		})
 	}
 }
 
-// The records that the dropped table wrote keep it as their origin, but it is no route any more.
+// pausedSetting returns the table's duplications as a setting in which all are paused.
+func (s *site) pausedSetting() string {
+	described, err := admin.New(s.client).GetTable(s.t.Context(), table)
+	require.NoError(s.t, err)
+	all, err := setting.ParseDuplications(described.Envs[setting.DuplicateTo])
+	require.NoError(s.t, err)
+	for i := range all {
+		all[i].Paused = true
+	}
+	return setting.DuplicationsText(all)
+}
+
+// Neither duplication of the detour is late, but together they are.
+func TestDelaysOfARelayedWriteAddUp(t *testing.T) {
+	skip.IfShort(t)
+	for _, second := range []time.Duration{8 * time.Hour, 16 * time.Hour} { // by the feed, and by a copy
+		withLinks(t, detour, func(_ *testing.T, a, b, c *site) {
+			keys := spreadKeys("relayed")
+			a.pauseTo(c)
+			a.putAll(keys)
+			b.awaitRecords(table, keys...)
+			b.removeAll(keys)
+			pass(20*time.Hour, a, b, c)
+			c.pause()
+			a.run("dup resume %s --to %s", table, c.MetaList())
+			c.awaitRecords(table, keys...)
+			pass(second, a, b, c)
+			c.run("dup resume %s", table)
+			c.awaitStop(b, thirdTable)
+			b.requireAbsent(keys)
+		})
+	}
+}
+
+func TestFirstCopyOfOldRecordsPassesThroughAPair(t *testing.T) {
+	skip.IfShort(t)
+	withLinks(t, pair, func(_ *testing.T, a, b, c *site) {
+		c.put(table, "old")
+		pass(2*day, a, b, c)
+		c.duplicateTo(a, "")
+		b.awaitRecords(table, "old")
+	})
+}
+
+// The receiver got the record directly, and the sender has never had it.
+func TestLateCopyDeletesNoRecordThatAFormerSenderBrought(t *testing.T) {
+	skip.IfShort(t)
+	withLinks(t, []link{{2, 0}, {0, 1}, {2, 1}}, func(_ *testing.T, a, b, c *site) {
+		c.put(table, "relayed")
+		a.awaitRecords(table, "relayed")
+		c.run("dup rm %s --to %s", table, a.MetaList())
+		time.Sleep(3 * time.Second) // for the sender to stop
+		c.put(table, "direct")
+		b.awaitRecords(table, "direct", "relayed")
+		c.run("dup rm %s", table)
+		time.Sleep(3 * time.Second)
+		pass(2*day, a, b, c)
+		a.outage(func() {}, b, c)
+		a.awaitStop(b, "may or may not have been here")
+		b.awaitRecords(table, "direct", "relayed")
+	})
+}
+
+// A day after its last report, the dropped table no longer counts as a sender.
 func TestTableThatWasCopiedAfreshIsNoThirdTable(t *testing.T) {
 	skip.IfShort(t)
-	withLinks(t, []link{{0, 1}}, func(_ *testing.T, a, b, c *site) {
+	withLinks(t, oneWay, func(_ *testing.T, a, b, c *site) {
 		a.put(table, "early")
 		a.run("dup switch %s", table)
 		a.run("dup rm %s", table)
@@ -226,10 +225,11 @@ func TestTableThatWasCopiedAfreshIsNoThirdTable(t *testing.T) {
 		b.duplicateTo(a, "")
 		b.awaitDelivery()
 		b.run("dup switch %s", table)
-		a.duplicateTo(c, "")
-		time.Sleep(30 * time.Second)
-		pass(time.Hour, a, b, c)
-		b.outage(func() { a.put(table, "waiting") }, a, c)
-		b.awaitRecords(table, "early", "waiting")
+		pass(day+8*time.Hour, a, b, c)
+		b.outage(func() {
+			a.put(table, "waiting")
+			a.remove("early")
+		}, a, c)
+		awaitAgreement(a, b, "waiting")
 	})
 }
