@@ -8,6 +8,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/replica/record"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -125,7 +126,11 @@ func (s *sending) needsOnlyKey(version uint64, c *feed.Change) bool {
 	if !ofRecord(c) || c.TimeMS <= placeholderMS {
 		return false
 	}
-	if p := at.placeOfKey(c.Key); version > at.At.Version || (p != nil && version <= p.Received) {
+	if version > at.At.Version {
+		// The feed omits a tombstone that replaces another, so the copy must carry it. The clocks differ a little.
+		return c.Expire == 0 || c.Expire > record.SecondsAt(uint64(s.runner.now().Add(noteMargin).UnixMilli()))
+	}
+	if p := at.placeOfKey(c.Key); p != nil && version <= p.Received {
 		return true
 	}
 	return at.Had > 0 && (c.Origin.Table == at.Table || (version <= at.Had && c.TimeMS < at.OwedMS))

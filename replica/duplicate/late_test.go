@@ -9,8 +9,10 @@ import (
 
 	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/replica/record"
 )
 
 // withStanding is a destination that gives a fixed answer about its duplications.
@@ -65,6 +67,18 @@ func TestLateCopyToThePreviousRelease(t *testing.T) {
 			require.Empty(t, w.there, tc)
 		})
 	}
+}
+
+func TestCopyLeavesLaterWritesToTheFeedButCarriesLaterTombstones(t *testing.T) {
+	s := &sending{runner: &Runner{now: time.Now}, cursor: cursor{At: feed.Position{Version: 5}}}
+	needsOnlyKey := func(version uint64, expire uint32) bool {
+		return s.needsOnlyKey(version, &feed.Change{Kind: feed.Put, Key: stored(0), TimeMS: nowMS(), Expire: expire})
+	}
+	now := record.SecondsAt(nowMS())
+	require.False(t, needsOnlyKey(5, 0))
+	require.True(t, needsOnlyKey(6, 0))
+	require.True(t, needsOnlyKey(6, now+3600))
+	require.False(t, needsOnlyKey(6, now))
 }
 
 func TestAdviceRepeatsTheOptionsAndQuotesNames(t *testing.T) {
