@@ -90,7 +90,7 @@ const (
 // The values of TLS.Mode are the steps by which a running cluster is secured. Each node may
 // be one step ahead of another.
 const (
-	TLSAccept  = "accept"  // takes both, sends plain
+	TLSAccept  = "accept"  // takes both, sends plain; without certificates, it allows a server to be open
 	TLSSend    = "send"    // takes both, sends encrypted
 	TLSRequire = "require" // takes nothing from nodes that do not prove themselves, and asks everybody for rights
 	TLSOnly    = "only"    // as require, and takes nothing plain from clients either

@@ -70,6 +70,28 @@ func TestCheckNamesWhatWouldStopTheServer(t *testing.T) {
 	}
 }
 
+func TestOpenServerStartsOnlyIfAllowed(t *testing.T) {
+	const open = "[rpc]\nlisten = '0.0.0.0:34601'\nadvertise = 'db1:34601'\n[meta]\nservers = ['db1:34601']\n"
+	for _, role := range []string{"meta", "replica"} {
+		dir := filepath.Join(t.TempDir(), "data")
+		_, refusal := checkFile(t, role, dir, open+"[tls]\nmode = 'require'")
+		require.ErrorAs(t, refusal, new(usageError))
+		require.ErrorContains(t, refusal, "set tls.certs")
+		require.ErrorContains(t, refusal, `tls.mode = "accept"`)
+
+		file := filepath.Join(t.TempDir(), "arion.toml")
+		// A server that passed the check would fail at this directory, before it opens a port.
+		require.NoError(t, os.WriteFile(file, []byte("[node]\ndir = '/dev/null/data'\n"+open), 0o600))
+		root, _ := newRoot()
+		root.SetArgs([]string{role, "--config", file})
+		require.EqualError(t, root.Execute(), refusal.Error())
+
+		out, err := checkFile(t, role, dir, open+"[tls]\nmode = 'accept'")
+		require.NoError(t, err)
+		require.Contains(t, out, `warning: tls.mode is "accept", so this server asks for no login`)
+	}
+}
+
 func TestCheckAcceptsTheDisksThatAServerStartsWith(t *testing.T) {
 	home, disk := filepath.Join(t.TempDir(), "new"), t.TempDir()
 	settings := fmt.Sprintf("[replica]\ndata_dirs = [%q, %q]\nlog_dir = %[1]q", home, disk)

@@ -61,6 +61,9 @@ func newServe(role, short string, check func(*config.Config) error, open server.
 			if err != nil {
 				return err
 			}
+			if err := cfg.CheckAccess(); err != nil {
+				return usageError{err}
+			}
 			if err := checkFormat(cfg, role, convert); err != nil {
 				return err
 			}
@@ -119,10 +122,6 @@ func serve(ctx context.Context, cfg *config.Config, role string, open server.Ope
 	}
 
 	log := setUpProcess(cfg, "settings", role != "meta")
-	if cfg.OpenToOthers() {
-		log.Warnf("this server asks for no login: anyone who can reach %s can read, change and delete every record; "+
-			"see docs/operating/security.md", cfg.RPC.Listen)
-	}
 	srv, err := open(ctx, cfg, log)
 	if err != nil {
 		return fmt.Errorf("start %s server on %s: %w", role, cfg.RPC.Listen, err)

@@ -18,6 +18,8 @@ x-server: &server
 
 x-settings: &settings
   ARION_NODE_DIR: /data
+  # There are no logins: anyone who can reach a container has full access. Remove this if you add certificates.
+  ARION_TLS_MODE: accept
   # Without this, each server would size its caches for half of the machine's memory.
   ARION_SERVERS_PER_MACHINE: 6
   ARION_META_SERVERS: 172.30.34.11:34601,172.30.34.12:34601,172.30.34.13:34601

@@ -23,6 +23,8 @@ systemctl daemon-reload
 for role in meta replica; do
   if systemctl --quiet is-active "arion-$role"; then
     echo "arion-$role is still running the old version; restart it once every shard has all its replicas: arion shell -e 'cluster restart' does this node by node"
+    # Settings that the former program accepted may keep this one from starting.
+    echo "arion-$role: before the restart, run as the user arion: arion $role --config /etc/arion/$role.toml --check"
     # A raft directory of format 1 cannot be upgraded that way.
     if grep -qs '"format":1' "/var/lib/arion/$role"/raft*/settings.json; then
       echo "arion-$role: this upgrade cannot be rolling: it requires stopping the whole cluster once. Read docs/operating/upgrading.md before you restart anything"

@@ -214,6 +214,9 @@ advertise = %q
 [meta]
 servers = ["%s"]
 
+[tls]
+mode = "accept"
+
 [replica]
 block_cache = "64MB"
 write_buffer = "32MB"

@@ -122,6 +122,17 @@ func TestComposeBuildsTheImageOnce(t *testing.T) {
 	require.Len(t, builders, 1)
 }
 
+func TestComposeAllowsItsServersToStartWithoutLogins(t *testing.T) {
+	var compose struct {
+		Services map[string]struct{ Environment map[string]string }
+	}
+	require.NoError(t, yaml.Unmarshal([]byte(read(t, "../../deploy/docker/compose.yml")), &compose))
+	require.NotEmpty(t, compose.Services)
+	for name, service := range compose.Services {
+		require.Equal(t, "accept", service.Environment["ARION_TLS_MODE"], name)
+	}
+}
+
 // An engine that may not raise its own limits, such as a rootless one, starts no container that asks for more.
 func TestComposeRaisesNoLimits(t *testing.T) {
 	require.NotContains(t, read(t, "../../deploy/docker/compose.yml"), "ulimits")

@@ -13,12 +13,16 @@ import (
 	"github.com/arionkv/arion/internal/version"
 )
 
-const image = "--set=image.repository=example.com/arion"
+const (
+	repository = "--set=image.repository=example.com/arion"
+	// image has the values without which the chart cannot be installed.
+	image = repository + ",settings.tls.mode=accept"
+)
 
 var (
-	oneNode    = []string{"--values", chart + "/one-node.yaml"}
+	oneNode    = []string{"--values", chart + "/one-node.yaml", "--set=settings.tls.mode=accept"}
 	everything = []string{
-		image, "--set=tls.secret=arion-tls,backup.claim=share,backup.keySecret=key,zone.from=pod,meta.replicas=5",
+		repository, "--set=tls.secret=arion-tls,backup.claim=share,backup.keySecret=key,zone.from=pod,meta.replicas=5",
 		"--set=settings.tls.anonymous_port_offset=1000,settings.log.format=json,replica.settings.log.format=text",
 		"--set-json=settings.rpc.max_conns=2000000", // a float, as in a file of values
 		"--set=monitoring.podMonitor=true,monitoring.tokenSecret=token",
@@ -40,6 +44,7 @@ func settingsAt(t *testing.T, set object, ip string) (cfg *config.Config) {
 		var err error
 		cfg, err = config.Load("", nil)
 		require.NoError(t, err)
+		require.NoError(t, cfg.CheckAccess())
 		if c.Args[0] == "meta" {
 			require.NoError(t, cfg.ValidateMeta())
 		}
@@ -173,6 +178,28 @@ func TestMistakenValuesAreNamed(t *testing.T) {
 	} {
 		_, err := helm(t, "template", "arion", chart, image, "--set", values)
 		require.ErrorContains(t, err, want, values)
+	}
+}
+
+func TestChartNeedsASecretOrAccept(t *testing.T) {
+	for values, installs := range map[string]bool{
+		repository:                                   false,
+		oneNode[0] + "=" + oneNode[1]:                false,
+		"--set=settings.tls.mode=require":            false,
+		"--set=settings.tls.mode=send":               false,
+		"--set=meta.settings.tls.mode=accept":        false,
+		image + ",replica.settings.tls.mode=require": false,
+		image:                true,
+		"--set=tls.secret=s": true,
+		"--set=tls.secret=s,settings.tls.mode=send":      true,
+		"--set=settings.tls.certs=/certs/from-elsewhere": true,
+	} {
+		_, err := helm(t, "template", "arion", chart, repository, values)
+		if installs {
+			require.NoError(t, err, values)
+		} else {
+			require.ErrorContains(t, err, "set tls.secret to require logins, or settings.tls.mode=accept", values)
+		}
 	}
 }
 

@@ -16,7 +16,13 @@ type breakingChange struct {
 }
 
 // breakingChanges is emptied after each release.
-var breakingChanges []breakingChange
+var breakingChanges = []breakingChange{
+	{
+		step:        "`--set settings.tls.mode=accept`",
+		old:         "helm install arion deploy/helm/arion",
+		replacement: "helm install arion deploy/helm/arion --set settings.tls.mode=accept",
+	},
+}
 
 // upgraded returns a command or a page after the upgrade steps.
 func upgraded(text string) string {

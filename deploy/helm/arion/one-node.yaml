@@ -1,4 +1,5 @@
 # For kind, minikube and other single-node clusters: helm install arion . -f one-node.yaml
+# Add --set tls.secret=NAME to require logins, or --set settings.tls.mode=accept to allow everybody.
 # There are three replica servers, so that tables can be created with the default of three replicas.
 image: {repository: arion, pullPolicy: Never}
 meta:

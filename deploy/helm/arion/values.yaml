@@ -56,8 +56,8 @@ zone:
   label: topology.kubernetes.io/zone
 
 tls:
-  # A Secret with ca.crt, gossip.key, and POD.crt and POD.key for every pod. If empty, nothing is
-  # encrypted, and anyone who can reach a pod has full access.
+  # A Secret with ca.crt, gossip.key, and POD.crt and POD.key for every pod. It is required unless
+  # settings.tls.mode is "accept", which gives full access to anyone who can reach a pod.
   secret: ""
 
 backup:

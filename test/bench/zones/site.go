@@ -111,7 +111,8 @@ func (s *site) start(ctx context.Context) error {
 }
 
 func (s *site) launch(v *server) error {
-	settings := fmt.Sprintf("[node]\ndir = %q\nzone = %q\nmemory = \"1GB\"\n[rpc]\nlisten = %q\n[meta]\nservers = [\"%s\"]\n",
+	settings := fmt.Sprintf("[node]\ndir = %q\nzone = %q\nmemory = \"1GB\"\n[rpc]\nlisten = %q\n"+
+		"[meta]\nservers = [\"%s\"]\n[tls]\nmode = \"accept\"\n",
 		filepath.Join(v.Dir, "data"), v.Zone, v.address(), strings.Join(s.metaList(), `", "`))
 	if err := cmp.Or(os.MkdirAll(v.Dir, 0o755), os.WriteFile(v.config(), []byte(settings), 0o644)); err != nil {
 		return err

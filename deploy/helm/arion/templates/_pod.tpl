@@ -65,6 +65,9 @@ An IPv6 address needs the brackets, and an IPv4 address may have them. */ -}}
 {{- end }}
 {{- end }}
 {{- end -}}
+{{- if not (or $.Values.tls.secret (get $given "tls.certs") (eq (get $given "tls.mode") "accept")) -}}
+{{- fail "other pods can reach the servers: set tls.secret to require logins, or settings.tls.mode=accept to give everybody full access; see docs/operating/kubernetes.md" -}}
+{{- end -}}
 - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
 - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
 {{- if eq $.Values.zone.from "pod" }}
