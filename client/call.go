@@ -166,6 +166,7 @@ type pendingCall struct {
 	snap     *route.Snapshot // by which the last try was placed
 	placed   int32           // partition of the last try, -1 before
 	node     *mux.Node
+	rejected wheel.Time // when a replica server first rejected the login, or 0
 	lastErr  error
 	lastCode code.Code
 	waits    [backoffKinds]uint8 // pauses so far, which double the next
@@ -448,6 +449,10 @@ func (c *pendingCall) OnRoute(err error) {
 	case stateWaiting:
 		if isNoTable(err) {
 			c.failAndUnlock(errNoTable)
+			return
+		}
+		if code.Of(err) == code.Unauthenticated {
+			c.failAndUnlock(err)
 			return
 		}
 		if err == nil && c.kind != backoffBusy && c.movedLocked() {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"time"
 
@@ -61,7 +62,7 @@ func (c *pendingCall) retryAndUnlock(kind backoffKind, err error, now wheel.Time
 		c.dispatchAndUnlock(now)
 		return
 	}
-	if !c.repeatableLocked(c.maybe) {
+	if !c.repeatableLocked(c.maybe) || c.staysRejectedLocked(err, now) {
 		c.failAndUnlock(err)
 		return
 	}
@@ -82,6 +83,19 @@ func (c *pendingCall) retryAndUnlock(kind backoffKind, err error, now wheel.Time
 		return
 	}
 	c.mu.Unlock()
+}
+
+// loginLag is how long a replica server may take to learn of a new password or token.
+const loginLag = 3 * time.Second
+
+// staysRejectedLocked reports whether err is a rejected login that further attempts would not cure. A rejection by the
+// meta servers ends the call sooner, in OnRoute; this rule is for when none of them can be reached.
+func (c *pendingCall) staysRejectedLocked(err error, now wheel.Time) bool {
+	if code.Of(err) != code.Unauthenticated {
+		return false
+	}
+	c.rejected = cmp.Or(c.rejected, now)
+	return time.Duration(now-c.rejected) > loginLag
 }
 
 // repeatableLocked reports whether the call may be tried again; maybe says that a

@@ -43,16 +43,25 @@ func (a *Admin) MetaGroup(ctx context.Context) ([]MetaServer, error) {
 // VotingMetas returns the addresses of the voting meta servers. If they cannot be determined, it returns the
 // result of MetaServers.
 func (a *Admin) VotingMetas(ctx context.Context) (voting []string) {
-	group, _ := a.MetaGroup(ctx)
+	voting, _ = a.votingMetas(ctx)
+	return voting
+}
+
+// votingMetas is VotingMetas, but also returns an error if the login is rejected.
+func (a *Admin) votingMetas(ctx context.Context) (voting []string, _ error) {
+	group, err := a.MetaGroup(ctx)
+	if isRejectedLogin(err) {
+		return a.knownMetas(), err
+	}
 	for _, m := range group {
 		if m.State == "voting" {
 			voting = append(voting, m.Addr)
 		}
 	}
 	if len(voting) == 0 {
-		return a.MetaServers(ctx)
+		return a.MetaServers(ctx), nil
 	}
-	return voting
+	return voting, nil
 }
 
 // AddMeta registers a new member of the meta servers' group. Start the new server with meta.join afterwards.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/arion/fault"
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/ops"
@@ -134,17 +136,34 @@ func (a *Admin) sendToMetas(ctx context.Context, q commandRequest) (string, erro
 		if err == nil || refused {
 			return text, err
 		}
-		// Keep an error with an unknown outcome, because a later "connection refused" would wrongly imply that
-		// the command never ran.
-		if !IsUnknownOutcome(last) {
-			last = err
-		}
+		last = mostTelling(last, err)
 		if ctx.Err() != nil || IsUnknownOutcome(err) && !metacmd.Repeatable(q.Cmd) {
 			break
 		}
 	}
 	return "", last
 }
+
+// mostTelling combines the failures of two attempts at one command. A denial is a definite answer, so it outranks a
+// failed connection. An unknown outcome is always kept, because any other error implies that the command never ran.
+func mostTelling(earlier, later error) error {
+	wasDenied, isDenied := errors.Is(earlier, client.ErrDenied), errors.Is(later, client.ErrDenied)
+	switch {
+	case IsUnknownOutcome(earlier) && isDenied && !wasDenied:
+		return fmt.Errorf("%w; an earlier attempt: %w", later, earlier)
+	case IsUnknownOutcome(earlier):
+		return earlier
+	case wasDenied && IsUnknownOutcome(later):
+		return fmt.Errorf("%w; a later attempt: %w", earlier, later)
+	case wasDenied:
+		return earlier
+	}
+	return later
+}
+
+// isRejectedLogin reports whether the servers do not accept the client's password or token. A lack of rights is not
+// such an error.
+func isRejectedLogin(err error) bool { return code.Of(err) == code.Unauthenticated }
 
 func (a *Admin) knownMetas() []string {
 	if len(a.o.Metas) > 0 {
@@ -167,6 +186,9 @@ func (a *Admin) metasByUse(ctx context.Context) ([]string, error) {
 	facts, err := a.ClusterInfo(ctx)
 	if errors.Is(err, client.ErrNotSupported) {
 		return nil, err // the addresses do not belong to meta servers
+	}
+	if isRejectedLogin(err) {
+		return nil, err // every server that can be reached has been asked
 	}
 	if err != nil && ctx.Err() != nil {
 		return nil, err // no time is left, and the timeout would be attributed to the first server in the list

@@ -178,7 +178,10 @@ func (a *Admin) fullSnapshot(ctx context.Context) (*Snapshot, error) {
 // if there is an error. If the meta servers have no quorum, the remaining calls might hang, so they are
 // limited to probeTimeout.
 func (a *Admin) snapshotWithMetas(ctx context.Context, want Detail) (*Snapshot, error) {
-	metas := &Snapshot{At: time.Now(), Metas: a.askMetas(ctx)}
+	metas := &Snapshot{At: time.Now()}
+	if metas.Metas, metas.Err = a.askMetas(ctx); metas.Err != nil {
+		return metas, metas.Err
+	}
 	if metas.QuorumLost() {
 		var cancel func()
 		ctx, cancel = context.WithTimeout(ctx, a.probeTimeout(ctx))
@@ -189,6 +192,8 @@ func (a *Admin) snapshotWithMetas(ctx context.Context, want Detail) (*Snapshot, 
 	case err == nil:
 		now.Metas = metas.Metas
 		return now, nil
+	case isRejectedLogin(err):
+		metas.Metas = nil // servers that reject the caller are not down
 	case metas.QuorumLost() && answers(metas.Metas):
 		return metas, nil // no other information is available
 	}
@@ -203,11 +208,15 @@ func answers(metas []*ops.Server) bool {
 }
 
 // askMetas queries each meta server directly, so that dead servers are detected even if the group has lost
-// its quorum.
-func (a *Admin) askMetas(ctx context.Context) []*ops.Server {
+// its quorum. It fails only if the login is rejected.
+func (a *Admin) askMetas(ctx context.Context) ([]*ops.Server, error) {
 	short, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 	defer cancel()
-	return inParallel(a.VotingMetas(short), func(addr string) *ops.Server {
+	voting, err := a.votingMetas(short)
+	if err != nil {
+		return nil, err
+	}
+	return inParallel(voting, func(addr string) *ops.Server {
 		ctx, cancel := context.WithTimeout(ctx, a.probeTimeout(ctx))
 		defer cancel()
 		err := a.despiteSilence(ctx, func() (err error) {
@@ -218,7 +227,7 @@ func (a *Admin) askMetas(ctx context.Context) []*ops.Server {
 			return &ops.Server{Addr: addr, Err: err, Unresolved: errors.As(err, new(*net.DNSError))}
 		}
 		return a.queryMeta(ctx, addr)
-	})
+	}), nil
 }
 
 // queryMeta collects the metrics, settings and status of a meta server that has responded.

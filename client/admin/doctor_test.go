@@ -75,11 +75,14 @@ func TestSnapshot(t *testing.T) {
 	onFake(t, "a meta server that takes no part gives its reason", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		fake.Script(fakekv.Match{RPC: frame.RPCArionStatus, Node: fake.Meta(1)}, 0, fakekv.Action{Reply: &arion.StatusResponse{
 			Err: base.ErrorCodeOf(code.OK), Node: &arion.NodeEndpoint{}, Replicas: []*arion.ReplicaReport{{State: arion.ReplicaState_FAILED, Error: "short"}}}})
-		require.Equal(t, "short", c.askMetas(t.Context())[1].Idle)
+		metas, err := c.askMetas(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, "short", metas[1].Idle)
 		fake.ServeHTTP(func(_ *fakekv.Node, w http.ResponseWriter, _ *http.Request) {
 			http.Error(w, "older copy", http.StatusServiceUnavailable)
 		})
-		metas := c.askMetas(t.Context())
+		metas, err = c.askMetas(t.Context())
+		require.NoError(t, err)
 		require.Equal(t, []string{"", "older copy"}, []string{metas[0].Idle, metas[1].Idle})
 		require.Zero(t, metas[1].Metrics.At, "a page of an error is no metrics")
 	})

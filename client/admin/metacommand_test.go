@@ -3,6 +3,7 @@ package admin
 import (
 	"bytes"
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -42,6 +43,23 @@ func TestCommandWithoutAnAnswer(t *testing.T) {
 		require.ErrorContains(t, err, "no such node")
 		require.ErrorContains(t, err, ops.OutcomeUnknown)
 	})
+}
+
+func TestDenialOutranksAFailedConnection(t *testing.T) {
+	denied := &Error{Kind: client.ErrDenied}
+	refused := &Error{Kind: client.ErrUnavailable}
+	unanswered := &Error{Kind: client.ErrTimeout, Unknown: true}
+	for _, attempts := range [][]error{
+		{denied, refused, refused}, {refused, denied, refused}, {refused, refused, denied},
+		{denied, unanswered, refused}, {unanswered, denied, refused}, {unanswered, refused, denied},
+	} {
+		var err error
+		for _, attempt := range attempts {
+			err = mostTelling(err, attempt)
+		}
+		require.ErrorIs(t, err, client.ErrDenied)
+		require.Equal(t, slices.Contains(attempts, error(unanswered)), IsUnknownOutcome(err))
+	}
 }
 
 func TestJobs(t *testing.T) {

@@ -73,7 +73,7 @@ func (a *Admin) until(ctx context.Context, what string, done func(context.Contex
 			refusedSince = time.Time{}
 		case refusedSince.IsZero():
 			refusedSince = time.Now()
-		case time.Since(refusedSince) >= lastingRefusal:
+		case time.Since(refusedSince) >= lastingRefusal || isRejectedLogin(err):
 			return fmt.Errorf("%s: %w", what, err)
 		}
 		if ok && err == nil {

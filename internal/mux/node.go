@@ -148,8 +148,8 @@ func (n *Node) ended(c *Conn, err error, weight int) {
 	n.mu.Lock()
 	n.noteForeignLocked(c, err)
 	n.rejection = nil
-	if code.Of(err) == code.Unauthenticated { // only the text, because a renewed token may still succeed
-		n.rejection = fmt.Errorf("%w: %s", ErrOpen, err.Error())
+	if code.Of(err) == code.Unauthenticated { // until the next probe, which may have a renewed token
+		n.rejection = fmt.Errorf("%w: %w", ErrOpen, err)
 	}
 	n.lanes[c.lane].CompareAndSwap(c, nil)
 	probed := n.probe == c
@@ -185,11 +185,11 @@ func (n *Node) noteForeignLocked(c *Conn, err error) {
 }
 
 // WaitConn is Conn for callers that can wait: it sits out an open breaker, unless
-// the pool is to fail fast.
+// the pool is to fail fast or the server has rejected the login.
 func (n *Node) WaitConn(ctx context.Context) (*Conn, error) {
 	for {
 		c, err := n.conn(0, joinProbe)
-		if !errors.Is(err, ErrOpen) || n.pool.opts.FailFast {
+		if !errors.Is(err, ErrOpen) || n.pool.opts.FailFast || code.Of(err) == code.Unauthenticated {
 			return c, err
 		}
 		select {

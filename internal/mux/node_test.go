@@ -118,6 +118,9 @@ func TestOpenBreakerNamesARejectedLogin(t *testing.T) {
 		_, err := p.Node("peer:1").Conn(0)
 		require.ErrorIs(t, err, ErrOpen)
 		require.ErrorContains(t, err, "wrong password")
+		began := time.Now()
+		require.Equal(t, code.Unauthenticated, code.Of(callPeer(p)))
+		require.Zero(t, time.Since(began), "a call does not wait for the breaker")
 	})
 }
 

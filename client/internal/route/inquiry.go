@@ -50,6 +50,26 @@ type answer struct {
 	err   error
 }
 
+// rejectionGrace is how long the other meta servers have to accept a login that one of them has rejected. That one may
+// not know a new password yet.
+const rejectionGrace = time.Second
+
+// loginVerdict collects what the servers of one round have said about the client's login.
+type loginVerdict struct {
+	rejection error
+	at        time.Time // of the first rejection
+	admitted  bool
+}
+
+func (l *loginVerdict) note(a answer, failure error) {
+	l.admitted = l.admitted || a.err == nil
+	if code.Of(a.err) == code.Unauthenticated && l.rejection == nil {
+		l.rejection, l.at = failure, time.Now()
+	}
+}
+
+func (l *loginVerdict) rejected() bool { return l.rejection != nil && !l.admitted }
+
 // run makes rounds until one is final or ctx ends.
 func (q *inquiry) run(ctx context.Context) error {
 	backoff := retry.Backoff{Min: pauseMin, Max: pauseMax, Spread: retry.Jitter}
@@ -92,9 +112,9 @@ func (q *inquiry) round(ctx context.Context) (last verdict) {
 			<-answers
 		}
 	}()
-	known := false      // some server may have the call; if none has, asking again would not help
-	var rejection error // of the login
-	admitted := false
+	known := false // some server may have the call; if none has, asking again would not help
+	var login loginVerdict
+	var busy []string
 	for askNext(); open > 0; {
 		var late <-chan time.Time
 		if q.hedge {
@@ -102,6 +122,15 @@ func (q *inquiry) round(ctx context.Context) (last verdict) {
 		}
 		select {
 		case <-late:
+			if login.rejected() && time.Since(login.at) > rejectionGrace {
+				return verdict{err: login.rejection}
+			}
+			// A server answers busy once when a login is revoked, and a silent server must not delay its next answer.
+			for _, addr := range busy {
+				delete(asked, addr)
+				todo = append(slices.DeleteFunc(todo, func(other string) bool { return other == addr }), addr)
+			}
+			busy = nil
 			askNext()
 		case a := <-answers:
 			open--
@@ -109,9 +138,10 @@ func (q *inquiry) round(ctx context.Context) (last verdict) {
 				return last
 			}
 			known = known || code.Of(last.err) != code.HandlerNotFound
-			admitted = admitted || a.err == nil
-			if code.Of(a.err) == code.Unauthenticated {
-				rejection = last.err
+			if code.Of(last.err) == code.Busy {
+				busy = append(busy, a.addr)
+			} else {
+				login.note(a, last.err)
 			}
 			if last.referral != "" && len(asked) < maxMetas {
 				todo = slices.Insert(todo, 0, last.referral)
@@ -121,8 +151,8 @@ func (q *inquiry) round(ctx context.Context) (last verdict) {
 			}
 		}
 	}
-	if rejection != nil && !admitted { // further rounds would only turn the denial into a timeout
-		return verdict{err: rejection}
+	if login.rejected() { // further rounds would only turn the denial into a timeout
+		return verdict{err: login.rejection}
 	}
 	last.retry = known
 	return last
