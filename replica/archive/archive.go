@@ -39,6 +39,9 @@ const (
 	soon = time.Second
 )
 
+// UnknownMS stands for the end of an archive whose head is missing or cannot be read. It is before every real time.
+const UnknownMS = 1
+
 // Source is a shard that this node leads.
 type Source interface {
 	ArchivedChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error)
@@ -81,7 +84,7 @@ func (r *Runner) Tick(targets []Target) {
 	for _, t := range targets {
 		wanted[t] = true
 		until := new(atomic.Uint64)
-		until.Store(uint64(time.Now().UnixMilli())) // so that the lag grows even if the store is never reached
+		until.Store(UnknownMS)
 		subject := fmt.Sprintf("shard %d of table number %d", t.Shard, t.Table)
 		r.jobs.Start(t, subject, until, func(ctx context.Context) { r.run(ctx, t, until) }, t.Task.Report)
 	}
@@ -89,7 +92,8 @@ func (r *Runner) Tick(targets []Target) {
 }
 
 // Oldest is the Unix millisecond up to which the changes of all shards led here are archived, 0
-// if none are to be. It leaves out dropped tables, whose archives stand still.
+// if none are to be, and UnknownMS if a shard's head has not been found in the store. It leaves
+// out dropped tables, whose archives stand still.
 func (r *Runner) Oldest() (ms uint64) {
 	for t, until := range r.jobs.All() {
 		if !t.Dropped && (ms == 0 || until.Load() < ms) {
@@ -139,6 +143,7 @@ func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) er
 	if err != nil {
 		return err
 	}
+	until.Store(max(head.UntilMS, UnknownMS))
 	for ctx.Err() == nil {
 		out, err := r.next(ctx, t, s, &head)
 		if errors.Is(err, errNotUpToDate) || errors.Is(err, kv.ErrDenied) { // if denied, changes are kept from the next entry on

@@ -300,14 +300,33 @@ func TestFailedPutLeavesNoGap(t *testing.T) {
 	}
 }
 
-func TestLagGrowsWhileTheStoreIsAway(t *testing.T) {
+func TestLagIsUnknownWhileTheStoreIsAway(t *testing.T) {
 	archived(t, func(r *Runner, _ func(string) (store.Store, error)) {
-		began, s := time.Now(), &shardOf{slots: whole, from: 1}
+		s := &shardOf{slots: whole, from: 1}
 		for range 3 {
 			r.Tick([]Target{{URL: "broken", Source: s}})
 			pass(time.Minute)
 		}
-		require.EqualValues(t, began.UnixMilli(), r.Oldest())
+		require.EqualValues(t, UnknownMS, r.Oldest())
+	})
+}
+
+// stalledShard never gets as far as reading its changes.
+type stalledShard struct{ *shardOf }
+
+func (stalledShard) ReadBarrier(done func(error)) { done(errors.New("no quorum")) }
+
+func TestNewLeaderTakesTheLagFromTheStore(t *testing.T) {
+	archived(t, func(r *Runner, _ func(string) (store.Store, error)) {
+		s := &shardOf{slots: whole, from: 1}
+		s.write(50)
+		r.Tick([]Target{{URL: "file:x", Source: s}})
+		pass(time.Second)
+		stored := r.Oldest()
+		require.Greater(t, stored, uint64(50))
+		r.Tick([]Target{{URL: "file:x", Source: stalledShard{s}}})
+		pass(time.Minute)
+		require.Equal(t, stored, r.Oldest())
 	})
 }
 

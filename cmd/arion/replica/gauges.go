@@ -2,12 +2,14 @@ package replica
 
 import (
 	"errors"
+	"math"
 	"path/filepath"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/arionkv/arion/internal/identity"
+	"github.com/arionkv/arion/replica/archive"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/storage"
 )
@@ -39,11 +41,14 @@ func (s *Server) registerGauges(reg prometheus.Registerer) error {
 				return most.Seconds()
 			}),
 		gauge("archive_behind_seconds",
-			"Age of the oldest change not yet archived, among the shards led by this server; 0 if there is nothing to "+
-				"archive.", func() float64 {
+			"Time since the end of the oldest stored archive, among the shards led by this server; 0 if there is "+
+				"nothing to archive, and +Inf if an archive is missing or cannot be read.", func() float64 {
 				until := s.host.ArchivedUntilMS()
-				if until == 0 {
+				switch until {
+				case 0:
 					return 0
+				case archive.UnknownMS:
+					return math.Inf(1)
 				}
 				return max(0, s.clock.Now().Sub(time.UnixMilli(int64(until))).Seconds())
 			}),
