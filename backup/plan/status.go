@@ -65,6 +65,8 @@ type Preview struct {
 	NameTaken bool `json:",omitempty"`
 	// Duplicated is set if the saved table was sent to other clusters. The restored one is not.
 	Duplicated bool `json:",omitempty"`
+	// Copy is set if the saved table stays in service beside the restored one, which then has no archive.
+	Copy bool `json:",omitempty"`
 	// Envs are the settings of the saved table, and SavedMS is when the last of its shards was copied.
 	Envs    map[string]string `json:",omitempty"`
 	SavedMS int64             `json:",omitempty"`

@@ -72,6 +72,10 @@ func (r *restore) account(p *pick) error {
 	if p.preview.Duplicated {
 		r.note("the duplications of %s are not restored; run dup add to set them up again", p.name)
 	}
+	if p.preview.Copy && p.preview.Envs[setting.ArchiveChanges] != "" {
+		r.note("the changes of %s are not archived, because it is a copy beside its original; table swap gives it the "+
+			"original's archive, but after a rename you must set %s", p.name, setting.ArchiveChanges)
+	}
 	if saved, _ := setting.Parse(p.preview.Envs); saved.DefaultTTL > 0 && (r.ClearTTL || r.ExtendTTL > 0) {
 		r.note("%s keeps its setting default_ttl (%d s), which applies to new writes", p.name, saved.DefaultTTL)
 	}
@@ -147,6 +151,9 @@ func (r *restore) noteChanges(p *pick, known *plan.Known) {
 				cmp.Or(p.preview.Envs[name], "unset"), cmp.Or(value, "unset"))
 		}
 	}
+	if p.preview.Copy { // it would have no archive in any case
+		return
+	}
 	if archive := known.Envs[setting.ArchiveChanges]; archive != "" && now.Changes.Keep > 0 && (p.preview.Envs[setting.ArchiveChanges] == "" || then.Changes.Keep == 0) {
 		r.note("the changes of %s are not archived, because archiving was enabled after the backup; set its %s and %s "+
 			"again, and make a backup",
@@ -197,7 +204,7 @@ func (r *restore) savedName(name string) bool {
 func (r *restore) noteForeignPlace() {
 	var archived []string
 	for _, p := range r.picks {
-		if p.preview.Envs[setting.ArchiveChanges] != "" {
+		if p.preview.Envs[setting.ArchiveChanges] != "" && !p.preview.Copy {
 			archived = append(archived, p.name)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/arionkv/arion/auth/acl"
@@ -27,6 +28,7 @@ type Restore struct {
 	name    string            // name of the new table
 	modules map[string]string // Lua modules in the backup
 	reach   plan.Reach        // extent of the archive, if the restore has a target time
+	isCopy  bool              // see isBesideOriginal
 }
 
 // PrepareRestore checks that the files of a backed-up table exist and that the archive extends to the
@@ -47,7 +49,16 @@ func (s *Service) PrepareRestore(ctx context.Context, state *catalog.State, from
 		return nil, err
 	}
 	r.from, r.name = keepWhole(state, r.Saved, r.reach, from, name), name
+	r.isCopy = isBesideOriginal(state, r.Saved, name)
 	return r, nil
+}
+
+// isBesideOriginal reports whether a restore under the given name makes a copy of a table that is still in service,
+// instead of replacing it. The saved table may have been renamed, or have passed its name to a successor.
+func isBesideOriginal(state *catalog.State, saved *backup.Table, name string) bool {
+	return name != saved.Name && slices.ContainsFunc(state.Tables(), func(t *catalog.Table) bool {
+		return t.Status == catalog.StatusAvailable && (t.Number == saved.Number || t.Name == saved.Name)
+	})
 }
 
 // scanWaitTimeout is how long ScanArchive waits for a result.
@@ -73,7 +84,7 @@ func (s *Service) ScanArchive(ctx context.Context, from setting.Source) (plan.Re
 // Repeating the call during the restore returns the same id. If replicas is 0, the replica count of the
 // backup is used. The Lua modules are restored in a second step, so the table may exist even after an error.
 func (s *Service) StartRestore(ctx context.Context, r *Restore, replicas int32) (id int32, err error) {
-	if id, err = s.make(ctx, s.restoreCommand(r.Saved, r.from, r.name, replicas)); err == nil {
+	if id, err = s.make(ctx, s.restoreCommand(r, replicas)); err == nil {
 		err = s.restoreModules(ctx, r)
 	}
 	return id, err
@@ -83,7 +94,7 @@ func (s *Service) StartRestore(ctx context.Context, r *Restore, replicas int32) 
 // far the table's archive extends.
 func (s *Service) PreviewRestore(ctx context.Context, state *catalog.State, r *Restore, replicas int32) (p plan.Preview, err error) {
 	t, from := r.Saved, r.from
-	c, old := s.restoreCommand(t, from, r.name, replicas), state.TableNamed(r.name)
+	c, old := s.restoreCommand(r, replicas), state.TableNamed(r.name)
 	if err := c.Check(state).Err(); err != nil && old == nil { // a name conflict is reported in the preview
 		return p, err
 	}
@@ -97,7 +108,7 @@ func (s *Service) PreviewRestore(ctx context.Context, state *catalog.State, r *R
 	}
 	p = plan.Preview{
 		NameTaken: old != nil && old.Status != catalog.StatusCreating, Duplicated: t.Envs[setting.DuplicateTo] != "",
-		Reach: r.reach, Envs: t.Envs, MayTear: t.HasTransactions() && (!from.Whole || t.Cut == nil),
+		Copy: r.isCopy, Reach: r.reach, Envs: t.Envs, MayTear: t.HasTransactions() && (!from.Whole || t.Cut == nil),
 	}
 	for _, shard := range t.Shards {
 		p.SavedMS = max(p.SavedMS, int64(shard.UntilMS))
@@ -198,7 +209,8 @@ func moment(ms uint64) string { return time.UnixMilli(int64(ms)).UTC().Format(ti
 
 // restoreCommand builds the CreateTable for a restore. The new table gets the shard boundaries of
 // the backup, so that each shard can start from the files of one saved shard.
-func (s *Service) restoreCommand(t *backup.Table, from setting.Source, name string, replicas int32) *catalog.CreateTable {
+func (s *Service) restoreCommand(r *Restore, replicas int32) *catalog.CreateTable {
+	t, from, name := r.Saved, r.from, r.name
 	c := &catalog.CreateTable{
 		Name: name, Number: catalog.DrawNumber(), PartitionCount: t.Partitions, ReplicaCount: t.Replicas, Envs: maps.Clone(t.Envs), NowUnixSec: s.Now().Unix(),
 	}
@@ -210,6 +222,9 @@ func (s *Service) restoreCommand(t *backup.Table, from setting.Source, name stri
 	}
 	delete(c.Envs, setting.DuplicateTo) // the destinations belong to the original table
 	delete(c.Envs, setting.BulkLoadName)
+	if r.isCopy { // a swap gives it the archive together with the name
+		delete(c.Envs, setting.ArchiveChanges)
+	}
 	c.Envs[setting.RestoredFrom] = from.String()
 	for i := range t.Shards {
 		c.FirstSlots = append(c.FirstSlots, t.Shards[i].Slots.From)

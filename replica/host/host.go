@@ -213,6 +213,7 @@ type Replica struct {
 	Throttle      *throttle.Table
 	id            shardID
 	made          key.Slots // that the shard was made with
+	recovered     bool      // the shard was formed anew from one replica
 	dir           string
 	disk, logDisk *storage.Disk
 	table         atomic.Pointer[table.Table]
@@ -602,6 +603,9 @@ func (r *Replica) use(t *table.Table, releaseLevel int32) {
 	r.SetDefaultTTL(t.Settings.DefaultTTL)
 	r.KeepChanges(t.Settings.Changes.Keep > 0 || len(t.Settings.Duplicates) > 0)
 	r.KeepDetails(t.Settings.Changes)
+	// After a recovery, the table's own groups cannot be told from those of its backup.
+	saved := t.Settings.Source.Table
+	r.HideRestoredGroups(saved != "" && saved != t.Name && !r.recovered)
 	r.table.Store(t) // last: writes are let in from now on
 }
 

@@ -282,6 +282,7 @@ func (h *Host) open(s *slot) {
 	s.damage = nil
 	s.replica = h.newReplicaLocked(s.id, p, h.DirOf(s.assignment))
 	s.replica.disk, s.replica.logDisk = disk, h.o.Disk
+	s.replica.recovered = s.assignment.FormedFrom != 0
 	s.replica.upkeep = &upkeep.Replica{Shard: p, ID: compact.ID{Table: s.id.table, Shard: s.id.shard}, Dir: s.replica.dir, Disk: disk, Table: s.replica.Table}
 	if t := h.tables[s.id.table]; t != nil {
 		s.replica.use(t, h.ReleaseLevel())

@@ -38,11 +38,21 @@ func (p *Shard) ConsumerGroups(caller consumers.Caller, oldest []consumers.Range
 	return groups, err
 }
 
+// HideRestoredGroups makes the shard treat the groups that came with its backup as absent. They belong to the table
+// that was saved, and not to a copy of it. Their rows are kept, because the copy may replace that table by a swap.
+func (p *Shard) HideRestoredGroups(on bool) { p.hidesGroups.Store(on) }
+
+func (p *Shard) isHiddenGroup(h record.Header) bool {
+	return p.hidesGroups.Load() && h.Index <= p.machine.kept.Load().base
+}
+
 func (p *Shard) storedGroups() (map[string][]byte, error) {
 	stored := map[string][]byte{}
 	first := apply.GroupKey("")
-	err := p.scanGroups(first, key.Successor(first), func(k, value []byte, _ record.Header) error {
-		stored[string(k[len(first):])] = bytes.Clone(value)
+	err := p.scanGroups(first, key.Successor(first), func(k, value []byte, h record.Header) error {
+		if !p.isHiddenGroup(h) {
+			stored[string(k[len(first):])] = bytes.Clone(value)
+		}
 		return nil
 	})
 	return stored, err
@@ -93,7 +103,9 @@ func (p *Shard) changeGroup(
 	var stored []byte
 	next := command.Group{Name: q.Group}
 	err = p.scanGroups(apply.GroupKey(q.Group), apply.GroupKey(q.Group+"\x00"), func(_, value []byte, h record.Header) error {
-		stored, next.Version = bytes.Clone(value), h.Index
+		if next.Version = h.Index; !p.isHiddenGroup(h) {
+			stored = bytes.Clone(value)
+		}
 		return nil
 	})
 	if err == nil && stored == nil && q.Do.Creates() {

@@ -148,6 +148,8 @@ type Shard struct {
 	forgetting atomic.Bool // old ones are being deleted
 	cutShort   atomic.Bool // see ChangesCutShort
 
+	hidesGroups atomic.Bool // see HideRestoredGroups
+
 	diskFull          atomic.Bool  // see Disks.Full
 	warnedOfOldValues atomic.Int64 // see detailsFor
 

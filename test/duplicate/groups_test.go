@@ -60,6 +60,8 @@ func TestFilterAndOwnerOfAGroupSurviveSplitsAndSnapshots(t *testing.T) {
 		s.splitAndMove()
 		s.run("backup create file:saved %s --wait", table)
 		s.run("backup restore file:saved %s --as restored --wait", table)
+		s.run("table swap %s restored --yes", table) // a mere copy has no groups
+		time.Sleep(3 * time.Second)
 		for _, name := range []string{table, "restored"} {
 			groups, err := s.client.Table(name).Groups(t.Context())
 			require.NoError(t, err)
