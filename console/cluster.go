@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	backups "github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/ops"
 )
 
@@ -89,11 +90,14 @@ type tableView struct {
 	Bytes      int64  `json:"bytes"` // of the largest replica of each shard
 	Records    int64  `json:"estimated_records"`
 	loadView
-	ReadP99  *float64    `json:"read_p99_ms"`
-	WriteP99 *float64    `json:"write_p99_ms"`
-	Delayed  *float64    `json:"delayed_per_sec"` // by throttling
-	Rejected *float64    `json:"rejected_per_sec"`
-	Backup   *backupView `json:"backup,omitempty"`
+	ReadP99  *float64 `json:"read_p99_ms"`
+	WriteP99 *float64 `json:"write_p99_ms"`
+	Delayed  *float64 `json:"delayed_per_sec"` // by throttling
+	Rejected *float64 `json:"rejected_per_sec"`
+
+	Protection backups.Protection `json:"protection"`
+	// Backup is the best copy in Protection that is not a duplicate.
+	Backup *backupView `json:"backup,omitempty"`
 	// BackupUnknown is set if no backup was found, but not all locations could be examined.
 	BackupUnknown bool `json:"backup_unknown,omitempty"`
 
@@ -133,11 +137,15 @@ type backupView struct {
 	Age      float64 `json:"age_seconds"`
 }
 
-func viewOfBackup(b ops.Backed) *backupView {
-	if b.Plan == "" {
-		return nil
+func viewOfBackup(p backups.Protection) *backupView {
+	for _, c := range p.Copies {
+		if c.Counts() && c.Kind != backups.ByDuplication {
+			return &backupView{
+				Plan: backups.NameIn(c.Name), Archived: c.Kind == backups.ByArchive, Age: float64(*c.AgeSeconds),
+			}
+		}
 	}
-	return &backupView{Plan: b.Plan, Archived: b.Archived, Age: b.Age.Seconds()}
+	return nil
 }
 
 type jobView struct {
@@ -236,14 +244,16 @@ func tableViews(before, now *ops.Cluster) []tableView {
 	for _, t := range now.Tables {
 		s := services[t.Name]
 		whole, writable, _ := ops.Health(t.Places)
-		size, backed := sizes[t.ID].Total(), ops.BackupOf(now, &t)
+		size, protection := sizes[t.ID].Total(), now.Coverage.Of(t.ID)
+		backup := viewOfBackup(protection)
 		all = append(all, tableView{
 			ID: t.ID, Name: t.Name, Partitions: t.Partitions, Shards: len(t.Places), Whole: whole, Writable: writable, Replicas: t.Replicas,
 			Bytes: sizes[t.ID].Largest(), Records: size.Records, loadView: viewOfLoad(loads[t.Name]), Model: t.Model,
 			ReadP99: known(1000 * s.ReadP99), WriteP99: known(1000 * s.WriteP99), Delayed: known(s.Delayed), Rejected: known(s.Rejected),
 			QueueP99: known(1000 * s.QueueP99), Rejections: s.Rejections,
-			Backup: viewOfBackup(backed), BackupUnknown: backed.Unknown,
-			KeyOrder: t.KeyOrder, Troubles: troubleViews(now, &t),
+			Protection: protection, Backup: backup,
+			BackupUnknown: backup == nil && (now.Coverage == nil || now.Coverage.Incomplete),
+			KeyOrder:      t.KeyOrder, Troubles: troubleViews(now, &t),
 		})
 	}
 	return all

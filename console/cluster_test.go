@@ -10,12 +10,29 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	backups "github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/metrics"
 	"github.com/arionkv/arion/test/fakekv"
 )
+
+func TestOverviewPassesOnTheProtectionOfEachTable(t *testing.T) {
+	id := backups.Plan{Name: "nightly"}.ID(time.Now())
+	users := backups.Assess(1, []backups.Copy{
+		{Kind: backups.ByDuplication, AgeSeconds: backups.Age(time.Second)},
+		{Kind: backups.ByArchive, Name: id, AgeSeconds: backups.Age(time.Minute)},
+	}, "")
+	now := &ops.Cluster{
+		Tables:   []ops.Table{{ID: 1, Name: "users"}, {ID: 2, Name: "new"}},
+		Coverage: &backups.Coverage{Protection: []backups.Protection{users}},
+	}
+	views := tableViews(now, now)
+	require.Equal(t, users, views[0].Protection)
+	require.Equal(t, &backupView{Plan: "nightly", Archived: true, Age: 60}, views[0].Backup)
+	require.Equal(t, backups.ProtectionUnknown, views[1].Protection.State)
+}
 
 func TestClusterThatIsNotSeenWhole(t *testing.T) {
 	refuse := func(s *site, rpc, name string) { s.kv.Script(fakekv.Match{RPC: rpc}, 0, fakekv.Action{Error: name}) }

@@ -334,7 +334,7 @@ func (s *Server) serve(loops context.Context, reconciler *reconcile.Loop, deps D
 	}), s.node.Guard)
 	s.dispatcher = d
 	if deps.Registry != nil {
-		deps.Registry.MustRegister(gauges.New(d))
+		deps.Registry.MustRegister(gauges.New(d), gauges.NewProtection(d))
 	}
 	mux, pages := rpc.NewMux(), s.http(deps)
 	nodes := nodesync.New(d, nodesync.Options{

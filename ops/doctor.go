@@ -84,6 +84,7 @@ func Findings(before, now *Cluster) []Finding {
 		d.lostBackups()
 		d.archives()
 		d.consumerGroups()
+		d.protection()
 		d.changes()
 		d.pausedDuplications()
 		d.disks()
@@ -322,26 +323,9 @@ func (d *doctor) backups() {
 	}
 }
 
-// lateArchive is the lag beyond which the change archive or a duplication is reported.
-const lateArchive = time.Minute
-
-// changes reports consumers of the change feed that lag, and feeds that their size limit has
-// trimmed before the retention time.
+// changes reports feeds that their size limit has trimmed before the retention time.
 func (d *doctor) changes() {
 	for _, n := range d.now.Nodes {
-		if behind := n.Metrics.Sum("arion_replica_archive_behind_seconds"); behind > lateArchive.Seconds() {
-			d.find(codeArchiveLagging, Warning, "node "+n.Addr,
-				"changes are not being archived, so a restore would miss the latest writes",
-				fmt.Sprintf("the oldest change has waited for %.0f s", behind),
-				"check the node's log, and check that the location in changes.archive has a backup, is mounted on the node "+
-					"and accepts writes")
-		}
-		if behind := n.Metrics.Sum("arion_replica_duplication_behind_seconds"); behind > lateArchive.Seconds() {
-			d.find(codeDuplicationLagging, Warning, "node "+n.Addr,
-				"a duplication is lagging, so the other cluster is missing recent writes",
-				fmt.Sprintf("the oldest change has waited for %.0f s", behind),
-				"dup ls; usually the other cluster is unreachable, or a write has a timestamp from a clock that was ahead")
-		}
 		d.changesCutShort(n.Addr, n.Metrics)
 	}
 }

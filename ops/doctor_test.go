@@ -79,10 +79,8 @@ func TestFindings(t *testing.T) {
 			"warning|backups failed|the last backup failed|no space",
 			"note|backups good|some tables in the plan no longer exist|old"}},
 		{"changes", func(c *Cluster) {
-			tell(c, 0, "arion_replica_archive_behind_seconds 90\n")
 			tell(c, 1, "arion_replica_changes_cut_short 2\n")
-		}, []string{"warning|node n1|changes are not being archived|has waited for 90 s",
-			"warning|node n2|changes are deleted before changes.keep has passed|2 shards"}},
+		}, []string{"warning|node n2|changes are deleted before changes.keep has passed|2 shards"}},
 		{"changes of named tables", func(c *Cluster) {
 			tell(c, 1, `arion_replica_changes_cut_short 3
 arion_replica_table_changes_cut_short{table="users"} 2

@@ -161,6 +161,8 @@ var (
 		"A replica server is refused, because it presents no server certificate.")
 	codeNodeWrongCertificate = newCode("node-wrong-certificate",
 		"A node is refused, because it presents another server's certificate.")
+	codeProtectionUnknown = newCode("protection-unknown",
+		"It is not known what a backup location or a receiving cluster holds of a table.")
 	codeQueryWasteful = newCode("query-wasteful",
 		"A query examines far more records than it returns.")
 	codeRedisCommandUnsupported = newCode("redis-command-unsupported",

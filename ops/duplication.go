@@ -32,6 +32,8 @@ type Duplication struct {
 	ClusterID int64 `json:"cluster_id,omitempty"`
 	// Withheld says that a filter, which may have been removed since, has kept records from the other cluster.
 	Withheld bool `json:"withheld,omitempty"`
+	// Copied says that the full copy has ended, which the state does not show while the duplication is paused.
+	Copied bool `json:"copied,omitempty"`
 }
 
 // DuplicationSummary is how far a table is.
@@ -58,7 +60,7 @@ func SumDuplications(shards []Duplication) map[uint64]DuplicationSummary {
 		if !known {
 			sum.Duplication = d
 		}
-		sum.Withheld = sum.Withheld || d.Withheld
+		sum.Withheld, sum.Copied = sum.Withheld || d.Withheld, sum.Copied && d.Copied
 		// A former leader may not know yet that it is one. Its shard counts once, with the worse of both.
 		if at := (place{d.ID, d.Slots}); !seen[at] {
 			seen[at] = true

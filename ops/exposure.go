@@ -1,46 +1,67 @@
 package ops
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/arionkv/arion/backup/plan"
 )
 
-// Backed describes the most recent state of a table that can be restored from backups. The zero value means
-// that there is no backup.
-type Backed struct {
-	Plan     string // the plan that has made the backup; it may have been cancelled since
-	Archived bool   // whether the change archive continues from that backup
-	Age      time.Duration
-	// Unknown is set if no backup was found, but not all locations could be examined.
-	Unknown bool
-}
+// lateCopy is the lag beyond which an archive or a duplication is reported.
+const lateCopy = time.Minute
 
-// BackupOf returns the most recent backup that contains the table, under whatever name, and has all its files.
-func BackupOf(now *Cluster, t *Table) (best Backed) {
-	if now.Coverage == nil {
-		return Backed{Unknown: true}
+// protection reports the tables whose copies lag, or whose protection is not fully known.
+func (d *doctor) protection() {
+	if d.now.Coverage == nil {
+		return
 	}
-	archiveLag, lagKnown := archiveLag(now.Nodes)
-	unprotected := slices.ContainsFunc(now.Unprotected, func(u plan.Unprotected) bool {
-		return u.Table == t.Name && !u.Unscanned
-	})
-	for _, held := range now.Coverage.Tables {
-		if held.TableID != t.ID {
+	var reasons []string
+	tablesOf := map[string][]string{}
+	for _, p := range d.now.Coverage.Protection {
+		i := slices.IndexFunc(d.now.Tables, func(t Table) bool { return t.ID == p.TableID })
+		if i < 0 {
 			continue
 		}
-		began, _ := plan.Began(held.Backup) // the meta leader lists only valid ids
-		b := Backed{Plan: held.Plan, Age: max(now.At.Sub(began), time.Second)}
-		if held.Archived && t.Archive != "" && lagKnown && !unprotected {
-			b.Archived, b.Age = true, min(b.Age, archiveLag)
+		name := d.now.Tables[i].Name
+		for _, c := range p.Copies {
+			d.laggingCopy(name, p, c)
 		}
-		if best.Age == 0 || b.Age < best.Age {
-			best = b
+		if p.Unknown != "" && tablesOf[p.Unknown] == nil {
+			reasons = append(reasons, p.Unknown)
 		}
+		tablesOf[p.Unknown] = append(tablesOf[p.Unknown], name)
 	}
-	best.Unknown = best.Age == 0 && now.Coverage.Incomplete
-	return best
+	for _, reason := range reasons {
+		subject, names := "cluster", tablesOf[reason]
+		if len(names) == 1 {
+			subject = "table " + names[0]
+		} else {
+			reason += "; this concerns " + strings.Join(names, ", ")
+		}
+		d.find(codeProtectionUnknown, Note, subject, "it is not known how much a loss of the cluster would cost", reason,
+			"table show "+names[0])
+	}
+}
+
+func (d *doctor) laggingCopy(table string, p plan.Protection, c plan.Copy) {
+	if c.AgeSeconds == nil || c.AtMost || c.Gap != "" || time.Duration(*c.AgeSeconds)*time.Second <= lateCopy {
+		return
+	}
+	evidence := fmt.Sprintf("%s is %d s behind; lost with the cluster: %s", c.To, *c.AgeSeconds, p.Loss)
+	switch c.Kind {
+	case plan.ByArchive:
+		d.find(codeArchiveLagging, Warning, "table "+table,
+			"changes are not being archived, so a restore would miss the latest writes", evidence,
+			"check the logs of the table's leaders, and check that the location in changes.archive is mounted on every "+
+				"node and accepts writes")
+	case plan.ByDuplication:
+		d.find(codeDuplicationLagging, Warning, "table "+table,
+			"a duplication is lagging, so the other cluster is missing recent writes", evidence,
+			"dup ls; usually the other cluster is unreachable, or a write has a timestamp from a clock that was ahead")
+	case plan.ByBackup: // its plan says when it is overdue
+	}
 }
 
 // lostBackups reports the plans whose last backup can no longer be restored.
@@ -59,17 +80,4 @@ func (d *doctor) lostBackups() {
 					"cancel the plan")
 		}
 	}
-}
-
-// archiveLag returns the age of the oldest change that has not been archived, with a minimum of one second.
-// The lag is known only if every live node has reported its metrics.
-func archiveLag(nodes []*Node) (lag time.Duration, known bool) {
-	lag = time.Second
-	for _, n := range nodes {
-		if n.Alive && n.Metrics.At.IsZero() {
-			return 0, false
-		}
-		lag = max(lag, time.Duration(n.Metrics.Sum("arion_replica_archive_behind_seconds")*float64(time.Second)))
-	}
-	return lag, true
 }

@@ -7,30 +7,35 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/backup/plan"
-	"github.com/arionkv/arion/ops/metrics"
 )
 
-func TestBackupOf(t *testing.T) {
-	at := time.Unix(1_800_000_000, 0)
-	held := func(table int32, name string, ago time.Duration) plan.Held {
-		id := plan.Plan{Name: name}.ID(at.Add(-ago))
-		return plan.Held{TableID: table, Plan: name, Backup: id, Archived: table == 2}
+func TestDoctorShowsTheProtectionOfEachTable(t *testing.T) {
+	minute, longer := plan.Age(time.Minute), plan.Age(time.Minute+time.Millisecond)
+	for _, tc := range []struct {
+		copy plan.Copy
+		want []string
+	}{
+		{plan.Copy{Kind: plan.ByArchive, AgeSeconds: minute}, nil},
+		{plan.Copy{Kind: plan.ByArchive, AgeSeconds: longer}, []string{"archive-lagging"}},
+		{plan.Copy{Kind: plan.ByArchive, AgeSeconds: longer, AtMost: true}, nil},
+		{plan.Copy{Kind: plan.ByArchive, Unknown: "timeout"}, []string{"protection-unknown"}},
+		{plan.Copy{Kind: plan.ByBackup, AgeSeconds: longer}, nil},
+		{plan.Copy{Kind: plan.ByDuplication, AgeSeconds: minute}, nil},
+		{plan.Copy{Kind: plan.ByDuplication, AgeSeconds: longer, Lacks: "filter"}, []string{"duplication-lagging"}},
+		{plan.Copy{Kind: plan.ByDuplication, Unknown: "no leader"}, []string{"protection-unknown"}},
+	} {
+		d := &doctor{now: &Cluster{
+			Tables: []Table{{ID: 1, Name: "users"}, {ID: 2, Name: "orders"}},
+			Coverage: &plan.Coverage{
+				Protection: []plan.Protection{plan.Assess(1, nil, ""), plan.Assess(2, []plan.Copy{tc.copy}, "")},
+			},
+		}}
+		d.protection()
+		var codes []string
+		for _, f := range d.found {
+			require.Equal(t, "table orders", f.Subject)
+			codes = append(codes, f.Code)
+		}
+		require.Equal(t, tc.want, codes, "%+v", tc.copy)
 	}
-	now := &Cluster{At: at, Nodes: []*Node{{Alive: true, Server: Server{Metrics: metrics.Set{At: at}}}}}
-	require.Equal(t, Backed{Unknown: true}, BackupOf(now, &Table{ID: 1}), "the caller may not ask")
-	now.Coverage = &plan.Coverage{
-		Tables: []plan.Held{held(1, "all", 5*time.Hour), held(2, "all", 5*time.Hour), held(1, "some", time.Hour)},
-	}
-	require.Equal(t, Backed{Plan: "some", Age: time.Hour}, BackupOf(now, &Table{ID: 1}))
-	require.Equal(t, Backed{Plan: "all", Age: 5 * time.Hour}, BackupOf(now, &Table{ID: 2}))
-	require.Zero(t, BackupOf(now, &Table{ID: 3}))
-	now.Coverage.Incomplete = true
-	require.Equal(t, Backed{Unknown: true}, BackupOf(now, &Table{ID: 3}))
-
-	archived := &Table{ID: 2, Name: "other", Archive: "file:all"}
-	require.Equal(t, Backed{Plan: "all", Archived: true, Age: time.Second}, BackupOf(now, archived))
-	now.Unprotected = []plan.Unprotected{{Table: "other"}}
-	require.False(t, BackupOf(now, archived).Archived)
-	now.Unprotected, now.Nodes[0].Metrics = nil, metrics.Set{}
-	require.False(t, BackupOf(now, archived).Archived, "a silent node may be far behind")
 }

@@ -33,8 +33,6 @@ func TestLimitsOfFindings(t *testing.T) {
 		{"its clock is wrong", gauge("arion_clock_ahead_seconds"), 0.5, 0.501},
 		{"its clock is wrong", gauge("arion_clock_ahead_seconds"), -0.5, -0.501},
 		{"a shard's clock is ahead", gauge("arion_replica_shard_clock_ahead_seconds"), 10, 10.001},
-		{"changes are not being archived", gauge("arion_replica_archive_behind_seconds"), 60, 61},
-		{"a duplication is lagging", gauge("arion_replica_duplication_behind_seconds"), 60, 61},
 		{"far behind its leader", func(n *Node, lag float64) { n.Replicas[0].AppliedIndex += int64(lag) }, 10000, 10001},
 	} {
 		now := healthy(t, end)

@@ -1,11 +1,25 @@
 package plan
 
+import "slices"
+
 // Coverage describes what can be restored from the cluster's backup locations at present.
 type Coverage struct {
 	Tables []Held // one entry for each table and location
 	Lost   []Lost `json:",omitempty"`
 	// Incomplete is set if a location in use could not be examined. It may hold further backups.
 	Incomplete bool `json:",omitempty"`
+	// Protection has one entry for each available table.
+	Protection []Protection `json:",omitempty"`
+}
+
+// Of returns the protection of a table. It is unknown if c is nil or does not list the table.
+func (c *Coverage) Of(tableID int32) Protection {
+	if c != nil {
+		if i := slices.IndexFunc(c.Protection, func(p Protection) bool { return p.TableID == tableID }); i >= 0 {
+			return c.Protection[i]
+		}
+	}
+	return Assess(tableID, nil, "the meta leader has not reported on it, or the caller may not ask")
 }
 
 // Held is the newest backup of a table in one location whose files are all present.

@@ -13,17 +13,14 @@ export function Copies({cluster: {tables}}) {
   }, 10);
   if (!data) return html`<h1>Backups and duplications</h1><${Loading} error=${error} />`;
   const {plans, duplications} = data;
-  // A user who may not see the backups or duplications cannot conclude that there are none.
-  const unknown = t => plans.refused || duplications.refused || t.unexamined;
-  const worstLoss = t => unknown(t) ? 'unknown' : html`<strong class="critical">everything</strong>`;
   return html`<h1>Backups and duplications</h1>
     <section><h2>If this cluster were lost now</h2>
-      <${Grid} caption="What would be lost" search="name" empty="There are no tables yet." rows=${tables.map(t => lossOf(t, duplications.rows))} columns=${[
+      <${Grid} caption="What would be lost" search="name" empty="There are no tables yet." rows=${tables.map(protectionRow)} columns=${[
         {name: 'name', label: 'Table', show: t => html`<a href=${'#/table/' + encodeURIComponent(t.name)}>${t.name}</a>`},
-        {name: 'seconds', label: 'You would lose', wide: true, show: t => (t.by ? `the writes of the last ${duration(t.seconds)}` : worstLoss(t))},
-        {name: 'by', label: 'Protected by', wide: true, show: t => t.by || (unknown(t) ? 'unknown' : 'neither a backup nor a duplication')},
+        {name: 'seconds', label: 'You would lose', wide: true, show: t => (t.state === 'unprotected' ? html`<strong class="critical">${t.loss}</strong>` : t.loss)},
+        {name: 'copies', label: 'Copies', wide: true},
       ]} />
-      <p class="quiet">This takes into account the newest backup of each table whose files are all present, change archives, and duplications that have finished their initial copy. It assumes that they are stored outside the cluster.</p></section>
+      <p class="quiet">The meta leader works this out from what each backup location and each receiving cluster holds. It assumes that the locations are outside the cluster.</p></section>
     <section><h2>Backup plans</h2><${Problem} text=${plans.refused} />
       <${Grid} caption="Backup plans" empty=${plans.refused ? 'The backup plans are not known.' : 'There are no backup plans. To add one, run backup create in the shell.'} rows=${plans.rows} columns=${[
         {name: 'plan', label: 'Plan'}, {name: 'to', label: 'Location', wide: true}, {name: 'tables', label: 'Tables'}, {name: 'every', label: 'Every', show: p => p.every ?? 'once'},
@@ -40,13 +37,8 @@ export function Copies({cluster: {tables}}) {
 
 const refused = error => ({rows: [], refused: error.message});
 
-// lossOf finds the most recent backup or duplicate of a table, and returns its age in seconds and a
-// description.
-function lossOf(table, duplications) {
-  const copies = duplications.filter(d => d.table === table.name && d.state === 'follows' && !d.trouble && d.behind_seconds !== null)
-    .map(d => ({seconds: Math.max(1, d.behind_seconds), by: 'the cluster at ' + d.to}));
-  const {backup} = table;
-  if (backup) copies.push({seconds: backup.age_seconds, by: `the backups of plan ${backup.plan}${backup.archived ? ' and its change archive' : ''}`});
-  const best = copies.sort((a, b) => a.seconds - b.seconds)[0] ?? {seconds: Infinity, mark: 'troubled'};
-  return {name: table.name, unexamined: table.backup_unknown, ...best};
+// protectionRow lays out the protection that the meta leader has computed for a table.
+function protectionRow({name, protection: p}) {
+  const copies = [...new Set([...p.copies.map(c => c.text), p.unknown])].filter(Boolean).join('; ');
+  return {name, state: p.state, loss: p.loss, seconds: p.at_risk_seconds ?? Infinity, copies: copies || 'none', mark: p.state === 'protected' ? undefined : 'troubled'};
 }

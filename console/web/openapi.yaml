@@ -55,7 +55,9 @@ components:
     ETag: &etag {schema: {type: string}, description: "The record's version, in quotes."}
   responses:
     error: &error
-      description: Nothing was written, unless the status is 500 or 504.
+      description: >-
+        This request wrote nothing, unless the status is 500 or 504. If a proxy has repeated a write that has no
+        Idempotency-Key, an earlier attempt may have succeeded.
       content:
         application/json:
           schema: {$ref: "#/components/schemas/Failure"}
@@ -346,6 +348,30 @@ components:
         rights: {type: string, description: "the user's rights on at least a part of it, separated by commas"}
         bytes: {type: integer, description: "of the largest replica of each shard"}
         estimated_records: {type: integer}
+        protection:
+          type: object
+          description: What would be left of the table if the cluster were lost now, as the meta leader computes it.
+          properties:
+            table_id: {type: integer}
+            state: {type: string, enum: [protected, unprotected, unknown]}
+            at_risk_seconds: {type: [integer, "null"], description: "the age of the best copy; null unless protected"}
+            loss: {type: string, description: "what would be lost, in words"}
+            unknown: {type: string, description: "why there may be a better copy than is known"}
+            copies:
+              type: array
+              description: Those that count come first, the newest first.
+              items:
+                type: object
+                properties:
+                  kind: {type: string, enum: [backup, archive, duplication]}
+                  to: {type: string, description: "the location, or the meta servers of the receiving cluster"}
+                  name: {type: string, description: "the id of the backup, or the name of the receiving table"}
+                  age_seconds: {type: [integer, "null"]}
+                  at_most: {type: boolean, description: "the age rests on an earlier examination"}
+                  gap: {type: string, description: "why the archive ends"}
+                  lacks: {type: string, description: "why the copy cannot replace the table"}
+                  unknown: {type: string, description: "why it is not known whether it can"}
+                  text: {type: string}
         backup:
           type: object
           description: The most recent state that a backup plan could restore; absent if there is none.

@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/peer"
+	"github.com/arionkv/arion/ops"
 )
 
 // A plan only says what was asked for. Whether a table can be restored depends on what the locations hold, so Coverage
@@ -87,26 +88,41 @@ func (s *surveys) forgetOthers(locations map[string][]plan.Plan) {
 	}
 }
 
-// Coverage reports which backups of the cluster's tables could be restored now. It looks at the locations of all plans,
-// and at those that have held backups before.
+// Coverage reports which backups of the cluster's tables could be restored now, and the protection of each table. It
+// looks at the locations of all plans, and at those that have held backups before.
 func (k *Scheduler) Coverage(ctx context.Context) plan.Coverage {
 	state := k.o.Group.State()
+	sums := make(chan map[uint64]ops.DuplicationSummary, 1)
+	go func() { sums <- k.duplications(ctx, state) }()
 	plansAt := k.plansByLocation(state)
 	k.surveys.forgetOthers(plansAt)
 	locations := slices.Sorted(maps.Keys(plansAt))
-	found := peer.Each(ctx, checkTimeout, locations, func(ctx context.Context, location string) *survey {
-		return k.awaitSurvey(ctx, state, location, plansAt[location])
+	type contents struct {
+		*survey
+		tables []plan.Held
+		ends   map[int32]archiveEnd
+	}
+	found := peer.Each(ctx, checkTimeout, locations, func(ctx context.Context, location string) (at contents) {
+		if at.survey = k.awaitSurvey(ctx, state, location, plansAt[location]); at.survey != nil {
+			at.tables = k.heldTables(state, location, plansAt[location], at.survey)
+			at.ends = k.archiveEnds(ctx, state, at.tables)
+		}
+		return at
 	})
 	var c plan.Coverage
-	for i, s := range found {
-		plans := plansAt[locations[i]]
+	ends := map[int32]archiveEnd{}
+	for i, at := range found {
+		s, plans := at.survey, plansAt[locations[i]]
 		// A location that no plan uses may have been deleted on purpose.
 		c.Incomplete = c.Incomplete || s == nil || (s.err != nil && len(plans) > 0)
 		if s != nil {
-			c.Tables = append(c.Tables, k.heldTables(state, locations[i], plans, s)...)
+			c.Tables = append(c.Tables, at.tables...)
+			maps.Copy(ends, at.ends)
 			c.Lost = append(c.Lost, s.lostOf(plans)...)
 		}
 	}
+	reported := <-sums
+	c.Protection = protection(state, &c, ends, reported, k.o.Now())
 	return c
 }
 

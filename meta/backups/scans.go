@@ -37,6 +37,7 @@ type scans struct {
 // A scan is one background search of an archive for gaps. Its result is valid once it has finished.
 type scan struct {
 	untilMS  uint64
+	began    time.Time
 	progress *backup.ScanProgress // reused by the next scan
 	expires  time.Time            // when progress expires, since pages can be lost later; zero during the first scan
 	cancel   context.CancelFunc
@@ -83,21 +84,35 @@ func (k *Scheduler) Reach(ctx context.Context, at store.Store, url, id string, t
 // ScanArchive is like Reach, but runs a complete scan and waits for it. If ctx is done first, only Unscanned
 // and ScannedPercent are set in the result, and the scan continues in the background for a later call.
 func (k *Scheduler) ScanArchive(ctx context.Context, at store.Store, url, id string, t *backup.Table, untilMS uint64) (plan.Reach, error) {
+	found, err := k.awaitScan(ctx, at, saved{url, id, t.Number}, t, untilMS)
+	return found.Reach, err
+}
+
+// A datedReach is the result of a scan with the time at which the scan read the archive's heads.
+type datedReach struct {
+	plan.Reach
+	asOf time.Time
+}
+
+func (k *Scheduler) awaitScan(
+	ctx context.Context, at store.Store, key saved, t *backup.Table, untilMS uint64,
+) (datedReach, error) {
 	for {
-		r := k.startScan(at, saved{url, id, t.Number}, t, untilMS)
+		r := k.startScan(at, key, t, untilMS)
 		if r == nil {
 			<-ctx.Done()
-			return plan.Reach{Unscanned: true}, nil
+			return datedReach{Reach: plan.Reach{Unscanned: true}}, nil
 		}
 		select {
 		case <-ctx.Done():
 		case <-r.done:
 		}
 		if k.scans.collect(r, untilMS) {
-			return r.reach, r.err
+			return datedReach{r.reach, r.began}, r.err
 		}
 		if ctx.Err() != nil {
-			return plan.Reach{Unscanned: true, ScannedPercent: r.progress.Percent()}, nil //nolint:nilerr // the scan goes on, and the caller asks again
+			partial := plan.Reach{Unscanned: true, ScannedPercent: r.progress.Percent()}
+			return datedReach{Reach: partial}, nil //nolint:nilerr // the scan goes on, and the caller asks again
 		}
 	}
 }
@@ -127,6 +142,7 @@ func (k *Scheduler) startScan(at store.Store, key saved, t *backup.Table, untilM
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), scanTimeout)
 	r := &scan{untilMS: untilMS, progress: new(backup.ScanProgress), cancel: cancel, done: make(chan struct{})}
+	r.began = k.o.Now()
 	if before != nil {
 		r.progress, r.expires = before.progress, before.expires
 	}

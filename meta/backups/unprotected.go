@@ -36,7 +36,13 @@ const (
 type memory struct {
 	mu        sync.Mutex
 	manifests map[saved]*backup.Manifest // without their file lists
-	sound     map[saved]time.Time
+	sound     map[saved]soundArchive
+}
+
+// A soundArchive is the result of a scan that has found no gap.
+type soundArchive struct {
+	datedReach
+	at time.Time // when the result was collected
 }
 
 // saved identifies a backup, or one table in a backup.
@@ -207,13 +213,7 @@ func (k *Scheduler) protects(ctx context.Context, p listedPlace, table int64, ma
 // archive's pages. It returns nil immediately if the same check has succeeded within maxAge.
 func (k *Scheduler) checkContinuity(ctx context.Context, at store.Store, s saved, t *backup.Table,
 	maxAge time.Duration) error {
-	k.memory.mu.Lock()
-	checked := k.memory.sound[s]
-	k.memory.mu.Unlock()
-	if k.o.Now().Sub(checked) < maxAge {
-		return nil
-	}
-	switch reach, err := k.ScanArchive(ctx, at, s.url, s.id, t, 0); {
+	switch reach, err := k.checkedReach(ctx, at, s, t, maxAge); {
 	case err != nil:
 		return fmt.Errorf("backup %s: %w", s.id, unread(err))
 	case reach.Unscanned:
@@ -221,8 +221,28 @@ func (k *Scheduler) checkContinuity(ctx context.Context, at store.Store, s saved
 	case reach.Gap != "":
 		return fmt.Errorf("backup %s: %s", s.id, reach.Gap)
 	}
+	return nil
+}
+
+// checkedReach is ScanArchive, but repeats the result of a scan that has found no gap within maxAge.
+func (k *Scheduler) checkedReach(
+	ctx context.Context, at store.Store, s saved, t *backup.Table, maxAge time.Duration,
+) (datedReach, error) {
+	k.memory.mu.Lock()
+	checked := k.memory.sound[s]
+	k.memory.mu.Unlock()
+	if k.o.Now().Sub(checked.at) < maxAge {
+		return checked.datedReach, nil
+	}
+	reach, err := k.awaitScan(ctx, at, s, t, 0)
 	k.memory.mu.Lock()
 	defer k.memory.mu.Unlock()
-	k.memory.sound = remember(k.memory.sound, s, k.o.Now())
-	return nil
+	switch {
+	case reach.Unscanned:
+	case err != nil || reach.Gap != "":
+		delete(k.memory.sound, s)
+	default:
+		k.memory.sound = remember(k.memory.sound, s, soundArchive{reach, k.o.Now()})
+	}
+	return reach, err
 }

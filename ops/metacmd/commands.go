@@ -198,7 +198,7 @@ var (
 	})
 	BackupCoverage = document[plan.Coverage](Spec{
 		Name: "backup.coverage", Max: Unlimited, Rights: acl.List,
-		Help: "list the newest backups that could be restored now, as JSON",
+		Help: "list the newest backups that could be restored now, and the protection of each table, as JSON",
 	})
 	// BackupRestore replies with the id of the new table. It is safe to retry, because the existing table
 	// prevents a second restore.

@@ -143,6 +143,7 @@ func (s *sending) tell(err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.status.Copied = s.cursor.Table != 0 && !s.cursor.Copying
 	s.at, s.status.ClusterID = s.cursor, known.cluster
 	s.status.Withheld = s.cursor.Filtered
 	if s.status.Metas = strings.Join(metas, ","); !s.To.ToPegasus() {

@@ -111,7 +111,7 @@ func TestTableShowHasAllOnOneScreen(t *testing.T) {
 		s.ok(`envs set records.indexes '[{"name":"by_city","paths":["city","age"]}]'`)
 		s.ok("group create mailer")
 		require.Contains(t, s.ok("table show"), "default_ttl = 5")
-		require.Regexp(t, `(?s)shards +: 2\nsize_bytes +: 200 B\nsettings +: changes.keep = 3600\n +default_ttl = 5\nindexes +: by_city on city, age\n.*mailer: 0 workers.*to file:b, plan all$`, s.ok("describe -o wide"))
+		require.Regexp(t, `(?s)shards +: 2\nsize_bytes +: 200 B\nsettings +: changes.keep = 3600\n +default_ttl = 5\nindexes +: by_city on city, age\n.*mailer: 0 workers.*to file:b, plan all\nprotection +: lost with the cluster: unknown`, s.ok("describe -o wide"))
 		require.Regexp(t, `"settings":{"changes.keep":"3600","default_ttl":"5"},"indexes":\[{"name":"by_city","paths":\["city","age"\]}\],`+
 			`"groups":\[{"lag_ms":\d+,"name":"mailer","workers":0}\],"last_backup":\[{"error":null,"plan":"all","time":"2.*Z","to":"file:b"}\]`, s.ok("table show -o json"))
 		require.Contains(t, s.ok("table show other -o wide"), "plan few; its last attempt failed: full")

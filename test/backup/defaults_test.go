@@ -17,7 +17,6 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/test/cluster"
 )
 
@@ -74,9 +73,9 @@ func (f *fixture) protection() (tables, codes []string) {
 	findings, now, err := f.admin.Doctor(f.ctx, 0)
 	require.NoError(f, err)
 	for _, t := range now.Tables {
-		b := ops.BackupOf(now, &t)
-		require.False(f, b.Unknown, t.Name)
-		if b.Plan != "" {
+		state := now.Coverage.Of(t.ID).State
+		require.NotEqual(f, plan.ProtectionUnknown, state, t.Name)
+		if state == plan.Protected {
 			tables = append(tables, t.Name)
 		}
 	}

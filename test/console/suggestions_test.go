@@ -158,7 +158,7 @@ func TestBackupsInS3(t *testing.T) {
 	s.shows("(in a terminal)")
 	s.terminal(backup + " --wait")
 	s.open("backups")
-	s.shows("the backups of plan once")
+	s.shows("the archive after backup")
 	s.shows("s3://backups/arion")
 }
 
@@ -170,7 +170,8 @@ func TestDuplication(t *testing.T) {
 	s.table("users")
 	s.terminal("dup add users --to " + other.MetaList())
 	s.open("backups")
-	s.shows("the cluster at " + other.MetaList())
+	s.shows("the duplicate users at " + other.MetaList())
+	s.shows("the writes of the last")
 
 	s.terminal("dup pause users --to " + other.MetaList())
 	s.open("data/users")

@@ -160,7 +160,13 @@ var troubles = []trouble{
 		v.stage.terminal("table create copied; dup add copied --to " + other.MetaList() + "; dup pause copied")
 		v.Tables[0].Name, v.Tables[0].PausedTo = "copied", other.Metas()
 	}},
-	{"duplication-lagging", func(v survey) { v.report("arion_replica_duplication_behind_seconds 900") }},
+	{"duplication-lagging", func(v survey) {
+		late := []plan.Copy{{Kind: plan.ByDuplication, AgeSeconds: new(int64(900))}}
+		v.Coverage = &plan.Coverage{Protection: []plan.Protection{plan.Assess(v.Tables[0].ID, late, "")}}
+	}},
+	{"protection-unknown", func(v survey) {
+		v.Coverage = &plan.Coverage{Protection: []plan.Protection{plan.Assess(v.Tables[0].ID, nil, "timeout")}}
+	}},
 	{"wipes-near-limit", func(v survey) {
 		v.report(`arion_replica_shard_wipe_rules_usage_ratio{table="copied",stage="swept"} 1`)
 	}},

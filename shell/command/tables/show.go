@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/optionalreply"
 	"github.com/arionkv/arion/internal/plural"
@@ -23,6 +24,9 @@ import (
 // because users often run the command while a server is unresponsive. If the session timeout is long, a longer
 // timeout is used.
 const factTimeout = time.Second
+
+// coverageTimeout is longer, because the meta leader waits two seconds for a silent location or node.
+const coverageTimeout = 3 * time.Second
 
 // showTable describes a table. CSV and raw output, which scripts read by position, include only the basic properties
 // from the catalog.
@@ -49,7 +53,9 @@ func showTable(ctx context.Context, c *cli.Run, a *admin.Admin, name string) err
 	p.Add("settings", settingsOf(t))
 	p.Add("indexes", indexesOf(t))
 	p.Add("groups", groupsOf(ctx, c, a, t))
-	p.Add("last_backup", lastBackupOf(ctx, c, a, t))
+	lastBackup, protection := copiesOf(ctx, c, a, t)
+	p.Add("last_backup", lastBackup)
+	p.Add("protection", protection)
 	defer mentionTroubles(ctx, c, a, t)
 	return p.Done()
 }
@@ -136,18 +142,34 @@ func groupsOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table) an
 	return all.listing()
 }
 
-// lastBackupOf lists the newest intact backup of t in each location, and the plans for t that are failing.
-func lastBackupOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table) any {
-	ctx, cancel := context.WithTimeout(ctx, optionalreply.Timeout(ctx, c.Session.Timeout, factTimeout))
+// copiesOf returns the last backups of t, and its protection.
+func copiesOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table) (lastBackup, protection any) {
+	ctx, cancel := context.WithTimeout(ctx, optionalreply.Timeout(ctx, c.Session.Timeout, coverageTimeout))
 	defer cancel()
 	plans, err := a.BackupPlans(ctx)
 	if err != nil {
-		return unknown(err)
+		return unknown(err), unknown(err)
 	}
 	coverage, err := admin.Call(ctx, a, metacmd.BackupCoverage)
 	if err != nil {
-		return unknown(err)
+		return unknown(err), unknown(err)
 	}
+	return lastBackupOf(plans, coverage, t), protectionListing(coverage.Of(t.ID))
+}
+
+func protectionListing(p plan.Protection) cli.Listing {
+	lines := []string{"lost with the cluster: " + p.Loss}
+	for _, c := range p.Copies {
+		lines = append(lines, c.Text)
+	}
+	if p.Unknown != "" && !slices.Contains(lines, p.Unknown) {
+		lines = append(lines, p.Unknown)
+	}
+	return cli.Listing{Lines: lines, Data: p}
+}
+
+// lastBackupOf lists the newest intact backup of t in each location, and the plans for t that are failing.
+func lastBackupOf(plans []plan.Status, coverage plan.Coverage, t admin.Table) any {
 	backups := ops.LastBackups(plans, coverage, t.ID, t.Name)
 	if len(backups) == 0 && coverage.Incomplete {
 		return unknown(errors.New("not all backup locations could be examined"))
