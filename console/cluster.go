@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	backups "github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/ops"
 )
 
@@ -95,7 +94,7 @@ type tableView struct {
 	Delayed  *float64 `json:"delayed_per_sec"` // by throttling
 	Rejected *float64 `json:"rejected_per_sec"`
 
-	Protection backups.Protection `json:"protection"`
+	Protection ops.Protection `json:"protection"`
 	// Backup is the best copy in Protection that is not a duplicate.
 	Backup *backupView `json:"backup,omitempty"`
 	// BackupUnknown is set if no backup was found, but not all locations could be examined.
@@ -137,15 +136,12 @@ type backupView struct {
 	Age      float64 `json:"age_seconds"`
 }
 
-func viewOfBackup(p backups.Protection) *backupView {
-	for _, c := range p.Copies {
-		if c.Counts() && c.Kind != backups.ByDuplication {
-			return &backupView{
-				Plan: backups.NameIn(c.Name), Archived: c.Kind == backups.ByArchive, Age: float64(*c.AgeSeconds),
-			}
-		}
+func viewOfBackup(p ops.Protection) *backupView {
+	name, age, archived := p.Restorable()
+	if name == "" {
+		return nil
 	}
-	return nil
+	return &backupView{Plan: name, Archived: archived, Age: float64(age)}
 }
 
 type jobView struct {

@@ -9,6 +9,9 @@ import (
 	"github.com/arionkv/arion/backup/plan"
 )
 
+// Protection says what would be left of a table if its cluster were lost now.
+type Protection = plan.Protection
+
 // lateCopy is the lag beyond which an archive or a duplication is reported.
 const lateCopy = time.Minute
 

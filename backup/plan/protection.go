@@ -22,6 +22,17 @@ type Protection struct {
 	Unknown string `json:"unknown,omitempty"`
 }
 
+// Restorable returns the plan and the age of the best copy that is not a duplicate, and whether it includes an archive.
+// The plan is empty if there is no such copy.
+func (p Protection) Restorable() (plan string, ageSeconds int64, archived bool) {
+	for _, c := range p.Copies {
+		if c.Counts() && c.Kind != ByDuplication {
+			return NameIn(c.Name), *c.AgeSeconds, c.Kind == ByArchive
+		}
+	}
+	return "", 0, false
+}
+
 // ProtectionState summarizes a Protection.
 type ProtectionState string
 

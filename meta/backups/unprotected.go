@@ -36,11 +36,11 @@ const (
 type memory struct {
 	mu        sync.Mutex
 	manifests map[saved]*backup.Manifest // without their file lists
-	sound     map[saved]soundArchive
+	archives  map[saved]checkedArchive
 }
 
-// A soundArchive is the result of a scan that has found no gap.
-type soundArchive struct {
+// A checkedArchive is the result of a complete scan.
+type checkedArchive struct {
 	datedReach
 	at time.Time // when the result was collected
 }
@@ -224,13 +224,17 @@ func (k *Scheduler) checkContinuity(ctx context.Context, at store.Store, s saved
 	return nil
 }
 
-// checkedReach is ScanArchive, but repeats the result of a scan that has found no gap within maxAge.
+// checkedReach is ScanArchive, but repeats a result that is younger than maxAge. A gap is repeated only for
+// recheckAfter, because a missing page may be put back.
 func (k *Scheduler) checkedReach(
 	ctx context.Context, at store.Store, s saved, t *backup.Table, maxAge time.Duration,
 ) (datedReach, error) {
 	k.memory.mu.Lock()
-	checked := k.memory.sound[s]
+	checked := k.memory.archives[s]
 	k.memory.mu.Unlock()
+	if checked.Gap != "" {
+		maxAge = recheckAfter
+	}
 	if k.o.Now().Sub(checked.at) < maxAge {
 		return checked.datedReach, nil
 	}
@@ -239,10 +243,10 @@ func (k *Scheduler) checkedReach(
 	defer k.memory.mu.Unlock()
 	switch {
 	case reach.Unscanned:
-	case err != nil || reach.Gap != "":
-		delete(k.memory.sound, s)
+	case err != nil:
+		delete(k.memory.archives, s)
 	default:
-		k.memory.sound = remember(k.memory.sound, s, soundArchive{reach, k.o.Now()})
+		k.memory.archives = remember(k.memory.archives, s, checkedArchive{reach, k.o.Now()})
 	}
 	return reach, err
 }

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/optionalreply"
 	"github.com/arionkv/arion/internal/plural"
@@ -154,10 +153,11 @@ func copiesOf(ctx context.Context, c *cli.Run, a *admin.Admin, t admin.Table) (l
 	if err != nil {
 		return unknown(err), unknown(err)
 	}
-	return lastBackupOf(plans, coverage, t), protectionListing(coverage.Of(t.ID))
+	backups := ops.LastBackups(plans, coverage, t.ID, t.Name)
+	return backupListing(backups, coverage.Incomplete), protectionListing(coverage.Of(t.ID))
 }
 
-func protectionListing(p plan.Protection) cli.Listing {
+func protectionListing(p ops.Protection) cli.Listing {
 	lines := []string{"lost with the cluster: " + p.Loss}
 	for _, c := range p.Copies {
 		lines = append(lines, c.Text)
@@ -168,10 +168,9 @@ func protectionListing(p plan.Protection) cli.Listing {
 	return cli.Listing{Lines: lines, Data: p}
 }
 
-// lastBackupOf lists the newest intact backup of t in each location, and the plans for t that are failing.
-func lastBackupOf(plans []plan.Status, coverage plan.Coverage, t admin.Table) any {
-	backups := ops.LastBackups(plans, coverage, t.ID, t.Name)
-	if len(backups) == 0 && coverage.Incomplete {
+// backupListing lists the newest intact backup of a table in each location, and its plans that are failing.
+func backupListing(backups []ops.LastBackup, incomplete bool) cli.Listing {
+	if len(backups) == 0 && incomplete {
 		return unknown(errors.New("not all backup locations could be examined"))
 	}
 	var all items
