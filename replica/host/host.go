@@ -215,6 +215,7 @@ type Replica struct {
 	Throttle      *throttle.Table
 	id            shardID
 	made          key.Slots // that the shard was made with
+	recovered     bool      // the shard was formed anew from one replica
 	dir           string
 	disk, logDisk *storage.Disk
 	table         atomic.Pointer[table.Table]
@@ -620,6 +621,9 @@ func (h *Host) hooks(tableID int32) Hooks {
 // use configures the shard, and then publishes t.
 func (r *Replica) use(t *table.Table, releaseLevel int32) {
 	configure(r.Shard, t, releaseLevel)
+	// After a recovery, the table's own groups cannot be told from those of its backup.
+	saved := t.Settings.Source.Table
+	r.HideRestoredGroups(saved != "" && saved != t.Name && !r.recovered)
 	r.table.Store(t) // last: writes are let in from now on
 }
 

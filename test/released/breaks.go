@@ -18,6 +18,11 @@ type breakingChange struct {
 // breakingChanges is emptied after each release.
 var breakingChanges = []breakingChange{
 	{step: "use the step `upsert`", old: "update promotion spring", replacement: "upsert promotion spring"},
+	{
+		step:        "`--set settings.tls.mode=accept`",
+		old:         "helm install arion deploy/helm/arion",
+		replacement: "helm install arion deploy/helm/arion --set settings.tls.mode=accept",
+	},
 }
 
 // upgraded returns a command or a page after the upgrade steps.
