@@ -34,7 +34,7 @@ func (t *Table) describeForQuery(ctx context.Context) (query.Description, error)
 	if err != nil {
 		return query.Description{}, err
 	}
-	return query.Description{Number: snap.Number}, nil
+	return query.Description{Number: snap.Number, Level: snap.Level}, nil
 }
 
 // refreshRouting fetches the table's routing from the meta servers again. If that fails, the cached routing

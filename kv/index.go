@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // Index is one step in the life of a secondary index in a shard.
@@ -25,8 +26,9 @@ type Index struct {
 	Def   bins.Index
 	// Fields takes the place of Def in a table of model records.
 	Fields *fieldindex.Index
-	// From and To are the stored keys [From, To) that an IndexBuild backfills. From must equal
-	// IndexState.Next. An empty To means the end of the shard. Other steps leave both empty.
+	// From and To are the stored keys [From, To) that an IndexBuild backfills or an IndexRevise revises.
+	// For a build, From must equal IndexState.Next. An empty To means the end of the shard. Other steps leave both
+	// empty.
 	From, To []byte
 }
 
@@ -38,12 +40,19 @@ const (
 	IndexAdd   IndexStep = 1 // new writes are in it from now on
 	IndexDrop  IndexStep = 2 // it goes, with all that is in it
 	IndexBuild IndexStep = 3 // older records come in
+	// IndexRevise replaces the entries of a key range by those of release.RevisedTimeKeys. Its From must equal
+	// IndexState.RevisedTo. The index stays ready.
+	IndexRevise IndexStep = 4
 )
 
 // Valid implements Write.
 func (x *Index) Valid() bool {
-	return x.Slots.Valid() && (x.Fields != nil || x.Def.Valid()) && x.Do >= IndexAdd && x.Do <= IndexBuild && (x.Do == IndexBuild || len(x.From)+len(x.To) == 0)
+	known := x.Do >= IndexAdd && x.Do <= IndexRevise
+	return x.Slots.Valid() && (x.Fields != nil || x.Def.Valid()) && known && (x.HasRange() || len(x.From)+len(x.To) == 0)
 }
+
+// HasRange reports whether the step reads the records from From to To.
+func (x *Index) HasRange() bool { return x.Do == IndexBuild || x.Do == IndexRevise }
 
 // ID identifies the index.
 func (x *Index) ID() uint64 { return (&IndexState{Index: x.Def, Fields: x.Fields}).ID() }
@@ -117,7 +126,24 @@ type IndexState struct {
 	Ready bool
 	// Fields takes the place of Index in a table of model records.
 	Fields *fieldindex.Index
+	// If the keys of Fields depend on the release level, a record has the keys of release.RevisedTimeKeys if Revised
+	// is set, or if its stored key is below RevisedTo.
+	RevisedTo []byte
+	Revised   bool
 }
+
+// NeedsRevision reports whether some records may have the keys of an earlier level.
+func (s *IndexState) NeedsRevision() bool { return !s.Revised && fieldindex.Former(s.Fields) != nil }
+
+// FieldsFor returns the definition by which the shard indexes the record with the given stored key.
+func (s *IndexState) FieldsFor(stored []byte) *fieldindex.Index {
+	if s.NeedsRevision() && bytes.Compare(stored, s.RevisedTo) >= 0 {
+		return fieldindex.Former(s.Fields)
+	}
+	return s.Fields
+}
+
+func (s *IndexState) beganRevision() bool { return s.Revised || len(s.RevisedTo) > 0 }
 
 // ID identifies the index.
 func (s *IndexState) ID() uint64 {
@@ -156,6 +182,9 @@ func (x *Indexes) ReleaseLevel() (level int32) {
 		if x.All[i].Fields != nil {
 			level = max(level, expr.LevelOf(x.All[i].Fields.Paths))
 		}
+		if x.All[i].beganRevision() {
+			level = max(level, release.RevisedTimeKeys.Level())
+		}
 	}
 	return level
 }
@@ -189,6 +218,13 @@ func (x *Indexes) After(step *Index) (next *Indexes, ok bool) {
 		}
 		s := next.Find(step.ID())
 		s.Next, s.Ready = bytes.Clone(step.To), len(step.To) == 0
+	case IndexRevise:
+		backwards := len(step.To) > 0 && bytes.Compare(step.To, step.From) <= 0
+		if old == nil || !old.Ready || !old.NeedsRevision() || !bytes.Equal(old.RevisedTo, step.From) || backwards {
+			return x, false
+		}
+		s := next.Find(step.ID())
+		s.RevisedTo, s.Revised = bytes.Clone(step.To), len(step.To) == 0
 	}
 	return next, true
 }
@@ -205,8 +241,15 @@ func (x *Indexes) Unbuilt() *Indexes {
 	return &Indexes{all}
 }
 
-// AppendTo appends the stored form: for each its definition, whether it is ready u8, and Next with
-// its length in front, which is a u16 for bins and a u32 for records.
+// The flags in the stored form of an IndexState.
+const (
+	isReady = 1 << iota
+	hasRevision
+)
+
+// AppendTo appends the stored form: for each its definition, its flags u8, and Next with
+// its length in front, which is a u16 for bins and a u32 for records. With hasRevision, RevisedTo follows as a block,
+// which is empty if the revision is complete.
 func (x *Indexes) AppendTo(dst []byte) []byte {
 	if x == nil {
 		return dst
@@ -214,6 +257,11 @@ func (x *Indexes) AppendTo(dst []byte) []byte {
 	for i := range x.All {
 		s := &x.All[i]
 		dst = appendBool(appendIndexDef(dst, &s.Index, s.Fields), s.Ready)
+		if s.beganRevision() {
+			dst[len(dst)-1] |= hasRevision
+			dst = appendBlock(appendBlock(dst, s.Next), s.RevisedTo)
+			continue
+		}
 		if s.Fields != nil {
 			dst = appendBlock(dst, s.Next)
 			continue
@@ -232,10 +280,17 @@ func DecodeIndexes(b []byte) (*Indexes, error) {
 	for f := fieldsOf(b); f.Len() > 0; {
 		var s IndexState
 		s.Index, s.Fields = f.indexDef()
-		if s.Ready = f.flag(); s.Fields != nil {
+		flags := f.Byte()
+		f.failIf(flags > isReady|hasRevision)
+		if s.Ready = flags&isReady != 0; s.Fields != nil {
 			s.Next = bytes.Clone(f.block())
 		} else {
 			s.Next = bytes.Clone(f.Bytes(uint64(f.u16())))
+		}
+		if flags&hasRevision != 0 {
+			s.RevisedTo = bytes.Clone(f.block())
+			s.Revised = len(s.RevisedTo) == 0
+			f.failIf(fieldindex.Former(s.Fields) == nil)
 		}
 		if !f.OK() || s.Fields == nil && !s.Valid() {
 			return nil, ErrMalformed

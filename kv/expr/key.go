@@ -35,6 +35,11 @@ func (p *Paths) AppendKey(dst []byte, r Row) (key []byte, ok bool) {
 	return dst, p != nil
 }
 
+// ParsesTimes reports whether the keys of the paths depend on which strings are timestamps.
+func ParsesTimes(p *Paths) bool {
+	return slices.ContainsFunc(p.list, func(one path) bool { return one.isTime() })
+}
+
 // Limits on the index keys that an array in one row can produce. A write cannot be rejected for exceeding them,
 // because index builds and duplication must accept any data that is already stored. Instead, such a row gets a
 // single index key, which contains overflowKey in place of an array element. Every query on the index also reads
@@ -154,8 +159,23 @@ func (v value) appendKey(dst []byte) []byte {
 
 // appendTextPrefix appends the common key prefix of all strings that start with prefix.
 func appendTextPrefix(dst, prefix []byte) []byte {
-	dst = append(dst, byte(kindText))
-	for _, c := range prefix[:min(len(prefix), KeyCut)] {
+	return appendEscaped(append(dst, byte(kindText)), prefix[:min(len(prefix), KeyCut)])
+}
+
+// textOfKey returns the string in the index key of one path.
+func textOfKey(key []byte) (text []byte, isText bool) {
+	if kind(at(key, 0)) != kindText {
+		return nil, false
+	}
+	text, isText = bytes.CutSuffix(key[1:], []byte{0, 1})
+	if bytes.IndexByte(text, 0) >= 0 {
+		text = bytes.ReplaceAll(text, []byte{0, 0xff}, []byte{0})
+	}
+	return text, isText
+}
+
+func appendEscaped(dst, text []byte) []byte {
+	for _, c := range text {
 		if dst = append(dst, c); c == 0 {
 			dst = append(dst, 0xff)
 		}

@@ -19,21 +19,16 @@ type Narrowing struct {
 	// Ranged is true if the path after those in Equal is restricted to ranges, and not merely required to
 	// exist.
 	Ranged bool
-	// Times is not nil if the filter compares the last of the used paths with a timestamp.
+	// Times is not nil if the filter compares the last of the used paths with a time.
 	Times *KeyTest
 }
 
 // Narrow returns the key ranges that contain the matching rows in an index on the paths p. If hashKey is not
 // empty, all rows are known to have that hash key.
 func (f *Filter) Narrow(p *Paths, hashKey []byte) Narrowing {
-	return f.NarrowWith(p, hashKey, AnyTimeForms)
-}
-
-// NarrowWith is like Narrow, for an index whose strings are known to have only the given forms.
-func (f *Filter) NarrowWith(p *Paths, hashKey []byte, forms TimeForms) Narrowing {
 	n := Narrowing{Spans: []Span{{}}}
 	for i := range p.Len() {
-		set, narrowed := f.indexBounds(&p.list[i], hashKey, forms.ofPath(i))
+		set, narrowed := f.indexBounds(&p.list[i], hashKey)
 		if !narrowed || len(n.Spans)*len(set) > MaxSpans {
 			break
 		}
@@ -43,7 +38,7 @@ func (f *Filter) NarrowWith(p *Paths, hashKey []byte, forms TimeForms) Narrowing
 				longer = append(longer, Span{slices.Concat(s.From, in.From), slices.Concat(s.From, in.To)})
 			}
 		}
-		n.Spans, n.Times = longer, f.KeyTest(p, i, forms)
+		n.Spans, n.Times = longer, f.keyTest(p, i)
 		n.Used++
 		loose := looseness(set)
 		if loose >= loosenessOfRanges {
@@ -67,7 +62,7 @@ func (f *Filter) OtherSpans(p *Paths, hashKey []byte, most int) (others [][]Span
 	var ofArray, rest []node
 	conditions := f.top.conditions()
 	for i := range conditions {
-		if _, ok := conditions[i].bounds(array, false, irregular.indexIntervals); ok {
+		if _, ok := conditions[i].bounds(array, false, anyForm.indexIntervals); ok {
 			ofArray = append(ofArray, conditions[i])
 		} else {
 			rest = append(rest, conditions[i])
@@ -99,12 +94,9 @@ func (n *node) conditions() (all []node) {
 	return all
 }
 
-func (f *Filter) indexBounds(p *path, hashKey []byte, forms TimeForms) (set []interval, narrowed bool) {
-	if p.wildcards() > 0 { // a record is found at its lowest key in the spans, which must be the same for every page
-		forms = irregular
-	}
+func (f *Filter) indexBounds(p *path, hashKey []byte) (set []interval, narrowed bool) {
 	if f != nil {
-		set, narrowed = f.top.bounds(p, false, forms.indexIntervals)
+		set, narrowed = f.top.bounds(p, false, anyForm.indexIntervals)
 	}
 	if len(set) > 0 && p.wildcards() > 0 {
 		return append(set, interval{keysOf(overflowKey), true}), true

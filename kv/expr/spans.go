@@ -89,11 +89,11 @@ func rawIntervals(n *node) (set []interval) {
 	return set
 }
 
-// indexIntervals returns the ranges of index keys whose values may satisfy a test, in a path with the given forms.
-func (forms TimeForms) indexIntervals(n *node) (set []interval) {
+// indexIntervals returns the ranges of index keys at which a value of the form may satisfy a test.
+func (f form) indexIntervals(n *node) (set []interval) {
 	ofConstant := func(o op, i int, v value) interval {
 		if n.timed() && n.instants[i] != noInstant {
-			return timeInterval(o, n.instants[i], forms)
+			return f.timeInterval(o, n.instants[i])
 		}
 		return indexInterval(o, v)
 	}
@@ -175,6 +175,60 @@ func (s Span) And(t Span) Span {
 		s.To = t.To
 	}
 	return s
+}
+
+// noKeys is an empty span.
+var noKeys = Span{[]byte{0}, []byte{0}}
+
+// hull returns the smallest span that contains s and t.
+func (s Span) hull(t Span) Span {
+	switch {
+	case s.Empty():
+		return t
+	case t.Empty():
+		return s
+	}
+	if bytes.Compare(t.From, s.From) < 0 {
+		s.From = t.From
+	}
+	if t.extendsPast(s) {
+		s.To = t.To
+	}
+	return s
+}
+
+// Beyond returns the keys that follow s in the given direction. s must have an end in that direction.
+func (s Span) Beyond(reverse bool) Span {
+	if reverse {
+		return Span{To: s.From}
+	}
+	return Span{From: s.To}
+}
+
+// Prefixed returns the span with prefix prepended to all its keys.
+func (s Span) Prefixed(prefix []byte) Span {
+	if len(prefix) == 0 {
+		return s
+	}
+	if s.To == nil {
+		return Span{slices.Concat(prefix, s.From), WithPrefix(prefix).To}
+	}
+	return Span{slices.Concat(prefix, s.From), slices.Concat(prefix, s.To)}
+}
+
+// withoutPrefix is the inverse of Prefixed. It omits the keys that lack the prefix.
+func (s Span) withoutPrefix(prefix []byte) Span {
+	if len(prefix) == 0 {
+		return s
+	}
+	if s = s.And(WithPrefix(prefix)); s.Empty() {
+		return noKeys
+	}
+	to, bounded := bytes.CutPrefix(s.To, prefix)
+	if !bounded {
+		to = nil
+	}
+	return Span{s.From[len(prefix):], to}
 }
 
 // Within reports whether the bounds of s are within the bounds of t.

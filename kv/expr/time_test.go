@@ -90,12 +90,13 @@ func TestTimesDoNotAllocate(t *testing.T) {
 	compiled, paths := CompileFilter(f), pathsOf(t, `time(at, "hour")`, `time($sort_key, "day")`)
 	index := pathsOf(t, "at")
 	key, _ := index.AppendKey(nil, row)
-	keys := f.Narrow(index, nil).Times
+	keys, forms := f.Narrow(index, nil).Times, new(TimeForms)
+	forms.Add(key)
 	d, ok := new(Document), true
 	require.Zero(t, testing.AllocsPerRun(10, func() {
 		d.Reset(row)
 		ok = ok && f.Match(row) && compiled.Match(&row) && d.Value(paths, 0).IsText() && d.Value(paths, 1).IsText()
-		ok = ok && keys.Admits(key) && TimeFormsOf(key, 1) == irregular
+		ok = ok && keys.Admits(key) && forms.Covers(key)
 	}))
 	require.True(t, ok)
 }
@@ -210,15 +211,15 @@ func checkTimeFilter(t *testing.T, random *rand.Rand, test timemodel.Test, value
 	require.NoError(t, err, text)
 	require.Less(t, EncodedLevel(asText.Encoded()), release.Times.Level())
 	paths, compiled := pathsOf(t, index...), CompileFilter(f)
-	keys, forms := make([][]byte, len(values)), TimeForms(0)
+	keys, forms := make([][]byte, len(values)), new(TimeForms)
 	for i, v := range values {
 		keys[i], _ = paths.AppendKey(nil, rowWith(t, v))
 		if paths.multivalued > 0 {
 			keys[i] = Keys(paths, rowWith(t, v), 0)[0]
 		}
-		forms |= TimeFormsOf(keys[i], len(index))
+		forms.Add(keys[i])
 	}
-	n := f.NarrowWith(paths, nil, []TimeForms{forms, forms, AnyTimeForms}[random.IntN(3)])
+	n := f.Narrow(paths, nil).With([]*TimeForms{forms, forms, nil}[random.IntN(3)])
 	for i, v := range values {
 		row, want := rowWith(t, v), test.Holds(v, true)
 		require.Equal(t, want, f.Match(row), "%s for %v", text, v)

@@ -3,146 +3,202 @@ package expr
 import (
 	"bytes"
 	"slices"
+	"sort"
 )
 
-// An index on a plain path sorts timestamps as text. This file finds the keys that can satisfy a timed test in such an
-// index. See docs/design/0092-times.md.
+// This file finds the keys that can satisfy a comparison with a time, in an index on a plain path. See
+// docs/design/0092-times.md.
 
-// TimeForms is the set of the forms that the strings in an index have, separately for each of its first eight paths.
-// Sets are united with the operator |.
-type TimeForms uint32
-
-// AnyTimeForms is the set for an index whose content is unknown.
-const AnyTimeForms = ^TimeForms(0)
-
-// The forms of one path.
-const (
-	utcWithT     TimeForms = 1 << iota // a timestamp in UTC, with "T" and seconds
-	utcWithSpace                       // the same with a space
-	undated                            // a string that does not start with a digit
-	irregular                          // any other string
-	formsPerPath = iota
-)
-
-// TimeFormsOf returns the forms of the strings in an index key that has the given number of paths.
-func TimeFormsOf(key []byte, paths int) (forms TimeForms) {
-	for i := range paths {
-		n := firstKeyLen(key)
-		if text, ok := escapedText(key[:n]); ok {
-			forms |= timeFormOf(text) << (i * formsPerPath)
-		}
-		key = key[n:]
+// unit returns the length of the text by which the timestamps of a form sort, and the seconds that share such a text.
+func (f form) unit() (length int, seconds int64) {
+	if f.seconds {
+		return secondLen, 1
 	}
-	return forms
+	return minuteLen, secondsPerMinute
 }
 
-// escapedText returns the string in the index key of one path, with its zero bytes still escaped.
-func escapedText(key []byte) (text []byte, isText bool) {
-	if kind(at(key, 0)) != kindText {
-		return nil, false
+// zones returns the lowest and the highest offset of a form. No zone is a whole day away from UTC.
+func (f form) zones() (west, east int64) {
+	if f.anyZone {
+		return -secondsPerDay, secondsPerDay
 	}
-	return bytes.CutSuffix(key[1:], []byte{0, 1})
+	return int64(f.offset), int64(f.offset)
 }
 
-func timeFormOf(text []byte) TimeForms {
-	if !isDigit(at(text, 0)) {
-		return undated
+// appendKeyPrefix appends the start of the keys that show the given local second.
+func (f form) appendKeyPrefix(dst []byte, second int64) []byte {
+	length, _ := f.unit()
+	start := len(dst) + 1
+	dst = instant{seconds: second}.appendText(append(dst, byte(kindText)))
+	dst[start+dateLen] = f.kind
+	return dst[:start+length]
+}
+
+// keysOfSeconds returns the keys that show the local seconds from first up to, but not including, end.
+func (f form) keysOfSeconds(first, end int64) Span {
+	first, end = max(first, 0), min(end, endOfSeconds)
+	if first >= end {
+		return noKeys
 	}
-	_, offset, ok := parseZoned(text)
+	const size = 32
+	buf := make([]byte, 2*size)
+	from, to := f.appendKeyPrefix(buf[:0:size], first), f.appendKeyPrefix(buf[size:size], end-1)
+	to[len(to)-1]++
+	return Span{slices.Clip(from), slices.Clip(to)}
+}
+
+// secondsOfKeys is the inverse of keysOfSeconds, for any span.
+func (f form) secondsOfKeys(keys Span) (first, end int64) {
+	if keys = keys.And(digitKeys); keys.Empty() {
+		return 0, 0
+	}
+	length, _ := f.unit()
+	return f.firstSecondFrom(keys.From[:min(len(keys.From), 1+length)]), f.firstSecondFrom(keys.To)
+}
+
+// firstSecondFrom returns the first local second whose key prefix is not below the given key.
+func (f form) firstSecondFrom(key []byte) int64 {
+	length, step := f.unit()
 	switch {
-	case !ok || offset != 0 || at(text, minuteLen) != ':' || text[dateLen] == 't':
-		return irregular
-	case text[dateLen] == ' ':
-		return utcWithSpace
+	case bytes.Equal(key, digitKeys.From):
+		return 0
+	case bytes.Equal(key, digitKeys.To):
+		return endOfSeconds
+	case len(key) > length && key[1+dateLen] == f.kind && (!f.seconds || key[1+minuteLen] == ':'):
+		if t, _, ok := parseZoned(key[1 : 1+length]); ok && len(key) == 1+length {
+			return t.seconds
+		} else if ok {
+			return t.seconds + step
+		}
 	}
-	return utcWithT
+	var buf [32]byte
+	return step * int64(sort.Search(int(endOfSeconds/step), func(i int) bool {
+		return bytes.Compare(f.appendKeyPrefix(buf[:0], int64(i)*step), key) >= 0
+	}))
 }
 
-func (forms TimeForms) ofPath(i int) TimeForms {
-	return forms >> (i * formsPerPath) & (1<<formsPerPath - 1)
-}
-
-// separator returns the byte between date and time, if the timestamps of a path sort like their seconds. The path is
-// then called clean. Otherwise the result is 0.
-func (forms TimeForms) separator() byte {
-	switch forms &^ undated {
-	case 0, utcWithT:
-		return 'T'
-	case utcWithSpace:
-		return ' '
+// keysOfInstants returns a span that contains the timestamps of the form within the given seconds in UTC.
+func (f form) keysOfInstants(first, end int64) Span {
+	if first >= end {
+		return noKeys
 	}
-	return 0
+	west, east := f.zones()
+	return f.keysOfSeconds(first+west, end+east)
 }
 
-// keysOfSecond returns the keys of the timestamps within the second of t, in a clean path.
-func keysOfSecond(t instant, separator byte) Span {
-	return WithPrefix(t.keyPrefix(secondLen, separator))
-}
-
-// keyPrefix returns the start of the index key of t in UTC, with the first n bytes of its text.
-func (t instant) keyPrefix(n int, separator byte) []byte {
-	key := t.appendText(append(make([]byte, 0, 32), byte(kindText)))
-	key[1+dateLen] = separator
-	return slices.Clip(key[:1+n])
-}
-
-// keysOfDays returns a span that contains every spelling of t. No zone is a whole day away from UTC.
-func keysOfDays(t instant) Span {
-	day := func(second int64) []byte { return instant{seconds: second}.keyPrefix(dateLen, 'T') }
-	first, last := max(t.seconds-secondsPerDay, 0), min(t.seconds+secondsPerDay, endOfSeconds-1)
-	return Span{day(first), WithPrefix(day(last)).To}
-}
-
-// timeInterval returns the keys that may satisfy a comparison with t, in a path that has the given forms.
-func timeInterval(o op, t instant, forms TimeForms) interval {
-	var same Span
-	separator := forms.separator()
-	if separator != 0 {
-		same = keysOfSecond(t, separator)
-	} else {
-		same = keysOfDays(t)
+// keysAround returns a span outside of which the strings of the form compare with t as their keys compare with the
+// span.
+func (f form) keysAround(t instant) Span {
+	if f.isTimestamp() {
+		west, east := f.zones()
+		return f.keysOfSeconds(min(t.seconds+west, endOfSeconds-1), max(t.seconds+east, 0)+1)
 	}
+	days := form{kind: 'T', anyZone: true}.keysAround(t) // a string may begin with any timestamp
+	return Span{days.From[: 1+dateLen : 1+dateLen], WithPrefix(days.To[:1+dateLen]).To}
+}
+
+// timeInterval returns the keys of the form that may satisfy a comparison with t.
+func (f form) timeInterval(o op, t instant) interval {
 	switch {
 	case o == opGreater:
 		o = opGreaterOrEqual
-	case o == opLess && (separator == 0 || t.nanos > 0):
+	case o == opLess:
 		o = opLessOrEqual
 	}
-	return interval{Span: comparisonSpan(o, same, keysOf(kindText))}
+	return interval{Span: comparisonSpan(o, f.keysAround(t), keysOf(kindText))}
 }
 
-// KeyTest rejects index keys that are in the spans of a Narrowing only because timestamps are sorted as text.
+// KeyTest rejects index keys that are in the spans of a Narrowing only because times are sorted as text.
 type KeyTest struct {
 	top      *node
 	path     *path
 	position int // of the path in the index
-	forms    TimeForms
-	// edges lists the seconds of the timestamps in the filter, as key prefixes. In a clean path, the spans are exact
-	// except in those seconds. It is nil if every key must be tested.
-	edges [][]byte
+	// The spans are exact outside of the edges, unless every key must be tested.
+	edges    []Span
+	hasEdges bool
 }
 
-// maxEdges is the number of prefixes above which evaluating the tests is faster than comparing the prefixes.
+// maxEdges is the number of edges above which evaluating the tests is faster than comparing a key with the edges.
 const maxEdges = 8
 
-// KeyTest returns the KeyTest for the ith path of an index, or nil if that path needs none. A path with [*] has none,
+// keyTest returns the KeyTest for the ith path of an index, or nil if that path needs none. A path with [*] has none,
 // because a query finds a record at its lowest key, which need not be the key of the matching element.
-func (f *Filter) KeyTest(p *Paths, i int, forms TimeForms) *KeyTest {
-	if f == nil || p.list[i].wildcards() > 0 {
+func (f *Filter) keyTest(p *Paths, i int) *KeyTest {
+	one := &p.list[i]
+	if f == nil || one.wildcards() > 0 || !f.top.hasTest(func(n *node) bool { return n.ofTimes() && n.path.equal(one) }) {
 		return nil
 	}
-	instants := f.top.appendInstants(nil, &p.list[i])
-	if len(instants) == 0 {
-		return nil
+	return &KeyTest{top: &f.top, path: one, position: i}
+}
+
+// ofTimes reports whether the result of a test can differ from that of a comparison of text.
+func (n *node) ofTimes() bool { return n.timed() }
+
+// intervals returns the keys of the tested path at which a value of the given form can match.
+func (t *KeyTest) intervals(f form) []interval {
+	set, _ := t.top.bounds(t.path, false, f.indexIntervals)
+	return set
+}
+
+// With returns a narrower version of n for an index whose strings have the given forms. Only the spans and their
+// KeyTest change, so shards with different forms still agree on the plan.
+func (n Narrowing) With(forms *TimeForms) Narrowing {
+	if n.Times == nil || forms == nil || n.Times.path.root != rootValue { // a key in another zone is compared as text
+		return n
 	}
-	t := &KeyTest{top: &f.top, path: &p.list[i], position: i, forms: forms.ofPath(i)}
-	separator := t.forms.separator()
-	if separator != 0 && len(instants) <= maxEdges {
-		for _, edge := range instants {
-			t.edges = append(t.edges, edge.keyPrefix(secondLen, separator))
+	extents := forms.ofPath(n.Times.position).extents
+	set := []interval{{Span: otherKinds[0].keys}, {Span: otherKinds[1].keys}}
+	for _, e := range extents {
+		set = append(set, intersect(n.Times.intervals(e.form), []interval{{Span: e.keys}})...)
+	}
+	spans := restrict(n.Spans, n.Times.position, unite(set))
+	if len(spans) > MaxSpans {
+		return n
+	}
+	t := *n.Times
+	t.findEdges(extents)
+	n.Spans, n.Times = spans, &t
+	return n
+}
+
+// restrict returns the parts of sorted spans in which the path at the given position has a key in the set. Each span
+// must have a single key for each earlier path.
+func restrict(spans []Span, position int, set []interval) (parts []Span) {
+	for _, s := range spans {
+		prefix := s.From[:KeyLen(s.From, position)]
+		for _, in := range intersect([]interval{{Span: s.withoutPrefix(prefix)}}, set) {
+			parts = append(parts, in.Prefixed(prefix))
 		}
 	}
-	return t
+	return parts
+}
+
+func (t *KeyTest) findEdges(extents []extent) {
+	instants := t.top.appendInstants(nil, t.path)
+	if len(instants) > maxEdges {
+		return
+	}
+	var edges []interval
+	for _, bound := range instants {
+		zones := noKeys
+		for _, e := range extents {
+			if e.isTimestamp() {
+				zones = zones.hull(e.keysAround(bound))
+			} else if e.kind == plainDate {
+				edges = append(edges, interval{Span: e.keysAround(bound).And(e.keys)})
+			}
+		}
+		edges = append(edges, interval{Span: zones})
+	}
+	for _, e := range extents {
+		if !e.isTimestamp() && e.kind != plainDate {
+			edges = append(edges, interval{Span: e.keys})
+		}
+	}
+	for _, edge := range unite(edges) {
+		t.edges = append(t.edges, edge.Span)
+	}
+	t.hasEdges = true
 }
 
 // appendInstants appends the instants with which the filter compares a path.
@@ -164,15 +220,12 @@ func (t *KeyTest) Admits(key []byte) bool {
 		return true
 	}
 	key = key[KeyLen(key, t.position):]
-	if t.edges != nil && !slices.ContainsFunc(t.edges, func(edge []byte) bool { return bytes.HasPrefix(key, edge) }) {
+	if t.hasEdges && !slices.ContainsFunc(t.edges, func(edge Span) bool { return edge.Has(key) }) {
 		return true
 	}
-	text, isText := escapedText(key[:firstKeyLen(key)])
+	text, isText := textOfKey(key[:firstKeyLen(key)])
 	if !isText {
 		return true
-	}
-	if bytes.IndexByte(text, 0) >= 0 {
-		text = bytes.ReplaceAll(text, []byte{0, 0xff}, []byte{0})
 	}
 	v := textOf(text)
 	if t.path.whole() {
@@ -186,55 +239,3 @@ func (t *KeyTest) Admits(key []byte) bool {
 		return m.accepts(test, v) == result
 	})
 }
-
-// AppendTimeKey is like AppendKey, but uses the canonical text of a timestamp. Timestamps then sort as instants, and
-// all other values keep their places.
-func (x Value) AppendTimeKey(dst []byte) []byte {
-	if t, ok := parseTimestamp(x.v.data); ok && x.IsText() {
-		return append(t.appendText(append(dst, byte(kindText))), 0, 1)
-	}
-	return x.AppendKey(dst)
-}
-
-// AppendTimeKey appends the time key of the value that an index key has for the tested path. It requires InTimeOrder,
-// and so needs no calendar.
-func (t *KeyTest) AppendTimeKey(dst, key []byte) []byte {
-	key = key[KeyLen(key, t.position):]
-	if kind(at(key, 0)) != kindText || !isDigit(at(key, 1)) || len(key) <= 1+secondLen {
-		return append(dst, key[:firstKeyLen(key)]...)
-	}
-	dst = append(append(dst, key[:1+secondLen]...), ".000000000Z\x00\x01"...)
-	text := dst[len(dst)-len("2031-03-02T10:00:00.000000000Z\x00\x01"):]
-	text[dateLen] = 'T'
-	if fraction := key[1+secondLen:]; fraction[0] == '.' || fraction[0] == ',' {
-		for i := 1; i <= len(nanosPerDecimal) && isDigit(at(fraction, i)); i++ {
-			text[secondLen+i] = fraction[i]
-		}
-	}
-	return dst
-}
-
-// InTimeOrder reports whether the keys of the tested path sort like their time keys, except within one second.
-func (t *KeyTest) InTimeOrder() bool { return t.forms.separator() != 0 }
-
-// Seconds takes a span of keys that begin with a time key of the tested path. It returns a span that contains the index
-// keys of the same values. It requires InTimeOrder.
-func (t *KeyTest) Seconds(times Span) (keys Span) {
-	secondOf := func(key []byte) Span {
-		key = key[:firstKeyLen(key)]
-		text, isText := escapedText(key)
-		bound, isTimestamp := parseTimestamp(text)
-		switch {
-		case isTimestamp:
-			return keysOfSecond(bound, t.forms.separator())
-		case isText && timeFormOf(text) == undated:
-			return WithPrefix(slices.Clip(key))
-		}
-		return Span{} // a bound from a shard that is not clean can fall between a timestamp and its canonical text
-	}
-	return Span{secondOf(times.From).From, secondOf(times.To).To}
-}
-
-// SecondOf takes a key that begins with a time key, and returns the prefix that identifies its second. For a value that
-// is no timestamp, it returns a prefix of that value's key.
-func SecondOf(key []byte) []byte { return key[:min(firstKeyLen(key), 1+secondLen)] }

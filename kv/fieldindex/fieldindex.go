@@ -38,6 +38,9 @@ type Index struct {
 
 	encoded []byte
 	id      uint64
+	// former is the same index with the keys of the levels before release.RevisedTimeKeys, or nil if those are the same.
+	former   *Index
+	isFormer bool
 }
 
 // New returns the definition of an index on paths, for records whose sort key starts with prefix.
@@ -56,6 +59,10 @@ func New(paths *expr.Paths, prefix []byte) (*Index, error) {
 	h := fnv.New64a()
 	h.Write(x.encoded)
 	x.id = h.Sum64() | 1
+	if expr.ParsesTimes(paths) {
+		former := *x
+		former.isFormer, x.former = true, &former
+	}
 	return x, nil
 }
 
@@ -92,19 +99,39 @@ func (x *Index) AppendPosition(dst, stored, value []byte) (_ []byte, ok bool) {
 	if err != nil || !bytes.HasPrefix(sortKey, x.Prefix) {
 		return dst, false
 	}
-	fields, ok := x.Paths.AppendKey(dst, expr.Row{HashKey: hashKey, SortKey: sortKey, Value: value})
+	fields, ok := x.Paths.AppendKey(dst, x.row(hashKey, sortKey, value))
 	if !ok {
 		return dst, false
 	}
 	return binary.BigEndian.AppendUint16(append(fields, stored...), uint16(len(fields)-len(dst))), true
 }
 
+func (x *Index) row(hashKey, sortKey, value []byte) expr.Row {
+	return expr.Row{HashKey: hashKey, SortKey: sortKey, Value: value}
+}
+
+// Former returns the index with the keys of the levels before release.RevisedTimeKeys. It returns nil if x is nil, or
+// if its keys are the same at all levels.
+func Former(x *Index) *Index {
+	if x == nil {
+		return nil
+	}
+	return x.former
+}
+
 // lengthLen is the size of the length field at the end of a position.
 const lengthLen = 2
+
+// longFields in the length field means that the length precedes it as a u32. Only the ranks of a sort are that long.
+const longFields = 0xffff
 
 // Complete turns the index key of a record's fields into an index position. It appends the record's stored key,
 // and then the length of the index key.
 func Complete(fields, stored []byte) []byte {
+	if len(fields) >= longFields {
+		position := binary.BigEndian.AppendUint32(append(fields, stored...), uint32(len(fields)))
+		return binary.BigEndian.AppendUint16(position, longFields)
+	}
 	return binary.BigEndian.AppendUint16(append(fields, stored...), uint16(len(fields)))
 }
 
@@ -126,7 +153,7 @@ func (x *Index) positions(stored, value []byte) [][]byte {
 	if err != nil || !bytes.HasPrefix(sortKey, x.Prefix) {
 		return nil
 	}
-	all := expr.Keys(x.Paths, expr.Row{HashKey: hashKey, SortKey: sortKey, Value: value}, len(stored)+lengthLen)
+	all := expr.Keys(x.Paths, x.row(hashKey, sortKey, value), len(stored)+lengthLen)
 	for i, fields := range all {
 		all[i] = Complete(fields, stored)
 	}
@@ -140,6 +167,20 @@ func RecordAt(position []byte) []byte {
 		return nil
 	}
 	start := int(binary.BigEndian.Uint16(position[end:]))
+	if start == longFields && end >= 4 {
+		end -= 4
+		start = int(binary.BigEndian.Uint32(position[end:]))
+	}
+	if start > end {
+		return nil
+	}
+	return position[start:end:end]
+}
+
+// RecordAfter is like RecordAt for a position in an index with the given number of paths. It also works if ranks have
+// replaced some of the keys; see expr.Ranking.
+func RecordAfter(position []byte, paths int) []byte {
+	start, end := expr.KeyLen(position, paths), len(position)-lengthLen
 	if start > end {
 		return nil
 	}

@@ -29,15 +29,12 @@ type candidate struct {
 	ofHashKey bool
 	// displaced is the candidate that originally ranked first, if a probe chose this candidate instead.
 	displaced *candidate
-
-	// The following fields concern time bounds; see timebounds.go.
-	forms        expr.TimeForms // see Plan.Forms
-	formsPending bool           // the shard does not know its forms yet
-	byTime       bool           // see Plan.ordersByTime
+	// wide is the Narrowing for an index of any content. The embedded one may rely on the forms in this shard.
+	wide expr.Narrowing
 }
 
 // givesOrder reports whether the candidate returns records in the query's order, or usually needs to sort only a few.
-func (c *candidate) givesOrder() bool { return !c.has(needsSort) || c.byTime }
+func (c *candidate) givesOrder() bool { return !c.has(needsSort) || c.has(resumesSort) }
 
 func (c *candidate) id() uint64 {
 	if c == nil || c.index == nil {
@@ -189,9 +186,7 @@ func (p *Plan) onlyHashKey() []byte {
 // indexCandidate describes the use of an index. shard may be nil if the candidate will not be read.
 func (p *Plan) indexCandidate(x *setting.Index, shard Shard) *candidate {
 	hashKey := p.onlyHashKey()
-	c := &candidate{index: x, Narrowing: p.Where.Narrow(x.Fields.Paths, hashKey), forms: expr.AnyTimeForms}
-	c.byTime = p.ordersByTime(c)
-	p.narrowToSeconds(c, shard)
+	c := &candidate{index: x, Narrowing: p.Where.Narrow(x.Fields.Paths, hashKey)}
 	switch {
 	case hashKey == nil:
 	case len(c.Equal) == x.Fields.Paths.Len() && len(c.Spans)*len(hashKey) <= maxNarrowingBytes:
@@ -202,13 +197,17 @@ func (p *Plan) indexCandidate(x *setting.Index, shard Shard) *candidate {
 	default:
 		c.ofHashKey = slices.Contains(c.paths()[:len(c.Equal)], hashKeyPath)
 	}
+	c.wide = c.Narrowing
+	if c.Times != nil && shard != nil {
+		c.Narrowing = c.With(shard.TimeForms(x.Fields))
+	}
 	if p.order == nil {
 		return c
 	}
 	paths := c.paths()
 	c.ordering = p.order.within(paths, c.Equal)
-	if c.byTime {
-		c.skip = len(c.Equal)
+	if c.has(needsSort) && p.beginsOrderByTime(c) {
+		c.ordering = ordering{flags: needsSort | resumesSort, skip: len(c.Equal), ordered: 1 << len(c.Equal)}
 	}
 	if c.Used == 0 && p.Index == "" && !slices.Contains(alwaysPresent, paths[0]) {
 		c.flags |= lacksMissing

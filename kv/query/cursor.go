@@ -112,7 +112,15 @@ func (r *Run) cursor(ctx context.Context, paused bool) string {
 	if paused || progress != nil {
 		t.Sealed = seal(r.sealKey(ctx, false), append(appendField(nil, floor), progress...))
 	}
-	return t.Encode(r.selection)
+	return t.Encode(r.pagedSelection())
+}
+
+// pagedSelection returns the selection for the cursors of pages, which also tells by which rule their bound is ranked.
+func (r *Run) pagedSelection() []byte {
+	if r.order == nil || !r.order.exact {
+		return r.selection
+	}
+	return append(slices.Clip(r.selection), "exact"...)
 }
 
 // cursorAt returns a cursor that resumes the query at the given stored key bound, without an index.
@@ -152,6 +160,10 @@ func (r *Run) encodeProgress(paused bool) (progress []byte) {
 // resume applies the parts of a cursor that can be decoded without any information about the table.
 func (r *Run) resume(text string) (err error) {
 	r.token, err = DecodeToken(text, r.selection)
+	if err != nil && r.order != nil {
+		r.order.exact = true
+		r.token, err = DecodeToken(text, r.pagedSelection())
+	}
 	q := &r.request
 	left := fromBound(r.token.Bound, q.Reverse)
 	switch {

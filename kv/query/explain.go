@@ -48,7 +48,7 @@ func (r *Run) describeOrder() string {
 	case r.fold != nil:
 		return "the shards aggregate their records, and the groups are sorted at the end"
 	case r.ordering.has(resumesSort):
-		return "from the index, sorted within each second, if all its times are in UTC; otherwise every match is sorted"
+		return "the shards sort the part of the index that a page needs"
 	case r.ordering.has(needsSort):
 		return "the shards read every match, and keep the top records"
 	case r.ordering.has(lacksMissing):

@@ -156,7 +156,7 @@ func (r *Run) requestsFor(streams []*shardStream, due *shardStream) []kv.Select 
 			q.MaxBytes = max(int(share*float64(r.options.MaxBytes)), 1)
 			q.Strict = s != due && r.listsRecords()
 		}
-		if r.sortsByTime() && !r.perShard {
+		if r.order.sortsByTime() && (!r.planned || r.reduces()) && !r.perShard {
 			q.MaxRows = s.shareOf(r.top.maxRows, float64(s.width())/float64(width))
 		}
 		if r.fillsExternalSort() {
@@ -255,12 +255,7 @@ func (r *Run) take(s *shardStream, a *Answer) error {
 	if r.fillsExternalSort() {
 		return r.options.ExternalSort.add(a.Rows)
 	}
-	reply := decodeOrdering(a.Ordering)
-	r.sortsAll = r.sortsAll || !reply.has(resumesSort)
-	if reply.has(bySeconds) {
-		r.takeSeconds(s, a.Rows)
-		return nil
-	}
+	r.sortsAll = r.sortsAll || !decodeOrdering(a.Ordering).has(resumesSort)
 	for i := range a.Rows {
 		if r.fold == nil {
 			r.top.add(a.Rows[i])

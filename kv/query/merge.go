@@ -111,8 +111,9 @@ func (r *Run) drain(ctx context.Context, visit func(Record) bool) error {
 			}
 			s.rows = nil
 		}
-		r.endPassedStreams()
-		if !r.ordering.has(bySeconds) {
+		if r.ordering.has(resumesSort) {
+			r.top.trim() // the next requests then ask only for the ranks that can still matter
+		} else {
 			r.separateShards() // a long read is faster with one request per shard
 		}
 		r.divideScans()
@@ -206,7 +207,9 @@ func (r *Run) recordOf(row *kv.Row) (Record, error) {
 	if r.ordering.has(needsSort) {
 		hasFields = r.order.paths != nil
 	}
-	if hasFields {
+	if r.ordering.paths > 0 {
+		stored = fieldindex.RecordAfter(stored, r.ordering.paths)
+	} else if hasFields {
 		stored = fieldindex.RecordAt(stored)
 	}
 	_, hashKey, sortKey, err := key.DecodeStored(stored)

@@ -31,8 +31,11 @@ type order struct {
 	paths *expr.Paths
 	// opposed has a bit set for each path whose direction is the opposite of the first path's.
 	opposed uint8
-	// instants has a bit set for each path whose timestamps sort as instants; see expr.Value.AppendTimeKey.
-	instants uint8
+	// timed has a bit set for each path that the filter compares with a timestamp.
+	timed uint8
+	// exact sorts by the ranks of release.Ranks. Otherwise values sort by their index keys, except that the timestamps
+	// of the timed paths sort as instants. All shards and pages of a query must use the same rule.
+	exact bool
 	// mustSort forces a sort, even if an index could provide the order.
 	mustSort bool
 	// A shard that sorts returns at most keep records: the first ones within the range ranks.
@@ -50,8 +53,7 @@ func cutDirection(term string) (subject string, descending bool) {
 }
 
 // parseOrder parses the terms of Query.OrderBy, and sets s.Reverse to the direction of the resulting order.
-// It omits paths that the request restricts to a single value, and sorts a path by time if the filter
-// compares it with a timestamp. It returns nil if no order needs to be sent.
+// It omits paths that the request restricts to a single value. It returns nil if no order needs to be sent.
 func parseOrder(terms []string, s *kv.Select) (*order, error) {
 	if len(terms) > MaxOrderPaths {
 		return nil, fmt.Errorf("an order can have at most %d paths", MaxOrderPaths)
@@ -63,7 +65,7 @@ func parseOrder(terms []string, s *kv.Select) (*order, error) {
 		subject, descending := cutDirection(term)
 		path, err := expr.ParsePaths(subject)
 		if err == nil && s.Where.RequiresTime(path, 0) && !s.Where.BoundsTime(path, 0) {
-			path, err = expr.ParsePaths(timeOf(subject)) // an index on the time can then provide the order
+			path, err = expr.ParsePaths("time(" + subject + ")") // an index on the time can then provide the order
 		}
 		switch {
 		case err != nil:
@@ -77,8 +79,8 @@ func parseOrder(terms []string, s *kv.Select) (*order, error) {
 		case descending != firstDescends:
 			o.opposed |= 1 << len(texts)
 		}
-		if s.Where.ComparesTime(path, 0) {
-			o.instants |= 1 << len(texts)
+		if expr.RanksTimes(path, 0) && s.Where.ComparesTime(path, 0) {
+			o.timed |= 1 << len(texts)
 		}
 		texts = append(texts, path.Strings()[0])
 	}
@@ -97,8 +99,11 @@ func (o *order) encode() []byte {
 	}
 	dst := appendFlag(append(appendField(nil, o.paths.Encoded()), o.opposed), o.mustSort)
 	dst = appendSpan(binary.AppendUvarint(dst, uint64(o.keep)), o.ranks)
-	if o.instants != 0 { // earlier releases do not know this byte
-		dst = append(dst, o.instants)
+	if o.timed != 0 || o.exact { // cursors depend on the absence of these bytes
+		dst = append(dst, o.timed)
+	}
+	if o.exact {
+		dst = appendFlag(dst, true)
 	}
 	return dst
 }
@@ -110,9 +115,10 @@ func decodeOrder(b []byte) (*order, error) {
 		keep: int(c.UpTo(MaxSorted + 1)), ranks: readSpan(&c),
 	}
 	if c.Len() > 0 {
-		o.instants = c.Byte()
+		o.timed = c.Byte()
 	}
-	if o.keep == 0 || expr.Multivalued(o.paths) > 0 || int(o.instants)>>o.paths.Len() != 0 {
+	o.exact = c.Len() > 0 && readFlag(&c)
+	if o.keep == 0 || expr.Multivalued(o.paths) > 0 || int(o.timed)>>o.paths.Len() != 0 {
 		c.Fail("order")
 	}
 	return o, c.Finish()
@@ -126,10 +132,13 @@ func (o *order) rank(buf, stored []byte, d *expr.Document) []byte {
 	}
 	for i := range o.paths.Len() {
 		start := len(buf)
-		if v := d.Value(o.paths, i); o.instants&(1<<i) != 0 {
-			buf = v.AppendTimeKey(buf)
-		} else {
-			buf = v.AppendKey(buf)
+		switch {
+		case o.exact:
+			buf = d.AppendRank(buf, o.paths, i)
+		case o.timed&(1<<i) != 0:
+			buf = d.Value(o.paths, i).AppendTimeKey(buf)
+		default:
+			buf = d.Value(o.paths, i).AppendKey(buf)
 		}
 		for j := start; j < len(buf) && o.opposed&(1<<i) != 0; j++ {
 			buf[j] = ^buf[j] // keys are prefix-free, so this reverses their order
@@ -142,18 +151,23 @@ func (o *order) rank(buf, stored []byte, d *expr.Document) []byte {
 // result either has the needsSort flag, or specifies how many leading paths of the index to ignore when records
 // are compared. The last argument is the Equal field of the index's expr.Narrowing.
 func (o *order) within(index []string, equal []int) ordering {
-	if o.paths == nil || o.opposed != 0 || o.instants != 0 || o.mustSort {
+	if o.paths == nil || o.opposed != 0 || (o.timed != 0 && !o.exact) || o.mustSort {
 		return ordering{flags: needsSort}
 	}
 	wanted := o.paths.Strings()
 	for skip := range len(equal) + 1 {
 		var varying []string
+		var ordered uint8
 		for i := skip; i < len(index) && len(varying) < len(wanted); i++ {
 			if i >= len(equal) || equal[i] != 1 {
-				varying = append(varying, index[i])
+				varying, ordered = append(varying, index[i]), ordered|1<<i
 			}
 		}
-		if slices.Equal(varying, wanted) {
+		switch {
+		case !slices.Equal(varying, wanted):
+		case o.exact:
+			return ordering{skip: skip, paths: len(index), ordered: ordered}
+		default:
 			return ordering{skip: skip}
 		}
 	}
@@ -167,6 +181,10 @@ type ordering struct {
 	skip int
 	// repeats is the number of index entries that were skipped because the same record has a lower entry.
 	repeats uint64
+	// paths is the number of paths in the index, if it provides an exact order. Ranks then take the place of the keys of
+	// the paths that have a bit set in ordered, both in the rows and in the positions. ordered is not sent.
+	paths   int
+	ordered uint8
 }
 
 // The flags of an ordering. The values are part of the wire format.
@@ -184,12 +202,9 @@ const (
 	// fixedPositions means that no write can move a record within the index while the record still matches the
 	// filter.
 	fixedPositions
-	// resumesSort means that the shard sorts only the seconds that it needs, or expects to do so once it has checked its
-	// index. Many passes of the sort then cost about as much as one.
+	// resumesSort means that the shard reads only the part of the index that can hold the requested ranks. Many passes
+	// of the sort then cost about as much as one.
 	resumesSort
-	// bySeconds means that the shard reads its matches in the order of their seconds, so its later pages have no row from
-	// an earlier second.
-	bySeconds
 )
 
 func (o ordering) has(flag uint8) bool { return o.flags&flag != 0 }
@@ -198,10 +213,14 @@ func (o ordering) encode() []byte {
 	if o == (ordering{}) {
 		return nil
 	}
-	return binary.AppendUvarint([]byte{o.flags, byte(o.skip)}, o.repeats)
+	dst := binary.AppendUvarint([]byte{o.flags, byte(o.skip)}, o.repeats)
+	if o.paths > 0 {
+		dst = append(dst, byte(o.paths))
+	}
+	return dst
 }
 
 func decodeOrdering(b []byte) ordering {
-	c := cursor.New(b, kv.ErrWire) // empty input decodes to the zero value
-	return ordering{flags: c.Byte(), skip: int(c.Byte()), repeats: c.Uint()}
+	c := cursor.New(b, kv.ErrWire) // absent fields decode to zero
+	return ordering{flags: c.Byte(), skip: int(c.Byte()), repeats: c.Uint(), paths: int(c.Byte())}
 }

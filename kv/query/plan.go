@@ -29,8 +29,8 @@ type Shard interface {
 	// Probe counts the entries of an index within spans, and stops counting at most. ID 0 means the stored
 	// keys.
 	Probe(id uint64, spans []expr.Span, most int) int
-	// TimeForms returns the forms of the strings in an index, or expr.AnyTimeForms if they are not known.
-	TimeForms(id uint64) expr.TimeForms
+	// TimeForms returns the forms of the strings in an index, or nil if they are not known.
+	TimeForms(index *fieldindex.Index) *expr.TimeForms
 }
 
 // A Stream is a part of a shard's read that produces records in the query's order. The shard merges all streams
@@ -40,6 +40,17 @@ type Stream struct {
 	Skip int
 	// Spans are listed in iteration order.
 	Spans []expr.Span
+}
+
+// A Part is what a plan reads in one shard.
+type Part struct {
+	// Streams cover the positions of all matching records.
+	Streams []Stream
+	// Times rejects some entries within the streams.
+	Times *expr.KeyTest
+	// Ranking, if not nil, gives the order in which to return the entries. Select.Positions and Selected.Next are then
+	// ranks.
+	Ranking *expr.Ranking
 }
 
 // A Reducer consumes the records of a page instead of returning them directly, and reduces them to a top-N
@@ -61,15 +72,13 @@ type Plan struct {
 	Answer kv.Selected
 	// Used is the index that the query uses, or nil.
 	Used *fieldindex.Index
-	// Streams cover the positions of all matching records.
-	Streams []Stream
+	// Part is for the shard that has received the request.
+	Part
 	// Backward is true if the iteration runs in reverse.
 	Backward bool
 	// Decided is true if the filter need not be evaluated: every entry in the streams for which Concerns and
-	// Admits are true belongs to a different record, and that record matches.
+	// Times.Admits are true belongs to a different record, and that record matches.
 	Decided bool
-	// Forms lists the forms that the index may contain for the streams to cover all matches.
-	Forms expr.TimeForms
 	// Reducer is nil if the page returns plain records.
 	Reducer Reducer
 
@@ -79,8 +88,9 @@ type Plan struct {
 	order    *order
 	ordering ordering
 	fold     *fold
-	allSpans []expr.Span // ascending, and not narrowed by Positions
-	times    *expr.KeyTest
+	allSpans []expr.Span     // ascending, and not narrowed by Positions
+	wide     expr.Narrowing  // see candidate.wide
+	rankings []*expr.Ranking // of all parts, if the plan resumes a sort
 	scratch  []byte
 	position []byte               // of the record at hand; see FoundAt
 	compiled *expr.CompiledFilter // nil unless Compile was called
@@ -96,7 +106,6 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 		Select:   q,
 		Answer:   kv.Selected{Shard: slots, Extended: q.Extended()},
 		Backward: q.Reverse,
-		Forms:    expr.AnyTimeForms,
 		slots:    key.Slots{From: q.Slots.From, To: min(q.Slots.To, slots.To)},
 		hashKeys: hashKeysOf(q),
 		sortKeys: kv.SortKeys(expr.Span(q.SortKeys).And(q.Where.SortKeys())),
@@ -123,7 +132,7 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 		p.Answer.Reason = fmt.Sprintf("the cursor cannot hold keys of %d bytes for %d ranges of index %s; list fewer values",
 			SizeOfSpan(q.Positions), len(c.Spans), c.index.Name)
 	default:
-		p.adopt(c, declared)
+		p.adopt(c, declared, shard)
 	}
 	return p
 }
@@ -152,23 +161,17 @@ func (p *Plan) decode() (err error) {
 }
 
 // adopt completes the plan for the chosen candidate.
-func (p *Plan) adopt(c *candidate, declared []setting.Index) {
+func (p *Plan) adopt(c *candidate, declared []setting.Index, shard Shard) {
 	if c.index != nil {
 		p.Used = c.index.Fields
 		p.Answer.Index, p.Answer.IndexID = c.index.Name, c.id()
-		p.Forms, p.times = c.forms, c.Times
-	}
-	if c.inTimeOrder() {
-		c.flags |= resumesSort | bySeconds
-	} else if c.byTime && c.formsPending {
-		c.flags |= resumesSort
 	}
 	if p.NoValues && c.fixesPositions() { // only a Change uses this flag
 		c.flags |= fixedPositions
 	}
 	p.ofHashKey = c.ofHashKey
 	p.ordering, p.Answer.Ordering = c.ordering, c.encode()
-	p.allSpans = c.Spans
+	p.allSpans, p.wide = c.Spans, c.wide
 	switch {
 	case p.Mode == kv.SelectProgress:
 		return
@@ -176,52 +179,71 @@ func (p *Plan) adopt(c *candidate, declared []setting.Index) {
 		p.Answer.Reason = p.reasonFor(c, declared)
 		return
 	case p.Mode == kv.SelectMissing:
-		p.allSpans = p.storedSpans()
+		c.Spans = p.storedSpans()
 	case p.fold != nil:
 		p.Reducer = newGrouping(p.fold)
-	case c.inTimeOrder():
-		p.Reducer, p.allSpans = newSecondsReducer(p), c.spansOfRanks(p.order.ranks)
 	case c.has(needsSort):
 		p.Reducer = newTopReducer(p)
 	}
 	p.Decided = p.ByIndex() && p.Where.DecidedBy(p.Used.Paths, &c.Narrowing)
-	p.findStreams(p.allSpans)
+	var forms *expr.TimeForms
+	if c.ordered != 0 {
+		forms = shard.TimeForms(p.Used)
+	}
+	p.Part = p.partOf(&c.Narrowing, forms)
 }
 
-// findStreams divides ascending key ranges into p.Streams. Ranges belong to the same stream if they have the
-// same values for the leading index paths that the sort order ignores. The number of those paths is
+// PartIn returns what the plan reads in another shard, through the same index.
+func (p *Plan) PartIn(timeForms func() *expr.TimeForms) Part {
+	if p.Times == nil && p.ordering.ordered == 0 {
+		return p.Part
+	}
+	forms := timeForms()
+	return p.partOf(new(p.wide.With(forms)), forms)
+}
+
+func (p *Plan) partOf(n *expr.Narrowing, forms *expr.TimeForms) Part {
+	part, spans := Part{Times: n.Times}, n.Spans
+	if o := &p.ordering; o.ordered != 0 {
+		part.Ranking = &expr.Ranking{
+			Paths: p.Used.Paths, Skip: o.skip, Ordered: o.ordered, Forms: forms, Times: n.Times, Reverse: p.Backward,
+		}
+	}
+	if p.ordering.has(resumesSort) { // the Reducer ranks the records
+		spans = part.Ranking.Restrict(spans, p.order.ranks)
+		p.rankings, part.Ranking = append(p.rankings, part.Ranking), nil
+	}
+	p.findStreams(&part, spans)
+	return part
+}
+
+// findStreams divides ascending key ranges into the streams of a part. Ranges belong to the same stream if they have
+// the same values for the leading index paths that the sort order ignores. The number of those paths is
 // p.ordering.skip.
-func (p *Plan) findStreams(spans []expr.Span) {
-	p.Streams = nil
+func (p *Plan) findStreams(part *Part, spans []expr.Span) {
+	part.Streams = nil
+	var unread expr.Span
+	if part.Ranking.InOrder() {
+		unread = p.Positions
+	}
 	var last []byte
 	for _, s := range spans {
 		prefix := s.From[:expr.KeyLen(s.From, p.ordering.skip)]
-		s = s.And(prefixSpan(prefix, p.Positions))
+		s = s.And(unread.Prefixed(prefix))
 		if s.Empty() {
 			continue
 		}
-		if len(p.Streams) == 0 || !bytes.Equal(prefix, last) {
-			p.Streams, last = append(p.Streams, Stream{Skip: len(prefix)}), prefix
+		if len(part.Streams) == 0 || !bytes.Equal(prefix, last) {
+			part.Streams, last = append(part.Streams, Stream{Skip: len(prefix)}), prefix
 		}
-		stream := &p.Streams[len(p.Streams)-1]
+		stream := &part.Streams[len(part.Streams)-1]
 		stream.Spans = append(stream.Spans, s)
 	}
 	if p.Backward {
-		for _, stream := range p.Streams {
+		for _, stream := range part.Streams {
 			slices.Reverse(stream.Spans)
 		}
 	}
-}
-
-// prefixSpan returns the span s with prefix prepended to all its keys.
-func prefixSpan(prefix []byte, s expr.Span) expr.Span {
-	if len(prefix) == 0 {
-		return s
-	}
-	if s.To == nil {
-		return expr.Span{From: slices.Concat(prefix, s.From), To: expr.WithPrefix(prefix).To}
-	}
-	return expr.Span{From: slices.Concat(prefix, s.From), To: slices.Concat(prefix, s.To)}
 }
 
 // storedSpans returns, in ascending order, the spans of stored keys to read when no index is used.
@@ -235,7 +257,7 @@ func (p *Plan) storedSpans() (spans []expr.Span) {
 		sortKeys = expr.Span{}
 	}
 	for _, hashKey := range p.hashKeys {
-		s := prefixSpan(key.AppendStored(nil, hashKey, nil), sortKeys).And(all)
+		s := sortKeys.Prefixed(key.AppendStored(nil, hashKey, nil)).And(all)
 		if !s.Empty() {
 			spans = append(spans, s)
 		}
@@ -308,17 +330,14 @@ func rowOf(stored, value []byte, expire uint32) expr.Row {
 // FoundAt reports whether a record that was found at the given index position should be returned. A record can
 // have several positions within the query's key ranges. It is returned only at the lowest of those positions,
 // even if that position belongs to another page. Duplicates are thus avoided without tracking what earlier pages
-// returned.
-func (p *Plan) FoundAt(position, stored, value []byte) bool {
-	if !p.ByIndex() {
-		return true
-	}
+// returned. x is the index as the shard applies it to the record.
+func (p *Plan) FoundAt(x *fieldindex.Index, position, stored, value []byte) bool {
 	p.position = position
 	if expr.Multivalued(p.Used.Paths) > 0 {
-		return p.isLowest(position, slices.Collect(fieldindex.Positions(p.Used, stored, value)))
+		return p.isLowest(position, slices.Collect(fieldindex.Positions(x, stored, value)))
 	}
 	var ok bool
-	p.scratch, ok = p.Used.AppendPosition(p.scratch[:0], stored, value)
+	p.scratch, ok = x.AppendPosition(p.scratch[:0], stored, value)
 	return ok && bytes.Equal(p.scratch, position)
 }
 
@@ -335,10 +354,10 @@ func (p *Plan) isLowest(position []byte, all [][]byte) bool {
 }
 
 func (p *Plan) withinSpans(position []byte) bool {
-	i, atStart := slices.BinarySearchFunc(p.allSpans, position, func(s expr.Span, position []byte) int {
+	i, atStart := slices.BinarySearchFunc(p.wide.Spans, position, func(s expr.Span, position []byte) int {
 		return bytes.Compare(s.From, position)
 	})
-	return atStart || i > 0 && p.allSpans[i-1].Has(position)
+	return atStart || i > 0 && p.wide.Spans[i-1].Has(position)
 }
 
 // Shown returns the part of a value that the query returns. The result is valid until the next call.

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
 )
@@ -19,7 +20,7 @@ func (emptyShard) Ready(uint64) bool { return true }
 
 func (emptyShard) Probe(uint64, []expr.Span, int) int { return 0 }
 
-func (emptyShard) TimeForms(uint64) expr.TimeForms { return expr.AnyTimeForms }
+func (emptyShard) TimeForms(*fieldindex.Index) *expr.TimeForms { return nil }
 
 // longestList returns the texts "0", "1" and so on, as many as a filter can have.
 func longestList() (values []string) {

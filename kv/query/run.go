@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 )
 
 const (
@@ -49,6 +50,8 @@ type Table struct {
 type Description struct {
 	// Number is the table's random number, or 0 if it is unknown.
 	Number int64
+	// Level is the cluster's release level, or 0 if it is unknown.
+	Level int32
 }
 
 // Answer is one page of results from a shard.
@@ -185,6 +188,9 @@ func (r *Run) start(ctx context.Context, mode kv.SelectMode) error {
 	}
 	if err := r.resumeProgress(ctx); err != nil {
 		return err
+	}
+	if r.order != nil && r.turn != kv.TurnResumed { // a cursor keeps the rule of its first page
+		r.order.exact = release.Ranks.In(r.description.Level)
 	}
 	unordered := r.order == nil && r.fold == nil && mode != kv.SelectCount
 	if len(q.HashKey) > 0 && q.Where != nil && r.mayChoose && unordered {

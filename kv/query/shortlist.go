@@ -65,8 +65,8 @@ func (p *Plan) possibleShortlists() (lists []Shortlist) {
 
 // PositionOf returns the lowest index position of a record that is within the plan's key ranges, or nil if there
 // is none. The query returns the record at that position; see FoundAt.
-func (p *Plan) PositionOf(stored, value []byte) []byte {
-	for position := range fieldindex.Positions(p.Used, stored, value) {
+func (p *Plan) PositionOf(x *fieldindex.Index, stored, value []byte) []byte {
+	for position := range fieldindex.Positions(x, stored, value) {
 		if p.withinSpans(position) {
 			return bytes.Clone(position)
 		}
@@ -82,5 +82,5 @@ func (p *Plan) ConfineTo(positions [][]byte) {
 	for _, position := range slices.CompactFunc(positions, bytes.Equal) {
 		spans = append(spans, expr.Span{From: position, To: above(position)})
 	}
-	p.findStreams(spans)
+	p.findStreams(&p.Part, spans)
 }

@@ -22,8 +22,6 @@ type shardStream struct {
 	oversized     bool
 	requests      int
 	unmatchedRows int // number of records that were examined and did not match
-	// reached is the rank of the last row that the stream has sent with the flag bySeconds, if any.
-	reached []byte
 }
 
 func (s *shardStream) needsFetch() bool { return len(s.rows) == 0 && !s.ended }

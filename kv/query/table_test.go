@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/engine"
@@ -37,11 +38,12 @@ type table struct {
 	mu       sync.Mutex
 	requests []kv.Select
 	bytes    int // of all answers
+	rowsRead int // from the engines, since the table was created
 }
 
 // newTable returns an empty table. An index is given by its paths with spaces between them, which are also its name.
 func newTable(t testing.TB, shards int, indexes ...string) *table {
-	tb := &table{t: t, description: query.Description{Number: 0x1234_5678_9abc}}
+	tb := &table{t: t, description: query.Description{Number: 0x1234_5678_9abc, Level: release.Latest}}
 	tb.Table = query.Table{Name: "tickets", Ask: tb.ask, Describe: func(context.Context) (query.Description, error) {
 		return tb.description, nil
 	}}
@@ -50,7 +52,8 @@ func newTable(t testing.TB, shards int, indexes ...string) *table {
 		require.NoError(t, err)
 		x.Name = paths
 		tb.declared = append(tb.declared, x)
-		tb.indexes.All = append(tb.indexes.All, kv.IndexState{Fields: x.Fields, Ready: true})
+		revised := fieldindex.Former(x.Fields) != nil
+		tb.indexes.All = append(tb.indexes.All, kv.IndexState{Fields: x.Fields, Ready: true, Revised: revised})
 	}
 	for range shards {
 		e, err := mem.Opener{}.Open(t.TempDir(), engine.Options{})
@@ -128,6 +131,7 @@ func (tb *table) ask(_ context.Context, q *kv.Select) (a query.Answer, err error
 	rows, err := reader.Query(v, q)
 	defer rows.Release()
 	tb.bytes += rows.Bytes
+	tb.rowsRead += rows.Work.Rows
 	if err == nil {
 		a.Selected, _, err = kv.CutSelected(rows.Selected.AppendTo(nil))
 	}

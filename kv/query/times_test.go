@@ -12,8 +12,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/timeforms"
@@ -22,9 +24,9 @@ import (
 	"github.com/arionkv/arion/test/timemodel"
 )
 
-type formsFunc func(id uint64) *timeforms.Index
+type trackedForms struct{ *timeforms.Tracker }
 
-func (f formsFunc) TimeForms(id uint64) *timeforms.Index { return f(id) }
+func (f trackedForms) TimeForms(x *fieldindex.Index) *timeforms.Index { return f.Of(x.ID()) }
 
 // scanForms lets a shard know the forms that its indexes have now, whenever known returns true.
 func (tb *table) scanForms(known func() bool) {
@@ -33,12 +35,12 @@ func (tb *table) scanForms(known func() bool) {
 		trackers[e] = new(timeforms.Tracker)
 		for _, x := range tb.declared {
 			require.True(tb.t, trackers[e].Of(x.ID()).BeginScan())
-			require.NoError(tb.t, trackers[e].Of(x.ID()).Scan(e, x.ID(), func() bool { return false }))
+			require.NoError(tb.t, trackers[e].Of(x.ID()).Scan(e, x.Fields, func() bool { return false }))
 		}
 	}
 	tb.adjust = func(v *read.View) {
 		if known() {
-			v.TimeForms = formsFunc(trackers[v.Engine].Of)
+			v.TimeForms = trackedForms{trackers[v.Engine]}
 		}
 	}
 }
@@ -80,8 +82,8 @@ func (m modelRecord) time() string {
 	return canonical
 }
 
-// boundedRank returns the text by which a value sorts if the filter compares it with a timestamp.
-func (m modelRecord) boundedRank() string {
+// rank returns the text by which a value sorts.
+func (m modelRecord) rank() string {
 	text, isText := m.at.(string)
 	_, isTimestamp := timemodel.Parse(text)
 	switch {
@@ -119,7 +121,7 @@ func TestGeneratedTimeQueriesAgreeWithModel(t *testing.T) {
 		tb.ServerOf = func(slot uint16) string { return fmt.Sprint(slot / (key.SlotCount / 4) % servers) }
 		records := generateRecords(g, 60)
 		tb.store(records)
-		records = sortedBy(records, modelRecord.boundedRank)
+		records = sortedBy(records, modelRecord.rank)
 		tb.scanForms(func() bool { return random.IntN(5) > 0 }) // replicas and pages differ in what they know
 		for range 8 {
 			test := g.Test()
@@ -133,9 +135,11 @@ func TestGeneratedTimeQueriesAgreeWithModel(t *testing.T) {
 				q.Limit = 0
 				require.Equal(t, len(want), tb.count(q), "%+v", q)
 			}
-			if comparesTime(test) {
-				checkTimeOrders(tb, records, test, 2+random.IntN(20))
+			if comparesTime(test) && random.IntN(2) == 0 {
+				tb.description.Level = release.Times.Level()
 			}
+			checkTimeOrders(tb, records, test, 2+random.IntN(20))
+			tb.description.Level = release.Latest
 			one := g.Comparison()
 			want = sortKeysOf(records, func(m modelRecord) bool { return one.Holds(m.at, true) })
 			require.ElementsMatch(t, want, tb.pages(query.Query{Where: one.Text("all[*]"), Limit: 9}, nil).keys, one)
@@ -265,20 +269,21 @@ func TestOrderByTimeAsksEachServerForItsShare(t *testing.T) {
 }
 
 func TestLongOrderUnderTimeBound(t *testing.T) {
-	tb := newTable(t, 1, "at", "time(at)")
-	tb.options.MaxBytes = 2000
-	tb.measure(300, time.RFC3339)
-	q := query.Query{Where: `at >= "2032-03-01T00:00Z"`, OrderBy: []string{"at"}}
-	require.NoError(t, tb.refusal(q), "the shard has yet to scan its index")
-	tb.store([]modelRecord{{"h", "open", 0, "never"}, {"h", "blank", 0, ""}})
-	tb.scanForms(always)
-	require.NoError(t, tb.refusal(q))
-	tb.store([]modelRecord{{"h", "late", 0, "2032-03-01T10:00:00+02:00"}})
-	tb.scanForms(always)
-	require.ErrorContains(t, tb.refusal(q), "index on time(at)")
-	q.OrderBy = []string{"g", "at"}
-	require.ErrorContains(t, tb.refusal(q), "index on time(at)")
-	require.NoError(t, tb.refusal(query.Query{Where: `time(at) >= "2032-03-01T00:00Z"`, OrderBy: []string{"at"}}))
+	for _, level := range []int32{release.Times.Level(), release.Latest} {
+		tb := newTable(t, 1, "at")
+		tb.description.Level = level
+		tb.options.MaxBytes = 2000
+		tb.measure(300, time.RFC3339)
+		q := query.Query{Where: `at >= "2032-03-01T00:00Z"`, OrderBy: []string{"at"}}
+		require.NoError(t, tb.refusal(q), "the shard has yet to scan its index")
+		tb.store([]modelRecord{{"h", "open", 0, "never"}, {"h", "late", 0, "2032-03-01T10:00:00+02:00"}})
+		tb.scanForms(always)
+		require.NoError(t, tb.refusal(q))
+		q.OrderBy = []string{"at", "g"}
+		require.NoError(t, tb.refusal(q))
+		q.OrderBy = []string{"g", "at"}
+		require.ErrorIs(t, tb.refusal(q), query.ErrTooLarge)
+	}
 }
 
 func TestOtherStringsKeepTheirOrderUnderATimeBound(t *testing.T) {
@@ -351,8 +356,7 @@ type notingEngine struct {
 }
 
 func (e *notingEngine) Apply(b *engine.Batch) error {
-	e.tracker.Note(b)
-	return e.Engine.Apply(b)
+	return e.tracker.Store(b, func() error { return e.Engine.Apply(b) })
 }
 
 func TestEntryInAnotherZoneIsWrittenBetweenPlanAndSnapshot(t *testing.T) {
@@ -360,11 +364,11 @@ func TestEntryInAnotherZoneIsWrittenBetweenPlanAndSnapshot(t *testing.T) {
 		tb := newTable(t, 2, "at")
 		tb.ServerOf = func(uint16) string { return "one" }
 		tb.measure(100, time.RFC3339)
-		id := tb.declared[0].ID()
+		x := tb.declared[0].Fields
 		for i, e := range tb.engines {
 			noting := &notingEngine{Engine: e}
-			require.True(t, noting.tracker.Of(id).BeginScan())
-			require.NoError(t, noting.tracker.Of(id).Scan(e, id, func() bool { return false }))
+			require.True(t, noting.tracker.Of(x.ID()).BeginScan())
+			require.NoError(t, noting.tracker.Of(x.ID()).Scan(e, x, func() bool { return false }))
 			tb.engines[i] = noting
 		}
 		q := query.Query{Where: `at > "2032-03-01T12:00Z"`}
@@ -373,7 +377,7 @@ func TestEntryInAnotherZoneIsWrittenBetweenPlanAndSnapshot(t *testing.T) {
 		opened := 0
 		tb.adjust = func(v *read.View) {
 			e := v.Engine.(*notingEngine)
-			v.TimeForms = formsFunc(e.tracker.Of)
+			v.TimeForms = trackedForms{&e.tracker}
 			opened++
 			if opened != racing+1 {
 				return

@@ -35,21 +35,12 @@ func sizeOfRow(row *kv.Row) int { return len(row.Key) + len(row.Value) }
 
 // add copies a row into the list, unless the row cannot be among the top rows.
 func (t *topList) add(row kv.Row) {
-	if t.ranks.Has(row.Key) {
-		row.Key, row.Value = bytes.Clone(row.Key), bytes.Clone(row.Value)
-		t.keep(row)
+	if !t.ranks.Has(row.Key) {
+		return
 	}
-}
-
-// keep adds a row that is within the list's ranks, and retains its memory.
-func (t *topList) keep(row kv.Row) {
+	row.Key, row.Value = bytes.Clone(row.Key), bytes.Clone(row.Value)
 	t.rows = append(t.rows, row)
 	t.bytes += sizeOfRow(&row)
-	t.limit()
-}
-
-// limit trims a list that has reached twice its size.
-func (t *topList) limit() {
 	if len(t.rows)/2 >= t.maxRows || t.bytes/2 >= t.maxBytes {
 		t.trim()
 	}
@@ -58,13 +49,11 @@ func (t *topList) limit() {
 // trim sorts the rows, and keeps rows from the start of the list until maxRows or maxBytes is reached. It
 // discards the remaining rows.
 func (t *topList) trim() {
-	if !t.inOrder() {
-		slices.SortFunc(t.rows, func(a, b kv.Row) int { return bytes.Compare(a.Key, b.Key) })
-		// A record that has moved in the index may have been read twice.
-		t.rows = slices.CompactFunc(t.rows, func(a, b kv.Row) bool { return bytes.Equal(a.Key, b.Key) })
-		if t.reverse {
-			slices.Reverse(t.rows)
-		}
+	slices.SortFunc(t.rows, func(a, b kv.Row) int { return bytes.Compare(a.Key, b.Key) })
+	// A record that has moved in the index may have been read twice.
+	t.rows = slices.CompactFunc(t.rows, func(a, b kv.Row) bool { return bytes.Equal(a.Key, b.Key) })
+	if t.reverse {
+		slices.Reverse(t.rows)
 	}
 	kept := 0
 	for t.bytes = 0; kept < min(len(t.rows), t.maxRows) && t.bytes < t.maxBytes; kept++ {
@@ -76,17 +65,6 @@ func (t *topList) trim() {
 	}
 }
 
-// inOrder reports whether the rows are distinct and sorted, as they usually are if shards read by seconds.
-func (t *topList) inOrder() bool {
-	for i := 1; i < len(t.rows); i++ {
-		order := bytes.Compare(t.rows[i-1].Key, t.rows[i].Key)
-		if order == 0 || (order > 0) != t.reverse {
-			return false
-		}
-	}
-	return true
-}
-
 // topReducer builds a top list on a shard. It discards rows only to enforce the row limit. When the byte
 // limit is reached, it ends the page instead.
 type topReducer struct {
@@ -94,6 +72,12 @@ type topReducer struct {
 	list     topList
 	document expr.Document
 	rank     []byte
+	added    int
+
+	// The following fields are for a sort that is resumed; see resumesort.go.
+	reach     expr.Span // contains the positions that can enter the list
+	reachAt   int       // the value of added when reach was computed
+	exhausted bool
 }
 
 func newTopReducer(p *Plan) *topReducer {
@@ -102,21 +86,23 @@ func newTopReducer(p *Plan) *topReducer {
 }
 
 func (t *topReducer) Add(stored []byte, r *kv.Record) {
-	t.rankRecord(stored, r)
+	t.document.Reset(rowOf(stored, r.Value, r.Expire))
+	t.rank = t.plan.order.rank(t.rank, stored, &t.document)
 	if t.list.ranks.Has(t.rank) {
 		row := kv.Row{Key: t.rank, Record: *r}
 		row.Value = t.plan.Shown(r.Value)
 		t.list.add(row)
+		t.added++
+	}
+	if t.plan.ordering.has(resumesSort) {
+		t.noteProgress()
 	}
 }
 
-func (t *topReducer) rankRecord(stored []byte, r *kv.Record) {
-	t.document.Reset(rowOf(stored, r.Value, r.Expire))
-	t.rank = t.plan.order.rank(t.rank, stored, &t.document)
-}
-
 func (t *topReducer) Full() bool {
-	return t.list.bytes >= min(cmp.Or(t.plan.MaxBytes, reducedPageBytes), reducedPageBytes)
+	p := t.plan
+	hasEnough := t.exhausted || (p.hasShare() && t.added >= p.MaxRows)
+	return hasEnough || t.list.bytes >= min(cmp.Or(p.MaxBytes, reducedPageBytes), reducedPageBytes)
 }
 
 func (t *topReducer) Rows(emit func(key []byte, r *kv.Record)) error {
@@ -183,8 +169,8 @@ func (r *Run) deliverSorted(visit func(Record) bool) (more bool, _ error) {
 	r.top.trim()
 	if r.top.dropped && r.limit == 0 && r.order.paths != nil && r.sortsAll {
 		return false, refuse(ErrTooLarge,
-			"no index provides this order, and the result exceeds %d records or %d bytes: set a limit, or %s",
-			MaxSorted, r.top.maxBytes, r.order.indexAdvice())
+			"no index provides this order, and the result exceeds %d records or %d bytes: set a limit, or create an index",
+			MaxSorted, r.top.maxBytes)
 	}
 	for i := range r.top.rows {
 		row := &r.top.rows[i]

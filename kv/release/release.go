@@ -108,8 +108,10 @@ const (
 	RequiredOperands Feature = 16
 	// UnchangedExpiry makes an update that sets $expires to its current value leave the stored expiries alone.
 	UnchangedExpiry Feature = 16
-	// InstantKeys makes a new index order timestamps by their instants.
-	InstantKeys Feature = 16
+	// Ranks makes every order sort timestamps by their instants, and long strings by all their bytes.
+	Ranks Feature = 16
+	// RevisedTimeKeys gives an index on time(a) the keys of the values that only Terms makes times.
+	RevisedTimeKeys Feature = 16
 	// WholeLimits makes a transaction or script on one Redis key change nothing if a value becomes too large.
 	WholeLimits Feature = 16
 )

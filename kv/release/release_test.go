@@ -22,7 +22,7 @@ func TestLevelsNeverChange(t *testing.T) {
 		13: {Aerospike82, LastSecond, FewerDeltas},
 		14: {OriginalResults, ForgottenRules, ClockBackEntries},
 		15: {Times, ComputedUpdates, Retention, FeedTimes, WholeEdits, DurableDeletes, UndecidedFilters, VersionBases},
-		16: {Terms, RequiredOperands, UnchangedExpiry, InstantKeys, WholeLimits},
+		16: {Terms, RequiredOperands, UnchangedExpiry, Ranks, RevisedTimeKeys, WholeLimits},
 	}
 	count := 0
 	for level, features := range pinned {

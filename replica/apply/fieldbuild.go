@@ -3,6 +3,7 @@ package apply
 import (
 	"bytes"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -27,7 +28,7 @@ const buildReadAhead = 64 << 10
 // key of the first row that it has not indexed.
 func (o *op) buildFields(x *kv.IndexState, s kv.Span) error {
 	multivalued := expr.Multivalued(x.Fields.Paths) != 0
-	parser := rowParser{index: x.Fields}
+	parser := rowParser{index: x}
 	defer parser.finish(o)
 	size := 0
 	rows := engine.IterOptions{Lower: s.Lower, Upper: s.Upper, Bulk: true, ReadAhead: buildReadAhead}
@@ -45,7 +46,7 @@ func (o *op) buildFields(x *kv.IndexState, s kv.Span) error {
 			return true, nil
 		}
 		// The size of multivalued entries determines where the step ends, so compute them synchronously.
-		entries := fieldEntries(nil, &o.entries.after, x.Fields, stored, rec.value)
+		entries := fieldEntries(nil, &o.entries.after, x.FieldsFor(stored), stored, rec.value)
 		size += entries.fanOut()
 		o.chargeIndexes(indexCost{bytes: unionBytes(nil, entries)})
 		for _, entry := range entries {
@@ -55,10 +56,34 @@ func (o *op) buildFields(x *kv.IndexState, s kv.Span) error {
 	})
 }
 
+// reviseFields gives the rows in the key span s the entries of release.RevisedTimeKeys. If it reaches a size limit
+// before the end of the span, it sets x.RevisedTo to the key of the first row that it has not revised.
+func (o *op) reviseFields(x *kv.IndexState, s kv.Span) error {
+	size := 0
+	rows := engine.IterOptions{Lower: s.Lower, Upper: s.Upper, Bulk: true, ReadAhead: buildReadAhead}
+	return o.walkRows(rows, func(stored []byte, rec found) (bool, error) {
+		if !o.state.Remembers(rec.Header) {
+			return true, nil
+		}
+		if size >= maxBuildBytes || (size > 0 && o.indexedBeyond(buildIndexBytes)) {
+			x.RevisedTo, x.Revised = bytes.Clone(stored), false
+			return false, nil
+		}
+		before := fieldEntries(make(entrySet, 0, 1), &o.entries.before, fieldindex.Former(x.Fields), stored, rec.value)
+		after := fieldEntries(make(entrySet, 0, 1), &o.entries.after, x.Fields, stored, rec.value)
+		size += overhead + len(stored) + 2*len(rec.value) + before.fanOut() + after.fanOut()
+		if !slices.EqualFunc(before, after, bytes.Equal) {
+			o.chargeIndexes(indexCost{bytes: unionBytes(before, after)})
+			o.replaceEntries(before, after, rec.Expire, rec.Expire)
+		}
+		return true, nil
+	})
+}
+
 // A rowParser computes index entries for an index that has at most one entry per row. Helper goroutines parse
 // chunks of rows while the iteration continues. The result is the same whichever goroutine parses a chunk.
 type rowParser struct {
-	index   *fieldindex.Index
+	index   *kv.IndexState
 	chunks  []*rowChunk
 	open    *rowChunk // the last element of chunks while it is being filled, otherwise nil
 	helpers panics.WaitGroup
@@ -103,11 +128,11 @@ func (p *rowParser) add(stored []byte, rec found) {
 	})
 }
 
-func (c *rowChunk) parse(x *fieldindex.Index) {
+func (c *rowChunk) parse(x *kv.IndexState) {
 	var buf []byte
 	for i := range c.rows.Len() {
 		var entry [1][]byte
-		fieldEntries(entry[:0], &buf, x, c.rows.Key(i), c.rows.Value(i))
+		fieldEntries(entry[:0], &buf, x.FieldsFor(c.rows.Key(i)), c.rows.Key(i), c.rows.Value(i))
 		c.entries.Append(entry[0], nil)
 	}
 }

@@ -112,7 +112,7 @@ func unionBytes(before, after entrySet) (size int) {
 // fieldCost returns the index cost that reindexFields would charge for changing a row from old to next.
 func (o *op) fieldCost(stored []byte, old, next rowValue) (c indexCost) {
 	for i := range o.state.Indexes.All {
-		if x := o.state.Indexes.All[i].Fields; x != nil && x.Covers(stored) {
+		if x := o.state.Indexes.All[i].FieldsFor(stored); x != nil && x.Covers(stored) {
 			before := old.entries(make(entrySet, 0, 1), &o.entries.before, x, stored)
 			after := next.entries(make(entrySet, 0, 1), &o.entries.after, x, stored)
 			c.add(indexCost{unionBytes(before, after), len(old.value) + len(next.value)})
@@ -127,7 +127,7 @@ func (o *op) reindexFields(c *change) {
 	var oldExpire uint32
 	next, read := rowValue{c.value, !c.removes || c.tombstone}, false
 	for i := range o.state.Indexes.All {
-		x := o.state.Indexes.All[i].Fields
+		x := o.state.Indexes.All[i].FieldsFor(c.key)
 		if x == nil || !x.Covers(c.key) {
 			continue
 		}
@@ -142,15 +142,19 @@ func (o *op) reindexFields(c *change) {
 		if len(after) > 0 {
 			o.made += len(after[0]) + after.fanOut()
 		}
-		for _, entry := range before {
-			if !after.has(entry) {
-				o.batch.Delete(entry)
-			}
+		o.replaceEntries(before, after, oldExpire, c.header.Expire)
+	}
+}
+
+func (o *op) replaceEntries(before, after entrySet, oldExpire, expire uint32) {
+	for _, entry := range before {
+		if !after.has(entry) {
+			o.batch.Delete(entry)
 		}
-		for _, entry := range after {
-			if oldExpire != c.header.Expire || !before.has(entry) {
-				o.putFieldEntry(entry, c.header.Expire)
-			}
+	}
+	for _, entry := range after {
+		if oldExpire != expire || !before.has(entry) {
+			o.putFieldEntry(entry, expire)
 		}
 	}
 }
@@ -163,7 +167,7 @@ func (o *op) putFieldEntry(entry []byte, expire uint32) {
 func DeleteFieldEntries(b *engine.Batch, indexes *kv.Indexes, stored, value []byte) {
 	var buf []byte
 	for i := range indexes.All {
-		if x := indexes.All[i].Fields; x != nil && x.Covers(stored) {
+		if x := indexes.All[i].FieldsFor(stored); x != nil && x.Covers(stored) {
 			for _, entry := range fieldEntries(nil, &buf, x, stored, value) {
 				b.Delete(entry)
 			}
@@ -171,15 +175,14 @@ func DeleteFieldEntries(b *engine.Batch, indexes *kv.Indexes, stored, value []by
 	}
 }
 
-// StillReady reports whether the index with the given ID is still ready in the state stored in r. known is the
-// caller's possibly older copy of that state, in which the index is ready.
-func StillReady(r Reader, known *kv.Indexes, id uint64) (bool, error) {
+// StoredIndex returns the index with the given ID as it is stored in r, or nil if there is none. known is the caller's
+// possibly older copy of the stored state.
+func StoredIndex(r Reader, known *kv.Indexes, id uint64) (*kv.IndexState, error) {
 	now, err := loadRow(r, indexesKey, func(b []byte) (*kv.Indexes, error) {
 		if bytes.Equal(b, known.AppendTo(make([]byte, 0, len(b)))) { // comparing is much cheaper than decoding
 			return known, nil
 		}
 		return kv.DecodeIndexes(b)
 	})
-	x := now.Find(id)
-	return x != nil && x.Ready, err
+	return now.Find(id), err
 }

@@ -111,9 +111,9 @@ func loadedIndexLog(t *testing.T) (log [][]byte) {
 	loaded.PutHeader(enc("h", "0"), record.Header{}, []byte(`{"status":"loaded"}`))
 	require.NoError(t, r.engine.Apply(&loaded))
 	run(other(command.KindLoad, now, command.Load{Plan: r.State().PlanLoad(1)}.AppendTo(nil)))
-	ready, err := StillReady(r.engine, known, x.ID())
+	state, err := StoredIndex(r.engine, known, x.ID())
 	require.NoError(t, err)
-	require.False(t, ready)
+	require.False(t, state.Ready)
 	run(entry(h, fieldStep(kv.IndexBuild, x)))
 	require.Equal(t, 10, r.requireMirrored(x))
 	return log

@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/engine"
 )
 
@@ -39,9 +40,12 @@ func AppendIndexEntry(dst []byte, id uint64, value, stored []byte) []byte {
 // does not fit the current state of the index changes nothing and has status Unmet.
 func (o *op) index(w *kv.Index, out *kv.Outcome) error {
 	next, ok := o.state.Indexes.After(w)
-	if !ok {
+	if !ok || (w.Do == kv.IndexRevise && !o.has(release.RevisedTimeKeys)) {
 		out.Status = kv.Unmet
 		return nil
+	}
+	if x := next.Find(w.ID()); w.Do == kv.IndexAdd && o.has(release.RevisedTimeKeys) {
+		x.Revised = x.NeedsRevision() // it has no entries yet
 	}
 	entries := AppendIndexEntry(nil, w.ID(), nil, nil)
 	if w.Fields != nil {
@@ -51,7 +55,7 @@ func (o *op) index(w *kv.Index, out *kv.Outcome) error {
 	if w.Do == kv.IndexDrop || w.Do == kv.IndexBuild && w.Fields != nil && len(w.From) == 0 {
 		o.batch.DeleteRange(entries, key.Successor(entries))
 	}
-	if w.Do == kv.IndexBuild {
+	if w.HasRange() {
 		if err := o.build(w, next.Find(w.ID())); err != nil {
 			return err
 		}
@@ -60,7 +64,7 @@ func (o *op) index(w *kv.Index, out *kv.Outcome) error {
 	return nil
 }
 
-// build carries out a build step. after is the state that is about to be stored.
+// build carries out a step that has a range. after is the state that is about to be stored.
 func (o *op) build(w *kv.Index, after *kv.IndexState) error {
 	lower, upper := o.state.Slots.Bounds()
 	if bytes.Compare(w.From, lower) > 0 { // what a split left behind differs between replicas
@@ -68,6 +72,9 @@ func (o *op) build(w *kv.Index, after *kv.IndexState) error {
 	}
 	if len(w.To) > 0 {
 		upper = w.To
+	}
+	if w.Do == kv.IndexRevise {
+		return o.reviseFields(after, kv.Span{Lower: lower, Upper: upper})
 	}
 	if w.Fields != nil {
 		return o.buildFields(after, kv.Span{Lower: lower, Upper: upper})

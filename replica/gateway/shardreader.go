@@ -110,7 +110,7 @@ func (r *ShardReader) describeTable(ctx context.Context) (query.Description, err
 	if err != nil {
 		return query.Description{}, FromGate(err)
 	}
-	return query.Description{Number: number}, nil
+	return query.Description{Number: number, Level: r.gate.ReleaseLevel()}, nil
 }
 
 func (r *ShardReader) sealKey(ctx context.Context, fresh bool) []byte {

@@ -4,7 +4,7 @@
 // The leader does this in steps, each of which is a log entry (kv.Index) that package apply carries
 // out on every replica. The first step adds the index, and from then on every write maintains it.
 // Build steps then index the existing records, one key range each. The last one has no upper bound
-// and marks the index ready.
+// and marks the index ready. An index whose keys have changed with the release level is revised in the same way.
 //
 // A step names only a range, whose records are read when it is applied, so it cannot conflict with
 // a client's write. All progress is in the shard's state, from which the next leader continues.
@@ -27,6 +27,7 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/jobs"
@@ -60,6 +61,8 @@ type Shard interface {
 type Target struct {
 	Shard
 	Want []setting.Index
+	// Level is the release level of the entries that the shard proposes.
+	Level int32
 	// DiskLow, unless it is nil, reports whether the space that is left belongs to the writes of clients. Builds wait then.
 	DiskLow func() bool
 	// Idle, unless it is nil, reports whether nobody would gain by pauses between the steps of a build.
@@ -119,7 +122,7 @@ func (r *Runner) Tick(targets []Target) {
 
 // lacksSpace reports whether a step has to wait. Steps do not pass the gate, which guards the disk against other writes.
 func (t *Target) lacksSpace(step *kv.Index) bool {
-	return step.Do == kv.IndexBuild && t.DiskLow != nil && t.DiskLow()
+	return step.HasRange() && t.DiskLow != nil && t.DiskLow()
 }
 
 func same(a, b setting.Index) bool { return a.Same(b) }
@@ -134,7 +137,7 @@ func (t *Target) wants(id uint64) bool {
 func (t *Target) work(ctx context.Context) error {
 	var ahead *kv.Index
 	for step := t.next(); step != nil && ctx.Err() == nil && !t.lacksSpace(step); step = t.next() {
-		if step.Do != kv.IndexBuild {
+		if !step.HasRange() {
 			if err := t.do(ctx, step); err != nil {
 				return err
 			}
@@ -197,7 +200,7 @@ func (t *Target) next() *kv.Index {
 }
 
 // dueSteps yields the next step for each index. Unwanted indexes are dropped first, then missing ones added, and
-// then unfinished ones built.
+// then unfinished ones built. Revisions come last, because their indexes can already be read.
 func (t *Target) dueSteps(yield func(*kv.Index) bool) {
 	have, slots := t.Indexes(), t.Slots()
 	var all []kv.IndexState
@@ -219,6 +222,13 @@ func (t *Target) dueSteps(yield func(*kv.Index) bool) {
 	for i := range all {
 		x := &all[i]
 		if !x.Ready && !yield(&kv.Index{Slots: slots, Do: kv.IndexBuild, Def: x.Index, Fields: x.Fields, From: x.Next}) {
+			return
+		}
+	}
+	for i := range all {
+		x := &all[i]
+		due := x.Ready && x.NeedsRevision() && release.RevisedTimeKeys.In(t.Level)
+		if due && !yield(&kv.Index{Slots: slots, Do: kv.IndexRevise, Fields: x.Fields, From: x.RevisedTo}) {
 			return
 		}
 	}

@@ -143,21 +143,30 @@ func (e *entries) describe(s *entryStream, c *candidate) {
 	start := len(e.positions.buf)
 	e.positions.buf = append(e.positions.buf, s.page.Key(s.at)[e.headLen:]...)
 	c.position = e.positions.buf[start:]
-	c.stored = e.recordAt(c.position)
 	c.shard = s.shard
 	c.skip = uint16(len(c.position) - len(s.rank))
 	c.state = s.state
-	expired := object.Expiry{OwnMS: record.LastMSOf(s.page.Value(s.at))}.Over(s.options.GoneAtMS)
-	switch owned := s.shard.slots.Owns(c.stored); {
+	e.classify(c, s.page.Value(s.at), s.options.GoneAtMS)
+	if len(e.streams) > 1 {
+		e.noteTie(c)
+	}
+}
+
+// classify finds the record of an entry, and changes its state if the record need not be looked up.
+func (e *entries) classify(c *candidate, header []byte, goneAtMS uint64) {
+	c.stored = e.recordAt(c.position)
+	expired := object.Expiry{OwnMS: record.LastMSOf(header)}.Over(goneAtMS)
+	switch owned := c.shard.slots.Owns(c.stored); {
 	case !expired && !owned && e.countsOtherSlots:
 		c.state = rejected
 	case expired || !owned || !e.wants(c):
 		c.state = ignored
 	}
-	if len(e.streams) > 1 {
-		c.tied = bytes.Equal(s.rank, e.lastRank)
-		e.lastRank = append(e.lastRank[:0], s.rank...)
-	}
+}
+
+func (e *entries) noteTie(c *candidate) {
+	c.tied = bytes.Equal(c.rank(), e.lastRank)
+	e.lastRank = append(e.lastRank[:0], c.rank()...)
 }
 
 // An entryQueue is a heap of streams, with the stream that has the walk's next entry at the top.
@@ -222,6 +231,22 @@ func (w *walk) lookUp(ahead []candidate) error {
 		}
 	}
 	return nil
+}
+
+// getLive looks up a single record, whose value the caller is about to parse.
+func (w *walk) getLive(s *shard, stored []byte, rec *kv.Record) (live bool, err error) {
+	row, found, err := s.src.Get(stored, nil)
+	s.work.Lookups++
+	s.work.Bytes += len(row)
+	if err != nil || !found {
+		return false, err
+	}
+	status, err := decodeLive(stored, row, s.now, rec)
+	if status != kv.OK {
+		return false, err
+	}
+	s.work.Filtered += w.passes * len(rec.Value)
+	return true, nil
 }
 
 // likelyNeeded estimates how many more records the page will examine, capped at what fits in one batch.

@@ -32,6 +32,15 @@ func (w *walk) checkBudget() {
 	}
 }
 
+// forgive raises the walk's budget by the work that it has done since the given total.
+func (w *walk) forgive(since kv.Work) {
+	work := w.work()
+	w.maxCost += work.Cost() - since.Cost()
+	if w.maxRead > 0 {
+		w.maxRead += work.Bytes - since.Bytes
+	}
+}
+
 func (w *walk) full() bool {
 	return w.spent != kv.StopAtEnd || reached(w.maxExamined, w.examined) || w.out.full()
 }

@@ -103,6 +103,7 @@ type candidate struct {
 	position []byte
 	stored   []byte // the record's stored key
 	row      []byte // the record's header and value, if state is fetched or matched
+	entry    []byte // the position in the index, if position has ranks in it; see rankedEntries
 	shard    *shard
 	skip     uint16 // number of leading bytes of position that are ignored for ordering
 	state    candidateState

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
@@ -69,8 +70,7 @@ type selection struct {
 
 	probeErr error
 	entry    []byte
-	seen     []seenForms // of the home shard's indexes
-	accepted []byte      // the stored key of the last record that a kv.SelectFirsts has accepted
+	accepted []byte // the stored key of the last record that a kv.SelectFirsts has accepted
 }
 
 // prepare builds the walk's plan. It leaves the walk's source nil if there is nothing to read.
@@ -92,10 +92,6 @@ func (s *selection) prepare() error {
 			p.Answer.Obstacle = kv.IndexNotReady
 			return err
 		}
-	}
-	if s.formsChanged() {
-		s.view.TimeForms = nil
-		return s.prepare()
 	}
 	if s.request.Mode == kv.SelectPlan {
 		return nil
@@ -185,7 +181,9 @@ func (s *selection) openIndex(of *shard, v *View) (bool, error) {
 	if err := s.freeze(of, v); err != nil {
 		return false, err
 	}
-	return apply.StillReady(of.src, v.Indexes, id)
+	var err error
+	of.index, err = apply.StoredIndex(of.src, v.Indexes, id)
+	return of.index != nil && of.index.Ready, err
 }
 
 // planPage fills in the walk's plan, except for its source.
@@ -263,7 +261,7 @@ func (s *selection) planEntries() error {
 	}
 	e := &entries{headLen: engine.FieldEntryHeadLen, recordAt: fieldindex.RecordAt, wants: s.wantsEntry}
 	e.countsOtherSlots = p.HasHashKeys() && !w.conceals
-	w.source = e
+	w.source, w.home.part = e, p.Part
 	shards := []*shard{&w.home}
 	alone := confined || s.view.Neighbour == nil || query.SizeOfSpan(p.Positions) > maxSharedPositions
 	for _, slots := range s.request.Also {
@@ -279,10 +277,13 @@ func (s *selection) planEntries() error {
 			shards = append(shards, other)
 		}
 	}
-	for _, stream := range p.Streams {
-		spans := engineSpans(p.Used.ID(), stream.Spans)
-		for _, of := range shards {
-			e.add(of, of.entryOptions(w.reverse), spans, stream.Skip, s.stateOfEntries(of))
+	if slices.ContainsFunc(shards, func(of *shard) bool { return !of.part.Ranking.InOrder() }) {
+		w.source = newRankedEntries(e, w, shards, p.Positions)
+		return nil
+	}
+	for _, of := range shards {
+		for _, stream := range of.part.Streams {
+			e.add(of, of.entryOptions(w.reverse), engineSpans(p.Used.ID(), stream.Spans), stream.Skip, s.stateOfEntries(of))
 		}
 	}
 	return nil
@@ -297,14 +298,11 @@ func (s *selection) openNeighbour(slots key.Slots) (*shard, key.Slots, error) {
 	}
 	other := &shard{reader: reader, now: v.moment(), slots: key.Slots{From: slots.From, To: min(slots.To, v.Slots.To)}}
 	s.walk.shards = append(s.walk.shards, other)
-	seen := seenForms{forms: expr.AnyTimeForms}
-	if s.query.Forms != expr.AnyTimeForms {
-		seen = v.seeForms(s.query.Used.ID())
-	}
 	ready, err := s.openIndex(other, &v)
-	if !ready || v.Watch.stale() || seen.forms&^s.query.Forms != 0 || seen.changed() {
+	if !ready || v.Watch.stale() {
 		return nil, key.Slots{}, err
 	}
+	other.part = s.query.PartIn(func() *expr.TimeForms { return other.timeForms(&v, s.query.Used) })
 	return other, v.Slots, nil
 }
 
@@ -322,7 +320,7 @@ func (s *selection) stateOfEntries(of *shard) candidateState {
 // or time is outside the query, the entry is marked as rejected instead of being dropped, so that it still
 // counts as examined.
 func (s *selection) wantsEntry(c *candidate) bool {
-	if !s.query.Concerns(c.stored) || !s.query.Admits(c.position) {
+	if !s.query.Concerns(c.stored) || !c.shard.part.Times.Admits(c.position) {
 		c.state = rejected
 	}
 	return !s.walk.conceals || !s.walk.hides(c)
@@ -335,8 +333,14 @@ func (s *selection) wantsEntry(c *candidate) bool {
 // Unless the query aggregates its records, the method also replaces rec.Value with the query's projection of
 // that value.
 func (s *selection) accepts(c *candidate, rec *kv.Record) (bool, error) {
-	if s.query.ByIndex() && !s.query.FoundAt(c.position, c.stored, rec.Value) {
-		return false, nil
+	if s.query.ByIndex() {
+		position := c.position
+		if c.entry != nil {
+			position = c.entry
+		}
+		if !s.query.FoundAt(c.shard.index.FieldsFor(c.stored), position, c.stored, rec.Value) {
+			return false, nil
+		}
 	}
 	if verifies(s.request) {
 		if missing, err := s.lacksEntry(c, rec.Value); !missing {
@@ -351,7 +355,7 @@ func (s *selection) accepts(c *candidate, rec *kv.Record) (bool, error) {
 
 // lacksEntry reports whether any of a record's entries is missing from the index.
 func (s *selection) lacksEntry(c *candidate, value []byte) (bool, error) {
-	for position := range fieldindex.Positions(s.query.Used, c.stored, value) {
+	for position := range fieldindex.Positions(c.shard.index.FieldsFor(c.stored), c.stored, value) {
 		s.entry = apply.AppendFieldEntry(s.entry[:0], s.query.Used.ID(), position)
 		c.shard.work.Lookups++
 		if _, found, err := c.shard.src.Get(s.entry, nil); !found {

@@ -54,17 +54,9 @@ func (s *selection) positionOf(stored []byte) ([]byte, error) {
 	if !home.slots.Owns(stored) {
 		return nil, nil
 	}
-	row, found, err := home.src.Get(stored, nil)
-	home.work.Lookups++
-	home.work.Bytes += len(row)
-	if err != nil || !found {
-		return nil, err
-	}
 	var rec kv.Record
-	status, err := decodeLive(stored, row, home.now, &rec)
-	if status != kv.OK {
+	if live, err := s.walk.getLive(home, stored, &rec); !live {
 		return nil, err
 	}
-	home.work.Filtered += s.walk.passes * len(rec.Value)
-	return s.query.PositionOf(stored, rec.Value), nil
+	return s.query.PositionOf(home.index.FieldsFor(stored), stored, rec.Value), nil
 }

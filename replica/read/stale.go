@@ -50,7 +50,7 @@ func (s *selection) isStale(c *candidate, rules *deferred.Rules) (bool, error) {
 		return false, fmt.Errorf("record %x: %w: %w", c.stored, engine.ErrCorruption, err)
 	}
 	c.shard.work.Filtered += s.walk.passes * len(value)
-	for position := range fieldindex.Positions(s.query.Used, c.stored, value) {
+	for position := range fieldindex.Positions(c.shard.index.FieldsFor(c.stored), c.stored, value) {
 		if bytes.Equal(position, c.position) {
 			return false, nil
 		}

@@ -7,8 +7,10 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/replica/timeforms"
 )
 
 // A shard holds the state of one shard during a read.
@@ -20,6 +22,11 @@ type shard struct {
 	slots    key.Slots // the slots that the read covers
 	records  *scratch  // the records looked up for index entries
 	work     kv.Work
+
+	// The following fields are for a select.
+	epoch timeforms.Epoch // of the snapshot
+	index *kv.IndexState  // the query's index, as the snapshot has it
+	part  query.Part
 }
 
 // freeze takes a snapshot, so that all further reads see the same point in time. A read with a single
@@ -28,6 +35,7 @@ func (s *shard) freeze(src Source, direct bool) error {
 	if s.snapshot != nil {
 		return nil
 	}
+	s.epoch = timeforms.Now()
 	snapshot, err := src.NewSnapshot(engine.SnapshotOptions{Direct: direct})
 	if err != nil {
 		return fmt.Errorf("take a snapshot: %w", err)

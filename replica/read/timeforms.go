@@ -1,42 +1,31 @@
 package read
 
 import (
-	"slices"
+	"cmp"
 
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/replica/timeforms"
 )
 
-// TimeForms provides the forms of the timestamps in the indexes of one engine.
+// TimeForms provides the forms of the strings in the indexes of one engine.
 type TimeForms interface {
-	TimeForms(index uint64) *timeforms.Index
+	TimeForms(index *fieldindex.Index) *timeforms.Index
 }
 
-// seenForms records the forms of an index from before the read's snapshot was taken.
-type seenForms struct {
-	index *timeforms.Index
-	forms expr.TimeForms
-}
-
-func (v *View) seeForms(id uint64) seenForms {
-	var index *timeforms.Index
-	if v.TimeForms != nil {
-		index = v.TimeForms.TimeForms(id)
+// timeForms returns the forms of an index in the shard's snapshot, or nil if they are not known.
+func (s *shard) timeForms(v *View, index *fieldindex.Index) *expr.TimeForms {
+	if v.TimeForms == nil {
+		return nil
 	}
-	return seenForms{index, index.Load()}
+	return v.TimeForms.TimeForms(index).Load(s.epoch)
 }
-
-// changed reports whether the snapshot may contain an entry of another form.
-func (s seenForms) changed() bool { return s.forms != expr.AnyTimeForms && s.index.Load() != s.forms }
 
 // TimeForms implements query.Shard.
-func (s *selection) TimeForms(id uint64) expr.TimeForms {
-	seen := s.view.seeForms(id)
-	s.seen = append(s.seen, seen)
-	return seen.forms
-}
-
-// formsChanged reports whether the plan's spans may miss entries in the home shard's snapshot.
-func (s *selection) formsChanged() bool {
-	return s.query.Forms != expr.AnyTimeForms && slices.ContainsFunc(s.seen, seenForms.changed)
+func (s *selection) TimeForms(index *fieldindex.Index) *expr.TimeForms {
+	home := &s.walk.home
+	if s.probeErr = cmp.Or(s.probeErr, s.freeze(home, &s.view)); s.probeErr != nil {
+		return nil
+	}
+	return home.timeForms(&s.view, index)
 }

@@ -33,7 +33,7 @@ const loadTruncateRetry = time.Second
 func (p *Shard) LoadState() apply.State { return *p.machine.loadState.Load() }
 
 // AwaitsBase reports whether the next entry will set the shard's first base, and so change the plan of a load.
-func (p *Shard) AwaitsBase() bool { return apply.AwaitsBase(p.machine.version.Load(), p.entryLevel()) }
+func (p *Shard) AwaitsBase() bool { return apply.AwaitsBase(p.machine.version.Load(), p.EntryLevel()) }
 
 // Staging is where the replica keeps the files of bulk loads.
 func (p *Shard) Staging() Staging { return Staging(p.machine.dataDir.dir) }

@@ -415,10 +415,7 @@ func (m *machine) endRun(h *Handle) error {
 	owned, changed := m.applier.State().Slots, m.applier.TakeChangedSlots()
 	written := m.applier.TakeWritten(m.recent.asked.Load())
 	m.recent.note(owned, changed, written, storing)
-	if m.applier.State().Indexes.OfFields() {
-		h.timeForms.Note(m.batch)
-	}
-	if err := m.storeCounted(h); err != nil {
+	if err := m.storeNoted(h); err != nil {
 		return err
 	}
 	m.recent.note(owned, changed, written, m.recent.now())

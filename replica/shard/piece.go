@@ -106,8 +106,8 @@ func (c *comparison) resumesAt() uint32 {
 // replica proposes.
 func (p *Shard) SetReleaseLevel(level int32) { p.releaseLevel.Store(level) }
 
-// entryLevel returns the release level of the entries that the replica proposes.
-func (p *Shard) entryLevel() int32 { return max(p.releaseLevel.Load(), release.Minimum) }
+// EntryLevel returns the release level of the entries that the replica proposes.
+func (p *Shard) EntryLevel() int32 { return max(p.releaseLevel.Load(), release.Minimum) }
 
 // markerFrom returns the body of the log entry that starts the next piece (slot range) of a replica comparison.
 // The argument is the first slot of the piece. If the shard does not own that slot, the piece starts at the

@@ -46,7 +46,7 @@ const passWaitLimit = 20 * time.Millisecond
 
 // heldUp reports whether a write has to wait for a deferred rule.
 func (r *proposer) heldUp(op kv.Write) bool {
-	return r.p.machine.rules.Load().HoldUp(op, r.p.Slots(), r.p.entryLevel())
+	return r.p.machine.rules.Load().HoldUp(op, r.p.Slots(), r.p.EntryLevel())
 }
 
 func spansShards(op kv.Write) bool {
@@ -283,7 +283,7 @@ func (r *proposer) resumed() bool {
 // blocked, up to the size of one entry. contended contains blocked writes that must not wait.
 func (r *proposer) takeFree() (free, contended []write) {
 	m, slots, keys, ops, bytes := r.p.machine, r.p.Slots(), wanted{}, 0, 0
-	rules, level := m.rules.Load(), r.p.entryLevel()
+	rules, level := m.rules.Load(), r.p.EntryLevel()
 	blockedLines := lineSet{} // a lock may be released during the iteration
 	r.waiting.take(func(w *waiter) bool {
 		if ops >= r.p.o.entryOps || bytes >= entryBytes {

@@ -233,7 +233,7 @@ func (w *Work) maintainLeader(r *Replica, t *table.Table, all *targets) {
 		low := func() bool { return r.Disk.Low() || w.o.LogDisk.Low() || r.DiskLow() }
 		idle := func() bool { return !w.o.Jobs.Busy() && r.FollowersKeepUp() }
 		all.indexes = append(all.indexes, index.Target{
-			Shard: r.Shard, Want: want, DiskLow: low, Idle: idle, Task: w.task(tasks.Index, r),
+			Shard: r.Shard, Want: want, Level: r.EntryLevel(), DiskLow: low, Idle: idle, Task: w.task(tasks.Index, r),
 		})
 	}
 	r.forgetRules(t)

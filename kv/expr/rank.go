@@ -1,0 +1,74 @@
+package expr
+
+import "slices"
+
+// The rank of a value is the key by which an order sorts it. It equals the value's index key, except that a timestamp
+// has the key of its canonical text, and that a long string is complete.
+
+// ranksTimes reports whether an order sorts the path's timestamps by their instants. Keys keep their byte order, and
+// the result of time is already canonical.
+func (p *path) ranksTimes() bool {
+	return p.root == rootValue && (p.function == noFunction || p.function == functionNoCase)
+}
+
+// RanksTimes reports whether the ranks of the timestamps at the ith path of p can differ from their index keys.
+func RanksTimes(p *Paths, i int) bool { return p.list[i].ranksTimes() }
+
+// AppendRank appends the rank of the value at the ith path of p.
+func (d *Document) AppendRank(dst []byte, p *Paths, i int) []byte {
+	x := d.Value(p, i)
+	if !x.IsText() {
+		return x.AppendKey(dst)
+	}
+	if t, ok := parseTimestamp(x.v.data); ok && p.list[i].ranksTimes() {
+		return t.appendKey(dst)
+	}
+	return append(appendEscaped(append(dst, byte(kindText)), x.v.data), 0, 1)
+}
+
+// AppendTimeKey is like AppendKey, but uses the canonical text of a timestamp. Before release.Ranks, it is the rank
+// of a field that the filter compares with a timestamp.
+func (x Value) AppendTimeKey(dst []byte) []byte {
+	if t, ok := parseTimestamp(x.v.data); ok && x.IsText() {
+		return t.appendKey(dst)
+	}
+	return x.AppendKey(dst)
+}
+
+func (t instant) appendKey(dst []byte) []byte {
+	return append(t.appendText(append(dst, byte(kindText))), 0, 1)
+}
+
+// keysOfRanks returns a span that contains every key of the form whose value occurs in a span of ranks. Both spans
+// begin at the same path, and may go on with further paths.
+func (f form) keysOfRanks(ranks Span) Span {
+	if !f.isTimestamp() {
+		return wholeValues(ranks)
+	}
+	return f.keysOfInstants(canonicalForm.secondsOfKeys(ranks))
+}
+
+// ranksOfKeys is the inverse of keysOfRanks.
+func (f form) ranksOfKeys(keys Span) Span {
+	if !f.isTimestamp() {
+		return wholeValues(keys)
+	}
+	first, end := f.secondsOfKeys(keys)
+	if first >= end {
+		return noKeys
+	}
+	west, east := f.zones()
+	return canonicalForm.keysOfSeconds(first-east, end-west)
+}
+
+// wholeValues widens a span so that it divides neither the keys of one value, nor the strings that share a cut key.
+func wholeValues(s Span) Span {
+	if s.Empty() {
+		return noKeys
+	}
+	shared := func(key []byte) []byte { return slices.Clip(key[:min(firstKeyLen(key), 1+KeyCut)]) }
+	if to := shared(s.To); len(to) < len(s.To) {
+		s.To = WithPrefix(to).To
+	}
+	return Span{shared(s.From), s.To}
+}
