@@ -39,6 +39,20 @@ func (t instant) appendKey(dst []byte) []byte {
 	return append(t.appendText(append(dst, byte(kindText))), 0, 1)
 }
 
+// appendRank is t.appendKey for a timestamp of the form. It needs no calendar for a timestamp in UTC.
+func (f form) appendRank(dst, text []byte, t instant) []byte {
+	if f.offset != 0 {
+		return t.appendKey(dst)
+	}
+	start := len(dst) + 1
+	dst = append(append(append(dst, byte(kindText)), text[:minuteLen]...), ":00.000000000Z\x00\x01"...)
+	canonical := dst[start:]
+	canonical[dateLen] = 'T'
+	putDigits(canonical[:secondLen], t.seconds%secondsPerMinute)
+	putDigits(canonical[:secondLen+len(".000000000")], int64(t.nanos))
+	return dst
+}
+
 // keysOfRanks returns a span that contains every key of the form whose value occurs in a span of ranks. Both spans
 // begin at the same path, and may go on with further paths.
 func (f form) keysOfRanks(ranks Span) Span {

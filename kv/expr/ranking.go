@@ -175,7 +175,7 @@ func (r *Ranking) appendRankOfKey(dst []byte, i int, key []byte) (rank []byte, f
 	}
 	f, t := formOf(text)
 	if f.isTimestamp() && r.Paths.list[i].ranksTimes() {
-		return t.appendKey(dst), f, false
+		return f.appendRank(dst, text, t), f, false
 	}
 	return append(dst, key...), f, len(text) >= KeyCut
 }

@@ -3,7 +3,6 @@ package read
 import (
 	"bytes"
 	"container/heap"
-	"slices"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
@@ -16,9 +15,6 @@ const (
 	minLaneRows = 16
 	// longRun is the number of entries with one value after which the rest of them get lanes of their own.
 	longRun = 8
-	// maxWaitingBytes limits the entries that wait for their turn. waitingOverhead is the size of one without its keys.
-	maxWaitingBytes = 8 << 20
-	waitingOverhead = 160
 )
 
 // rankedEntries is the row source for a walk over an index whose order differs from the order of its ranks. It reads
@@ -32,13 +28,12 @@ type rankedEntries struct {
 	// differ if the pass had to drop waiting entries.
 	wanted, ranks expr.Span
 
-	started      bool
-	lanes        queue[*lane]
-	waiting      queue[*candidate]
-	waitingBytes int
-	openLanes    int
-	scratch      *scratch
-	document     expr.Document
+	started   bool
+	lanes     laneQueue
+	waiting   *waitingList
+	openLanes int
+	scratch   *scratch
+	document  expr.Document
 }
 
 // A lane reads an expr.Lane from one shard.
@@ -50,22 +45,10 @@ type lane struct {
 }
 
 func newRankedEntries(e *entries, w *walk, shards []*shard, ranks expr.Span) *rankedEntries {
-	r := &rankedEntries{entries: e, walk: w, shards: shards, wanted: ranks, ranks: ranks, scratch: getScratch()}
-	r.lanes.before = func(a, b *lane) bool {
-		if w.reverse {
-			return b.Ranks.To != nil && (a.Ranks.To == nil || bytes.Compare(a.Ranks.To, b.Ranks.To) > 0)
-		}
-		return bytes.Compare(a.Ranks.From, b.Ranks.From) < 0
+	return &rankedEntries{
+		entries: e, walk: w, shards: shards, wanted: ranks, ranks: ranks,
+		lanes: laneQueue{reverse: w.reverse}, waiting: newWaitingList(w.reverse), scratch: getScratch(),
 	}
-	r.waiting.before = func(a, b *candidate) bool { return r.compare(a, b) < 0 }
-	return r
-}
-
-func (r *rankedEntries) compare(a, b *candidate) int {
-	if r.walk.reverse {
-		a, b = b, a
-	}
-	return bytes.Compare(a.rank(), b.rank())
 }
 
 func (r *rankedEntries) close() {
@@ -73,6 +56,7 @@ func (r *rankedEntries) close() {
 		l.stream.moveTo(kv.Span{})
 	}
 	putScratch(r.scratch)
+	r.waiting.release()
 }
 
 func (r *rankedEntries) fetch(batch []candidate, rows, size int) ([]candidate, error) {
@@ -85,10 +69,12 @@ func (r *rankedEntries) fetch(batch []candidate, rows, size int) ([]candidate, e
 	for len(batch) < rows && size > 0 {
 		switch {
 		case r.hasNext():
-			c := r.waiting.pop()
-			r.waitingBytes -= sizeOfWaiting(c)
+			batch = append(batch, candidate{})
+			c := &batch[len(batch)-1]
+			r.waiting.pop(c)
+			c.stored = r.entries.recordAt(c.entry)
 			r.entries.noteTie(c)
-			batch, size = append(batch, *c), size-len(c.position)
+			size -= len(c.position)
 		case r.lanes.Len() > 0:
 			if err := r.readLane(); err != nil {
 				return batch, err
@@ -117,16 +103,17 @@ func (r *rankedEntries) beginPass() {
 func (r *rankedEntries) addLanes(s *shard, skip int, lanes []expr.Lane) {
 	for i := range lanes {
 		rows := stream{shard: s, options: s.entryOptions(r.walk.reverse), scratch: r.scratch}
-		r.lanes.push(&lane{Lane: lanes[i], stream: rows, skip: skip})
+		heap.Push(&r.lanes, &lane{Lane: lanes[i], stream: rows, skip: skip})
 	}
 }
 
 // hasNext reports whether the first waiting entry precedes all unread entries.
 func (r *rankedEntries) hasNext() bool {
-	if r.waiting.Len() == 0 || r.lanes.Len() == 0 {
-		return r.waiting.Len() > 0
+	head := r.waiting.head()
+	if head == nil || r.lanes.Len() == 0 {
+		return head != nil
 	}
-	rank, unread := r.waiting.items[0].rank(), r.lanes.items[0].Ranks
+	rank, unread := head.rank(), r.lanes.items[0].Ranks
 	if r.walk.reverse {
 		return unread.To != nil && bytes.Compare(rank, unread.To) >= 0
 	}
@@ -138,7 +125,7 @@ func (r *rankedEntries) readLane() error {
 	l := r.lanes.items[0]
 	s, page := l.stream.shard, &r.scratch.page
 	if l.Ended() || l.Ranks.And(r.ranks).Empty() {
-		r.pause(r.lanes.pop())
+		r.pause(heap.Pop(&r.lanes).(*lane))
 		return nil
 	}
 	if l.stream.span.Lower == nil {
@@ -150,7 +137,7 @@ func (r *rankedEntries) readLane() error {
 	}
 	n := page.Len()
 	if n == 0 {
-		r.pause(r.lanes.pop())
+		r.pause(heap.Pop(&r.lanes).(*lane))
 		return nil
 	}
 	if err := r.admit(l, page); err != nil {
@@ -197,8 +184,6 @@ func (r *rankedEntries) admit(l *lane, page *engine.Page) (err error) {
 		r.document.Reset(expr.Row{HashKey: hashKey, SortKey: sortKey, Value: rec.Value})
 		return &r.document
 	}
-	var keys []byte
-	var admitted []candidate
 	for i := 0; i < page.Len() && err == nil; i++ {
 		entry := page.Key(i)[engine.FieldEntryHeadLen:]
 		c = candidate{position: entry, shard: s, skip: uint16(l.skip), state: unfetched}
@@ -207,67 +192,46 @@ func (r *rankedEntries) admit(l *lane, page *engine.Page) (err error) {
 		if r.scratch.buf = ranked; !ok || !r.ranks.Has(ranked[l.skip:]) {
 			continue
 		}
-		if admitted == nil {
-			admitted, keys = make([]candidate, 0, page.Len()-i), make([]byte, 0, 2*page.Bytes()*(page.Len()-i)/page.Len())
-		}
 		c.position, c.entry = ranked, entry
-		admitted = append(admitted, c)
-		kept := &admitted[len(admitted)-1]
-		keys = r.own(kept, keys)
-		r.waiting.push(kept)
-		if r.waitingBytes += sizeOfWaiting(kept); r.waitingBytes > maxWaitingBytes {
-			r.dropLatest()
+		if r.waiting.add(&c); r.waiting.full() {
+			r.endPassAt(r.waiting.shrink())
 		}
 	}
+	r.waiting.merge()
 	return err
 }
 
-// own copies the keys of a candidate into the free capacity of buf if they fit, and returns the rest of that capacity.
-func (r *rankedEntries) own(c *candidate, buf []byte) (rest []byte) {
-	buf = append(append(slices.Grow(buf, len(c.position)+len(c.entry)), c.position...), c.entry...)
-	c.position, c.entry = slices.Clip(buf[:len(c.position)]), slices.Clip(buf[len(c.position):])
-	c.stored = r.entries.recordAt(c.entry)
-	return buf[len(buf):]
-}
-
-func sizeOfWaiting(c *candidate) int { return waitingOverhead + len(c.position) + len(c.entry) }
-
-// dropLatest leaves the later half of the waiting entries to another pass.
-func (r *rankedEntries) dropLatest() {
-	all := r.waiting.items
-	slices.SortFunc(all, r.compare) // a sorted list is a heap
-	last := all[len(all)/2].rank()
-	if r.walk.reverse {
+// endPassAt leaves the entries after the given rank, if it is not nil, to another pass.
+func (r *rankedEntries) endPassAt(last []byte) {
+	switch {
+	case last == nil:
+	case r.walk.reverse:
 		r.ranks.From = bytes.Clone(last)
-	} else {
+	default:
 		r.ranks.To = above(last)
 	}
-	r.waiting.items = slices.DeleteFunc(all, func(c *candidate) bool { return !r.ranks.Has(c.rank()) })
-	r.waitingBytes = 0
-	for i, c := range r.waiting.items { // the dropped entries share their memory with these
-		r.waiting.items[i] = new(*c)
-		r.own(r.waiting.items[i], nil)
-		r.waitingBytes += sizeOfWaiting(c)
-	}
 }
 
-// A queue is a heap, with the item that comes before all others at the top.
-type queue[T any] struct {
-	items  []T
-	before func(a, b T) bool
+// A laneQueue is a heap, with the lane that can have the earliest entry at the top.
+type laneQueue struct {
+	items   []*lane
+	reverse bool
 }
 
-func (q *queue[T]) Len() int           { return len(q.items) }
-func (q *queue[T]) Less(i, j int) bool { return q.before(q.items[i], q.items[j]) }
-func (q *queue[T]) Swap(i, j int)      { q.items[i], q.items[j] = q.items[j], q.items[i] }
-func (q *queue[T]) Push(item any)      { q.items = append(q.items, item.(T)) }
+func (q *laneQueue) Len() int      { return len(q.items) }
+func (q *laneQueue) Swap(i, j int) { q.items[i], q.items[j] = q.items[j], q.items[i] }
+func (q *laneQueue) Push(l any)    { q.items = append(q.items, l.(*lane)) }
 
-func (q *queue[T]) Pop() any {
+func (q *laneQueue) Pop() any {
 	last := q.items[len(q.items)-1]
-	q.items = slices.Delete(q.items, len(q.items)-1, len(q.items))
+	q.items = q.items[:len(q.items)-1]
 	return last
 }
 
-func (q *queue[T]) push(item T) { heap.Push(q, item) }
-
-func (q *queue[T]) pop() T { return heap.Pop(q).(T) }
+func (q *laneQueue) Less(i, j int) bool {
+	a, b := &q.items[i].Ranks, &q.items[j].Ranks
+	if q.reverse {
+		return !a.Within(expr.Span{To: b.To})
+	}
+	return bytes.Compare(a.From, b.From) < 0
+}
