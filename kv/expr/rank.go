@@ -8,11 +8,11 @@ import "slices"
 // ranksTimes reports whether an order sorts the path's timestamps by their instants. Keys keep their byte order, and
 // the result of time is already canonical.
 func (p *path) ranksTimes() bool {
-	return p.root == rootValue && (p.function == noFunction || p.function == functionNoCase)
+	return p.root != rootHashKey && p.root != rootSortKey && (p.function == noFunction || p.function == functionNoCase)
 }
 
 // RanksTimes reports whether the ranks of the timestamps at the ith path of p can differ from their index keys.
-func RanksTimes(p *Paths, i int) bool { return p.list[i].ranksTimes() }
+func RanksTimes(p *Paths, i int) bool { return p.list[i].path.ranksTimes() }
 
 // AppendRank appends the rank of the value at the ith path of p.
 func (d *Document) AppendRank(dst []byte, p *Paths, i int) []byte {
@@ -20,16 +20,16 @@ func (d *Document) AppendRank(dst []byte, p *Paths, i int) []byte {
 	if !x.IsText() {
 		return x.AppendKey(dst)
 	}
-	if t, ok := parseTimestamp(x.v.data); ok && p.list[i].ranksTimes() {
+	if t, ok := parseTimestamp(x.v.data); ok && p.list[i].path.ranksTimes() {
 		return t.appendKey(dst)
 	}
 	return append(appendEscaped(append(dst, byte(kindText)), x.v.data), 0, 1)
 }
 
-// AppendTimeKey is like AppendKey, but uses the canonical text of a timestamp. Before release.Ranks, it is the rank
-// of a field that the filter compares with a timestamp.
+// AppendTimeKey appends the rank that a value has before release.Ranks, if the filter compares it with a timestamp.
 func (x Value) AppendTimeKey(dst []byte) []byte {
-	if t, ok := parseTimestamp(x.v.data); ok && x.IsText() {
+	if x.IsText() && isFormerTimestamp(x.v.data) {
+		t, _ := parseTimestamp(x.v.data)
 		return t.appendKey(dst)
 	}
 	return x.AppendKey(dst)

@@ -17,13 +17,15 @@ type Ranking struct {
 	// Times, if not nil, belongs to the spans that are read.
 	Times   *KeyTest
 	Reverse bool
+	// Former is set for the ranks of Value.AppendTimeKey, with which only Restrict and Reach can be used.
+	Former bool
 }
 
 func (r *Ranking) orders(i int) bool { return r.Ordered>>i&1 != 0 }
 
 // movesTimes reports whether the ith path may have timestamps whose ranks differ from their keys.
 func (r *Ranking) movesTimes(i int) bool {
-	if !r.orders(i) || !r.Paths.list[i].ranksTimes() {
+	if !r.orders(i) || !r.Paths.list[i].path.ranksTimes() {
 		return false
 	}
 	forms := r.Forms.ofPath(i)
@@ -33,7 +35,7 @@ func (r *Ranking) movesTimes(i int) bool {
 // settledFrom reports whether the ranks of the ith and all later paths are their keys.
 func (r *Ranking) settledFrom(i int) bool {
 	for ; i < r.Paths.Len(); i++ {
-		f := r.Paths.list[i].function
+		f := r.Paths.list[i].path.function
 		isShort := f == functionSize || f.isTime()
 		if r.movesTimes(i) || (r.orders(i) && !isShort && r.Forms.ofPath(i).cut) {
 			return false
@@ -56,6 +58,9 @@ func (r *Ranking) extents(i int) []extent {
 func (r *Ranking) intervals(ranks Span) (set []interval) {
 	for _, e := range r.extents(r.Skip) {
 		set = append(set, interval{Span: e.keysOfRanks(ranks).And(e.keys)})
+		if r.Former && (e.novel || e.anyZone) {
+			set = append(set, interval{Span: wholeValues(ranks).And(e.keys)})
+		}
 	}
 	return unite(set)
 }
@@ -145,16 +150,18 @@ func (l *Lane) Ended() bool { return l.Keys.Empty() || l.Ranks.Empty() }
 // If both have the same value, that value may have any number of further entries, so they get lanes of their own,
 // which Advance returns. seek is true if the lane does not continue directly after last.
 func (r *Ranking) Advance(l *Lane, earlier, last []byte, ranks Span) (more []Lane, seek bool) {
+	rejected := r.Times != nil && r.Times.position == l.path && !r.Times.Admits(last)
 	last = bytes.Clone(last[len(l.prefix):])
 	keys := l.Keys.withoutPrefix(l.prefix).And(Span{last, append(slices.Clip(last), 0)}.Beyond(r.Reverse))
 	rest := keys
 	key := last[:firstKeyLen(last)]
 	if !l.settled && earlier != nil && bytes.HasPrefix(earlier[len(l.prefix):], key) {
 		rank, f, cut := r.appendRankOfKey(bytes.Clone(l.ranked), l.path, key)
-		if !cut || !l.form.includes(f) {
+		needed := l.form.includes(f) && !rejected
+		if !needed || !cut {
 			rest = keys.And(WithPrefix(key).Beyond(r.Reverse))
 		}
-		if !cut && l.form.includes(f) {
+		if needed && !cut {
 			run := keys.And(WithPrefix(key)).Prefixed(l.prefix)
 			more = r.divide(Lane{Keys: run, path: l.path + 1, prefix: slices.Concat(l.prefix, key), ranked: rank}, ranks)
 		}
@@ -174,7 +181,7 @@ func (r *Ranking) appendRankOfKey(dst []byte, i int, key []byte) (rank []byte, f
 		return append(dst, key...), f, false
 	}
 	f, t := formOf(text)
-	if f.isTimestamp() && r.Paths.list[i].ranksTimes() {
+	if f.isTimestamp() && r.Paths.list[i].path.ranksTimes() {
 		return f.appendRank(dst, text, t), f, false
 	}
 	return append(dst, key...), f, len(text) >= KeyCut

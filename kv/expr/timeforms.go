@@ -15,6 +15,7 @@ type form struct {
 	// anyZone makes the form include all timestamps of its kind.
 	anyZone bool
 	seconds bool  // the timestamps do not end at the minute
+	novel   bool  // they are timestamps only from release.Terms
 	offset  int32 // of their zone, in seconds
 }
 
@@ -42,8 +43,11 @@ func formOf(text []byte) (form, instant) {
 			return form{kind: plainDate}, noInstant
 		}
 	}
-	if t, offset, ok := parseZoned(text); ok {
-		return form{kind: text[dateLen], seconds: at(text, minuteLen) == ':', offset: int32(offset)}, t
+	s, ok := leadingTimestamp(text)
+	if ok && s.end == len(text) {
+		f := form{kind: text[dateLen], seconds: at(text, minuteLen) == ':', offset: int32(s.offset)}
+		f.novel = s.novel || len(text) > maxFormerTimestampLen
+		return f, s.instant
 	}
 	return form{kind: digitFirst}, noInstant
 }

@@ -97,12 +97,19 @@ func (f form) keysAround(t instant) Span {
 	return Span{days.From[: 1+dateLen : 1+dateLen], WithPrefix(days.To[:1+dateLen]).To}
 }
 
+// beginsUnit reports whether no timestamp of the form within keysAround(t) is earlier than t.
+func (f form) beginsUnit(t instant) bool {
+	_, step := f.unit()
+	local := instant{seconds: t.seconds + int64(f.offset)}
+	return f.isTimestamp() && !f.anyZone && t.nanos == 0 && local.valid() && local.seconds%step == 0
+}
+
 // timeInterval returns the keys of the form that may satisfy a comparison with t.
 func (f form) timeInterval(o op, t instant) interval {
 	switch {
 	case o == opGreater:
 		o = opGreaterOrEqual
-	case o == opLess:
+	case o == opLess && !f.beginsUnit(t):
 		o = opLessOrEqual
 	}
 	return interval{Span: comparisonSpan(o, f.keysAround(t), keysOf(kindText))}
@@ -124,15 +131,16 @@ const maxEdges = 8
 // keyTest returns the KeyTest for the ith path of an index, or nil if that path needs none. A path with [*] has none,
 // because a query finds a record at its lowest key, which need not be the key of the matching element.
 func (f *Filter) keyTest(p *Paths, i int) *KeyTest {
-	one := &p.list[i]
-	if f == nil || one.wildcards() > 0 || !f.top.hasTest(func(n *node) bool { return n.ofTimes() && n.path.equal(one) }) {
+	one := &p.list[i].path
+	needs := func(test *node) bool { return test.needsKeyTest() && test.subject.isPath(one) }
+	if f == nil || one.wildcards() > 0 || !f.top.hasTest(needs) {
 		return nil
 	}
 	return &KeyTest{top: &f.top, path: one, position: i}
 }
 
-// ofTimes reports whether the result of a test can differ from that of a comparison of text.
-func (n *node) ofTimes() bool { return n.timed() }
+// needsKeyTest reports whether the spans of a test can contain strings that do not satisfy it.
+func (n *node) needsKeyTest() bool { return n.timed() || n.dated() }
 
 // intervals returns the keys of the tested path at which a value of the given form can match.
 func (t *KeyTest) intervals(f form) []interval {
@@ -143,7 +151,7 @@ func (t *KeyTest) intervals(f form) []interval {
 // With returns a narrower version of n for an index whose strings have the given forms. Only the spans and their
 // KeyTest change, so shards with different forms still agree on the plan.
 func (n Narrowing) With(forms *TimeForms) Narrowing {
-	if n.Times == nil || forms == nil || n.Times.path.root != rootValue { // a key in another zone is compared as text
+	if n.Times == nil || forms == nil {
 		return n
 	}
 	extents := forms.ofPath(n.Times.position).extents
@@ -207,7 +215,7 @@ func (n *node) appendInstants(dst []instant, p *path) []instant {
 		dst = n.parts[i].appendInstants(dst, p)
 	}
 	for _, t := range n.instants {
-		if t != noInstant && n.path.equal(p) {
+		if t != noInstant && n.subject.isPath(p) {
 			dst = append(dst, t)
 		}
 	}
@@ -233,7 +241,7 @@ func (t *KeyTest) Admits(key []byte) bool {
 	}
 	var m matcher
 	return t.top.mayBe(true, func(test *node, result bool) bool {
-		if !test.path.equal(t.path) || test.unbounded() || test.hasCutConstant() {
+		if !test.subject.isPath(t.path) || test.unbounded() || test.hasCutConstant() {
 			return true
 		}
 		return m.accepts(test, v) == result

@@ -107,7 +107,7 @@ func (x *Index) AppendPosition(dst, stored, value []byte) (_ []byte, ok bool) {
 }
 
 func (x *Index) row(hashKey, sortKey, value []byte) expr.Row {
-	return expr.Row{HashKey: hashKey, SortKey: sortKey, Value: value}
+	return expr.Row{HashKey: hashKey, SortKey: sortKey, Value: value, Former: x.isFormer}
 }
 
 // Former returns the index with the keys of the levels before release.RevisedTimeKeys. It returns nil if x is nil, or

@@ -63,7 +63,7 @@ func parseOrder(terms []string, s *kv.Select) (*order, error) {
 	var firstDescends bool
 	for _, term := range terms {
 		subject, descending := cutDirection(term)
-		path, err := expr.ParsePaths(subject)
+		path, err := expr.ParseTerms(subject)
 		if err == nil && s.Where.RequiresTime(path, 0) && !s.Where.BoundsTime(path, 0) {
 			path, err = expr.ParsePaths("time(" + subject + ")") // an index on the time can then provide the order
 		}
@@ -89,7 +89,7 @@ func parseOrder(terms []string, s *kv.Select) (*order, error) {
 		return nil, nil
 	}
 	var err error
-	o.paths, err = expr.ParsePaths(texts...)
+	o.paths, err = expr.ParseTerms(texts...)
 	return &o, err
 }
 
@@ -118,7 +118,7 @@ func decodeOrder(b []byte) (*order, error) {
 		o.timed = c.Byte()
 	}
 	o.exact = c.Len() > 0 && readFlag(&c)
-	if o.keep == 0 || expr.Multivalued(o.paths) > 0 || int(o.timed)>>o.paths.Len() != 0 {
+	if o.keep == 0 || expr.Multivalued(o.paths) > 0 || expr.ReadsClock(o.paths) || int(o.timed)>>o.paths.Len() != 0 {
 		c.Fail("order")
 	}
 	return o, c.Finish()

@@ -206,7 +206,8 @@ func (p *Plan) partOf(n *expr.Narrowing, forms *expr.TimeForms) Part {
 	part, spans := Part{Times: n.Times}, n.Spans
 	if o := &p.ordering; o.ordered != 0 {
 		part.Ranking = &expr.Ranking{
-			Paths: p.Used.Paths, Skip: o.skip, Ordered: o.ordered, Forms: forms, Times: n.Times, Reverse: p.Backward,
+			Paths: p.Used.Paths, Skip: o.skip, Ordered: o.ordered, Forms: forms, Times: n.Times,
+			Reverse: p.Backward, Former: !p.order.exact,
 		}
 	}
 	if p.ordering.has(resumesSort) { // the Reducer ranks the records

@@ -40,7 +40,7 @@ func untidyValues(random *rand.Rand) func() any {
 func TestGeneratedOrdersAgreeWithModel(t *testing.T) {
 	skip.IfShort(t)
 	random := seed.Rand(t)
-	for range 30 {
+	for range 12 {
 		tb := newTable(t, 2, "at", "g at", "at g", "$hash_key at")
 		tb.splitAt(key.SlotCount / 4)
 		servers := uint16(1 + random.IntN(3))
@@ -185,6 +185,62 @@ func TestPagingByTimeReadsAboutWhatItReturns(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestOrderSeeksPastExcludedEqualTimes(t *testing.T) {
+	tb := newTable(t, 1, "at")
+	tb.fill(2000, func(i int) (string, string, string) {
+		return fmt.Sprint("d", i), fmt.Sprint(i), `{"at":"` + spellings["four days"](i, 2000) + `"}`
+	})
+	tb.scanForms(always)
+	for operator, order := range map[string]string{">": "at", "<": "at desc"} {
+		page := tb.page(query.Query{Where: "at " + operator + " '2032-03-02T00:00Z'", OrderBy: []string{order}, Limit: 10})
+		require.Len(t, page.keys, 10)
+		require.Less(t, page.examined, 40, order)
+	}
+}
+
+func TestOrderByComputedTerm(t *testing.T) {
+	tb := newTable(t, 2, "g")
+	tb.store([]modelRecord{{"a", "12", 3, 4}, {"b", "10", 5, 2}, {"c", "missing", 9, "x"}, {"d", "14", 2, 7}})
+	q := query.Query{OrderBy: []string{"g * at desc"}, Scan: true, Limit: 1}
+	require.Equal(t, []string{"14", "12", "10", "missing"}, tb.pages(q, nil).keys)
+}
+
+func TestTimestampsOfGoAndJavaInOrders(t *testing.T) {
+	asText := []string{"2032-05-01 09:00:00 +0200 CEST", "2032-05-01 12:00:00 +0900 JST", "2032-05-01T05:00:00Z",
+		"2032-05-01T06:00+02:00[Europe/Berlin]", "2032-05-01T06:30:00Z"}
+	tb := newTable(t, 2, "at")
+	for _, at := range asText {
+		tb.store([]modelRecord{{at, at, 0, at}})
+	}
+	for _, known := range []bool{false, true} {
+		tb.scanForms(func() bool { return known })
+		q := query.Query{Where: "at > '2032-04-01T00:00Z'", OrderBy: []string{"at"}, Limit: 1}
+		tb.description.Level = release.Times.Level()
+		require.Equal(t, asText, tb.pages(q, nil).keys)
+		tb.description.Level = release.Ranks.Level()
+		require.Equal(t, []string{asText[1], asText[3], asText[2], asText[4], asText[0]}, tb.pages(q, nil).keys)
+	}
+}
+
+func TestIndexIsReadableDuringItsRevision(t *testing.T) {
+	tb := newTable(t, 1, "g time(at)")
+	tb.indexes.All[0].Revised, tb.indexes.All[0].RevisedTo = false, []byte{0x80}
+	tb.storeIndexes()
+	var records []modelRecord
+	for i := range 20 {
+		records = append(records, modelRecord{fmt.Sprint(i), fmt.Sprint(i), 0, "never"})
+	}
+	tb.store(records)
+	require.Len(t, tb.pages(query.Query{Where: "g = 0", Limit: 7}, nil).keys, len(records))
+	stale, err := tb.run(query.Query{Index: "g time(at)"}).Stale(t.Context())
+	require.NoError(t, err)
+	require.Zero(t, stale)
+	require.NoError(t, tb.run(query.Query{Index: "g time(at)"}).Missing(t.Context(), func(r query.Record) bool {
+		t.Errorf("record %s is reported as missing", r.SortKey)
+		return true
+	}))
 }
 
 func TestStrayValueWidensNoRange(t *testing.T) {

@@ -59,13 +59,19 @@ func newTable(t testing.TB, shards int, indexes ...string) *table {
 		e, err := mem.Opener{}.Open(t.TempDir(), engine.Options{})
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, e.Close()) })
-		var b engine.Batch
-		b.PutHeader(slices.Concat(engine.InternalPrefix, []byte("indexes")), record.Header{}, tb.indexes.AppendTo(nil))
-		require.NoError(t, e.Apply(&b))
 		tb.engines = append(tb.engines, e)
 	}
+	tb.storeIndexes()
 	tb.undoSplits()
 	return tb
+}
+
+func (tb *table) storeIndexes() {
+	var b engine.Batch
+	b.PutHeader(slices.Concat(engine.InternalPrefix, []byte("indexes")), record.Header{}, tb.indexes.AppendTo(nil))
+	for _, e := range tb.engines {
+		require.NoError(tb.t, e.Apply(&b))
+	}
 }
 
 func (tb *table) undoSplits() {
@@ -95,8 +101,8 @@ func (tb *table) fill(n int, nth func(i int) (hashKey, sortKey, value string)) {
 		slot, _ := kv.SlotOfKey(stored)
 		b := batches[tb.engineOf(slot)]
 		b.PutHeader(stored, record.Header{}, []byte(value))
-		for _, x := range tb.declared {
-			for position := range fieldindex.Positions(x.Fields, stored, []byte(value)) {
+		for _, x := range tb.indexes.All {
+			for position := range fieldindex.Positions(x.FieldsFor(stored), stored, []byte(value)) {
 				b.PutHeader(apply.AppendFieldEntry(nil, x.ID(), position), record.Header{}, nil)
 			}
 		}

@@ -37,7 +37,7 @@ func (r *replica) requireMirrored(x *fieldindex.Index) int {
 	eachRow(r.t, r.engine, engine.IterOptions{Upper: engine.InternalPrefix}, func(k, stored []byte) {
 		h, value, err := record.Decode(stored)
 		require.NoError(r.t, err)
-		for position := range fieldindex.Positions(x, k, value) {
+		for position := range fieldindex.Positions(r.State().Indexes.Find(x.ID()).FieldsFor(k), k, value) {
 			if r.State().Remembers(h) {
 				want[string(AppendFieldEntry(nil, x.ID(), position))] = h.Expire
 			}
