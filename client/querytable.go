@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // This file sends the requests of a query.Run to the servers.
@@ -33,6 +34,9 @@ func (t *Table) describeForQuery(ctx context.Context) (query.Description, error)
 	snap, err := t.routingForRead(ctx)
 	if err != nil {
 		return query.Description{}, err
+	}
+	if snap.Simulated {
+		return query.Description{Number: snap.Number, Level: release.Latest}, nil
 	}
 	return query.Description{Number: snap.Number, Level: snap.Level}, nil
 }

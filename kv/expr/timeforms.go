@@ -26,10 +26,10 @@ const (
 	plainDate
 	digitFirst // any other string that begins with a digit
 	aboveDigits
-	anyValue
+	anyKind
 )
 
-var anyForm, canonicalForm = form{kind: anyValue}, form{kind: 'T', seconds: true}
+var anyForm, canonicalForm = form{kind: anyKind}, form{kind: 'T', seconds: true}
 
 // formOf returns the form of a string, and its instant if it is a timestamp.
 func formOf(text []byte) (form, instant) {
@@ -52,10 +52,10 @@ func formOf(text []byte) (form, instant) {
 	return form{kind: digitFirst}, noInstant
 }
 
-func (f form) isTimestamp() bool { return f.kind > anyValue }
+func (f form) isTimestamp() bool { return f.kind > anyKind }
 
 func (f form) includes(g form) bool {
-	return f == g || f.kind == anyValue || (f.anyZone && f.kind == g.kind)
+	return f == g || f.kind == anyKind || (f.anyZone && f.kind == g.kind)
 }
 
 // An extent is a span that contains the keys of all values of one form.

@@ -1,6 +1,7 @@
 package query_test
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"math/rand/v2"
@@ -11,10 +12,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/kv/release"
+	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/test/seed"
 	"github.com/arionkv/arion/test/skip"
 	"github.com/arionkv/arion/test/timemodel"
@@ -86,6 +89,26 @@ func TestGeneratedOrdersAgreeWithModel(t *testing.T) {
 			require.Equal(t, want, tb.pages(c.Query, nil).keys, "%+v", c.Query)
 		}
 	}
+}
+
+func TestOrderByTimeHidesRecordsAndReturnsEachOnce(t *testing.T) {
+	tb := newTable(t, 2, "tags[*] at")
+	var want []string
+	tb.fill(120, func(i int) (string, string, string) {
+		hashKey := []string{"shown", "hidden"}[i%2] + fmt.Sprint(i%10)
+		if i%2 == 0 {
+			want = append(want, fmt.Sprint(i))
+		}
+		return hashKey, fmt.Sprint(i), `{"tags":["a","b"],"at":"` + spell(i, i%3) + `"}`
+	})
+	tb.adjust = func(v *read.View) {
+		v.Shows = func(stored []byte, _ *kv.Record) bool { return !bytes.Contains(stored, []byte("hidden")) }
+	}
+	q := query.Query{Where: "tags[*] in ('a', 'b')", OrderBy: []string{"at"}, Limit: 7}
+	require.Equal(t, want, tb.pages(q, nil).keys)
+	q.Reverse = true
+	slices.Reverse(want)
+	require.Equal(t, want, tb.pages(q, nil).keys)
 }
 
 func TestVeryLongStringsSortByAllTheirBytes(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // runOnOneServer is run at the latest release level, where a request can read several shards.
@@ -21,7 +22,7 @@ func (o *orderTable) runOnOneServer(q query.Query) *query.Run {
 	table := query.Table{
 		Name: "orders", Layout: &o.layout, Ask: o.ask, ServerOf: func(uint16) string { return "server" },
 		Describe: func(context.Context) (query.Description, error) {
-			return query.Description{Number: 7}, nil
+			return query.Description{Number: 7, Level: release.Latest}, nil
 		},
 	}
 	r, err := query.NewWith(table, q, query.Options{})

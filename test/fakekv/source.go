@@ -28,7 +28,8 @@ func (r *request) view(s *store, slots key.Slots) read.View {
 	src := &source{store: s, slots: slots}
 	declared := r.settings().RecordIndexes
 	for _, x := range declared {
-		src.indexes.All = append(src.indexes.All, kv.IndexState{Fields: x.Fields, Ready: true})
+		revised := fieldindex.Former(x.Fields) != nil
+		src.indexes.All = append(src.indexes.All, kv.IndexState{Fields: x.Fields, Ready: true, Revised: revised})
 	}
 	return read.View{Engine: src, NowSec: r.now, Slots: slots, Indexes: &src.indexes, Declared: declared}
 }
