@@ -47,8 +47,8 @@ const (
 
 // Valid implements Write.
 func (x *Index) Valid() bool {
-	known := x.Do >= IndexAdd && x.Do <= IndexRevise
-	return x.Slots.Valid() && (x.Fields != nil || x.Def.Valid()) && known && (x.HasRange() || len(x.From)+len(x.To) == 0)
+	wellFormed := x.Do >= IndexAdd && x.Do <= IndexRevise && (x.HasRange() || len(x.From)+len(x.To) == 0)
+	return x.Slots.Valid() && (x.Fields != nil || x.Def.Valid()) && wellFormed
 }
 
 // HasRange reports whether the step reads the records from From to To.

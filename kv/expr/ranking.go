@@ -162,8 +162,8 @@ func (r *Ranking) Advance(l *Lane, earlier, last []byte, ranks Span) (more []Lan
 			rest = keys.And(WithPrefix(key).Beyond(r.Reverse))
 		}
 		if needed && !cut {
-			run := keys.And(WithPrefix(key)).Prefixed(l.prefix)
-			more = r.divide(Lane{Keys: run, path: l.path + 1, prefix: slices.Concat(l.prefix, key), ranked: rank}, ranks)
+			run, prefix := keys.And(WithPrefix(key)).Prefixed(l.prefix), slices.Concat(l.prefix, key)
+			more = r.divide(Lane{Keys: run, path: l.path + 1, prefix: prefix, ranked: rank}, ranks)
 		}
 	}
 	l.setKeys(rest)

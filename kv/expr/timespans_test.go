@@ -24,9 +24,10 @@ func untidyTime(random *rand.Rand) string {
 	case 2:
 		return at.Format("2006-01-02T15:04") + pick("+01:00[Europe/Berlin]", "-04:56:02", " GMT", ":61", "+24:00")
 	case 3:
-		return at.Format(pick(time.DateOnly, time.DateOnly, "2006", "2006-01", "2006-01-02/15", "20060102", "01/02/2006"))
+		return at.Format(pick(time.DateOnly, "2006", "2006-01", "2006-01-02/15", "20060102", "01/02/2006"))
 	case 4:
-		return pick("0000-01-01T00:00-23:59", "0000-01-01T23:59+23:59", "9999-12-31T23:59:59Z", "9999-12-31T00:00-23:59")
+		return pick("0000-01-01T00:00-23:59", "0000-01-01T23:59+23:59", "9999-12-31T23:59:59Z",
+			"9999-12-31T00:00-23:59")
 	}
 	return pick("", "never", "NEVER", "Infinity", "-infinity", "-1", "later", "2032-13", "2032-02-30", "20321", "9")
 }
@@ -58,7 +59,8 @@ func TestTimeSpansAgreeWithTheFilter(t *testing.T) {
 			}
 			for i, row := range rows {
 				if want := f.Match(row); want || isDecided {
-					require.Equal(t, want, within(n.Spans, keys[i]) && n.Times.Admits(keys[i]), "%s for %s", text, row.Value)
+					found := within(n.Spans, keys[i]) && n.Times.Admits(keys[i])
+					require.Equal(t, want, found, "%s for %s", text, row.Value)
 				}
 			}
 		}

@@ -38,7 +38,7 @@ type Index struct {
 
 	encoded []byte
 	id      uint64
-	// former is the same index with the keys of the levels before release.RevisedTimeKeys, or nil if those are the same.
+	// See Former.
 	former   *Index
 	isFormer bool
 }

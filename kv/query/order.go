@@ -181,8 +181,8 @@ type ordering struct {
 	skip int
 	// repeats is the number of index entries that were skipped because the same record has a lower entry.
 	repeats uint64
-	// paths is the number of paths in the index, if it provides an exact order. Ranks then take the place of the keys of
-	// the paths that have a bit set in ordered, both in the rows and in the positions. ordered is not sent.
+	// paths is the number of paths in the index, if it provides an exact order. Ranks then take the place of the
+	// keys of the paths that have a bit set in ordered, both in the rows and in the positions. ordered is not sent.
 	paths   int
 	ordered uint8
 }

@@ -69,7 +69,10 @@ func TestGeneratedOrdersAgreeWithModel(t *testing.T) {
 			{Query: query.Query{OrderBy: []string{"at"}, Scan: true}, rank: byTime},
 			{Query: query.Query{OrderBy: []string{"at"}, Index: "at g"}, rank: thenGroup},
 			{Query: query.Query{OrderBy: []string{"at", "g"}, Index: "at g"}, rank: thenGroup},
-			{Query: query.Query{OrderBy: []string{"at", "g"}, Index: "at", Where: "at != '1999-01-01T00:00Z'"}, rank: thenGroup},
+			{
+				Query: query.Query{OrderBy: []string{"at", "g"}, Index: "at", Where: "at != '1999-01-01T00:00Z'"},
+				rank:  thenGroup,
+			},
 			{Query: query.Query{OrderBy: []string{"g", "at"}, Index: "g at"}, rank: byGroup},
 			{Query: query.Query{OrderBy: []string{"g", "at"}, Where: "g in (0, 1, 2)"}, rank: byGroup},
 			{Query: query.Query{OrderBy: []string{"at"}, Where: "g in (0, 1, 2)", Index: "g at"}, rank: byTime},
@@ -82,7 +85,8 @@ func TestGeneratedOrdersAgreeWithModel(t *testing.T) {
 				keep: func(m modelRecord) bool { return m.hashKey == "h1" },
 			},
 		} {
-			want := sortKeysOf(sortedBy(records, c.rank), func(m modelRecord) bool { return c.keep == nil || c.keep(m) })
+			kept := func(m modelRecord) bool { return c.keep == nil || c.keep(m) }
+			want := sortKeysOf(sortedBy(records, c.rank), kept)
 			if c.Limit, c.Reverse = 5+random.IntN(60), random.IntN(2) == 0; c.Reverse {
 				slices.Reverse(want)
 			}
@@ -131,7 +135,8 @@ func TestVeryLongStringsSortByAllTheirBytes(t *testing.T) {
 
 func TestKeysKeepTheirByteOrder(t *testing.T) {
 	long := strings.Repeat("k", 300)
-	keys := []string{"2032-05-01T08:00:00.5Z", "2032-05-01T08:00:00Z", "2032-05-01T09:00:00+02:00", long + "a", long + "b"}
+	keys := []string{"2032-05-01T08:00:00.5Z", "2032-05-01T08:00:00Z", "2032-05-01T09:00:00+02:00"}
+	keys = append(keys, long+"a", long+"b")
 	tb := newTable(t, 2, "$sort_key", "$hash_key")
 	for _, k := range keys {
 		tb.store([]modelRecord{{k, k, 0, nil}})
@@ -217,7 +222,8 @@ func TestOrderSeeksPastExcludedEqualTimes(t *testing.T) {
 	})
 	tb.scanForms(always)
 	for operator, order := range map[string]string{">": "at", "<": "at desc"} {
-		page := tb.page(query.Query{Where: "at " + operator + " '2032-03-02T00:00Z'", OrderBy: []string{order}, Limit: 10})
+		where := "at " + operator + " '2032-03-02T00:00Z'"
+		page := tb.page(query.Query{Where: where, OrderBy: []string{order}, Limit: 10})
 		require.Len(t, page.keys, 10)
 		require.Less(t, page.examined, 40, order)
 	}
@@ -287,7 +293,9 @@ func BenchmarkOrders(b *testing.B) {
 	} {
 		tb := newTable(b, 4, "at")
 		tb.ServerOf = func(slot uint16) string { return fmt.Sprint(slot / (key.SlotCount / 4) % 3) }
-		tb.fill(20_000, func(i int) (string, string, string) { return fmt.Sprint("d", i), "", `{"at":` + value(i) + "}" })
+		tb.fill(20_000, func(i int) (string, string, string) {
+			return fmt.Sprint("d", i), "", `{"at":` + value(i) + "}"
+		})
 		tb.scanForms(always)
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {

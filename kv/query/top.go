@@ -169,7 +169,8 @@ func (r *Run) deliverSorted(visit func(Record) bool) (more bool, _ error) {
 	r.top.trim()
 	if r.top.dropped && r.limit == 0 && r.order.paths != nil && r.sortsAll {
 		return false, refuse(ErrTooLarge,
-			"no index provides this order, and the result exceeds %d records or %d bytes: set a limit, or create an index",
+			"no index provides this order, and the result exceeds %d records or %d bytes: "+
+				"set a limit, or create an index",
 			MaxSorted, r.top.maxBytes)
 	}
 	for i := range r.top.rows {

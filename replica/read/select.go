@@ -283,7 +283,8 @@ func (s *selection) planEntries() error {
 	}
 	for _, of := range shards {
 		for _, stream := range of.part.Streams {
-			e.add(of, of.entryOptions(w.reverse), engineSpans(p.Used.ID(), stream.Spans), stream.Skip, s.stateOfEntries(of))
+			spans := engineSpans(p.Used.ID(), stream.Spans)
+			e.add(of, of.entryOptions(w.reverse), spans, stream.Skip, s.stateOfEntries(of))
 		}
 	}
 	return nil
