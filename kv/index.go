@@ -47,7 +47,8 @@ const (
 
 // Valid implements Write.
 func (x *Index) Valid() bool {
-	wellFormed := x.Do >= IndexAdd && x.Do <= IndexRevise && (x.HasRange() || len(x.From)+len(x.To) == 0)
+	known := (x.Do >= IndexAdd && x.Do <= IndexBuild) || (x.Do == IndexRevise && x.Fields != nil)
+	wellFormed := known && (x.HasRange() || len(x.From)+len(x.To) == 0)
 	return x.Slots.Valid() && (x.Fields != nil || x.Def.Valid()) && wellFormed
 }
 

@@ -175,4 +175,9 @@ func (s *engines) waitIdle(h *Handle) {
 }
 
 // Stored returns the engine with its rows as they are stored, without regard to deferred rules.
-func (h *Handle) Stored() engine.Engine { return h.stored }
+func (h *Handle) Stored() engine.Engine {
+	if h.stored == nil { // the Handle only wraps an engine
+		return h
+	}
+	return h.stored
+}
