@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // This file sends the requests of a query.Run to the servers.
@@ -34,7 +35,10 @@ func (t *Table) describeForQuery(ctx context.Context) (query.Description, error)
 	if err != nil {
 		return query.Description{}, err
 	}
-	return query.Description{Number: snap.Number}, nil
+	if snap.Simulated {
+		return query.Description{Number: snap.Number, Level: release.Latest}, nil
+	}
+	return query.Description{Number: snap.Number, Level: snap.Level}, nil
 }
 
 // refreshRouting fetches the table's routing from the meta servers again. If that fails, the cached routing
