@@ -15,6 +15,8 @@ type compiledList struct {
 	fields []int
 	// located has the fields of each computed term.
 	located [][]locatedField
+	// fixed is nil for each term that TryAdd cannot compute.
+	fixed []*fixedTerm
 }
 
 // CompilePaths prepares d to read the given lists of paths faster, starting with the next call to d.Reset. Like
@@ -23,13 +25,14 @@ type compiledList struct {
 func CompilePaths(d *Document, lists ...*Paths) (needsKeys bool) {
 	c := &compiledPaths{locator: locator{tree: newFieldTree()}}
 	for _, p := range lists {
-		list := compiledList{p, make([]int, p.Len()), make([][]locatedField, p.Len())}
+		list := compiledList{p, make([]int, p.Len()), make([][]locatedField, p.Len()), make([]*fixedTerm, p.Len())}
 		for i := range list.fields {
 			t := &p.list[i]
 			list.located[i] = c.tree.addTerms(slices.Values([]*term{t}))
 			if t.tag == tagPath && list.located[i] != nil {
 				list.fields[i] = list.located[i][0].field
 			}
+			list.fixed[i] = compileFixed(t, c.tree)
 			needsKeys = needsKeys || t.has(func(n *term) bool { return n.readsPath() && n.path.root != rootValue })
 		}
 		c.lists = append(c.lists, list)
@@ -58,17 +61,17 @@ func (d *Document) fieldOf(p *Paths, i int) int {
 	return 0
 }
 
-// TryAdd is a fast path for s.Add(d.Value(p, i)) when the path is compiled. It reports whether it added a
+// TryAdd is a fast path for s.Add(d.Value(p, i)) when the term is compiled. It reports whether it added a
 // number. If it returns false, s is unchanged.
 func (d *Document) TryAdd(s *Sum, p *Paths, i int) bool {
-	field := d.fieldOf(p, i)
-	if field == 0 || p.list[i].path.function != noFunction || d.json() == nil {
+	list := d.compiledList(p)
+	if list == nil || list.fixed[i] == nil || d.json() == nil || !s.hasRoom() {
 		return false
 	}
-	halves, ok := fixedPointAt(d.doc, d.compiled.start(field), s.decimals)
-	if !ok || halves&1 != 0 || !s.hasRoom() {
-		return false
+	x, exact := list.fixed[i].compute(&d.compiled.locator)
+	n, fits := x.scaled(s.decimals)
+	if exact && fits {
+		s.small += n
 	}
-	s.small += halves >> 1
-	return true
+	return exact && fits
 }

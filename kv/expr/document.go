@@ -223,7 +223,10 @@ func Extract(p *Paths, i int, r Row) []byte {
 type Value struct{ v value }
 
 // Integer returns n as a Value.
-func Integer(n int64) Value { return Value{numberOf(strconv.AppendInt(nil, n, 10))} }
+func Integer(n int64) Value { return IntegerIn(n, nil) }
+
+// IntegerIn is like Integer, but stores the digits in the empty slice buf.
+func IntegerIn(n int64, buf []byte) Value { return Value{decimalValue(n, 0, buf)} }
 
 // IsNull reports whether the value is null or missing.
 func (x Value) IsNull() bool { return x.v.kind <= kindNull }
@@ -236,6 +239,34 @@ func (x Value) IsText() bool { return x.v.kind == kindText }
 
 // Compare compares two values as an order does: by type, and with each timestamp as its canonical text.
 func (x Value) Compare(y Value) int { return compareInOrder(x.v, y.v) }
+
+// CompareStrictly is like Compare, but orders different spellings of one instant by their text.
+func (x Value) CompareStrictly(y Value) int {
+	if x.IsText() && y.IsText() && beginsCanonically(x.v.data) && beginsCanonically(y.v.data) {
+		if order := bytes.Compare(x.v.data[:wholeSecondsLen], y.v.data[:wholeSecondsLen]); order != 0 {
+			return order
+		}
+	}
+	order := compareInOrder(x.v, y.v)
+	if order == 0 && x.IsText() {
+		return bytes.Compare(x.v.data, y.v.data)
+	}
+	return order
+}
+
+const wholeSecondsLen = len("2031-03-02T10:00:00")
+
+// beginsCanonically reports whether text has the usual shape of a time in UTC. If it is a timestamp at all, it then
+// equals its canonical text up to the seconds. That excludes the hour 24 and leap seconds.
+func beginsCanonically(text []byte) bool {
+	end := wholeSecondsLen
+	if at(text, end) == '.' {
+		for end++; isDigit(at(text, end)); end++ {
+		}
+	}
+	return end == len(text)-1 && text[end] == 'Z' && text[10] == 'T' && text[13] == ':' && text[16] == ':' &&
+		(text[11] < '2' || text[12] < '4') && text[17] < '6'
+}
 
 // Len returns the number of bytes that Clone copies for a number or a string.
 func (x Value) Len() int { return len(x.v.data) }
@@ -261,9 +292,9 @@ func (x Value) AppendEncoded(dst []byte) []byte {
 	case kindNumber:
 		return v.appendCanonical(dst)
 	case kindArray, kindObject:
-		out := bytes.NewBuffer(dst)
-		_ = json.Compact(out, v.data[:skipValue(v.data, 0)]) // a Value always comes from valid JSON
-		return out.Bytes()
+		var out bytes.Buffer                                  // writing to dst would move every caller's buffer to the heap
+		_ = json.Compact(&out, v.data[:skipValue(v.data, 0)]) // a Value always comes from valid JSON
+		return append(dst, out.Bytes()...)
 	}
 	return append(dst, words[v.kind]...)
 }

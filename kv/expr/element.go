@@ -46,5 +46,8 @@ func (d *Document) EachIn(p *Paths, i int, yield func(Value) bool) {
 		return
 	}
 	visit := func() bool { return yield(Value{d.compute(p, i).value}) }
-	d.evaluating().each(t.array, visit, func(int) bool { return yield(Value{}) })
+	d.evaluating().each(t.array, visit, func(int) bool {
+		d.evaluator.fault = NoFault
+		return yield(Value{})
+	})
 }

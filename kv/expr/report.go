@@ -133,6 +133,11 @@ func (r *Report) Having(text string, args ...any) error {
 	top = top.withTests(func(test *node) node {
 		out := *test
 		out.others = slices.Clone(test.others)
+		isText := func(c constant) bool { return c.kind == kindText }
+		if err == nil && test.subject.gives() == aNumber && slices.ContainsFunc(test.constants, isText) {
+			err = fmt.Errorf("%s is a number, so it never matches a string; write or pass a number, without quotes",
+				test.subject.appendText(nil, false))
+		}
 		for t := range out.terms() {
 			if err == nil {
 				*t, err = r.overValues(t)

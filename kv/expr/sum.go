@@ -65,29 +65,53 @@ func (s *Sum) Merge(x Value) bool {
 	if !x.IsNumber() || x.v.exponent > maxSumPlaces || decimals > maxSumPlaces {
 		return false
 	}
-	sum := s.scaled()
 	if decimals > s.decimals {
-		sum.Mul(sum, powerOfTen(decimals-s.decimals))
-		s.decimals = decimals
+		s.extend(decimals)
+	}
+	if !s.hasRoom() {
+		s.scaled()
 	}
 	if ok := s.addSmall(&x.v); !ok {
-		sum.Add(sum, x.v.scaled(s.decimals))
+		s.large.Add(&s.large, x.v.scaled(s.decimals))
 	}
 	return true
+}
+
+// extend raises the number of decimal places.
+func (s *Sum) extend(decimals int) {
+	if small, ok := (fixed{s.small, s.decimals}).scaled(decimals); ok && s.large.Sign() == 0 {
+		s.small = small
+	} else {
+		s.large.Mul(s.scaled(), powerOfTen(decimals-s.decimals))
+	}
+	s.decimals = decimals
 }
 
 // Len returns the approximate size of the encoded sum in bytes.
 func (s *Sum) Len() int { return max(s.large.BitLen(), bits.Len64(uint64(max(s.small, -s.small)))) / 3 }
 
 // Value returns the sum.
-func (s *Sum) Value() Value { return Value{unscaled(s.scaled(), s.decimals)} }
+func (s *Sum) Value() Value { return s.ValueIn(nil) }
+
+// ValueIn is like Value, but may store the digits in the empty slice buf.
+func (s *Sum) ValueIn(buf []byte) Value {
+	if s.large.Sign() == 0 {
+		return Value{decimalValue(s.small, -s.decimals, buf)}
+	}
+	return Value{unscaled(s.scaled(), s.decimals)}
+}
 
 // Mean returns the sum divided by count, which must be positive. It rounds half away from zero.
 func (s *Sum) Mean(count int64) Value {
+	var a, b [maxFixedDigits + 1]byte
+	leadingZeros := max(0, decimalValue(count, 0, a[:0]).exponent-s.ValueIn(b[:0]).v.exponent)
+	decimals := meanDecimals + int(leadingZeros)
+	if s.large.Sign() == 0 && s.decimals <= maxFixedDigits && count < powersOfTen[maxFixedDigits-1] {
+		return Value{fixed{s.small, s.decimals}.quotient(count, decimals)}
+	}
 	divisor := powerOfTen(s.decimals)
 	mean := new(big.Rat).SetFrac(s.scaled(), divisor.Mul(divisor, big.NewInt(count)))
-	leadingZeros := max(0, Integer(count).v.exponent-s.Value().v.exponent)
-	return Value{numberOf([]byte(mean.FloatString(meanDecimals + int(leadingZeros))))}
+	return Value{numberOf([]byte(mean.FloatString(decimals)))}
 }
 
 func powerOfTen(n int) *big.Int { return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil) }
