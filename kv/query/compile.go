@@ -85,13 +85,14 @@ func (r *Run) compile(q *Query) (err error) {
 			return err
 		}
 	}
-	if s.Where, err = o.withKeyTests(where.At(time.Now())); err != nil {
+	now := time.Now()
+	if s.Where, err = o.withKeyTests(where.At(now)); err != nil {
 		return err
 	}
 	if s.Fields, err = expr.ParsePaths(q.Fields...); err != nil {
 		return err
 	}
-	if err := r.compileResult(q); err != nil {
+	if err := r.compileResult(q, now); err != nil {
 		return err
 	}
 	r.findSlots()
@@ -103,12 +104,14 @@ func (r *Run) compile(q *Query) (err error) {
 }
 
 // compileResult parses the query's sort order, grouping and aggregates.
-func (r *Run) compileResult(q *Query) (err error) {
+func (r *Run) compileResult(q *Query, now time.Time) (err error) {
 	s := &r.request
 	switch {
 	case len(q.GroupBy)+len(q.Aggregates) > 0:
-		s.Reverse, r.aggregates = false, len(q.Aggregates)
-		r.fold, r.groupOrder, err = parseFold(q)
+		s.Reverse = false
+		r.fold, r.groups, err = parseFold(q, now)
+	case q.hasHaving():
+		return errors.New(`"having" selects groups, so it needs "group by" terms or aggregates; use "where" for records`)
 	case len(q.OrderBy) > 0:
 		hashKeys := hashKeysOf(s)
 		if len(hashKeys) == 1 {

@@ -49,6 +49,7 @@ var sampleScans = []struct {
 	{"orders/in", sampleOrder, Query{Where: `total in (3, 17, 40, 85)`}},
 	{"orders/key", sampleOrder, Query{Where: `ends_with($sort_key, "7")`}},
 	{"orders/sum", sampleOrder, Query{Aggregates: []string{"sum(total)"}}},
+	{"orders/product", sampleOrder, Query{Aggregates: []string{"sum(total * placed_at)"}}},
 	{"orders/groups", sampleOrder, Query{GroupBy: []string{"total"}, Aggregates: []string{"count(*)"}}},
 	{"orders/keygroups", sampleOrder, Query{GroupBy: []string{"$hash_key"}, Aggregates: []string{"max(total)"}}},
 	{"tickets/decimal", sampleTicket, Query{Where: `price > 489.99`}},
@@ -57,11 +58,14 @@ var sampleScans = []struct {
 	{"tickets/not", sampleTicket, Query{Where: `state not in ("new", "open")`}},
 	{"tickets/element", sampleTicket, Query{Where: `tags[*] = "bug"`}},
 	{"tickets/sum", sampleTicket, Query{Aggregates: []string{"sum(price)"}}},
+	{"tickets/product", sampleTicket, Query{Aggregates: []string{"sum(price * 1.2 - id)"}}},
 	{"tickets/groups", sampleTicket, Query{
 		GroupBy: []string{"customer.address.city"}, Aggregates: []string{"count(*)", "avg(price)"},
 	}},
 	{"tickets/top", sampleTicket, Query{OrderBy: []string{"price desc"}, Limit: 10}},
 	{"readings/hours", sampleReading, Query{GroupBy: []string{`time(at, "hour")`}, Aggregates: []string{"avg(temp)"}}},
+	{"readings/latest", sampleReading, Query{Aggregates: []string{"max(at)"}}},
+	{"readings/quarters", sampleReading, Query{GroupBy: []string{"time(at, 15m)"}, Aggregates: []string{"avg(temp)"}}},
 	{"readings/seconds", sampleReading, Query{GroupBy: []string{`time(at, "second")`}}},
 }
 

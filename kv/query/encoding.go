@@ -2,6 +2,7 @@ package query
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/arionkv/arion/internal/cursor"
 	"github.com/arionkv/arion/kv/expr"
@@ -45,6 +46,18 @@ func readPaths(c *cursor.Cursor, most int) *expr.Paths {
 		c.Fail("paths")
 	}
 	return paths
+}
+
+// appendValue appends the encoding of v as a field.
+func appendValue(dst []byte, v expr.Value) []byte {
+	start := len(dst)
+	dst = v.AppendEncoded(append(dst, 0))
+	size := len(dst) - start - 1
+	if size < 0x80 { // the length takes one byte
+		dst[start] = byte(size)
+		return dst
+	}
+	return slices.Replace(dst, start, start+1, binary.AppendUvarint(nil, uint64(size))...)
 }
 
 func readValue(c *cursor.Cursor) expr.Value {

@@ -261,12 +261,11 @@ func (r *Run) take(s *shardStream, a *Answer) error {
 		r.takeSeconds(s, a.Rows)
 		return nil
 	}
+	if r.merger != nil {
+		return r.merger.add(a.Rows)
+	}
 	for i := range a.Rows {
-		if r.fold == nil {
-			r.top.add(a.Rows[i])
-		} else if err := r.grouping.mergeRow(&a.Rows[i]); err != nil {
-			return err
-		}
+		r.top.add(a.Rows[i])
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func (f *fold) findScopes() []scope {
 	argument := -1
 	for i, function := range f.functions {
 		depth := 0
-		if function != countRecords {
+		if function != expr.CountRecords {
 			argument++
 			depth = expr.SharedDepth(f.groupBy, spread, f.arguments, argument)
 		}
@@ -66,7 +66,7 @@ func (g *grouping) addToElements() {
 		grouping: g, before: g.appendKey(nil, 0, g.spread), after: g.appendKey(nil, g.spread+1, g.groupBy.Len()),
 		byValue: map[string]*recordGroup{},
 	}
-	own := g.newGroup()
+	own := g.initialize(make([]accumulator, len(g.functions)))
 	for _, s := range g.scopes {
 		g.document.Elements(g.groupBy, g.spread, s.depth, func() bool {
 			g.accumulateIn(s, own)
@@ -82,10 +82,10 @@ func (g *grouping) accumulateIn(s scope, own []accumulator) {
 	for _, a := range s.aggregates {
 		total := &own[a.function]
 		*total = accumulator{function: total.function}
-		if total.function == countRecords {
+		if total.function == expr.CountRecords {
 			total.count = 1
 		} else {
-			g.document.EachIn(g.arguments, a.argument, total.add)
+			g.addEachIn(total, a.argument)
 		}
 	}
 }
@@ -94,8 +94,7 @@ func (g *grouping) accumulateIn(s scope, own []accumulator) {
 func (r *recordGroups) addElement(s scope, own []accumulator) {
 	merge := func(group []accumulator) {
 		for _, a := range s.aggregates {
-			total := &own[a.function]
-			group[a.function].merge(total.count, total.skipped, total.partial())
+			group[a.function].merge(&own[a.function])
 		}
 	}
 	r.elements++
@@ -113,7 +112,7 @@ func (r *recordGroups) addElement(s scope, own []accumulator) {
 }
 
 func (r *recordGroups) groupOfValue(v expr.Value) *recordGroup {
-	r.key = r.appendValue(r.key[:0], v)
+	r.key = appendValue(r.key[:0], v)
 	group := r.byValue[string(r.key)]
 	if group == nil {
 		group = &recordGroup{accumulators: r.groupOf(slices.Concat(r.before, r.key, r.after))}

@@ -3,6 +3,7 @@ package query
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -15,7 +16,9 @@ func FuzzReducers(f *testing.F) {
 	o, err := parseOrder([]string{"a desc", "nocase(b)"}, new(kv.Select))
 	require.NoError(f, err)
 	o.keep = 1
-	totals, _, err := parseFold(&Query{GroupBy: []string{"l[*]"}, Aggregates: []string{"count(*)", "avg(a)", "min(b)"}})
+	totals, _, err := parseFold(&Query{
+		GroupBy: []string{"l[*]"}, Aggregates: []string{"count(*)", "avg(a * 2)", "min(b)", "count(distinct l[*])"},
+	}, time.Time{})
 	require.NoError(f, err)
 	for _, encoded := range [][]byte{o.encode(), totals.encode()} {
 		f.Add(encoded, []byte(`{"a":-1.5e3,"b":"Ä","l":[1,{"x":[]},"1"]}`))
@@ -33,12 +36,12 @@ func FuzzReducers(f *testing.F) {
 				if p.fold == nil {
 					require.Equal(t, string(value), string(r.Value))
 				} else {
-					require.NoError(t, newGrouping(p.fold).mergeRow(&kv.Row{Key: k, Record: *r}))
+					require.NoError(t, newGrouping(p.fold).mergeRow(k, r.Value))
 				}
 			})
 			require.True(t, err == nil || errors.Is(err, errTooManyGroups))
 		}
-		if err := newGrouping(totals).mergeRow(&kv.Row{Record: kv.Record{Value: value}}); err != nil {
+		if err := newGrouping(totals).mergeRow(nil, value); err != nil {
 			require.ErrorIs(t, err, kv.ErrWire)
 		}
 	})

@@ -6,6 +6,7 @@ package query
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/arionkv/arion/kv"
@@ -47,12 +48,17 @@ type Query struct {
 	// short or empty. It does not apply to a sort order that no index provides.
 	Patience time.Duration
 	// OrderBy lists the paths to sort by, each optionally followed by " desc". Reverse inverts the direction of
-	// all of them. Missing fields sort lowest. Groups can be sorted by paths in GroupBy or by aggregates.
+	// all of them. Missing fields sort lowest. Groups are sorted by terms like those of Aggregates.
 	OrderBy []string
-	// GroupBy lists the paths by whose values records are grouped. Aggregates are computed for each group:
-	// count(*), or count, sum, min, max or avg of a path.
+	// GroupBy lists the terms by whose values records are grouped. Aggregates lists the terms to compute for each group,
+	// from grouping terms and the aggregates count, sum, min, max and avg, as in "sum(qty * price) / count(*)".
 	GroupBy, Aggregates []string
+	// Having is a filter on such terms that selects groups. HavingArgs holds the values for its ? placeholders.
+	Having     string
+	HavingArgs []any
 }
+
+func (q *Query) hasHaving() bool { return q.Having != "" || len(q.HavingArgs) > 0 }
 
 // The reasons why a query can be rejected.
 var (
@@ -61,6 +67,7 @@ var (
 	ErrIndexNotReady = errors.New("index not ready")
 	ErrHidden        = errors.New("too many hidden records")
 	ErrTooLarge      = errors.New("result too large")
+	ErrOldServer     = errors.New("a server is too old for the query")
 	ErrTableChanged  = errors.New("the cursor belongs to another table")
 )
 
@@ -87,6 +94,10 @@ func refusalOf(q *kv.Select, a *kv.Selected) error {
 	case kv.Unanswerable:
 		if a.Reason == errTooManyGroups.Error() {
 			return &Refusal{ErrTooLarge, errTooManyGroups}
+		}
+		if strings.HasPrefix(a.Reason, kv.ErrWire.Error()) { // a Run sends only well-formed orders and folds
+			return refuse(ErrOldServer, "a server of an earlier release cannot compute the query's terms: "+
+				"upgrade all servers, then run cluster finalize")
 		}
 		return refuse(ErrInvalid, "%s", a.Reason)
 	case kv.NoIndexFits:

@@ -41,6 +41,9 @@ type Table struct {
 	// SealKey, if not nil, returns the secret with which tokens are encrypted, or nil if there is none.
 	// If fresh is true, it must bypass its cache.
 	SealKey func(ctx context.Context, fresh bool) []byte
+	// Reserve, if not nil, is called before a query with many groups uses more memory. If it returns false, the query
+	// makes more passes over the records instead, or fails.
+	Reserve func(bytes int) bool
 	// Note, if not nil, is stored in the cursors, and can be read back with NoteOf.
 	Note *string
 }
@@ -98,7 +101,7 @@ type Record struct {
 //
 //   - Every slot that may still contain a match belongs to exactly one stream.
 //   - A stream's rows are in the query's order, and precede its unread positions. Its earlier matches have
-//     been delivered, or added to count, top or grouping.
+//     been delivered, or added to count, top or merger.
 //   - While planned is true, all processed replies used the index request.Chosen. Switching to another index
 //     restarts the query and discards those replies. A switch requires mayChoose, which is cleared when the
 //     first record is delivered.
@@ -115,17 +118,16 @@ type Run struct {
 	Repeated int64
 
 	// The query itself; see compile.go.
-	table      Table
-	options    Options
-	request    kv.Select
-	hashSlots  []uint16 // slots of the hash keys that the query is restricted to, if any
-	order      *order
-	firsts     bool // see Query.FirstPerHashKey
-	fold       *fold
-	aggregates int // how many of the fold's aggregates are returned
-	groupOrder []groupTerm
-	limit      int
-	timeout    time.Duration
+	table     Table
+	options   Options
+	request   kv.Select
+	hashSlots []uint16 // slots of the hash keys that the query is restricted to, if any
+	order     *order
+	firsts    bool // see Query.FirstPerHashKey
+	fold      *fold
+	groups    *groupList
+	limit     int
+	timeout   time.Duration
 
 	// The position at which the query resumes; see cursor.go.
 	description Description
@@ -158,7 +160,7 @@ type Run struct {
 	sortsAll bool // some shard reads all its matches for every pass of a sort
 	keep     int  // the most rows that the shards were last asked to keep in a sorted reply
 	maxReply int  // the size at which a shard must end a reply for the external sort
-	grouping *grouping
+	merger   *groupMerger
 	count    int64
 	built    uint32             // number of slots for which the index is built
 	shards   map[key.Slots]bool // shards that have replied, for Explain

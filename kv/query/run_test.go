@@ -207,13 +207,7 @@ func TestAggregatesReportWhatTheySkip(t *testing.T) {
 	}
 	tb := newTable(t, 4)
 	tb.fill(len(values), func(i int) (string, string, string) { return fmt.Sprint(i), "", values[i] })
-	lines := func(q query.Query) (all []string) {
-		q.Scan = true
-		for _, g := range tb.groups(q) {
-			all = append(all, fmt.Sprintf("%s %s %d", g.Keys, g.Values, g.Skipped))
-		}
-		return all
-	}
+	lines := tb.groupLines
 	aggregates := []string{"COUNT(*)", "count(n)", "sum(n)", "avg(n)", "max(n)"}
 	require.Equal(t, []string{
 		`[null] [2 0 null null null] [0 0 0 0 0]`,
@@ -233,7 +227,8 @@ func TestLargeResultsAreWholeOrRefused(t *testing.T) {
 	tb := newTable(t, 2)
 	tb.fill(query.MaxGroups+1, ticket)
 	at := []string{"at"}
-	require.ErrorIs(t, tb.refusal(query.Query{Scan: true, GroupBy: at, Limit: 1}), query.ErrTooLarge)
+	require.ErrorIs(t, tb.refusal(query.Query{Scan: true, GroupBy: at}), query.ErrTooLarge)
+	require.Len(t, tb.groups(query.Query{Scan: true, GroupBy: at, Limit: query.MaxGroups}), query.MaxGroups)
 	require.Len(t, tb.groups(query.Query{Scan: true, GroupBy: at, Where: "at > 0"}), query.MaxGroups)
 	require.ErrorIs(t, tb.refusal(query.Query{Scan: true, OrderBy: at}), query.ErrTooLarge)
 	require.Len(t, tb.page(query.Query{Scan: true, OrderBy: at, Limit: 20_000}).keys, query.MaxSorted+1)
@@ -269,9 +264,10 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 		"omits records without email": {Index: "email", Where: "not exists(email) and at = 1", OrderBy: email},
 		"add exists(email)":           {OrderBy: email},
 		"no single value":             {OrderBy: []string{"tags[*]"}},
-		"is not an aggregate":         {Aggregates: []string{"median(at)"}},
-		"count the groups":            {Aggregates: []string{"count(distinct at)"}},
-		"groups can only be ordered":  {GroupBy: email, OrderBy: []string{"at"}},
+		"unknown function":            {Aggregates: []string{"median(at)"}},
+		"only count takes distinct":   {Aggregates: []string{"sum(distinct at)"}},
+		`use "where" for records`:     {Having: "count(*) > 1"},
+		"at is neither grouped":       {GroupBy: email, OrderBy: []string{"at"}},
 		"cannot use a cursor":         {GroupBy: email, Cursor: "x"},
 	} {
 		require.ErrorContains(t, tb.refusal(q), says)

@@ -56,8 +56,8 @@ func (r *Run) restart() {
 			r.maxReply = reducedPageBytes
 		}
 	}
-	if r.fold != nil {
-		r.grouping = newGrouping(r.fold)
+	if r.merger != nil {
+		r.merger.restartPass()
 	}
 	var resumed []key.Slots
 	for _, s := range r.progress {
