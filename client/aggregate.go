@@ -9,7 +9,8 @@ import (
 
 // AggregateResult is the result of Aggregate.
 type AggregateResult struct {
-	// Rows contains one row for each group. If Query.GroupBy is empty, there is exactly one row.
+	// Rows contains one row for each group. If Query.GroupBy is empty, there is one row, unless Query.Having
+	// excludes it.
 	Rows []AggregateRow
 	// Index and Examined have the same meaning as in QueryPage.
 	Index    string
@@ -33,9 +34,9 @@ type AggregateRow struct {
 //
 //	client.Query{Scan: true, GroupBy: []string{"status"}, Aggregates: []string{"count(*)", "sum(total)"}}
 //
-// Rows are sorted by their group keys, or by q.OrderBy, which may refer to aggregates. q.Limit limits the
-// number of rows. A result with more than 10,000 groups fails with ErrTooLarge. As with any query, the result
-// is not a consistent snapshot of the table.
+// q.Having selects groups. Rows are sorted by their group keys, or by q.OrderBy, which may refer to aggregates.
+// q.Limit limits the number of rows. The records may form millions of groups, but a result of more than 10,000 rows
+// fails with ErrTooLarge. As with any query, the result is not a consistent snapshot of the table.
 func (t *Table) Aggregate(ctx context.Context, q Query) (AggregateResult, error) {
 	return queryCall(t, q, readGroups)(ctx)
 }

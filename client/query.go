@@ -30,8 +30,10 @@ import (
 //	Reverse       bool           // reverse the order
 //	Fields        []string       // field paths to return instead of the whole value
 //	NoValue       bool           // return only keys
-//	GroupBy       []string       // for Aggregate: the field paths to group by
-//	Aggregates    []string       // for Aggregate: count(*), or count, sum, min, max or avg of a path
+//	GroupBy       []string       // for Aggregate: the terms to group by
+//	Aggregates    []string       // for Aggregate: terms with count, sum, min, max or avg, such as sum(qty * price)
+//	Having        string         // for Aggregate: a filter on the groups, such as count(*) > ?
+//	HavingArgs    []any          // the values for the ? placeholders of Having
 //	Limit         int            // maximum number of records; 0 means 1,000 for a page, otherwise unlimited
 //	Cursor        string         // continue after an earlier page of the same query
 //	Patience      time.Duration  // if not 0, return a page after about this time even if it is not full
@@ -153,6 +155,7 @@ var kindOfRefusal = map[error]error{
 	query.ErrNoIndex:       ErrNoIndex,
 	query.ErrIndexNotReady: ErrIndexNotReady,
 	query.ErrHidden:        ErrIncomplete,
+	query.ErrOldServer:     ErrNotSupported,
 	query.ErrTooLarge:      ErrTooLarge,
 }
 

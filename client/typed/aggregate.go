@@ -9,24 +9,24 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/kv/expr"
 )
 
 // ErrSkipped means that an aggregate ignored values of the wrong type, such as strings in a sum.
 var ErrSkipped = errors.New("values were skipped")
 
 // Aggregate computes aggregates over the records that match q on the servers, and returns one R for each
-// group. R must be a struct whose field tags specify what to compute. Each tag is a field path to group by,
-// count(*), or one of count, sum, min, max and avg applied to a path:
+// group. R must be a struct whose field tags specify what to compute. A tag with an aggregate (count, sum,
+// min, max or avg) is computed for each group, and any other tag is a term to group by:
 //
 //	type Sales struct {
 //		Status string `select:"status"`
 //		Orders int    `select:"count(*)"`
-//		Total  int64  `select:"sum(total)"`
+//		Total  int64  `select:"sum(qty * price)"`
 //	}
-//	sales, err := typed.Aggregate[Sales](ctx, orders, typed.Query{Scan: true, OrderBy: []string{"sum(total) desc"}})
+//	sales, err := typed.Aggregate[Sales](ctx, orders, typed.Query{Scan: true, OrderBy: []string{"count(*) desc"}})
 //
-// q.OrderBy and q.Limit apply to the groups. A field without a result keeps its zero value. If a result
+// q.Having, q.OrderBy and q.Limit apply to the groups. A field without a result keeps its zero value. If a result
 // cannot be stored in its field, Aggregate fails with ErrCodec. If the error is ErrSkipped, the groups are
 // returned as well.
 func Aggregate[R, V any](ctx context.Context, t *Table[V], q Query) ([]R, error) {
@@ -86,10 +86,13 @@ func selectFields(t reflect.Type, q *client.Query) ([]reflect.StructField, error
 	var keys, values []reflect.StructField
 	for field := range t.Fields() {
 		tag := field.Tag.Get("select")
+		outline, err := expr.OutlineOf(tag)
 		switch {
 		case tag == "" || !field.IsExported():
 			return nil, fmt.Errorf(`field %s must be exported, and have a tag such as select:"count(*)"`, field.Name)
-		case query.IsAggregate(tag):
+		case err != nil:
+			return nil, fmt.Errorf("field %s: %w", field.Name, err)
+		case outline.Aggregated:
 			q.Aggregates = append(q.Aggregates, tag)
 			values = append(values, field)
 		default:

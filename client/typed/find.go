@@ -18,6 +18,9 @@ type Query struct {
 	// way as the document's fields.
 	Where string
 	Args  []any
+	// Having is a filter on the groups of Aggregate, such as "count(*) > ?", and HavingArgs are its arguments.
+	Having     string
+	HavingArgs []any
 	// HashKey, if not nil, restricts the query to one hash key, as in new("ada"). It is a pointer so that an
 	// accidentally empty key causes an error instead of selecting all records.
 	HashKey *string
@@ -48,6 +51,7 @@ func (q *Query) untyped() client.Query {
 		Where: q.Where, Args: q.Args, Index: q.Index, Scan: q.Scan, OrderBy: q.OrderBy, Reverse: q.Reverse,
 		SortKeyPrefix: []byte(q.SortKeyPrefix), SortKeyFrom: []byte(q.SortKeyFrom), SortKeyBelow: []byte(q.SortKeyBelow),
 		Fields: q.Fields, Limit: q.Limit, Cursor: q.Cursor, FirstPerHashKey: q.FirstPerHashKey,
+		Having: q.Having, HavingArgs: q.HavingArgs,
 	}
 	if q.HashKey != nil {
 		raw.HashKey = []byte(*q.HashKey)
@@ -56,7 +60,7 @@ func (q *Query) untyped() client.Query {
 }
 
 func (t *Table[V]) rawQuery(q Query) client.Query {
-	q.Args = argsFor[V](q.Args)
+	q.Args, q.HavingArgs = argsFor[V](q.Args), argsFor[V](q.HavingArgs)
 	return q.untyped()
 }
 

@@ -142,6 +142,14 @@ func TestAggregateIntoStructs(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, []effort{{11, "t1", 1}, {22, "t0", 2}}, got)
 
+		type mean struct {
+			Tag     string  `select:"lower(tags[*])"`
+			Minutes float64 `select:"sum(2 * minutes) / count(*)"`
+		}
+		means, err := typed.Aggregate[mean](ctx, tickets, typed.Query{Scan: true, Having: "count(*) = ?", HavingArgs: []any{2}})
+		require.NoError(t, err)
+		require.Equal(t, []mean{{"t0", 22}}, means)
+
 		require.NoError(t, tickets.Raw().Set(ctx, []byte("0"), nil, []byte(`{"tags":["t0","all"],"minutes":"ten"}`)))
 		got, err = typed.Aggregate[effort](ctx, tickets, q)
 		require.ErrorIs(t, err, typed.ErrSkipped)

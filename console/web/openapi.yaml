@@ -552,8 +552,10 @@ components:
     Grouping:
       type: object
       properties:
-        group_by: {type: array, minItems: 1, items: {type: string}, description: "Up to four paths."}
-        aggregates: {type: array, minItems: 1, items: {type: string}, description: "count(*), or count, sum, min, max or avg of a path."}
+        group_by: {type: array, minItems: 1, items: {type: string}, description: "Up to four terms."}
+        aggregates: {type: array, minItems: 1, items: {type: string}, description: "Terms with count, sum, min, max or avg, such as sum(qty * price) / count(*)."}
+        having: {type: string, description: "A filter on the groups, such as count(*) > ?."}
+        having_args: {type: array, items: {}, description: The parameters of having.}
     PageOptions:
       type: object
       properties:
@@ -606,7 +608,7 @@ components:
       type: object
       required: [keys, values, skipped]
       properties:
-        keys: {type: array, items: {}, description: A value for each path of group_by.}
+        keys: {type: array, items: {}, description: A value for each term of group_by.}
         values: {type: array, items: {}, description: A value for each aggregate.}
         skipped: {type: array, items: {type: integer}, description: "For each aggregate, the fields that had the wrong type."}
     Aggregates:

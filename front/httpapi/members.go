@@ -80,7 +80,7 @@ func parameterOf(member string, value jsontext.Value) (string, error) {
 		return "", errInvalid.because("%s is null; specify a value or omit the member", member)
 	}
 	switch member {
-	case "args", "if_args", "set_args", "limit", "part", "parts", "max_bytes",
+	case "args", "if_args", "set_args", "having_args", "limit", "part", "parts", "max_bytes",
 		"scan", "reverse", "keys_only", "first_per_hash_key", "create", "return", "dry_run":
 		return string(value), nil // the parameter's parser rejects values of the wrong type
 	case "create_ttl":

@@ -115,6 +115,10 @@ func TestOrderAggregatesAndExplanation(t *testing.T) {
 	require.JSONEq(t, `{"examined": 6, "groups": [{"keys": [1], "values": [9, null], "skipped": [0, 3]}]}`,
 		s.ok("POST query/aggregate", `{"scan": true, "group_by": ["$value['a,b']"], "aggregates": ["sum(n)", "sum(text)"],
 			"order_by": ["sum(n) desc"], "limit": 1}`).body)
+	require.JSONEq(t, `{"examined": 6, "groups": [{"keys": [10], "values": [25], "skipped": [0]}]}`,
+		s.ok("POST query/aggregate", `{"scan": true, "group_by": ["n * 2"], "aggregates": ["sum(n * n)"],
+			"having": "max(n) > ?", "having_args": [4]}`).body)
+	s.fails(errInvalid, "POST query/aggregate", `{"scan": true, "aggregates": ["sum(n)"], "having": ""}`)
 	s.fails(errInvalid, "POST query/aggregate", `{"scan": true}`)
 	e := decoded[explanationJSON](t, s.ok("POST query/explain", `{"where": "n = 1"}`))
 	require.Equal(t, "by_n", e.Index)

@@ -54,7 +54,7 @@ var (
 	queryParams     = slices.Concat(listingParams, []string{"where", "args", "index", "scan"})
 	firstParams     = []string{"first_per_hash_key"}
 	shapeParams     = slices.Concat(firstParams, []string{"fields", "order_by"})
-	aggregateParams = []string{"group_by", "aggregates"}
+	aggregateParams = []string{"group_by", "aggregates", "having", "having_args"}
 	changeParams    = []string{"limit", "cursor", "dry_run"}
 )
 

@@ -84,12 +84,13 @@ func (s *selection) parseNumbers(p params) error {
 }
 
 func (s *selection) parseLists(p params) error {
-	var fieldsErr, orderErr, groupErr, aggregatesErr error
+	var fieldsErr, orderErr, groupErr, aggregatesErr, havingErr error
 	s.Fields, fieldsErr = p.list("fields")
 	s.OrderBy, orderErr = p.list("order_by")
 	s.GroupBy, groupErr = p.list("group_by")
 	s.Aggregates, aggregatesErr = p.list("aggregates")
-	return cmp.Or(fieldsErr, orderErr, groupErr, aggregatesErr)
+	s.Having, s.HavingArgs, havingErr = p.expression("having", "having_args").split()
+	return cmp.Or(fieldsErr, orderErr, groupErr, aggregatesErr, havingErr)
 }
 
 var matchSuffixes = [...]string{kv.MatchPrefix: "_prefix", kv.MatchSuffix: "_suffix", kv.MatchAnywhere: "_contains"}

@@ -108,7 +108,7 @@ func FromStatus(s kv.Status) error {
 
 var codeOfRefusal = map[error]Code{
 	query.ErrNoIndex: NoIndex, query.ErrIndexNotReady: IndexNotReady,
-	query.ErrHidden: TooLarge, query.ErrTooLarge: TooLarge,
+	query.ErrHidden: TooLarge, query.ErrTooLarge: TooLarge, query.ErrOldServer: NotSupported,
 }
 
 // FromQuery converts a query's refusal into a Failure. It returns other errors unchanged.

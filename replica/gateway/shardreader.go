@@ -94,6 +94,7 @@ func (r *ShardReader) run(use func(*query.Run, *ShardReader) error) error {
 // QueryTable returns the query.Table through which a run accesses the table.
 func (r *ShardReader) QueryTable() query.Table {
 	t := query.Table{Name: r.Table, Describe: r.describeTable, SealKey: r.sealKey}
+	t.Reserve = func(bytes int) bool { return r.Memory.Reserve(bytes) }
 	t.Note = r.cursorNote()
 	if r.byRanges() {
 		t.Ask, t.Layout = r.askRange, new(query.Layout)

@@ -232,10 +232,20 @@ class QuerySteps(OnTable, Generic[V]):
         return self._cluster.read(self._request("/query/count", self._unordered()), lambda answer: int(answer["count"]))
 
     @public
-    def aggregate(self, *aggregates: str, group_by: str | Sequence[str] = ()) -> Steps[list[Group]]:
-        """Compute aggregates such as "sum(total)" for each group. `order_by` and `limit` apply to the groups."""
-        given = {"aggregates": aggregates, "group_by": _as_list(group_by)}
+    def aggregate(
+        self,
+        *aggregates: str,
+        group_by: str | Sequence[str] = (),
+        having: str | None = None,
+        having_args: Sequence[Any] = (),
+    ) -> Steps[list[Group]]:
+        """Compute terms such as "sum(qty * price)" for each group. `having` is a filter on the groups, such as
+        "count(*) > ?". `order_by` and `limit` also apply to the groups.
+        """
+        given = {"aggregates": aggregates, "group_by": _as_list(group_by), "having_args": action_args(having_args)}
         members = self._members | {name: items for name, items in given.items() if items}
+        if having is not None:
+            members["having"] = having
         return Call(self._cluster).parsed(self._request("/query/aggregate", members), self._groups)
 
     def _groups(self, response: Response) -> list[Group]:

@@ -78,6 +78,9 @@ def test_order_aggregates_and_changes(arion_table: Table) -> None:
         ([0], [210, None], [0, 15]),
         ([1], [225, None], [0, 15]),
     ]
+    assert t.scan().aggregate("sum(2 * n)", group_by="odd", having="sum(n) > ?", having_args=[210]) == [
+        ([1], [450], [0])
+    ]
     reports = []
     assert tagged.update("n += ?", 100, progress=reports.append) == reports[-1] == arion.Tally(changed=10)
     assert numbers(tagged) == list(range(128, 100, -3))
