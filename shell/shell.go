@@ -184,7 +184,7 @@ func wordsOf(args []string) []parse.Word {
 			line = append(line, parse.Word{Text: arg, Literal: marked && parse.HasForm(arg)})
 		}
 	}
-	return append(line, after...)
+	return append(parse.WithNegations(line), after...)
 }
 
 // CompleteWords gives what may follow words, for the completion of the system's

@@ -19,7 +19,7 @@ var (
 // clauseOrder lists the clauses of each kind of statement in order. The key is the keyword that introduces
 // the statement text: "select", "set" for update, or "from" for delete.
 var clauseOrder = map[string][]string{
-	"select": {"select", "from", "where", "group by", "order by", "limit"},
+	"select": {"select", "from", "where", "group by", "having", "order by", "limit"},
 	"set":    {"set", "where", "limit"},
 	"from":   {"from", "where", "limit"},
 }
@@ -28,7 +28,7 @@ var clauseOrder = map[string][]string{
 // are allowed in place of the field name.
 var beforeField = map[string][]string{
 	"select": append([]string{"distinct"}, aggregators...), "distinct": nil, "set": nil, "by": nil, ",": nil, "(": nil,
-	"where": testStarts, "and": testStarts, "or": testStarts, "not": testStarts[1:],
+	"where": testStarts, "and": testStarts, "or": testStarts, "not": testStarts[1:], "having": aggregators,
 }
 
 // afterKeyword maps each token that cannot be followed by a field to the keywords that can follow it. A nil
@@ -41,6 +41,7 @@ var afterKeyword = map[string][]string{
 // afterOperand lists, for each clause, the keywords that can follow a field or a value.
 var afterOperand = map[string][]string{
 	"select": {"as"}, "where": {"and", "or", "between", "in", "is", "like", "ilike", "not"}, "order by": {"asc", "desc"},
+	"having": {"and", "or"},
 }
 
 // completeLead completes the opening words of "update TABLE set" and "delete from".

@@ -2,11 +2,7 @@ package cli
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"regexp"
-	"strings"
-	"time"
 
 	"github.com/spf13/pflag"
 
@@ -20,6 +16,7 @@ const FilterHelp = `filters (put them in single quotes):
   items[0].sku in ("a", "b"), total between 5 and 9, begins_with(name, "A"), contains(tags, "new")
   tags[*] = "new" (any element), size(tags) > 2, nocase(email) = "a@b.c", name like "A%", note is null
   at >= "2031-03-02T10:00:00+01:00" (as an instant), time(at, "day") = "2031-03-02" (second to year; also in group by)
+  qty * price > 100, at > now() - 7d, lower(name) = "ada", coalesce(fee, 0) = 0, round(abs(x), 2) = 1.5
   $hash_key, $sort_key, $value and $expires name the keys, the whole value and the expiry time
   each ? stands for the next --arg, or the next element of --args`
 
@@ -94,53 +91,8 @@ func (p *Parameters) checkShifts(u *expr.Update, err error) (*expr.Update, error
 // SyntaxAdvice is the advice for an expression that cannot be parsed.
 const SyntaxAdvice = "help query shows the syntax of filters, and help update the syntax of updates"
 
-// NowAdvice begins the advice for a filter that calls now().
-const NowAdvice = "a filter cannot use now(), so write the time, or pass it with ? and --arg"
-
-var (
-	callOfNow    = regexp.MustCompile(`(?i)\bnow\s*\(`)
-	questionMark = regexp.MustCompile(`([-+]=?\s*)?\?`)
-	durationText = regexp.MustCompile(`^(\d+(\.\d+)?(ms|[smhdw]))+$`)
-)
-
-// inlineDurations replaces each ? that is added or subtracted with its argument, if that is a duration such as 7d. The
-// argument would otherwise be a string, which is never valid there. It also returns the remaining arguments.
-func inlineDurations(text string, args []any) (_ string, rest []any) {
-	places := questionMark.FindAllStringIndex(MaskQuoted(text), -1)
-	if len(places) != len(args) { // a quote is not closed
-		return text, args
-	}
-	var out strings.Builder
-	copied := 0
-	for i, at := range places {
-		if arg, _ := args[i].(string); at[1]-at[0] > 1 && durationText.MatchString(arg) {
-			out.WriteString(text[copied:at[1]-1] + arg + " ")
-			copied = at[1]
-		} else {
-			rest = append(rest, args[i])
-		}
-	}
-	return out.String() + text[copied:], rest
-}
-
-// adviseOnSyntax returns the advice for a syntax error. It gives specific advice for two habits from SQL: now() in a
-// filter, and a quote that is escaped by doubling it.
-func adviseOnSyntax(written writtenExpression, err error) string {
-	if written.isFilter && callOfNow.MatchString(MaskQuoted(written.text)) {
-		return fmt.Sprintf("%s; an hour ago was %q", NowAdvice, time.Now().Add(-time.Hour).UTC().Format(time.RFC3339))
-	}
-	e, ok := errors.AsType[*expr.SyntaxError](err)
-	if ok && e.Offset > 0 && strings.HasPrefix(e.Text[e.Offset-1:], "''") {
-		return `escape a quote inside a string as \', as in 'O\'Brien'`
-	}
-	return SyntaxAdvice
-}
-
-func parseExpression[T any](
-	p *Parameters, place string, written writtenExpression, parser func(string, ...any) (*T, error),
-) (*T, error) {
-	p.run.expressions = append(p.run.expressions, written)
-	text := written.text
+// Take returns the values for the placeholders in the next expression. place identifies it in error messages.
+func (p *Parameters) Take(place, text string) (args []any, _ error) {
 	p.mistakes = append(p.mistakes, quotingMistakes(text, p.run.Session.Variables)...)
 	if text == "" { // for example, an unset variable
 		return nil, Usagef(place + " is empty; give it an expression")
@@ -149,13 +101,21 @@ func parseExpression[T any](
 	if n > len(p.left) {
 		return nil, Usagef(place + " has a ? placeholder without a value; pass one --arg per placeholder")
 	}
-	args := p.left[:n]
-	if !written.isFilter {
-		text, args = inlineDurations(text, args)
+	args, p.left = p.left[:n], p.left[n:]
+	return args, nil
+}
+
+func parseExpression[T any](
+	p *Parameters, place string, written writtenExpression, parser func(string, ...any) (*T, error),
+) (*T, error) {
+	p.run.expressions = append(p.run.expressions, written)
+	args, err := p.Take(place, written.text)
+	if err != nil {
+		return nil, err
 	}
-	parsed, err := parser(text, args...)
-	if p.left = p.left[n:]; err != nil {
-		return nil, &UsageError{Text: place + ": " + err.Error(), Try: adviseOnSyntax(written, err)}
+	parsed, err := parser(written.text, args...)
+	if err != nil {
+		return nil, &UsageError{Text: place + ": " + err.Error(), Try: SyntaxAdvice}
 	}
 	return parsed, nil
 }

@@ -26,6 +26,7 @@ const (
 // fieldFlags lists the flags whose values are expressions or lists of field paths.
 var fieldFlags = []string{
 	"--where", "--if", "--set", "--remove", "--append", "--add", "--fields", "--order_by", "--group_by", "--aggregate",
+	"--having",
 }
 
 var pathAtEnd = regexp.MustCompile(`[\w$.\[\]*]*$`)

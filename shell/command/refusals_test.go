@@ -178,7 +178,7 @@ func TestSpellingsOfSQLAreRefused(t *testing.T) {
 		} {
 			assert.NotContains(t, s.ok(line+" --dry-run --strict"), "warning", line)
 		}
-		s.rejects(map[string]string{`delete from temp where ship = 'O''Brien'`: `as \'`, "--title": "-- and a space"})
+		s.rejects(map[string]string{"--title": "-- and a space"})
 	})
 }
 

@@ -46,6 +46,19 @@ func TestSelectSpellsAQuery(t *testing.T) {
 			{`select id where status in ("done","x") and id > -1`, "id 3"},
 			{`select id where status like "d%" and by is null`, "id 3"},
 			{`select 'id from temp where status = ?' --arg done`, "id 3"},
+			{`select id, -minutes, id * ? as "a b", 'x' as k where id = ? --args '[2,3]'`, "id,'-minutes,a b,k 3,-7,6,x"},
+			{`select -id as n where -id < -2`, "n -3"},
+			{`select coalesce(by.name, status) as n order by id`, "n bob open done"},
+			{`select SUM(id*minutes), round(avg(id),1) + 1 as m, 5 as k`, "SUM(id*minutes),m,k 21.5,3,5"},
+			{`select count(distinct status), count(distinct tags[*])`, "count(distinct status),count(distinct tags[*]) 2,2"},
+			{`select status, sum(id) as id group by 1 having id = 3 and count(*) > ? --args [1]`, "status,id open,3"},
+			{`select size(status) as n, count(*) group by status order by -count(*) limit ? --arg 1`, "n,count(*) 4,2"},
+			{`select round(minutes) as minutes group by round(minutes) having minutes > 1`, "minutes 7"},
+			{`select id * 0 as z, count(*) as n group by z order by n * 2`, "z,n 0,3"},
+			{`select distinct round(minutes / ?) as m order by m desc --args [7]`, "m 1 0"},
+			{`select id as having where id = 1 and having is null`, "having 1"},
+			{`select id where $expires is null or $expires > now() - ? and status = 'it''s' order by id limit 1 --arg 7d`, "id 1"},
+			{`query --scan --where 'id > ?' --group_by status --having 'sum(id) > ?' --args '[1,2]'`, "status done"},
 			{`select * from other`, "hash_key,sort_key,value,base64_columns"},
 			{`query --scan --order_by 'minutes desc' --limit 1 --columns value.id`, "value.id 3"},
 			{`query --scan --group_by status --count`, "status,count(*) done,1 open,2"},
@@ -66,7 +79,7 @@ func TestMisspeltFieldsGetAWarning(t *testing.T) {
 		s.tickets()
 		for _, line := range []string{
 			"select id, Minutes", "select id order by Minutes desc limit 2", "select sum(Minutes)",
-			"select count(*) group by Minutes", "query --scan --order_by Minutes --limit 2",
+			"select count(*) group by Minutes", "select id * Minutes", "query --scan --order_by Minutes --limit 2",
 		} {
 			assert.Regexp(t, `no row has a value for \S*Minutes`, s.ok(line), line)
 			assert.NotContains(t, s.ok(strings.ToLower(line)), "warning", line)
@@ -77,23 +90,23 @@ func TestMisspeltFieldsGetAWarning(t *testing.T) {
 func TestHabitsFromSQLGetAdvice(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.rejects(map[string]string{
-			"select * from a join b on a.x = b.x":           "no joins",
-			"select * from a, b":                            "no joins",
-			"select * from a where x in (select x from b)":  "no subqueries",
-			"select x from a group by x having count(*) >1": "no having",
-			"select x from a limit 5 offset 5":              "no offset",
-			"select x * 2 from a":                           "no computed",
-			"select count(distinct x) from a":               "no distinct within",
-			"select x, count(*) from a":                     "add it to the GROUP BY clause",
-			"select x from a limit 0":                       "at least 1",
-			"select x from a where ":                        "empty",
-			"select 1":                                      "use <table>",
-			"find x":                                        "select",
-			"create index i on t (a)":                       "index create",
-			"update set a = 1":                              "update <table> set",
-			"update t":                                      "on one line",
-			"delete * from t":                               "delete from <table>",
-			"delete k s":                                    "del deletes",
+			"select * from a join b on a.x = b.x":                    "no joins",
+			"select * from a, b":                                     "no joins",
+			"select * from a where x in (select x from b)":           "no subqueries",
+			"select x from a group by x having count(*) > ? --arg 1": "is a number",
+			"select x from a limit 5 offset 5":                       "no offset",
+			"select cast(x as int) from a":                           "no case, cast",
+			"select sum(distinct x) from a":                          "only count",
+			"select x, count(*) from a":                              "add it to the GROUP BY clause",
+			"select x from a limit 0":                                "at least 1",
+			"select x from a where ":                                 "empty",
+			"select 1":                                               "use <table>",
+			"find x":                                                 "select",
+			"create index i on t (a)":                                "index create",
+			"update set a = 1":                                       "update <table> set",
+			"update t":                                               "on one line",
+			"delete * from t":                                        "delete from <table>",
+			"delete k s":                                             "del deletes",
 		})
 		s.Printer.Quiet = false
 		require.Contains(t, s.ok("create table movies"), `"movies" is ready`)

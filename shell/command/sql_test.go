@@ -155,7 +155,7 @@ func TestStatementsAreCompleted(t *testing.T) {
 			{"select", "* f", "rom "},
 			{"select", "id, co", "unt("},
 			{"select", "* FROM temp W", "HERE "},
-			{"select", "* from temp ", "group by |limit |order by |where "},
+			{"select", "* from temp ", "group by |having |limit |order by |where "},
 			{"select", "* from temp order by id ", "asc |desc |limit "},
 			{"select", "* from temp where id is not n", "ull "},
 			{"explain select", `* from "temp" where status = "a limit" and mi`, "nutes"},

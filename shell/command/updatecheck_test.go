@@ -74,8 +74,6 @@ func TestMistakesInComputedUpdates(t *testing.T) {
 	})
 	scenario(t, "advice names what works", func(t *testing.T, s *testShell) {
 		s.rejects(map[string]string{
-			"select * from temp where at > now() - 1h":       "an hour ago was",
-			"delete from temp where at < now() - 1h":         "an hour ago was",
 			"backup restore file:b temp --extend_ttl 36500d": "at most 24855d",
 		})
 		assert.Contains(t, s.ok("explain query --scan --first_per_hash_key"), "only up to its first matching record")

@@ -49,9 +49,9 @@ var (
 
 	// A statement continues after a line that matches openLine, and on a line that matches clauseStart. No
 	// command ends or starts that way.
-	openLine    = regexp.MustCompile(`(?i)([,(]|(^|\s)(and|or|(group|order)\s+by)|^(from|where))\s*$`)
+	openLine    = regexp.MustCompile(`(?i)([,(]|(^|\s)(and|or|(group|order)\s+by)|^(from|where|having))\s*$`)
 	clauseStart = regexp.MustCompile(`(?i)^[ \t]*([,)]|--+(\s|$)|` +
-		`(from|where|and|or|(group|order)\s+by|limit|offset|using|returning|join)\b)`)
+		`(from|where|and|or|(group|order)\s+by|having|limit|offset|using|returning|join)\b)`)
 	// emptyLine matches a line that is blank or contains only a comment. Another clause may follow such a line.
 	emptyLine = regexp.MustCompile(`^[ \t\r]*([#\n]|$)`)
 
@@ -204,7 +204,7 @@ func (r *statementReader) dashesEndFlags() bool {
 
 func (r *statementReader) read() (word Word, err error) {
 	rest := r.text[r.at:]
-	if r.valueDue || flagStart.MatchString(rest) {
+	if r.valueDue || (flagStart.MatchString(rest) && !negates(r.lead+" "+r.last, rest)) {
 		word, err = r.plainWord()
 		r.valueDue = !r.valueDue && takesValue(word.Text)
 		return word, err
@@ -243,7 +243,7 @@ func (s *scanner) statement() (Word, error) {
 	var out []byte
 	var quote byte
 	start := s.at
-	for s.at < len(s.text) && (quote != 0 || s.at == start || !statementEnd.MatchString(s.text[s.at:])) {
+	for s.at < len(s.text) && (quote != 0 || s.at == start || !endsPiece(out, s.text[s.at:])) {
 		c := s.text[s.at]
 		length := 1
 		switch {
@@ -276,6 +276,12 @@ func (s *scanner) statement() (Word, error) {
 		return Word{}, ErrIncomplete
 	}
 	return Word{Text: string(out), Literal: true}, nil
+}
+
+// endsPiece reports whether a piece of statement text ends before rest.
+func endsPiece(piece []byte, rest string) bool {
+	end := statementEnd.FindString(rest)
+	return end != "" && !negates(string(piece[max(len(piece)-maxLookBack, 0):]), rest[max(len(end)-len("-x"), 0):])
 }
 
 // openPiece abridges an unfinished piece of statement text. quote is the open quote, or 0.

@@ -25,7 +25,12 @@ func TestStatementKeepsItsQuotesAndConfinesVariables(t *testing.T) {
 		`update k set --show --set "a = 1"`:           "update|k|set|--show|--set|a = 1",
 		`update --show set "k" --set a=1`:             "update|--show|set|k|--set|a=1",
 		`delete from --yes --where "a = 1"`:           "delete|from|--yes|--where|a = 1",
-		`set select "a" b`:                            "set|select|a|b",
+		`update t set p = -price, q = -q - 1 -q`:      "update|t|set|p = -price, q = -q - 1|-q",
+		`select -owed, 2 * -h order by -a -ojson`:     "select|-owed, 2 * -h order by -a|-ojson",
+		`select * -q`:      "select|*|-q",
+		`select by -o csv`: "select|by|-o|csv",
+		"select a,\n -b group by a\nhaving a > 1": "select|a,|-b group by a|having a > 1",
+		`set select "a" b`:                        "set|select|a|b",
 	} {
 		commands, err := Expand(line, variables)
 		require.NoError(t, err, line)
@@ -36,5 +41,24 @@ func TestStatementKeepsItsQuotesAndConfinesVariables(t *testing.T) {
 	for _, line := range []string{`select a where b = "`, `select a \`} {
 		_, err := Line(line)
 		require.ErrorIs(t, err, ErrIncomplete, line)
+	}
+}
+
+func TestNegationsOnACommandLineAreNoFlags(t *testing.T) {
+	for line, want := range map[string]string{
+		"select -price from t -o csv": "-price", "update t set a = -q -q": "-q", "select * -q": "", "get k -x": "",
+		"select --sort -a a , -b": "-b",
+	} {
+		var words []Word
+		for text := range strings.FieldsSeq(line) {
+			words = append(words, Word{Text: text})
+		}
+		var literal string
+		for _, w := range WithNegations(words) {
+			if w.Literal {
+				literal += w.Text
+			}
+		}
+		require.Equal(t, want, literal, line)
 	}
 }

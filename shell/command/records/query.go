@@ -42,9 +42,10 @@ func queryFlags(f *pflag.FlagSet) {
 	f.Bool("reverse", false, "return results in descending order")
 	f.Bool("first_per_hash_key", false, "only the first match of each hash key; with --reverse, the last")
 	f.StringArray("fields", nil, "show only these paths of each value, separated by commas")
-	f.StringArray("order_by", nil, "paths to order by, as in 'opened desc, id'")
-	f.StringArray("group_by", nil, "group by these paths, and show one row per group")
-	f.StringArray("aggregate", nil, "count(*), or count, sum, min, max or avg of a path, separated by commas")
+	f.StringArray("order_by", nil, "terms to order by, as in 'opened desc, id'")
+	f.StringArray("group_by", nil, "group by these terms, and show one row per group")
+	f.StringArray("aggregate", nil, "terms with count, sum, min, max or avg, as in 'count(*), sum(qty * price)'")
+	f.String("having", "", "only groups that match this filter, such as 'count(*) > 5'")
 	f.Int("limit", 0, "stop after this many records; 0 = no limit")
 	f.BoolP("no_value", "i", false, "show keys only")
 	f.String("cursor", "", "resume from a cursor printed by the same query; file:PATH reads it from a file")
@@ -60,6 +61,13 @@ type request struct {
 }
 
 func (r *request) grouped() bool { return len(r.GroupBy)+len(r.Aggregates) > 0 }
+
+// withoutHaving returns the query for the checks of its filter, which look at records.
+func (r *request) withoutHaving() client.Query {
+	q := r.Query
+	q.Having, q.HavingArgs = "", nil
+	return q
+}
 
 type answerFunc func(context.Context, *cli.Run, *client.Table, *request) error
 
@@ -88,7 +96,7 @@ func onRequest(read func(*cli.Run) (*request, error), answer answerFunc) func(co
 func (r *request) tooLarge(c *cli.Run, cause error) error {
 	try := "narrow the filter; to sort the results, add a limit or create an index"
 	if r.grouped() {
-		try = "query one range of the grouped field at a time; a limit applies only after all groups have been computed"
+		try = "add a limit or having, or query one range of the grouped field at a time"
 	}
 	return &cli.Refusal{
 		Code: "TOO_LARGE", What: c.Verb + ": the result is too large", Cause: cause.Error(), Try: try, Exit: cli.ExitFailed,
@@ -102,7 +110,7 @@ func showRequest(ctx context.Context, c *cli.Run, t *client.Table, r *request) e
 		}
 	}
 	noteNamedIndex(c)
-	c.CheckRead(ctx, r.Query)
+	c.CheckRead(ctx, r.withoutHaving())
 	switch {
 	case r.grouped():
 		return showGroups(ctx, c, t, r)
@@ -129,13 +137,13 @@ func readRequest(c *cli.Run) (*request, error) {
 		c.PrintWarnings(warn.FlagIgnored.New("--fields has no effect, since no values are shown"))
 	}
 	for _, source := range slices.Concat(r.GroupBy, r.Aggregates) {
-		r.columns = append(r.columns, column{name: source, source: source})
+		r.columns = append(r.columns, column{name: source, source: source, typed: source})
 	}
 	return r, err
 }
 
 func readQuery(c *cli.Run) (client.Query, error) {
-	where, whereErr := c.Where()
+	where, havingArgs, whereErr := readFilters(c)
 	fields, fieldsErr := readFields(c)
 	hashKey, hashErr := c.FlagBytes("hash_key")
 	prefix, prefixErr := c.FlagBytes("prefix")
@@ -152,8 +160,23 @@ func readQuery(c *cli.Run) (client.Query, error) {
 		Index: c.FlagText("index"), Scan: c.FlagOn("scan"), Reverse: c.FlagOn("reverse"),
 		OrderBy: listOf(c, "order_by"), GroupBy: listOf(c, "group_by"), Aggregates: listOf(c, "aggregate"),
 		Fields: fields, NoValue: c.FlagOn("no_value"), Limit: c.FlagInt("limit"), Cursor: cursor,
-		FirstPerHashKey: c.FlagOn("first_per_hash_key"),
+		FirstPerHashKey: c.FlagOn("first_per_hash_key"), Having: c.FlagText("having"), HavingArgs: havingArgs,
 	}, nil
+}
+
+// readFilters parses --where, and returns the parameters that follow its own, for --having.
+func readFilters(c *cli.Run) (where *expr.Filter, havingArgs []any, _ error) {
+	p, err := c.Parameters()
+	if err == nil && c.Flags.Changed("where") {
+		where, err = p.Filter("--where", c.FlagText("where"))
+	}
+	if err == nil && c.Flags.Changed("having") {
+		havingArgs, err = p.Take("--having", c.FlagText("having"))
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	return where, havingArgs, p.Done()
 }
 
 // listOf returns the items of a repeatable flag whose values are comma-separated lists. An empty value yields

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -18,9 +19,12 @@ import (
 )
 
 const selectHelp = selectForm + `
-  FIELDS is *, or paths, count(*) and count, sum, min, max or avg of a path, each with an optional "as NAME".
+  TERMS is *, or a list of terms, each with an optional "as NAME". A term consists of paths, values, ?, + - * / and
+  abs, coalesce, epoch, lower, max, min, nocase, now, round, size, time and to_timestamp.
+  The aggregates are count(*), count(distinct TERM), and count, sum, min, max or avg of a term.
+  group by, having and order by accept a column's name; select distinct groups by all columns.
   Like query with --scan, it uses an index if possible, and otherwise scans the whole table.
-  Joins, subqueries, unions, computed values, having and offset are not supported. See help query for filters.
+  Joins, subqueries, unions, case and offset are not supported. See help query for filters.
   Double quotes enclose a field name, such as "unit price", but on the right of an operator they enclose a string.
   At Arion's prompt, type the statement as it is. In bash, put the text after the word select in single quotes.`
 
@@ -28,7 +32,9 @@ func selectVerbs() []cli.Verb {
 	return []cli.Verb{{
 		Use: "select <statement>...", Short: "query one table with SQL syntax", Details: selectHelp,
 		Example: `select $sort_key, total from orders where status = "open" order by total desc limit 20` + "\n" +
-			"select status, count(*), sum(total) from orders group by status -o csv",
+			"select status, count(*), sum(total) from orders group by status -o csv\n" +
+			"select customer, sum(qty * price) as spent from orders group by customer having count(*) > 2 " +
+			"order by spent desc limit 3",
 		Min: 1, Max: cli.Unlimited, Flags: selectFlags, Run: onRequest(readSelect, showRequest),
 		Related: []string{"query", "explain select"},
 	}, {
@@ -70,17 +76,48 @@ func readSelect(c *cli.Run) (*request, error) {
 	r.Limit = c.FlagInt("limit")
 	// Let the servers project the fields only if all paths are plain object members. Projection compacts the
 	// selected elements of an array, which would change their indexes.
-	if !r.grouped() && len(r.columns) > 0 && !strings.ContainsAny(strings.Join(r.namedPaths(), ""), "[(") {
-		r.Fields = r.namedPaths()
+	paths := r.namedPaths()
+	if !r.grouped() && len(r.columns) > 0 && len(paths) <= expr.MaxTerms && !strings.ContainsAny(strings.Join(paths, ""), "[(") {
+		r.Fields = paths
 	}
 	return r, nil
 }
 
-// column is a column of a query result. Its source is a path or an aggregate.
-type column struct{ name, source string }
+// column is a column of a query result. source is its term in the syntax of queries, and typed is the term as the user
+// wrote it.
+type column struct{ name, source, typed string }
 
-func (r *request) sources() []string {
+func (r *request) columnTerms() []string {
 	return cli.Mapped(r.columns, func(col column) string { return col.source })
+}
+
+func (r *request) orderTerms() []string {
+	return cli.Mapped(r.OrderBy, func(item string) string { return direction.ReplaceAllString(item, "") })
+}
+
+// sources returns the paths that the columns read, and orderSources those that the order reads.
+func (r *request) sources() []string      { return pathsOf(r.columnTerms()...) }
+func (r *request) orderSources() []string { return pathsOf(r.orderTerms()...) }
+
+func pathsOf(terms ...string) (paths []string) {
+	for _, term := range terms {
+		outline, _ := expr.OutlineOf(term) // the query reports an invalid term
+		paths = append(paths, outline.Paths...)
+	}
+	return paths
+}
+
+// parseColumns returns terms without aggregates as a list, from which the shell computes cells.
+func parseColumns(terms ...string) (*expr.Paths, error) {
+	var fields []string
+	for i, term := range terms {
+		fields = append(fields, fmt.Sprintf("%s as column%d", term, i+1))
+	}
+	list, err := expr.ParseFields(fields...)
+	if err != nil {
+		return nil, cli.Usagef(err.Error())
+	}
+	return list.At(time.Now()), nil
 }
 
 func (r *request) openColumns(c *cli.Run) render.Result {
@@ -96,14 +133,14 @@ func (r *request) openRows(ctx context.Context, c *cli.Run) (*recordResult, erro
 	if len(r.columns) == 0 {
 		return scanRows(ctx, c, r.NoValue)
 	}
-	paths, err := expr.ParsePaths(r.sources()...)
+	paths, err := parseColumns(r.columnTerms()...)
 	if err != nil {
-		return nil, cli.Usagef(err.Error())
+		return nil, err
 	}
 	return &recordResult{r.openColumns(c), func() cellsFunc { return r.cellsOf(paths) }}, nil
 }
 
-// cellsOf returns a function that extracts the columns, whose sources are the given paths.
+// cellsOf returns a function that extracts the columns, whose terms are given.
 func (r *request) cellsOf(paths *expr.Paths) cellsFunc {
 	var document expr.Document
 	expr.CompilePaths(&document, paths)
@@ -127,16 +164,46 @@ func (r *request) cellsOf(paths *expr.Paths) cellsFunc {
 	}
 }
 
+// constantCells returns the JSON of each column of a query for groups that is neither a key nor one of its values.
+func (r *request) constantCells(sources []string) (map[string][]byte, error) {
+	cells := map[string][]byte{}
+	for _, term := range r.columnTerms() {
+		if slices.Contains(sources, term) {
+			continue
+		}
+		list, err := parseColumns(term)
+		if err != nil {
+			return nil, err
+		}
+		cells[term] = new(expr.Document).Extract(list, 0)
+	}
+	return cells, nil
+}
+
+// typedFormOf returns a term as the user wrote it, if it is a column.
+func (r *request) typedFormOf(term string) string {
+	if i := slices.Index(r.columnTerms(), term); i >= 0 {
+		return r.columns[i].typed
+	}
+	return term
+}
+
 // showGroups prints one row per group, and warns about values that an aggregate had to skip.
 func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) error {
+	sources := slices.Concat(r.GroupBy, r.Aggregates)
+	constants, err := r.constantCells(sources)
+	if err != nil {
+		return err
+	}
 	result, err := t.Aggregate(ctx, r.Query)
 	if err != nil {
 		return err
 	}
 	r.openColumns(c)
-	sources := slices.Concat(r.GroupBy, r.Aggregates)
-	skipped, matched := map[string]int64{}, false
-	absent := slices.Clone(sources)
+	names := cli.Mapped(sources, r.typedFormOf)
+	aggregates := names[len(r.GroupBy):]
+	skipped, matched := map[string]int64{}, r.Having != "" && len(result.Rows) == 0
+	absent := slices.Clone(names)
 	for _, group := range result.Rows {
 		values := slices.Concat(group.Keys, group.Values)
 		for _, value := range values {
@@ -144,26 +211,30 @@ func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) er
 		}
 		var cells []any
 		for _, col := range r.columns {
-			cells = append(cells, render.JSONCell(values[slices.Index(sources, col.source)]))
+			cell := constants[col.source]
+			if i := slices.Index(sources, col.source); i >= 0 {
+				cell = values[i]
+			}
+			cells = append(cells, render.JSONCell(cell))
 		}
 		c.Row(cells...)
 		for i, n := range group.Skipped {
-			skipped[r.Aggregates[i]] += n
+			skipped[aggregates[i]] += n
 		}
-		absent = slices.DeleteFunc(absent, func(source string) bool {
-			value := values[slices.Index(sources, source)]
-			return len(value) > 0 && string(value) != "null" || skipped[source] > 0
+		absent = slices.DeleteFunc(absent, func(name string) bool {
+			value := values[slices.Index(names, name)]
+			return len(value) > 0 && string(value) != "null" || skipped[name] > 0
 		})
 	}
 	if len(result.Rows) > 0 && result.Examined > 0 {
 		warnOfAbsent(c, absent)
 	}
 	if !matched {
-		c.ExplainNoMatch(ctx, r.Query)
+		c.ExplainNoMatch(ctx, r.withoutHaving())
 	}
 	r.noteUnfilteredElements(c)
 	var warnings []warn.Warning
-	for _, aggregate := range r.Aggregates {
+	for _, aggregate := range aggregates {
 		if n := skipped[aggregate]; n > 0 {
 			warnings = append(warnings,
 				warn.ValuesSkipped.Newf("%s skipped %s of an unsuitable type; use import --types to store cells as numbers",
@@ -180,8 +251,10 @@ func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) er
 func (r *request) noteUnfilteredElements(c *cli.Run) {
 	where, _ := expr.ParseFilter(r.Where) // only an empty filter fails here, and a nil filter has no terms
 	for _, aggregate := range r.Aggregates {
-		argument, err := expr.ParsePaths(argumentOf(aggregate))
-		if err != nil { // count(*)
+		argument, err := expr.ParsePaths(slices.DeleteFunc(pathsOf(aggregate), func(path string) bool {
+			return !strings.Contains(path, "[*]") || slices.Contains(r.GroupBy, path)
+		})...)
+		if err != nil || argument == nil {
 			continue
 		}
 		for _, term := range where.Terms() {
@@ -189,7 +262,7 @@ func (r *request) noteUnfilteredElements(c *cli.Run) {
 			if expr.SharedDepth(argument, 0, tested, 0) > 0 && !slices.Contains(r.GroupBy, term.Path) {
 				c.Note(fmt.Sprintf(
 					"the filter selects whole records, so %s also includes array elements "+
-						"that do not match it; group by %s to separate them", aggregate, term.Path))
+						"that do not match it; group by %s to separate them", r.typedFormOf(aggregate), term.Path))
 				break
 			}
 		}
