@@ -3,6 +3,7 @@
 package records
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"fmt"
@@ -20,6 +21,8 @@ type ordersRow struct {
 	// call is nil for the scans and the build, which cover the whole table.
 	call            func(orders, context.Context, ordersClient, int) error
 	scan            func(orders, context.Context, ordersClient) error
+	report          func(orders) ordersReport
+	through         reporter
 	indexed, writes bool
 	callers         int // at most; 0 is any number
 }
@@ -32,7 +35,7 @@ const buildRow, usedQueueRow = "build", "used-queue"
 // and looks at that once a second.
 const unpacedAfter = 12 * time.Second
 
-var ordersRows = []ordersRow{
+var ordersRows = slices.Concat(reportRows(), []ordersRow{
 	{name: "scan", title: "records of a scan whose filter 1 % pass", scan: orders.scan},
 	{name: "scan-query", title: "records of a query whose filter one passes", scan: orders.find},
 	{name: "scan-count", title: "records of a count whose filter 1 % pass", scan: orders.countByFilter},
@@ -50,7 +53,7 @@ var ordersRows = []ordersRow{
 	{name: "put", title: "put, with the index", call: orders.put, indexed: true, writes: true},
 	{name: "update", title: "update of an indexed field", call: updateOf("status"), indexed: true, writes: true},
 	{name: "plain-update", title: "update of another field", call: updateOf("delivery"), indexed: true, writes: true},
-}
+})
 
 // ordersStore is a column of the case Queries.
 type ordersStore struct {
@@ -60,6 +63,7 @@ type ordersStore struct {
 	shards      int
 	scattered   bool // it is loaded in an order that is unrelated to the index
 	clients     []ordersClient
+	python      *bufio.ReadWriter // nil until a report runs in Python
 }
 
 // ordersContest is a case on a table of orders.
@@ -67,6 +71,8 @@ type ordersContest struct {
 	*contest
 	orders orders
 	jobs   int
+
+	postgresBin, python string
 }
 
 // Queries declares the comparison of filters, updates and indexes with PostgreSQL's jsonb. Further builds of Arion
@@ -81,12 +87,14 @@ func Queries(l *rig.Lab) func(context.Context) error {
 	rig.List(l, &rows, "rows", "*", fmt.Sprint("patterns among ", ordersRows, "; empty only loads"), rig.Among(ordersRows...))
 	rig.List(l, &chosen, "stores", "*", fmt.Sprint("columns, among ", names, "; the numbers are Arion's shards"), rig.Among(names...))
 	shared := l.Bool("shared", false, "Arion's callers share one client")
+	l.StringVar(&o.python, "python", "python3", "a Python that has the dependencies of clients/python")
 	postgres := postgresFlag(l)
 	builds := buildsFlag(l)
 	return func(ctx context.Context) error {
 		if o.orders < leastOrders {
 			return fmt.Errorf("-documents must be at least %d", leastOrders)
 		}
+		o.postgresBin = *postgres
 		connect := connectArionOrders
 		if *shared {
 			connect = connectSharedOrders
@@ -176,6 +184,9 @@ func (o ordersContest) runRow(ctx context.Context, r ordersRow, s *ordersStore, 
 	switch {
 	case r.name == buildRow:
 		return perRecord(ctx, 0, func() (int, error) { return int(o.orders), s.clients[0].setIndex(ctx, true) })
+	case r.report != nil:
+		report := r.report(o.orders)
+		return perRecord(ctx, length, func() (int, error) { return int(o.orders), o.runReport(ctx, s, report, r.through) })
 	case r.call == nil:
 		return perRecord(ctx, length, func() (int, error) { return int(o.orders), r.scan(o.orders, ctx, s.clients[0]) })
 	}
