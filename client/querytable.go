@@ -9,7 +9,6 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
 )
@@ -79,7 +78,7 @@ func (t *Table) selectPage(spec *opSpec, s *kv.Select) prepared[query.Answer] {
 	if len(s.HashKey) == 0 && s.Mode != kv.SelectProgress {
 		o.decode = decodeSelectedAcross
 	}
-	o.c.level = max(expr.EncodedLevel(s.Where.Encoded()), expr.LevelOf(s.Fields))
+	o.c.level = query.LevelOf(s)
 	o.c.frame = wire.AppendBlobRequest(o.into(), frame.RPCArionSelect, request)
 	return prepared[query.Answer]{op: o}
 }

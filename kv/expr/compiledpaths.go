@@ -62,16 +62,22 @@ func (d *Document) fieldOf(p *Paths, i int) int {
 }
 
 // TryAdd is a fast path for s.Add(d.Value(p, i)) when the term is compiled. It reports whether it added a
-// number. If it returns false, s is unchanged.
+// number. If it returns false, the sum is unchanged.
 func (d *Document) TryAdd(s *Sum, p *Paths, i int) bool {
 	list := d.compiledList(p)
 	if list == nil || list.fixed[i] == nil || d.json() == nil || !s.hasRoom() {
 		return false
 	}
 	x, exact := list.fixed[i].compute(&d.compiled.locator)
+	if !exact {
+		return false
+	}
+	if x = x.trimmed(s.decimals); x.decimals > s.decimals {
+		s.extend(x.decimals)
+	}
 	n, fits := x.scaled(s.decimals)
-	if exact && fits {
+	if fits {
 		s.small += n
 	}
-	return exact && fits
+	return fits
 }

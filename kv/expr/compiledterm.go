@@ -50,11 +50,16 @@ func productOf(a, b int64) (int64, bool) {
 	return a * b, high == 0 && low < fixedLimit
 }
 
-// scaled returns x times 10^decimals, and reports whether that is an integer of at most maxFixedDigits digits.
-func (x fixed) scaled(decimals int) (int64, bool) {
+// trimmed removes trailing zeros after the given decimal place.
+func (x fixed) trimmed(decimals int) fixed {
 	for x.decimals > decimals && x.n%10 == 0 {
 		x = fixed{x.n / 10, x.decimals - 1}
 	}
+	return x
+}
+
+// scaled returns x times 10^decimals. It fails if x has more decimals, or the result more than maxFixedDigits digits.
+func (x fixed) scaled(decimals int) (int64, bool) {
 	if decimals < x.decimals || decimals >= maxFixedDigits {
 		return 0, false
 	}

@@ -305,8 +305,14 @@ func DecodeValue(encoded []byte) (x Value, ok bool) {
 		return x, false
 	}
 	k, source := kind(encoded[0]), encoded[1:]
-	if k == kindText {
+	switch k {
+	case kindText:
 		return Value{textOf(source)}, true
+	case kindNumber:
+		x.v = numberOf(source)
+		return x, x.v.kind == k
+	case kindNull:
+		return Value{value{kind: k}}, string(source) == words[k]
 	}
 	if checkValue(source, 0, MaxNesting) != len(source) {
 		return x, false

@@ -97,6 +97,9 @@ var evaluators = sync.Pool{New: func() any { return new(evaluator) }}
 
 // compute is test for a node that computes. If l is not nil, it finds the given fields.
 func (m *matcher) compute(n *node, r *Row, doc []byte, l *locator, fields []locatedField) bool {
+	if n.subject.tag == tagColumn && n.others == nil && n.op != opNull { // the usual test of a group
+		return m.accepts(n, m.columns[n.subject.column.index].v)
+	}
 	e := evaluators.Get().(*evaluator)
 	e.reset(*r, doc)
 	e.columns = m.columns

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
 )
 
 // Query selects the records that satisfy all of its conditions.
@@ -82,6 +83,11 @@ func (e *Refusal) Unwrap() []error { return []error{e.Reason, e.Cause} }
 
 func refuse(reason error, format string, args ...any) error {
 	return &Refusal{reason, fmt.Errorf(format, args...)}
+}
+
+// LevelOf returns the lowest release level whose servers can decode the filter and the fields of a request.
+func LevelOf(q *kv.Select) int32 {
+	return max(expr.EncodedLevel(q.Where.Encoded()), expr.LevelOf(q.Fields))
 }
 
 // refusalOf converts the obstacle in a shard's reply to an error. It returns nil if there is no obstacle.

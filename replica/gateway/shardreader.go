@@ -136,6 +136,10 @@ func (r *ShardReader) newCall(q *kv.Select) *route.Call {
 func (r *ShardReader) ask(ctx context.Context, q *kv.Select) (a query.Answer, err error) {
 	c := r.newCall(q)
 	if err := r.fetch(ctx, c); err != nil {
+		if level := r.gate.ReleaseLevel(); errors.Is(c.Err, kv.ErrInvalid) && level < query.LevelOf(q) {
+			err = NotSupported.Because("this query needs release level %d, but the cluster is at level %d: "+
+				"upgrade all servers, then run cluster finalize", query.LevelOf(q), level)
+		}
 		return a, err
 	}
 	return query.Answer{Selected: *c.Selected, Rows: c.Rows}, nil
