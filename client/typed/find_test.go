@@ -146,7 +146,8 @@ func TestAggregateIntoStructs(t *testing.T) {
 			Tag     string  `select:"lower(tags[*])"`
 			Minutes float64 `select:"sum(2 * minutes) / count(*)"`
 		}
-		means, err := typed.Aggregate[mean](ctx, tickets, typed.Query{Scan: true, Having: "count(*) = ?", HavingArgs: []any{2}})
+		pairs := typed.Query{Scan: true, Having: "count(*) = ?", HavingArgs: []any{2}}
+		means, err := typed.Aggregate[mean](ctx, tickets, pairs)
 		require.NoError(t, err)
 		require.Equal(t, []mean{{"t0", 22}}, means)
 

@@ -78,7 +78,8 @@ func (x fixed) quotient(divisor int64, decimals int) value {
 		n = n * 10 % divisor
 	}
 	var buf [maxFixedDigits]byte
-	v, _ = rounded(v.withDigits(bytes.TrimLeft(digits, "0"), -x.decimals), decimalValue(int64(decimals), 0, buf[:0]), nil)
+	v = v.withDigits(bytes.TrimLeft(digits, "0"), -x.decimals)
+	v, _ = rounded(v, decimalValue(int64(decimals), 0, buf[:0]), nil)
 	return v
 }
 

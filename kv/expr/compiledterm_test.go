@@ -28,7 +28,8 @@ func untidyNumber(r *rand.Rand) string {
 
 func TestCompiledSumsAgreeWithTheEvaluator(t *testing.T) {
 	r := seed.Rand(t)
-	terms, err := ParseTerms("a", "a * b", "a * b * c.d", "a + b - c.d", "-a * (1 - b) + 0.25", "(a + a + a) * 1e1", "a / b")
+	terms, err := ParseTerms("a", "a * b", "a * b * c.d", "a + b - c.d",
+		"-a * (1 - b) + 0.25", "(a + a + a) * 1e1", "a / b")
 	require.NoError(t, err)
 	var plain, compiled Document
 	CompilePaths(&compiled, terms)
@@ -36,7 +37,8 @@ func TestCompiledSumsAgreeWithTheEvaluator(t *testing.T) {
 	for range 300 {
 		want, got := make([]Sum, terms.Len()), make([]Sum, terms.Len())
 		for range 10 {
-			row := Row{Value: fmt.Appendf(nil, `{"a":%s,"b": %s,"c":{"d":%s}}`, untidyNumber(r), untidyNumber(r), untidyNumber(r))}
+			row := Row{Value: fmt.Appendf(nil, `{"a":%s,"b": %s,"c":{"d":%s}}`,
+				untidyNumber(r), untidyNumber(r), untidyNumber(r))}
 			plain.Reset(row)
 			compiled.Reset(row)
 			for i := range want {

@@ -292,7 +292,8 @@ func (x Value) AppendEncoded(dst []byte) []byte {
 	case kindNumber:
 		return v.appendCanonical(dst)
 	case kindArray, kindObject:
-		var out bytes.Buffer                                  // writing to dst would move every caller's buffer to the heap
+		// Compacting into dst would move every caller's buffer to the heap.
+		var out bytes.Buffer
 		_ = json.Compact(&out, v.data[:skipValue(v.data, 0)]) // a Value always comes from valid JSON
 		return append(dst, out.Bytes()...)
 	}

@@ -30,8 +30,10 @@ func (tb *table) groupLines(q query.Query) (lines []string) {
 
 func TestGroupsComputeTerms(t *testing.T) {
 	sales := []string{
-		`{"who":"Ada","qty":2,"price":1.25,"at":"2031-03-02T10:00:00Z","lines":[{"s":"a","n":2,"p":3},{"s":"b","n":1,"p":5}]}`,
-		`{"who":"ada","qty":1,"price":4,"at":"2031-03-02T10:00:00.25Z","lines":[{"s":"a","n":"2","p":3},{"s":"a","p":1}]}`,
+		`{"who":"Ada","qty":2,"price":1.25,"at":"2031-03-02T10:00:00Z",` +
+			`"lines":[{"s":"a","n":2,"p":3},{"s":"b","n":1,"p":5}]}`,
+		`{"who":"ada","qty":1,"price":4,"at":"2031-03-02T10:00:00.25Z",` +
+			`"lines":[{"s":"a","n":"2","p":3},{"s":"a","p":1}]}`,
 		`{"who":"Bob","qty":"3","price":4.0,"at":"2031-03-02T10:20:00+02:00","lines":[]}`,
 		`{"who":"Bob","price":9,"at":"2031-03-02T08:20:00Z"}`,
 	}
@@ -46,7 +48,8 @@ func TestGroupsComputeTerms(t *testing.T) {
 		{aggregates: "sum(qty)", having: "sum(qty) > 4"},
 		{aggregates: "sum(qty) / (count(*) - 4)", want: "[] [null] [1]"},
 		{aggregates: "min(at), max(at)", want: `[] ["2031-03-02T08:20:00Z" "2031-03-02T10:00:00.25Z"] [0 0]`},
-		{aggregates: "count(distinct price), count(distinct lower(who)), count(distinct at)", want: "[] [3 2 4] [0 0 0]"},
+		{aggregates: "count(distinct price), count(distinct lower(who))", want: "[] [3 2] [0 0]"},
+		{aggregates: "count(distinct at), count(distinct time(at))", want: "[] [4 3] [0 0]"},
 		{aggregates: "count(distinct lines[*].s), count(distinct none)", want: "[] [2 0] [0 0]"},
 		{
 			groupBy: "time(at, 15m)", aggregates: "count(*)",
@@ -56,8 +59,9 @@ func TestGroupsComputeTerms(t *testing.T) {
 		{groupBy: "who", aggregates: "size(who)", having: `count(*) = 1 and who != "ada"`, want: `["Ada"] [3] [0]`},
 		{groupBy: "at < now()", want: "error"},
 		{
-			groupBy: "lines[*].s", aggregates: "sum(lines[*].n * lines[*].p), count(distinct who), count(distinct lines[*].p)",
-			want: `[null] [null 1 0] [0 0 0]; ["a"] [6 2 2] [1 0 0]; ["b"] [5 1 1] [0 0 0]`,
+			groupBy:    "lines[*].s",
+			aggregates: "sum(lines[*].n * lines[*].p), count(distinct who), count(distinct lines[*].p)",
+			want:       `[null] [null 1 0] [0 0 0]; ["a"] [6 2 2] [1 0 0]; ["b"] [5 1 1] [0 0 0]`,
 		},
 		{groupBy: "who", aggregates: "sum(qty) + price", want: "error"},
 		{groupBy: "sum(qty)", want: "error"},
@@ -67,7 +71,8 @@ func TestGroupsComputeTerms(t *testing.T) {
 		list := func(text string) []string {
 			return slices.DeleteFunc(expr.SplitList(text), func(item string) bool { return item == "" })
 		}
-		q := query.Query{GroupBy: list(c.groupBy), Aggregates: list(c.aggregates), Having: c.having, OrderBy: list(c.order)}
+		q := query.Query{GroupBy: list(c.groupBy), Aggregates: list(c.aggregates), OrderBy: list(c.order)}
+		q.Having = c.having
 		if c.want == "error" {
 			assert.ErrorIs(t, tb.refusal(q), query.ErrInvalid, "%+v", c)
 		} else {

@@ -77,7 +77,8 @@ func readSelect(c *cli.Run) (*request, error) {
 	// Let the servers project the fields only if all paths are plain object members. Projection compacts the
 	// selected elements of an array, which would change their indexes.
 	paths := r.namedPaths()
-	if !r.grouped() && len(r.columns) > 0 && len(paths) <= expr.MaxTerms && !strings.ContainsAny(strings.Join(paths, ""), "[(") {
+	plain := len(paths) <= expr.MaxTerms && !strings.ContainsAny(strings.Join(paths, ""), "[(")
+	if plain && !r.grouped() && len(r.columns) > 0 {
 		r.Fields = paths
 	}
 	return r, nil
@@ -237,8 +238,8 @@ func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) er
 	for _, aggregate := range aggregates {
 		if n := skipped[aggregate]; n > 0 {
 			warnings = append(warnings,
-				warn.ValuesSkipped.Newf("%s skipped %s of an unsuitable type; use import --types to store cells as numbers",
-					aggregate, plural.Count(n, "value")))
+				warn.ValuesSkipped.Newf("%s skipped %s that it could not use, such as strings in a sum or divisions "+
+					"by zero; use import --types to store cells as numbers", aggregate, plural.Count(n, "value")))
 		}
 	}
 	s := foundBy(plural.Count(c.Shown(len(result.Rows)), "group"), result.Index, result.Examined)

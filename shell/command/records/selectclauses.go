@@ -31,7 +31,8 @@ func unquotedName(text string) string { return quotedName.ReplaceAllString(text,
 
 func badTerm(text string, err error) error {
 	return &cli.UsageError{
-		Text: cli.Quoted(text) + ": " + err.Error(), Try: selectForm + "; put a name that contains spaces in double quotes",
+		Text: cli.Quoted(text) + ": " + err.Error(),
+		Try:  selectForm + "; put a name that contains spaces in double quotes",
 	}
 }
 

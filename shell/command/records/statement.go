@@ -12,7 +12,8 @@ import (
 // This file translates an SQL select statement into a query. It only splits the statement into clauses;
 // package expr parses their contents.
 
-const selectForm = "select TERMS [from TABLE] [where FILTER] [group by TERMS] [having FILTER] [order by TERMS] [limit N]"
+const selectForm = "select TERMS [from TABLE] [where FILTER] [group by TERMS] [having FILTER] " +
+	"[order by TERMS] [limit N]"
 
 var (
 	selectClauses = regexp.MustCompile(`(?is)^\s*(?P<distinct>distinct\s)?(?P<fields>.+?)(?:\sfrom\s(?P<from>.+?))?` +
@@ -66,7 +67,9 @@ func explainUnsupportedSQL(features []sqlFeature, text string, err error) error 
 // each clause. It returns a map from group name to clause text. The "form" parameter is the statement's syntax,
 // which is shown in error messages.
 func splitClauses(clauses *regexp.Regexp, form, text string) (map[string]string, error) {
-	masked := havingAsField.ReplaceAllStringFunc(cli.MaskQuoted(text), func(s string) string { return s[:len(s)-1] + "_" })
+	masked := havingAsField.ReplaceAllStringFunc(cli.MaskQuoted(text), func(field string) string {
+		return field[:len(field)-1] + "_"
+	})
 	at := clauses.FindStringSubmatchIndex(masked)
 	if at == nil {
 		return nil, cli.Usagef("the statement is empty; the syntax is: " + form)

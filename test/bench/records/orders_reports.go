@@ -63,8 +63,10 @@ func (o orders) timesReport() ordersReport {
 	}
 	largest, sum := last%totals*last, "sum("+totalSQL+" * "+placedSQL+")"
 	return ordersReport{
-		Aggregate: "sum(total * placed_at)", GroupBy: "placed_at", Having: fmt.Sprint("sum(total * placed_at) >= ", largest),
-		sql:  fmt.Sprintf("select %s || ',' || %s from bench group by %[1]s having %[2]s >= %d", placedSQL, sum, largest),
+		Aggregate: "sum(total * placed_at)", GroupBy: "placed_at",
+		Having: fmt.Sprint("sum(total * placed_at) >= ", largest),
+		sql: fmt.Sprintf("select %s || ',' || %s from bench group by %[1]s having %[2]s >= %d",
+			placedSQL, sum, largest),
 		want: fmt.Sprint(last, ",", largest),
 	}
 }
@@ -79,7 +81,9 @@ func reportRows() (rows []ordersRow) {
 		{name: "groups", title: "records of having over a group each", report: orders.timesReport},
 	} {
 		through := func(name string, run reporter) ordersRow {
-			return ordersRow{name: "report-" + r.name + "-" + name, title: r.title + ", " + name, report: r.report, through: run}
+			return ordersRow{
+				name: "report-" + r.name + "-" + name, title: r.title + ", " + name, report: r.report, through: run,
+			}
 		}
 		rows = append(rows, through("go", ordersContest.reportInGo), through("shell", ordersContest.reportInShell),
 			through("python", ordersContest.reportInPython))
@@ -101,7 +105,8 @@ func (ordersContest) reportInGo(ctx context.Context, s *ordersStore, r ordersRep
 		_, err := c.query(ctx, r.sql, func(row [][]byte) { fmt.Fprintf(&out, "%s\n", row[0]) })
 		return out.String(), err
 	}
-	q := client.Query{Scan: true, Aggregates: []string{r.Aggregate}, GroupBy: strings.Fields(r.GroupBy), Having: r.Having}
+	q := client.Query{Scan: true, Aggregates: []string{r.Aggregate}, GroupBy: strings.Fields(r.GroupBy)}
+	q.Having = r.Having
 	result, err := s.server.table.Aggregate(ctx, q)
 	for _, row := range result.Rows {
 		line, _ := json.Marshal(slices.Concat(row.Keys, row.Values)) // they are JSON already

@@ -186,7 +186,9 @@ func (o ordersContest) runRow(ctx context.Context, r ordersRow, s *ordersStore, 
 		return perRecord(ctx, 0, func() (int, error) { return int(o.orders), s.clients[0].setIndex(ctx, true) })
 	case r.report != nil:
 		report := r.report(o.orders)
-		return perRecord(ctx, length, func() (int, error) { return int(o.orders), o.runReport(ctx, s, report, r.through) })
+		return perRecord(ctx, length, func() (int, error) {
+			return int(o.orders), o.runReport(ctx, s, report, r.through)
+		})
 	case r.call == nil:
 		return perRecord(ctx, length, func() (int, error) { return int(o.orders), r.scan(o.orders, ctx, s.clients[0]) })
 	}
