@@ -82,6 +82,7 @@ func (t *Table) selectPage(spec *opSpec, s *kv.Select) prepared[query.Answer] {
 	if len(s.HashKey) == 0 && s.Mode != kv.SelectProgress {
 		o.decode = decodeSelectedAcross
 	}
+	o.c.level = query.LevelOf(s)
 	o.c.frame = wire.AppendBlobRequest(o.into(), frame.RPCArionSelect, request)
 	return prepared[query.Answer]{op: o}
 }

@@ -109,8 +109,10 @@ func (r *Run) compileResult(q *Query) (err error) {
 	s := &r.request
 	switch {
 	case len(q.GroupBy)+len(q.Aggregates) > 0:
-		s.Reverse, r.aggregates = false, len(q.Aggregates)
-		r.fold, r.groupOrder, err = parseFold(q)
+		s.Reverse = false
+		r.fold, r.groups, err = parseFold(q, r.now)
+	case q.hasHaving():
+		return errors.New(`"having" selects groups, so it needs "group by" terms or aggregates; use "where" for records`)
 	case len(q.OrderBy) > 0:
 		hashKeys := hashKeysOf(s)
 		if len(hashKeys) == 1 {

@@ -255,13 +255,12 @@ func (r *Run) take(s *shardStream, a *Answer) error {
 	if r.fillsExternalSort() {
 		return r.options.ExternalSort.add(a.Rows)
 	}
+	if r.merger != nil {
+		return r.merger.add(a.Rows)
+	}
 	r.sortsAll = r.sortsAll || !decodeOrdering(a.Ordering).has(resumesSort)
 	for i := range a.Rows {
-		if r.fold == nil {
-			r.top.add(a.Rows[i])
-		} else if err := r.grouping.mergeRow(&a.Rows[i]); err != nil {
-			return err
-		}
+		r.top.add(a.Rows[i])
 	}
 	return nil
 }
