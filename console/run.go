@@ -65,7 +65,7 @@ type runAnswer struct {
 	Plan *plan `json:"plan,omitempty"`
 	// Next is the At of the following command. It is 0 if there is none, or if an error has ended the text.
 	Next int `json:"next,omitempty"`
-	// Warnings describe the ambiguous arguments of a change that has run. Text includes them instead.
+	// Warnings are those that the command has printed. Text includes them instead.
 	Warnings []string `json:"warnings,omitempty"`
 	// WarningCodes has the code of each of the Warnings.
 	WarningCodes []string `json:"warning_codes,omitempty"`
@@ -124,7 +124,12 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 		s.Printer = &render.Printer{Out: out, Err: out, Format: render.Table, Width: req.Width, Cut: 1 << 10}
 	}
 	s.Printer.MaxSorted = maxOutput
-	var ambiguities []warn.Warning
+	var ambiguities, printed []warn.Warning
+	s.Warned = func(w warn.Warning) {
+		out.mu.Lock()
+		defer out.mu.Unlock()
+		printed = append(printed, w)
+	}
 	confirmed := req.Confirm != nil
 	asksFirst := req.Text && req.At != nil && !confirmed // the Shell page; programs are refused
 	s.AcceptAmbiguous = func(warnings []warn.Warning) bool {
@@ -137,7 +142,7 @@ func (v *visitor) run(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !req.Text {
-		a.Warnings, a.WarningCodes = warn.Texts(ambiguities), warn.CodesOf(ambiguities)
+		a.Warnings, a.WarningCodes = warn.Texts(printed), warn.CodesOf(printed)
 	}
 	if req.At != nil && len(s.Queued) > 0 && !s.Stops(a.Exit) && !s.Quit() {
 		a.Next = *req.At + len(commands) - len(s.Queued) // check_and_mutate consumes the lines of its mutations
@@ -290,7 +295,7 @@ func (v *visitor) newSession(dialer client.Option) *command.Session {
 // arrives just after visitor.close has emptied the pool.
 func (v *visitor) release(s *command.Session) {
 	s.Table, s.Allow, s.More, s.Queued, s.Printer = "", nil, nil, nil, nil
-	s.AcceptAmbiguous, s.Quitting = nil, false
+	s.AcceptAmbiguous, s.Warned, s.Quitting = nil, nil, false
 	select {
 	case v.sessions <- s:
 	default:

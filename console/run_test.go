@@ -258,6 +258,15 @@ func TestAmbiguousWriteNeedsConfirmation(t *testing.T) {
 	require.Equal(t, 1, s.kv.Len("temp"))
 }
 
+func TestAnswerHasTheWarningsOfARead(t *testing.T) {
+	s := newSite(t, fakekv.Options{}, unsecured)
+	s.kv.Put("temp", []byte("h"), []byte("s"), []byte(`{"status":"open"}`))
+	a := s.run(`scan --where 'Status = "open"'`, nil)
+	require.Equal(t, []string{"field-without-values"}, a.WarningCodes)
+	require.Contains(t, a.Warnings[0], "did you mean status?")
+	require.Empty(t, s.run(`scan --where 'status = "paid"'`, nil).Warnings)
+}
+
 // A query that reads ahead writes its trace while the previous page is printed.
 func TestOutputKeepsConcurrentWrites(t *testing.T) {
 	const writers, writes = 4, 200_000

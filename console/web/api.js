@@ -56,9 +56,11 @@ export async function run(words, table = '') {
   return resultOf(await call('run', {words: words.map(String), table}));
 }
 
-// runLine is run for a command on records, as it is typed.
-export const runLine = async (line, table) =>
-  resultOf(await call('run', {line, table}, {parse: parseExactly, timeout: commandTimeout}));
+// runLine is run for a command on records, as it is typed. The result also has the command's warnings.
+export async function runLine(line, table) {
+  const answer = await call('run', {line, table}, {parse: parseExactly, timeout: commandTimeout});
+  return {warnings: answer.warnings, ...resultOf(answer)};
+}
 
 export function resultOf(answer) {
   const error = answer.result && answer.result.error;

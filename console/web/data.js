@@ -35,7 +35,8 @@ async function find(table, model, before, count = page) {
   });
   const found = (result.rows ?? []).map(model.record);
   const more = !(result.completed ?? found.length < limit);
-  return {filter, search, cursor: result.cursor, rows: cursor ? [...rows, ...found] : found, more};
+  const warnings = (cursor ? before.warnings : result.warnings) ?? []; // only the first page is checked
+  return {filter, search, warnings, cursor: result.cursor, rows: cursor ? [...rows, ...found] : found, more};
 }
 
 // In an address, a filter is named by its label, and each part of the open record's key is a parameter key.
@@ -111,6 +112,7 @@ function Records({table, model, keyOrder, refusal, cluster, query}) {
       <button type="button" disabled=${refusal} title=${refusal} onClick=${() => choose({})}>New record</button>
     </form>
     <${Problem} text=${problem} />
+    ${found?.warnings.map(text => html`<p role="status"><strong class="warning">Warning: ${text}</strong></p>`)}
     ${!found ? !problem && html`<${Loading} />` : html`<div class=${inColumns && !chosen && !done ? '' : 'split'}>
       <div>
         ${documents && html`<div class="choices"><${Tabs} label="Show documents as" names=${['Columns', 'List']} chosen=${layout} choose=${setLayout} /></div>`}

@@ -484,7 +484,7 @@ components:
         result: {type: object, description: "what the shell prints with -o json, see docs/reference/shell.md"}
         text: {type: string}
         next: {type: integer, description: "the at of the following command; absent after the last one, and after an error"}
-        warnings: {type: array, items: {type: string}, description: the ambiguous arguments of a change that has run}
+        warnings: {type: array, items: {type: string}, description: the warnings that the command has printed}
         warning_codes: {type: array, items: {type: string}, description: the code of each warning}
         plan:
           type: object

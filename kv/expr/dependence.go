@@ -74,15 +74,3 @@ func checkRename(from, to *path) error {
 	}
 	return nil
 }
-
-// Sources returns the canonical text of each field that the update's terms read.
-func (u *Update) Sources() (paths []string) {
-	for i := range u.actions {
-		for t := range u.actions[i].term.nodes() {
-			if len(t.path.steps) > 0 {
-				paths = append(paths, string(t.path.appendPlace(nil)))
-			}
-		}
-	}
-	return paths
-}

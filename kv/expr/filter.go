@@ -14,6 +14,7 @@ type Filter struct {
 
 	readsClock     bool
 	parameterSteps StepSet
+	quotes         []QuotedName
 }
 
 // op is the operator of a node. The values are stored on disk and must not change.

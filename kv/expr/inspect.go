@@ -1,59 +1,144 @@
 package expr
 
 import (
-	"fmt"
 	"slices"
+	"time"
 )
 
-// Term describes one test of a filter, for tools that check filters for likely mistakes.
-type Term struct {
-	// Path is the canonical path of the tested field, without any function.
-	Path string
-	// Negated is true if the test is inside an odd number of negations.
-	Negated bool
-	// IfMissing is true if a missing field satisfies the test, taking its negations into account.
-	IfMissing bool
-	// Comparisons lists the test's comparisons of the field with strings. It is empty if a function is applied
-	// to the field.
-	Comparisons []Comparison
-	// Presence is true if the test only asks whether the field exists.
-	Presence bool
-	// Suitable is the text of a filter. In a row that matches it, the test has a value of a suitable type.
-	Suitable string
+// This file shows the tree of an expression to tools that look for mistakes, and builds filters from its parts. Such a
+// filter may exceed the limits, so it has no encoding: it supports only Match, String and the functions in this file.
+
+func inspected(top node) *Filter {
+	return &Filter{top: top, readsClock: top.hasTest((*node).readsClock)}
 }
 
-// Comparison is an operator (=, <, <=, > or >=) and its right-hand string operand.
-type Comparison struct{ Operator, Text string }
+func testOf(o op, subject term, operands ...term) *Filter {
+	return inspected(newTest(o, subject, operands))
+}
 
-// Terms returns the tests of the filter. A test that compares two paths produces one term per path.
-func (f *Filter) Terms() []Term {
+func textTerm(text string) term { return constantTerm(result{value: textOf([]byte(text))}) }
+
+func kindTerm(k kind) term { return jsonTerm([]byte(words[k])) }
+
+// All matches if all the filters do.
+func All(filters ...*Filter) *Filter {
+	var parts []node
+	for _, f := range filters {
+		if f != nil {
+			parts = append(parts, f.top)
+		}
+	}
+	switch len(parts) {
+	case 0:
+		return nil
+	case 1:
+		return inspected(parts[0])
+	}
+	return inspected(joined(opAnd, parts...))
+}
+
+// Any matches if one of the filters does.
+func Any(filters ...*Filter) *Filter {
+	switch {
+	case len(filters) == 0:
+		return Not(nil)
+	case slices.Contains(filters, nil):
+		return nil
+	case len(filters) == 1:
+		return filters[0]
+	}
+	either := All(filters...)
+	either.top.op = opOr
+	return either
+}
+
+// Not matches if f does not.
+func Not(f *Filter) *Filter {
+	if f == nil {
+		return testOf(opIn, pathTerm(path{root: rootHashKey}))
+	}
+	top := f.top
+	top.negated = !top.negated
+	return inspected(top)
+}
+
+// Replacing returns the filter in which replace has been applied to each test. It gets the test's position in Tests,
+// and the test with all negations around it.
+func (f *Filter) Replacing(replace func(i int, test *Filter) *Filter) *Filter {
+	next := 0
+	var visit func(n node, negated bool) *Filter
+	visit = func(n node, negated bool) *Filter {
+		if n.negated = n.negated != negated; !n.op.joins() {
+			next++
+			return replace(next-1, inspected(n))
+		}
+		var parts []*Filter
+		for _, part := range n.parts {
+			parts = append(parts, visit(part, n.negated))
+		}
+		if (n.op == opOr) != n.negated {
+			return Any(parts...)
+		}
+		return All(parts...)
+	}
 	if f == nil {
 		return nil
 	}
-	return f.top.appendTerms(nil, false)
+	return visit(f.top, false)
 }
 
-func (n *node) appendTerms(terms []Term, negated bool) []Term {
-	negated = negated != n.negated
-	for i := range n.parts {
-		terms = n.parts[i].appendTerms(terms, negated)
-	}
-	if n.op.joins() || n.isGeneral() {
-		return terms
-	}
-	term := Term{
-		Path: string(n.subject.path.appendPlace(nil)), Negated: negated, IfMissing: negated != (n.op == opNull),
-		Comparisons: n.comparisons(), Presence: n.testsPresence(), Suitable: n.suitableText(),
-	}
-	terms = append(terms, term)
-	if n.others != nil {
-		term.Path = string(n.others[0].path.appendPlace(nil))
-		terms = append(terms, term)
-	}
-	return terms
+// Test describes one test of a filter.
+type Test struct {
+	// Holds is the test with all negations around it.
+	Holds *Filter
+	// Fields lists what the test reads. Optional lists those for whose absence it provides, as "is null" does.
+	Fields, Optional []Field
+	// IfMissing is true if the test holds for a record that lacks its fields.
+	IfMissing bool
+	// Comparable matches if the test has values of suitable types. Empty matches if an array that it searches is empty.
+	Comparable, Empty *Filter
+	// Computes is true if the test applies an operator or a function. Timed is true if it takes only times.
+	Computes, Timed bool
+	// Comparisons lists the comparisons of a plain field with strings.
+	Comparisons []Comparison
+	// AsTime is the same test of time(key), if the test compares a key with a date or timestamp by order.
+	AsTime *Filter
 }
 
-func (n *node) comparisons() (all []Comparison) {
+// Comparison is an operator (=, <, <=, > or >=) and the string on its right.
+type Comparison struct{ Operator, Text string }
+
+// Tests returns the tests of the filter from left to right.
+func (f *Filter) Tests() (tests []Test) {
+	f.Replacing(func(_ int, test *Filter) *Filter {
+		tests = append(tests, test.top.describe())
+		return nil
+	})
+	return tests
+}
+
+func (n *node) describe() Test {
+	t := Test{Holds: inspected(*n), Timed: n.subject.isTime() || (n.op.ranges() && (n.timed() || n.dated()))}
+	t.IfMissing = t.Holds.Match(Row{Value: []byte("{}")}) || (n.op == opNull && !n.negated)
+	var empty []*Filter
+	for operand := range n.terms() {
+		t.Fields, t.Optional = operand.appendFields(t.Fields, t.Optional)
+		t.Computes = t.Computes || operand.operands != nil || operand.path.function != noFunction
+	}
+	array := n.array()
+	if n.op == opContains && len(n.subject.path.steps) > 0 {
+		array = Field{n.subject.path}.elements().path.steps
+	}
+	for i, s := range array {
+		if s.index == anyIndex {
+			empty = append(empty, testOf(opEqual, applied(functionSize, pathTerm(path{steps: array[:i]})), zeroTerm()))
+		}
+	}
+	if t.Empty = Any(empty...); n.op == opExists || n.op.testsNull() {
+		t.Optional = t.Fields
+		return t
+	}
+	t.Comparable = n.comparable()
 	for i, c := range n.constants {
 		o := n.op
 		switch o {
@@ -62,155 +147,192 @@ func (n *node) comparisons() (all []Comparison) {
 		case opBetween:
 			o = [...]op{opGreaterOrEqual, opLessOrEqual}[i]
 		}
-		if c.kind == kindText && n.subject.path.function == noFunction && !n.subject.path.isExpiry() && (o == opEqual || o.orders()) {
-			all = append(all, Comparison{opNames[o], string(c.data)})
+		if c.kind != kindText || t.Computes || n.subject.isTime() || o.searches() {
+			continue
 		}
+		t.Comparisons = append(t.Comparisons, Comparison{opNames[o], string(c.data)})
+		if _, isTime := parseTime(c.data); isTime && n.subject.isRawKey() && o.orders() {
+			t.AsTime = testOf(o, applied(functionTime, n.subject), c.term())
+			t.AsTime.top.negated = n.negated
+		}
+	}
+	return t
+}
+
+func zeroTerm() term { return jsonTerm([]byte("0")) }
+
+// appendFields appends the fields that t reads, and again those that are operands of coalesce, min or max.
+func (t *term) appendFields(all, optional []Field) (_, _ []Field) {
+	for n := range t.nodes() {
+		if n.readsPath() {
+			all = append(all, fieldOf(n.path))
+		}
+		for i := range n.operands {
+			if o := &n.operands[i]; n.tag.chooses() && o.readsPath() {
+				optional = append(optional, fieldOf(o.path))
+			}
+		}
+	}
+	return all, optional
+}
+
+// inOrder matches if two terms can be compared by order.
+func inOrder(a, b term) *Filter { return Any(testOf(opGreaterOrEqual, a, b), testOf(opLess, a, b)) }
+
+func isBoolean(t term) *Filter { return testOf(opIn, t, kindTerm(kindFalse), kindTerm(kindTrue)) }
+
+func (n *node) comparable() *Filter {
+	s := n.subject
+	var ways []*Filter
+	for _, other := range n.others {
+		switch {
+		case n.op.searches():
+			ways = append(ways, All(existence(s), existence(other)))
+		case !n.op.ranges() && len(s.path.steps)*len(other.path.steps) > 0 && s.gives()+other.gives() == anyValue:
+			ways = append(ways, testOf(opEqual, s, other), All(isBoolean(s), isBoolean(other)))
+			fallthrough
+		default:
+			ways = append(ways, inOrder(s, other))
+		}
+	}
+	if n.op == opContains && len(s.path.steps) > 0 {
+		ways = append(ways, fieldOf(s.path).elements().Exists())
+	}
+	for i, c := range n.constants {
+		switch {
+		case i > 0 && c.kind == n.constants[i-1].kind:
+		case s.gives() != anyValue || c.kind == kindNull:
+			ways = append(ways, existence(s))
+		case c.kind == kindNumber || (n.op.ranges() && n.comparesWithTimes()):
+			ways = append(ways, inOrder(s, c.term()))
+		case c.kind == kindText:
+			ways = append(ways, testOf(opGreaterOrEqual, s, textTerm("")))
+		default:
+			ways = append(ways, isBoolean(s))
+		}
+	}
+	if ways == nil { // an empty list
+		return existence(s)
+	}
+	return Any(ways...)
+}
+
+// existence matches if t has a value.
+func existence(t term) *Filter {
+	if !t.has((*term).readsRecord) {
+		return nil
+	}
+	return testOf(opExists, t)
+}
+
+// Action describes one action of an update.
+type Action struct {
+	Target  Field
+	Removes bool
+	// Sources lists what the action reads. Optional lists those for whose absence it provides.
+	Sources, Optional []Field
+}
+
+// Actions returns the actions of the update in their order. A nil update has none.
+func (u *Update) Actions() (all []Action) {
+	for i := 0; u != nil && i < len(u.actions); i++ {
+		a := &u.actions[i]
+		sources, optional := a.term.appendFields(nil, nil)
+		all = append(all, Action{fieldOf(a.path), a.verb == verbRemove, sources, optional})
 	}
 	return all
 }
 
-func (n *node) testsPresence() bool { return n.op == opExists || n.op.testsNull() }
-
-func (n *node) suitableText() string {
-	subject := n.subject.path.appendText(nil)
-	switch {
-	case n.others != nil:
-		return fmt.Sprintf("(%s >= %s or %[1]s < %[2]s)", subject, n.others[0].path.appendWithRoot(nil))
-	case n.subject.path.isTime():
-		return fmt.Sprintf("exists(%s)", subject)
-	case len(n.constants) > 0 && n.constants[0].kind == kindText:
-		return fmt.Sprintf(`%s >= ""`, subject)
-	case n.op == opContains: // no test tells whether a value is an array
-		return fmt.Sprintf("%s in ()", subject)
-	case len(n.constants) == 0 || n.constants[0].kind == kindNull:
-		return fmt.Sprintf("exists(%s)", subject)
-	case n.constants[0].kind == kindNumber:
-		return fmt.Sprintf("(%s >= 0 or %[1]s < 0)", subject)
+// Culprit returns the operand that a fault of the update names.
+func (u *Update) Culprit(f Fault) (_ Field, ok bool) {
+	plain, position := f.split()
+	operands := u.operands()
+	for _, known := range operandFaults {
+		ok = ok || (known.fault == plain && position < len(operands) && (position >= 0 || len(operands) == 1))
 	}
-	return fmt.Sprintf("%s in (true, false)", subject)
-}
-
-// Outcome is the result of one test in one row.
-type Outcome struct {
-	// Term is the position of the test in Filter.Terms.
-	Term int
-	// Holds is the result, with all negations applied.
-	Holds bool
-	// Missing is true if the row lacks the field. OtherType is true if the field has a type that the test cannot
-	// compare with any of its operands.
-	Missing, OtherType bool
-}
-
-// MatchWith is like Match, but uses the result of the callback in place of each test's Outcome.Holds.
-func (f *Filter) MatchWith(r Row, result func(Outcome) bool) bool {
-	e := examiner{row: r, result: result}
-	if isJSON(r.Value, MaxNesting) {
-		e.doc = r.Value
-	}
-	return f == nil || e.holds(&f.top, false)
-}
-
-type examiner struct {
-	matcher
-	row    Row
-	doc    []byte
-	terms  int // the number of terms visited so far
-	result func(Outcome) bool
-}
-
-// holds visits every test, so that the count of terms stays in step with Filter.Terms.
-func (e *examiner) holds(n *node, negated bool) bool {
-	negated = negated != n.negated
-	if !n.op.joins() && n.isGeneral() {
-		return e.test(n, &e.row, e.doc) != negated
-	}
-	if !n.op.joins() {
-		o := e.examine(n)
-		o.Holds = e.test(n, &e.row, e.doc) != negated
-		return e.result(o)
-	}
-	held := 0
-	for i := range n.parts {
-		if e.holds(&n.parts[i], negated) {
-			held++
+	for _, a := range u.Actions() {
+		for _, field := range append(a.Sources, a.Target) {
+			if ok && field.String() == operands[max(position, 0)] {
+				return field, true
+			}
 		}
 	}
-	if oneSuffices := (n.op == opOr) != negated; oneSuffices {
-		return held > 0
-	}
-	return held == len(n.parts)
+	return Field{}, false
 }
 
-func (e *examiner) examine(n *node) Outcome {
-	o := Outcome{Term: e.terms, Missing: true}
-	e.terms++
-	operands := n.constants
-	if n.others != nil {
-		e.terms++
-		other := n.others[0].path.read(&e.row, e.doc, nil)
-		if other.kind == kindMissing {
-			return Outcome{Term: o.Term + 1, Missing: true}
-		}
-		operands = []constant{{value: other}}
-	}
-	isUnsuitable := func(v value) bool {
-		o.Missing = o.Missing && v.kind == kindMissing
-		o.OtherType = !o.Missing && !n.suits(v, operands)
-		return o.Missing || o.OtherType
-	}
-	if n.subject.path.wildcards() == 0 {
-		isUnsuitable(n.subject.path.read(&e.row, e.doc, nil))
-	} else if n.subject.path.each(false, e.doc, nil, isUnsuitable) && e.hasEmptyArray(&n.subject.path) {
-		return Outcome{Term: o.Term}
-	}
-	return o
-}
-
-// hasEmptyArray reports whether one of the arrays that p passes through with [*] is empty.
-func (e *examiner) hasEmptyArray(p *path) bool {
-	hasElements := func(start, limit int) bool {
-		_, more := firstElement(e.doc[:limit], start)
-		return more || at(e.doc, start) != '['
-	}
-	for i, s := range p.steps {
-		if s.index == anyIndex && !eachStart(e.doc, skipSpace(e.doc, 0), p.steps[:i], hasElements) {
-			return true
-		}
-	}
-	return false
-}
-
-// suits reports whether the test can compare v with one of the operands. Any value can be compared with null.
-func (n *node) suits(v value, operands []constant) bool {
-	if n.op == opContains && v.kind == kindArray {
-		return true
-	}
-	isBoolean := func(v value) bool { return v.as(kindTrue).kind == kindTrue || v.as(kindFalse).kind == kindFalse }
-	return len(operands) == 0 || slices.ContainsFunc(operands, func(c constant) bool {
-		if n.op == opContains && c.kind != kindText {
-			return false
-		}
-		isNull := c.kind == kindNull && n.others == nil
-		return isNull || c.as(v.kind).kind == v.as(c.kind).kind || (isBoolean(c.value) && isBoolean(v))
-	})
-}
-
-// Targets returns the canonical text of each field that the update changes.
-func (u *Update) Targets() (paths []string) {
+// MayFail matches the records for which the update could fail because of their fields' values, and as few others as a
+// filter can tell. isObject must match only JSON objects.
+func (u *Update) MayFail(isObject *Filter) *Filter {
+	var safe []*Filter
 	for i := range u.actions {
-		if target := &u.actions[i].path; !target.isExpiry() {
-			paths = append(paths, string(target.appendPlace(nil)))
+		a := &u.actions[i]
+		target := fieldOf(a.path)
+		isAffected := slices.ContainsFunc(u.actions[:i], func(earlier action) bool { return earlier.affects(&a.path) })
+		switch {
+		case isAffected || a.path.wildcards() > 0 || (a.path.isExpiry() && a.term != nil):
+			return nil
+		case a.path.isExpiry():
+			continue
+		}
+		suitable := target.Exists()
+		if a.verb == verbAdd {
+			suitable = inOrder(pathTerm(a.path), zeroTerm())
+		} else if a.verb == verbAppend || a.verb.searches() {
+			suitable = target.elements().Exists()
+		}
+		if a.path.steps[0].index == byName {
+			suitable = Any(suitable, All(isObject, Not(Field{path{steps: a.path.steps[:1]}}.Exists())))
+		}
+		safe = append(safe, suitable)
+		for t := range a.term.nodes() {
+			if t == a.term {
+				safe = append(safe, existence(*t))
+			}
+			for _, o := range t.operands { // in a read, these functions hide the fault of an operand
+				if t.tag.chooses() && (o.operands != nil || o.path.function != noFunction) {
+					safe = append(safe, existence(o))
+				}
+			}
 		}
 	}
-	return paths
+	return Not(All(safe...))
 }
 
-// MemberPath appends an object member's name to the given parent path, and returns the resulting path in
-// canonical form.
-func MemberPath(parent, name string) string {
-	member := path{steps: []step{{name, byName}}}
-	if parent == rootNames[rootValue] {
-		return string(member.appendPlace(nil))
-	}
-	return string(appendSteps([]byte(parent), member.steps))
+// A QuotedName is a string in SQL's double quotes that is compared with a field, or assigned to it.
+type QuotedName struct {
+	Text string
+	Left Field
+	// Usual is true for the form status = "paid", with an equals sign after a name without quotes.
+	Usual, Assigned bool
 }
+
+// noteQuoted records the right side of a comparison or assignment if it is a QuotedName. The left side begins at start.
+func (p *parser) noteQuoted(left path, start int, right written, equals, assigned bool) {
+	if right.quoted && left.root != noRoot && p.err == nil {
+		usual := equals && p.text[start] != '"'
+		p.quotes = append(p.quotes, QuotedName{string(right.literal.data), fieldOf(left), usual, assigned})
+	}
+}
+
+// QuotedNames returns those that ParseSQLFilter has found.
+func (f *Filter) QuotedNames() []QuotedName { return f.quotes }
+
+// QuotedNames returns those that ParseSQLUpdate has found.
+func (u *Update) QuotedNames() []QuotedName { return u.quotes }
+
+// ParseTime parses a date or a timestamp as expressions do. The result has the offset of the text, which is 0 by
+// default.
+func ParseTime(text string) (_ time.Time, ok bool) {
+	t, ok := parseTime([]byte(text))
+	_, offset, _ := parseZoned([]byte(text))
+	return time.Unix(t.seconds-unixEpoch, int64(t.nanos)).In(time.FixedZone("", int(offset))), ok
+}
+
+// IsTimestamp reports whether text is a date with a time of day.
+func IsTimestamp(text []byte) bool {
+	_, ok := parseTimestamp(text)
+	return ok
+}
+
+// IsTimeLike reports whether a range with a date as its bound can select a field that holds text.
+func IsTimeLike(text string) bool { return isTimeLike([]byte(text)) }

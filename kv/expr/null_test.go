@@ -26,7 +26,7 @@ func TestUnequalToNullMeansIsNotNull(t *testing.T) {
 		for i, document := range documents {
 			row := Row{Value: []byte(document)}
 			require.Equal(t, want[i], f.Match(row), "%s in %s", text, document)
-			require.Equal(t, want[i], f.MatchWith(row, func(o Outcome) bool { return o.Holds }))
+			require.Equal(t, want[i], f.Replacing(func(_ int, test *Filter) *Filter { return test }).Match(row))
 		}
 	}
 	f, err := ParseFilter("a != ?", nil)

@@ -33,7 +33,11 @@ func (p *parser) filter() (*Filter, error) {
 	if err := p.finish(`"and", "or" or the end`); err != nil {
 		return nil, err
 	}
-	return p.parameterSteps.mark(newFilter(top, encodeFilter(&top)))
+	f, err := p.parameterSteps.mark(newFilter(top, encodeFilter(&top)))
+	if err == nil {
+		f.quotes = p.quotes
+	}
+	return f, err
 }
 
 // joined parses one or more operands separated by the operator o. depth is the current nesting depth of
@@ -137,6 +141,7 @@ func (p *parser) comparison(left written) node {
 			continue
 		}
 		right := p.operand(left)
+		p.noteQuoted(left.path, left.start, right, c.op == opEqual && !c.negated, false)
 		if c.negated && left.depth == 0 && right.tag == tagConstant && right.literal.isNull() {
 			n := p.nullTest(right.start, left.term, true)
 			n.unequalToNull = n.op.joins()
@@ -202,6 +207,7 @@ func (p *parser) against(o op, left written) node {
 
 func (p *parser) between(left written) node {
 	low := p.operand(left)
+	p.noteQuoted(left.path, left.start, low, false, false)
 	if !p.keyword("and") {
 		p.expected(`"and"`)
 	}

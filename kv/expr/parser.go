@@ -26,6 +26,7 @@ type parser struct {
 	aggregates     bool            // terms may contain aggregates
 	aliases        map[string]term // the names that a statement has given to terms
 	parameterSteps StepSet
+	quotes         []QuotedName
 }
 
 func newParser(text string, args []any) parser {

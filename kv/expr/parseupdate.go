@@ -57,7 +57,7 @@ func (p *parser) update() (*Update, error) {
 	if err := checkSize(encoded, MaxUpdateBytes); err != nil {
 		return nil, err
 	}
-	return &Update{actions: actions, encoded: slices.Clip(encoded)}, nil
+	return &Update{actions: actions, encoded: slices.Clip(encoded), quotes: p.quotes}, nil
 }
 
 func (p *parser) countNodes(t *term) error {
@@ -204,9 +204,12 @@ func (p *parser) elementAction(v verb, preposition string) action {
 
 // change parses one action of a "set" clause.
 func (p *parser) change() action {
+	start := p.pos
 	target := p.path()
 	t := termParser{parser: p, side: updateSide, subject: target.steps}
-	return t.action(&target, t.assignment(&target))
+	w := t.assignment(&target)
+	p.noteQuoted(target, start, w, true, true)
+	return t.action(&target, w)
 }
 
 // assignment parses what follows the target of a change.

@@ -12,6 +12,7 @@ import (
 type Update struct {
 	actions []action
 	encoded []byte
+	quotes  []QuotedName
 }
 
 // verb is the type of an action. The values are stored on disk and must not change.

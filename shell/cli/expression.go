@@ -139,7 +139,6 @@ func adviseOnSyntax(written writtenExpression, err error) string {
 func parseExpression[T any](
 	p *Parameters, place string, written writtenExpression, parser func(string, ...any) (*T, error),
 ) (*T, error) {
-	p.run.expressions = append(p.run.expressions, written)
 	text := written.text
 	p.mistakes = append(p.mistakes, quotingMistakes(text, p.run.Session.Variables)...)
 	if text == "" { // for example, an unset variable
@@ -157,6 +156,9 @@ func parseExpression[T any](
 	if p.left = p.left[n:]; err != nil {
 		return nil, &UsageError{Text: place + ": " + err.Error(), Try: adviseOnSyntax(written, err)}
 	}
+	if sql, ok := any(parsed).(interface{ QuotedNames() []expr.QuotedName }); ok {
+		p.run.quoted = append(p.run.quoted, sql.QuotedNames()...)
+	}
 	return parsed, nil
 }
 
@@ -170,7 +172,7 @@ func (p *Parameters) Done() error {
 	if asWritten, err := p.run.isAsWritten(); asWritten || err != nil {
 		return err
 	}
-	return p.run.refuse(p.mistakes...)
+	return p.run.Refuse(p.mistakes...)
 }
 
 // Where parses the flags added by WhereFlags. It returns nil if --where was not given. The filter's String

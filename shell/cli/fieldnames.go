@@ -2,8 +2,6 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,7 +16,6 @@ import (
 
 const (
 	sampledRecords = 20
-	sampledDepth   = 4
 	// sampleWait is the timeout for reading the sample.
 	sampleWait = 500 * time.Millisecond
 )
@@ -60,33 +57,6 @@ func (s *Session) sampleFields(table string) []string {
 		rows = append(rows, expr.Row{Value: r.Value})
 	}
 	// Omit paths with a bracketed name: they contain quotes, and completion does not work inside quotes.
-	return slices.DeleteFunc(pathsIn(rows...), func(path string) bool { return strings.Contains(path, `"`) })
-}
-
-// pathsIn returns the sorted field paths that occur in records.
-func pathsIn(records ...expr.Row) []string {
-	paths := map[string]bool{"$hash_key": true, "$sort_key": true}
-	for i := range records {
-		var document any
-		_ = json.Unmarshal(records[i].Value, &document) // a value that is not JSON has no fields
-		collectPaths(paths, "$value", document, sampledDepth)
-	}
-	return slices.Sorted(maps.Keys(paths))
-}
-
-func collectPaths(paths map[string]bool, path string, value any, depth int) {
-	paths[path] = true
-	if depth == 0 {
-		return
-	}
-	switch value := value.(type) {
-	case []any:
-		for _, element := range value {
-			collectPaths(paths, path+"[*]", element, depth-1)
-		}
-	case map[string]any:
-		for name, member := range value {
-			collectPaths(paths, expr.MemberPath(path, name), member, depth-1)
-		}
-	}
+	paths := Mapped(expr.FieldsIn(rows...), expr.Field.String)
+	return slices.DeleteFunc(paths, func(path string) bool { return strings.Contains(path, `"`) })
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/duration"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
@@ -50,8 +51,8 @@ type Invocation struct {
 	// previewed is true after a dry run. incomplete is true if a listing stopped at a limit.
 	previewed, incomplete bool
 	warned                warningLog // the printed warnings, for CheckStrict
-	// expressions holds the text of the expressions that the command has parsed, for the filter checks.
-	expressions []writtenExpression
+	// quoted holds the double-quoted strings of the statement that the command has parsed, for CheckChange.
+	quoted []expr.QuotedName
 }
 
 // Open starts the command's result. The column names are the names that a row's values have in JSON output. The

@@ -52,6 +52,8 @@ type Session struct {
 	// file: arguments, resume files and --yes. Verbs that open files themselves, such as export,
 	// must be forbidden by Allow.
 	Allow func(verb string) error
+	// Warned, if not nil, also receives each printed warning.
+	Warned func(warn.Warning)
 	// MustReport is true from the first write of a change that is unsafe to repeat, until the command has finished. It
 	// stays true if the command is interrupted, so that the process does not exit before it has printed the result.
 	MustReport atomic.Bool

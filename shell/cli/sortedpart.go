@@ -29,7 +29,7 @@ func (c *Run) GuardSortedPart() error {
 	if view.Sort == "" || limit <= 0 {
 		return nil
 	}
-	refusal := c.refuse(warn.PartialResult.New("--sort would apply only to the rows before the limit; omit the " +
+	refusal := c.Refuse(warn.PartialResult.New("--sort would apply only to the rows before the limit; omit the " +
 		"limit, or get the top rows with select and order by"))
 	if refusal == nil || view.Like != nil {
 		return refusal

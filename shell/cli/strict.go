@@ -25,7 +25,7 @@ func (c *Run) checkAccept() error {
 		if strings.TrimSpace(name) == "" {
 			return Usagef("--accept is empty; give it the code of a refusal or warning")
 		}
-		if !warn.IsCode(name) {
+		if code, _, _ := strings.Cut(name, ":"); !warn.IsCode(code) {
 			c.Note("--accept " + Quoted(name) + " accepts nothing, because there is no such code")
 		}
 	}
@@ -56,14 +56,21 @@ func (c *Run) IsStrict() bool {
 // Accepts reports whether --accept names the code.
 func (c *Run) Accepts(code warn.Code) bool { return slices.Contains(c.FlagList("accept"), code.Name) }
 
+// isAccepted reports whether --accept names the code of w, either alone or with the field of w.
+func (c *Run) isAccepted(w warn.Warning) bool {
+	return slices.ContainsFunc(c.FlagList("accept"), func(name string) bool {
+		return name == w.Code || name == w.Acceptance()
+	})
+}
+
 // CheckStrict returns a Refusal if the command has a refusal or, in strict mode, a warning whose code is not named by
 // --accept. It checks the warnings that have already been printed, and the unprinted ones passed as the argument. If it
 // returns nil, the caller must still print the unprinted warnings.
 func (c *Run) CheckStrict(pending []warn.Warning) error {
-	strict, accepted := c.IsStrict(), c.FlagList("accept")
+	strict := c.IsStrict()
 	stopping := slices.DeleteFunc(slices.Concat(c.warned.list(), pending), func(w warn.Warning) bool {
 		stops := w.Refuses() || strict
-		return !stops || slices.Contains(accepted, w.Code)
+		return !stops || c.isAccepted(w)
 	})
 	if len(stopping) == 0 {
 		return nil
@@ -79,10 +86,9 @@ func (c *Run) CheckStrict(pending []warn.Warning) error {
 	return refusal
 }
 
-// refuse returns a Refusal unless --accept names the code of each mistake. Unlike CheckStrict, it ignores strict mode.
-func (c *Run) refuse(mistakes ...warn.Warning) error {
-	accepted := c.FlagList("accept")
-	stopping := slices.DeleteFunc(mistakes, func(w warn.Warning) bool { return slices.Contains(accepted, w.Code) })
+// Refuse returns a Refusal unless --accept names each mistake. Unlike CheckStrict, it ignores strict mode.
+func (c *Run) Refuse(mistakes ...warn.Warning) error {
+	stopping := slices.DeleteFunc(mistakes, c.isAccepted)
 	if len(stopping) == 0 {
 		return nil
 	}
@@ -92,11 +98,20 @@ func (c *Run) refuse(mistakes ...warn.Warning) error {
 // refusal returns the error for a command that the given warnings have stopped. It shows the text of cause.
 func (c *Run) refusal(cause warn.Warning, stopping []warn.Warning) *Refusal {
 	codes := slices.Compact(slices.Sorted(slices.Values(warn.CodesOf(stopping))))
+	accept := slices.Compact(slices.Sorted(slices.Values(Mapped(stopping, func(w warn.Warning) string {
+		if AsWord(w.Acceptance()) == w.Acceptance() {
+			return w.Acceptance()
+		}
+		if strings.ContainsAny(w.Field, `'\`) { // no quoting suits both bash and the prompt
+			return w.Code
+		}
+		return "'" + w.Acceptance() + "'"
+	}))))
 	return &Refusal{
 		Code:  "NOT_CONFIRMED",
 		What:  c.Verb + ": refused, so nothing was changed",
 		Cause: cause.String(),
-		Try:   "correct the command, or to run it unchanged, add --accept " + strings.Join(codes, " --accept "),
+		Try:   "correct the command, or to run it unchanged, add --accept " + strings.Join(accept, " --accept "),
 
 		warningCodes: codes,
 	}

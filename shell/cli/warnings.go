@@ -32,6 +32,9 @@ func (c *Run) PrintWarnings(warnings ...warn.Warning) {
 // PrintWarnings is like Run.PrintWarnings, for warnings that do not belong to a command.
 func (s *Session) PrintWarnings(warnings ...warn.Warning) {
 	for _, w := range warnings {
+		if s.Warned != nil {
+			s.Warned(w)
+		}
 		line := []byte("warning: " + render.SafeText(w.String()))
 		if s.Printer.Format == render.JSONL { // in JSONL mode, standard error contains only JSON objects
 			line, _ = json.Marshal(map[string]string{"warning": w.Text, "warning_code": w.Code}) // cannot fail

@@ -9,14 +9,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// refuses requires that a command changes nothing, that it names a code, and that --accept overrides that code.
+// refuses requires that a command changes nothing, that it names a code, and that the advised flags override it.
 func (s *testShell) refuses(line, code string) string {
 	s.t.Helper()
 	before := s.records("temp")
 	out := s.ends(ExitRefused, line)
 	assert.Contains(s.t, out, "["+code+"]", line)
 	require.Equal(s.t, before, s.records("temp"))
-	s.ok(line + " --dry-run --accept " + code)
+	_, advised, _ := strings.Cut(out, "unchanged, add ")
+	assert.Contains(s.t, advised, code)
+	s.ok(line + " --dry-run " + advised)
 	return out
 }
 
@@ -55,6 +57,7 @@ func TestOneRecordWithoutTheFieldStopsAChange(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.fill("order", 300, `{"status":"open","tags":[],"on":true,"zip":1}`)
 		s.ok(`multi_set z counter 7 spam '{"spam":true}'`)
+		s.refuses(`update temp set sent = true where sent is null`, "update-fails") // the counter is no object
 		assert.Contains(t, s.refuses(`delete from temp where status != "paid" --yes`, "missing-field"), `"z" : "counter"`)
 		for line, matched := range map[string]int{
 			`delete from temp where exists(status) and status != "paid"`:                     300,
@@ -72,7 +75,7 @@ func TestOneRecordWithoutTheFieldStopsAChange(t *testing.T) {
 			`update temp set home.city = 'a' where not exists(home)`:                         302,
 			`update temp set zip = "1" where zip != "1"`:                                     302,
 		} {
-			assert.InDelta(t, matched, s.object(line + " --dry-run --strict")["matched"], 0, line)
+			assert.InDelta(t, matched, s.object(line + " --dry-run --strict --accept update-fails")["matched"], 0, line)
 		}
 		s.ok(`clear_data --yes --hash_prefix order --where 'status != "paid"'`)
 		require.Equal(t, 2, s.kv.Len("temp"))
@@ -187,19 +190,9 @@ func TestTimeInAnotherFormatStopsAChange(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok(`set b ` + midnight + ` '{"at":` + midnight + `,"day":"2024-03-02","local":"2024-03-02 01:00:00.500+01:00"}'`)
 		s.ok(`multi_set c 1 '{"until":"never"}' 2 '{"until":"2024-03-02"}'`)
-		for where, right := range map[string]string{
-			`at < "2024-03-02T00:00:00Z"`:      midnight,
-			`at >= "2024-03-02T00:00:00Z"`:     midnight,
-			`at < "2024-03-02T01:00:00+01:00"`: midnight,
-			`day < "2024-03-02T00:00:00Z"`:     `"2024-03-02"`,
-			`local < "2024-03-02T00:00Z"`:      `"2024-03-02 01:00:00.000+01:00"`,
-		} {
-			if !strings.HasPrefix(where, "day") { // a plain date is still compared as text
-				s.ok("delete --dry-run --strict --where '" + where + "'")
-				continue
-			}
-			assert.Contains(t, s.refuses("delete --yes --where '"+where+"'", "time-format"), "write "+right)
-			assert.Contains(t, s.ok("select * where "+where), "write "+right)
+		for _, where := range []string{`at > "2024-03-02"`, `at <= "2024-03-02"`, `at in ("2024-03-02", "x")`} {
+			assert.Contains(t, s.refuses("delete --yes --where '"+where+"'", "time-format"), "write "+midnight)
+			assert.Contains(t, s.ok("select * where "+where), "write "+midnight)
 		}
 		for _, test := range []string{`< "now"`, `< "30d"`, `> "$SINCE"`, `> "1900000000"`, `< "3/2/2024"`, `< "May 2020"`} {
 			assert.Contains(t, s.refuses("delete --yes --where 'day "+test+"'", "time-format"), "is not a time like")
@@ -207,11 +200,12 @@ func TestTimeInAnotherFormatStopsAChange(t *testing.T) {
 		for _, where := range []string{
 			`at < ` + midnight, `at < "2024-03-01T00:00:00Z"`, `at < "2024-03-02T12:00:00Z"`, `at >= "2024-03-02"`,
 			`day < "2025"`, `day < "2024-04"`, `day > ""`, `day < "~"`, `until < "never"`,
+			`at < "2024-03-02T00:00:00Z"`, `at >= "2024-03-02T01:00:00+01:00"`, `day < "2024-03-02T00:00:00Z"`,
+			`local < "2024-03-02T00:00Z"`, `day = "2024-03-02"`, `day <= "2024-03-02"`, `at > "2024-03-01"`,
 		} {
 			s.ok("delete --dry-run --strict --where '" + where + "'")
 		}
-		s.refuses("multi_del_range b '' 2024-03-02T00:00:00Z", "time-format")
-		require.Contains(t, s.ok("scan b --from 2024-03-02T00:00:00Z"), "[time-format]")
+		require.InDelta(t, 0, s.object("multi_del_range b '' 2024-03-02T00:00:00Z")["deleted"], 0)
 		require.InDelta(t, 0, s.object("multi_del_range b '' " + midnight)["deleted"], 0)
 		require.InDelta(t, 1, s.object("multi_del_range b '' 2024-03-02T00:00:01Z")["deleted"], 0)
 	})

@@ -12,13 +12,13 @@ func TestMistakesInComputedUpdates(t *testing.T) {
 		s.ok(`set k a '{"celsius":20,"temp":1,"old":1}'`)
 		for _, line := range []string{
 			`update temp set f = celsiux * 9 / 5 + 32 remove celsius where $hash_key = "k"`,
-			`update temp set f = degrees * 2 remove celsius where $hash_key = "k"`,
 			`update temp set celsius = celsiux * 2 where temp = 1`,
 			`update temp --rename 'tmep to c' --where 'celsius > 0'`,
 			`update temp rename old to new, tmep to c where celsius > 0`,
 		} {
 			s.refuses(line, "misspelt-field")
 		}
+		s.refuses(`update temp set f = degrees * 2 remove celsius where $hash_key = "k"`, "update-fails")
 		require.Contains(t, s.ends(ExitRefused, `update k a --set 'f = celsiux * 2' --remove celsius`), "misspelt-field")
 		s.ok(`set k new '{"c":1}'`)
 		s.refuses(`update temp rename tmep to c where exists(temp)`, "misspelt-field")
@@ -26,7 +26,7 @@ func TestMistakesInComputedUpdates(t *testing.T) {
 	scenario(t, "a migration can be repeated", func(t *testing.T, s *testShell) {
 		s.ok(`set k a '{"celsius":20,"colour":1,"temp":2,"temps":3,"old":1}'`)
 		for range 2 {
-			s.ok(`update temp set f = celsius * 9 / 5 + 32 remove celsius where $hash_key = "k"`)
+			s.ok(`update temp set f = celsius * 9 / 5 + 32 remove celsius where exists(celsius)`)
 			s.ok(`update temp rename colour to color, temp to t where exists(temps)`)
 			s.ok(`update temp set peak = max(peak, f), n = if_not_exists(given, 0) remove old where f > 0`)
 		}

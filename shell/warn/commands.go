@@ -11,7 +11,7 @@ var (
 	MissingField = DefineRefusal("missing-field",
 		"A change would select a record only because the record lacks a field.")
 	MisspeltField = DefineRefusal("misspelt-field",
-		"An update would add or read a field that is another spelling of an existing field.")
+		"A change names a field that no record has, and that is probably misspelt.")
 	PartialResult = DefineRefusal("partial-result",
 		"`--sort` or `--like` would apply only to the rows before the limit.")
 	ShiftedPositions = DefineRefusal("shifted-positions",
@@ -19,9 +19,11 @@ var (
 	TimeFormat = DefineRefusal("time-format",
 		"A bound would select the wrong records, because it is not written like the stored times.")
 	TypeMismatch = DefineRefusal("type-mismatch",
-		"A change would select a record only because a field has another type.")
+		"A change tests a field that has another type in a selected record, or in all records.")
 	UnexpandedVariable = DefineRefusal("unexpanded-variable",
 		"A single-quoted string contains a script's variable, which is not replaced there.")
+	UpdateFails = DefineRefusal("update-fails",
+		"An update cannot be applied to a selected record, for example because an operand is missing.")
 )
 
 // Warnings of commands.

@@ -12,6 +12,16 @@ import (
 // Warning is one occurrence of a code. The zero value means that there is no warning.
 type Warning struct {
 	Code, Text string
+	// Field is the field that a mistake concerns, if any.
+	Field string `json:",omitempty"`
+}
+
+// Acceptance returns the narrowest value of --accept that overrides w.
+func (w Warning) Acceptance() string {
+	if w.Field == "" {
+		return w.Code
+	}
+	return w.Code + ":" + w.Field
 }
 
 // IsZero reports whether w is the zero value.

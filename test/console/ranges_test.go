@@ -40,3 +40,21 @@ func TestRangeNewestFirst(t *testing.T) {
 	s.accessible()
 	s.keep("range")
 }
+
+func TestTimeRangeAndWarningsOfASearch(t *testing.T) {
+	s := newStage(t)
+	s.table("log")
+	s.run("log", "multi_set ada 2027-01-09T22:00:00.000Z a 2027-01-09T23:00:00.000Z b")
+	s.open("data/log")
+	s.shows("2 records")
+	s.filter("Hash key is", "ada")
+	s.filter("Sort key from", "2027-01-09T22:00:00Z")
+	s.filter("Sort key below", "2027-01-09T23:00:00Z")
+	s.press("Search")
+	s.shows("1 record")
+	require.Equal(t, "2027-01-09T22:00:00.000Z", s.listed())
+	s.filter("Where", "sort_key = 1")
+	s.press("Search")
+	s.shows("did you mean $sort_key?")
+	s.accessible()
+}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/feed/group"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/shell/cli"
@@ -108,7 +109,7 @@ func startFlag(c *cli.Run, flag string) (client.GroupStart, error) {
 	start := client.GroupStart(c.FlagText(flag))
 	if at, err := c.Moment(flag); err == nil {
 		start = client.StartAt(at)
-	} else if at, ok := cli.ParseTime(c.FlagText(flag)); ok && at.Unix() >= 0 {
+	} else if at, ok := expr.ParseTime(c.FlagText(flag)); ok && at.Unix() >= 0 {
 		start = client.StartAt(at)
 	}
 	if start.Check() != nil {

@@ -25,7 +25,7 @@ import (
 func deleteVerb() cli.Verb {
 	return cli.Verb{
 		Use: "delete [table]", Short: "delete the records that match a filter, using an index if possible",
-		Details: "SQL syntax: " + deleteForm + ".\n" + cli.FilterHelp,
+		Details: "SQL syntax: " + deleteForm + ".\n" + cli.MistakesHelp + cli.FilterHelp,
 		Example: `delete from temp where status = "spam" --dry-run` + "\n" +
 			"delete temp --where 'total < 5' --rate 1000 --yes",
 		Max: 1, Changes: true, Deletes: true, Run: runDeleteWhere, Related: []string{"del", "clear_data", "update"},
@@ -166,7 +166,7 @@ func (ch change) approve(ctx context.Context, c *cli.Run, t *client.Table, q cli
 	var expiring int
 	if isAgreed := c.Session.Allow == nil && (c.Session.Yes || c.FlagOn("yes")); ch.actions != nil && (dry || !isAgreed) {
 		var err error
-		if expiring, err = c.CountExpiring(ctx, q, ch.actions); err != nil {
+		if expiring, err = c.CountExpiring(ctx, t, q, ch.actions); err != nil {
 			return false, err
 		}
 	}

@@ -146,6 +146,9 @@ func showRange(ctx context.Context, c *cli.Run, selected walk.Selection) error {
 	if err != nil {
 		return err
 	}
+	if n == 0 && c.Flags.Changed("where") {
+		c.ExplainNoMatch(ctx, selected.Query())
+	}
 	return c.Answered(fetched(c, n, "record", "key-value pairs", complete))
 }
 
@@ -213,6 +216,9 @@ func runSortKeyCount(ctx context.Context, c *cli.Run) error {
 		}
 		if n == 0 {
 			c.HintAtTable(ctx, "count_data")
+		}
+		if selected.HashKey = hashKey; n == 0 && c.Flags.Changed("where") {
+			c.ExplainNoMatch(ctx, selected.Query())
 		}
 		return c.Answered(cli.SummaryWith(strconv.FormatInt(n, 10), "count", n))
 	})

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/walk"
+	"github.com/arionkv/arion/shell/mistake"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/warn"
 )
@@ -144,6 +145,10 @@ func readQuery(c *cli.Run) (client.Query, error) {
 	if err := cmp.Or(c.RefuseEmpty("index", "hash_key"), whereErr, fieldsErr, hashErr, prefixErr, boundsErr, cursorErr); err != nil {
 		return client.Query{}, err
 	}
+	where, err := walk.TakeTimes(bounds, where)
+	if err != nil {
+		return client.Query{}, err
+	}
 	if bounds.StopInclusive && len(bounds.Stop) > 0 {
 		bounds.Stop = append(bounds.Stop, 0)
 	}
@@ -199,7 +204,7 @@ func showQuery(ctx context.Context, c *cli.Run, t *client.Table, r *request) err
 	}
 	pages := newQueryPages(ctx, c, t, r.Query)
 	defer pages.close()
-	absent := r.checkablePaths()
+	absent := r.returnedFields()
 	cursor := r.Cursor // of the page at hand
 	for shown, examined := 0, int64(0); ; {
 		page, err := pages.next(c.Shown(shown))
@@ -213,10 +218,10 @@ func showQuery(ctx context.Context, c *cli.Run, t *client.Table, r *request) err
 		}
 		shown, examined = shown+len(page.Records), examined+page.Examined
 		cursor = page.Cursor
-		absent = absentFrom(&page, absent)
+		absent = absent.After(page.Records)
 		if cursor == "" || (r.Limit > 0 && c.Shown(shown) == r.Limit) || c.PageFull(shown) {
 			if shown > 0 {
-				warnOfAbsent(c, absent)
+				warnOfAbsent(c, cli.Mapped(absent, expr.Field.String))
 			} else {
 				c.ExplainNoMatch(ctx, r.Query)
 			}
@@ -250,3 +255,22 @@ func byIndex(index string) string {
 	}
 	return "by the index " + index
 }
+
+// returnedFields returns the fields of the query's columns and order that the servers include in their replies.
+func (r *request) returnedFields() (fields mistake.Unseen) {
+	for _, path := range r.namedPaths() {
+		parsed, err := expr.ParsePaths(path)
+		if err == nil && !r.NoValue && (len(r.Fields) == 0 || slices.Contains(r.Fields, path)) {
+			fields = append(fields, expr.FieldsOf(parsed)...)
+		}
+	}
+	return fields
+}
+
+func (r *request) namedPaths() []string {
+	paths := slices.Concat(r.sources(), r.orderSources())
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+func warnOfAbsent(c *cli.Run, sources []string) { c.PrintWarnings(mistake.NoValues(sources)...) }

@@ -136,6 +136,9 @@ func countScan(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk
 	if n == 0 {
 		c.HintAtTable(ctx, "count_data")
 	}
+	if n == 0 && c.Flags.Changed("where") {
+		c.ExplainNoMatch(ctx, selected.Query())
+	}
 	p := c.Properties()
 	p.Add("count", n)
 	return p.Done()

@@ -274,6 +274,9 @@ func runCountData(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
+	if sum.Records == 0 && c.Flags.Changed("where") {
+		c.ExplainNoMatch(ctx, selected.Query())
+	}
 	return showTotals(c, sum)
 }
 
@@ -304,57 +307,6 @@ func showTotals(c *cli.Run, t totals) error {
 		p.Add("value_bytes", render.Size(t.ValueBytes))
 	}
 	return p.Done()
-}
-
-// runMultiDelRange deletes a range of sort keys. The deletion is atomic in the cases where
-// client.Table.ClearRange is. Otherwise a failure may leave the range partially deleted, and repeating the
-// command deletes the rest. The session's timeout does not apply to the command as a whole.
-func runMultiDelRange(ctx context.Context, c *cli.Run) error {
-	selected, err := walk.RangeSelection(c)
-	if err != nil {
-		return err
-	}
-	t, err := c.Session.CurrentTable(ctx)
-	if err != nil {
-		return err
-	}
-	if err := checkDeletedRange(ctx, c, selected); err != nil {
-		return err
-	}
-	if c.FlagOn("dry_run") {
-		n := 0
-		keys := t.Scan(selected.HashKey, *selected.Within, client.ScanOptions{NoValue: true})
-		if err := eachRow(ctx, c, keys, selected, false, func(client.Row) error { n++; return nil }); err != nil {
-			return err
-		}
-		return previewDelete(c, n)
-	}
-	if c.FlagOn("no_count") {
-		if err := t.ClearRange(ctx, selected.HashKey, *selected.Within); err != nil {
-			return err
-		}
-		return c.Done(render.Summary{Text: "OK"})
-	}
-	n, err := t.DelRange(ctx, selected.HashKey, *selected.Within)
-	if err != nil {
-		return cli.AfterRecords(n, err)
-	}
-	return c.Done(cli.SummaryWith(c.Wording(plural.Count(n, "record")+" deleted", fmt.Sprintf("OK, %d sort keys deleted.", n)), "deleted", n))
-}
-
-// checkDeletedRange refuses a range whose bounds are both empty, as from unset variables, or are times in a format that
-// would select the wrong records.
-func checkDeletedRange(ctx context.Context, c *cli.Run, selected walk.Selection) error {
-	r := selected.Within
-	isWhole := len(r.Start) == 0 && len(r.Stop) == 0 && r.Filter.Type == client.NoFilter
-	if isWhole && !c.FlagOn("yes") && !c.Session.Yes && !c.FlagOn("dry_run") {
-		return &cli.Refusal{
-			Code: "NOT_CONFIRMED", What: c.Verb + ": the range has no bounds, so nothing was changed",
-			Cause: "it would delete all records of the hash key " + cli.Quoted(string(selected.HashKey)),
-			Try:   "give a start or a stop key, or repeat the command with --yes",
-		}
-	}
-	return c.CheckRange(ctx, selected.Query())
 }
 
 // previewDelete prints the result of a dry run of a range deletion.

@@ -184,12 +184,13 @@ func (r *request) noteUnfilteredElements(c *cli.Run) {
 		if err != nil { // count(*)
 			continue
 		}
-		for _, term := range where.Terms() {
-			tested, _ := expr.ParsePaths(term.Path) // already validated as part of the filter
-			if expr.SharedDepth(argument, 0, tested, 0) > 0 && !slices.Contains(r.GroupBy, term.Path) {
+		for _, test := range where.Tests() {
+			path := test.Fields[0].String()
+			tested, _ := expr.ParsePaths(path) // already validated as part of the filter
+			if expr.SharedDepth(argument, 0, tested, 0) > 0 && !slices.Contains(r.GroupBy, path) {
 				c.Note(fmt.Sprintf(
 					"the filter selects whole records, so %s also includes array elements "+
-						"that do not match it; group by %s to separate them", aggregate, term.Path))
+						"that do not match it; group by %s to separate them", aggregate, path))
 				break
 			}
 		}

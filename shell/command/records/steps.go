@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/parse"
 )
@@ -114,6 +115,7 @@ type step struct {
 	client.Key
 	check    client.Check
 	mutation client.Mutation
+	update   *expr.Update // the changes of an "update" or "upsert" step
 }
 
 func parseSteps(c *cli.Run) (steps []step, err error) {
@@ -151,9 +153,9 @@ func parseStep(c *cli.Run, p *cli.Parameters, number int, form stepForm, args []
 	case form.name == "if":
 		s.check, err = parseCondition(c, sortKey, args[stepHead:])
 	case form.name == "update":
-		s.mutation, err = updateMutation(p, place, sortKey, args[stepHead], client.UpdateMutation)
+		err = s.parseUpdate(p, place, args[stepHead], client.UpdateMutation)
 	case form.name == "upsert":
-		s.mutation, err = updateMutation(p, place, sortKey, args[stepHead], client.UpsertMutation)
+		err = s.parseUpdate(p, place, args[stepHead], client.UpsertMutation)
 	default:
 		s.mutation, err = parseStepMutation(c, form.name, sortKey, args[stepHead:])
 	}

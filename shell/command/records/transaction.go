@@ -58,6 +58,9 @@ func runTransaction(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	return c.OnTable(ctx, func(ctx context.Context, t *client.Table) error {
+		if err := checkUpdates(ctx, c, t, steps); err != nil {
+			return err
+		}
 		txn := t.Transaction()
 		if c.Flags.Changed("id") {
 			txn.WithID(c.FlagText("id"))

@@ -31,7 +31,7 @@ func UpdateVerbs() []cli.Verb {
 	return []cli.Verb{{
 		Use:     "update [hash_key sort_key]",
 		Short:   "atomically update fields of one JSON value, or of each record that matches a filter",
-		Details: updateHelp + cli.FilterHelp,
+		Details: updateHelp + cli.MistakesHelp + cli.FilterHelp,
 		Example: "update customer:17 order/1042 --set 'status = \"paid\"' --if 'status = \"open\"'\n" +
 			"update customer:17 profile --set 'visits += 1' --append '? to tags' --arg new --create --show\n" +
 			`update temp set assignee = "eve" where assignee = "bob" --dry-run`,
@@ -124,7 +124,7 @@ func runUpdate(ctx context.Context, c *cli.Run) error {
 		}
 	}
 	return onRecord(ctx, c, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
-		if err := c.CheckUpdate(ctx, t, hashKey, sortKey, actions); err != nil {
+		if err := c.CheckUpdate(ctx, t, client.Key{HashKey: hashKey, SortKey: sortKey}, actions, u.If == ""); err != nil {
 			return err
 		}
 		r, err := t.Update(ctx, hashKey, sortKey, u)

@@ -1,9 +1,11 @@
 package records
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/expr"
@@ -52,14 +54,33 @@ func filterCheck(p *cli.Parameters, place string, sortKey []byte, arg string) (c
 	return client.Matches(sortKey, filter.String()), nil
 }
 
-// updateMutation parses the changes of an "update" or "upsert" step in a transaction. The "place" parameter identifies
-// the step in error messages.
-func updateMutation(
-	p *cli.Parameters, place string, sortKey []byte, arg string, build func([]byte, string, ...any) client.Mutation,
-) (client.Mutation, error) {
-	changes, err := p.Update(place, parse.Text(arg))
-	if err != nil {
-		return client.Mutation{}, err
+// parseUpdate parses the changes of an "update" or "upsert" step in a transaction. The "place" parameter identifies the
+// step in error messages.
+func (s *step) parseUpdate(
+	p *cli.Parameters, place, arg string, build func([]byte, string, ...any) client.Mutation,
+) (err error) {
+	if s.update, err = p.Update(place, parse.Text(arg)); err == nil {
+		s.mutation = build(s.SortKey, s.update.String())
 	}
-	return build(sortKey, changes.String()), nil
+	return err
+}
+
+// checkUpdates returns a Refusal for a mistake in an update of a transaction.
+func checkUpdates(ctx context.Context, c *cli.Run, t *client.Table, steps []step) error {
+	// A transaction may be meant to do nothing if it has a condition, or if it repeats an earlier one.
+	isCondition := func(s step) bool { return s.form.name == "if" }
+	mayBeSkipped := c.Flags.Changed("id") || slices.ContainsFunc(steps, isCondition)
+	for i, s := range steps {
+		if s.update == nil {
+			continue
+		}
+		isChanged := slices.ContainsFunc(steps[:i], func(earlier step) bool {
+			return earlier.form.name != "get" && bytes.Equal(earlier.HashKey, s.HashKey) &&
+				bytes.Equal(earlier.SortKey, s.SortKey)
+		})
+		if err := c.CheckUpdate(ctx, t, s.Key, s.update, !mayBeSkipped && !isChanged); err != nil {
+			return err
+		}
+	}
+	return nil
 }

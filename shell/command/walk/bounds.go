@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cli"
 )
 
@@ -62,8 +63,45 @@ func (s *Selection) ReadRange(c *cli.Run) (err error) {
 	if s.HashKeys.Type != client.NoFilter || (c.Flags.Changed("partition") && c.FlagInt("partition") >= 0) {
 		return cli.Usagef("a hash key cannot be combined with a filter on hash keys or partitions")
 	}
-	s.Within, err = ReadBounds(c)
-	return err
+	if s.Within, err = ReadBounds(c); err != nil {
+		return err
+	}
+	return s.confine()
+}
+
+// TakeTimes removes the timestamps from the bounds of r, and adds them to the filter as tests of $sort_key. The servers
+// then compare them as times, whatever the keys' number of decimals.
+func TakeTimes(r *client.Range, where *expr.Filter) (*expr.Filter, error) {
+	times := client.Range{StartExclusive: r.StartExclusive, StopInclusive: r.StopInclusive}
+	if expr.IsTimestamp(r.Start) {
+		times.Start, r.Start, r.StartExclusive = r.Start, nil, false
+	}
+	if expr.IsTimestamp(r.Stop) {
+		times.Stop, r.Stop, r.StopInclusive = r.Stop, nil, false
+	}
+	where, err := withTests(where, boundTests(times))
+	if err != nil {
+		return nil, cli.Usagef("the filter and the bounds do not fit into one expression: " + err.Error())
+	}
+	return where, nil
+}
+
+// confine moves the timestamps of s.Within into the filter. In their place, s.Within gets bounds that include every key
+// that the filter can select, for servers that cannot derive them.
+func (s *Selection) confine() (err error) {
+	s.Written, s.bytewise = *s.Within, *s.Within
+	if s.where, err = TakeTimes(&s.bytewise, s.where); err != nil {
+		return err
+	}
+	*s.Within = s.bytewise
+	keys := s.where.SortKeys()
+	if expr.IsTimestamp(s.Written.Start) {
+		s.Within.Start = keys.From
+	}
+	if expr.IsTimestamp(s.Written.Stop) {
+		s.Within.Stop = keys.To
+	}
+	return nil
 }
 
 // SelectionFlags adds the flags with which a command that reads the table selects records as scan does.
@@ -108,7 +146,9 @@ func RangeSelection(c *cli.Run) (Selection, error) {
 		return s, err
 	}
 	s.Within.Filter, s.Reverse = s.SortKeys, c.FlagOn("reverse")
-	s.HashKey, err = c.Bytes(0)
+	if s.HashKey, err = c.Bytes(0); err == nil {
+		err = s.confine()
+	}
 	return s, err
 }
 

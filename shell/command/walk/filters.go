@@ -29,6 +29,8 @@ type Selection struct {
 	// Within restricts the scan to a range of sort keys under HashKey. It is nil for a scan of the whole table.
 	Within  *client.Range
 	HashKey []byte
+	// Written is the range as the user has given it, and bytewise is that range without its timestamps; see TakeTimes.
+	Written, bytewise client.Range
 }
 
 // Passes reports whether row matches the value filter that the shell evaluates. It is always true if the

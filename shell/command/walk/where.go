@@ -77,9 +77,8 @@ type keyTest struct {
 	operand []byte
 }
 
-// boundTests returns the tests that are equivalent to s.Within.
-func (s *Selection) boundTests() (tests []keyTest) {
-	r := cmp.Or(s.Within, &client.Range{})
+// boundTests returns the tests that are equivalent to the bounds of r.
+func boundTests(r client.Range) (tests []keyTest) {
 	if len(r.Start) > 0 {
 		text := map[bool]string{false: "$sort_key >= ?", true: "$sort_key > ?"}[r.StartExclusive]
 		tests = append(tests, keyTest{text, r.Start})
@@ -117,7 +116,7 @@ func withTests(where *expr.Filter, tests []keyTest) (_ *expr.Filter, omitted err
 
 // Filter returns the filter that selects the same records among those of s.HashKey, or nil if all are selected.
 func (s *Selection) Filter() (*expr.Filter, error) {
-	where, err := withTests(s.where, append(s.boundTests(), patternTests("$sort_key", s.SortKeys)...))
+	where, err := withTests(s.where, append(boundTests(s.bytewise), patternTests("$sort_key", s.SortKeys)...))
 	if err != nil || s.value != nil {
 		return nil, cli.Usagef("the filters exceed the limits of one expression; use scan --count")
 	}
@@ -130,14 +129,15 @@ func (s *Selection) Query() client.Query {
 	if s.where != nil {
 		tests = patternTests("$hash_key", s.HashKeys)
 	}
-	if r := s.Within; r != nil && (cli.IsTime(string(r.Start)) || cli.IsTime(string(r.Stop))) {
-		tests = append(tests, s.boundTests()...)
+	_, startsAtDate := expr.ParseTime(string(s.bytewise.Start))
+	if _, stopsAtDate := expr.ParseTime(string(s.bytewise.Stop)); startsAtDate || stopsAtDate || s.where != nil {
+		tests = append(tests, boundTests(s.bytewise)...)
 	}
 	if s.where != nil || len(tests) > 0 {
 		tests = append(tests, patternTests("$sort_key", s.SortKeys)...)
 	}
 	where, _ := withTests(s.where, tests) // without some tests, the checks examine more records than are selected
-	return client.Query{HashKey: s.HashKey, Where: where.String()}
+	return client.Query{HashKey: s.HashKey, Where: where.String(), Now: s.now}
 }
 
 // HasWhere reports whether the selection has an expression for the servers to evaluate.
