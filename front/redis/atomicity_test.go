@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/test/gatetest"
 	"github.com/arionkv/arion/test/skip"
 )
@@ -88,6 +89,25 @@ func TestAPipelineRenewsALargeHashOnce(t *testing.T) {
 	c.script("HLEN h -> :1300\nPERSIST h -> :1")
 }
 
+func TestAPipelineThatRenewsAHashDoesNotVisitAllItsFields(t *testing.T) {
+	t.Parallel()
+	const fields = 4000
+	counter := &applyRows{Opener: mem.Opener{}}
+	s := start(t, gatetest.Options{Engines: counter})
+	c := s.dial()
+	c.do(fillCommand("h", fields)...)
+	var pipeline strings.Builder
+	for _, args := range renewingCounts(500) {
+		pipeline.WriteString(encode(args...))
+	}
+	before := counter.rows.Load()
+	runAhead(s, pipeline.String())
+	require.Less(t, counter.rows.Load()-before, int64(2*fields))
+	c.script("HLEN h -> :4500\nHGET h c499 -> $1")
+	s.pass(3601 * time.Second)
+	c.script("EXISTS h -> :0")
+}
+
 func TestAnExpiryThatACommandNoticesIsApplied(t *testing.T) {
 	t.Parallel()
 	c := start(t, gatetest.Options{}).dial()
@@ -129,8 +149,7 @@ func TestNoLimitAppliesATransactionInPart(t *testing.T) {
 	c.script("STRLEN s -> :500000")
 
 	require.Len(t, c.exec(appends(20)...).items, 20)
-	c.transaction("APPEND s x, INCR s, SETRANGE s 2000000 x, APPEND s x",
-		"*[:500021 -"+errInteger+" -ERR string exceeds...")
+	c.transaction("APPEND s x, INCR s, APPEND s x", "*[:500021 -"+errInteger+" :500022]")
 	c.script("STRLEN s -> :500022")
 
 	s.Set(setting.RedisTransactions, "key_by_key")

@@ -37,7 +37,7 @@ const (
 //
 // If the update changes only $expires, the value need not be JSON, and an absent row stays absent.
 func (u *Update) Run(r Row, env Env) (Result, Fault) {
-	changesValue := slices.ContainsFunc(u.actions, func(a action) bool { return !a.path.isExpiry() })
+	changesValue := u.ChangesValue()
 	permanent := !r.Absent && r.Expire == 0
 	switch {
 	case r.Absent && !changesValue:
@@ -73,6 +73,11 @@ func (u *Update) Run(r Row, env Env) (Result, Fault) {
 	return run.out, NoFault
 }
 
+// ChangesValue reports whether the update may change more than $expires.
+func (u *Update) ChangesValue() bool {
+	return slices.ContainsFunc(u.actions, func(a action) bool { return !a.path.isExpiry() })
+}
+
 // Apply returns the value that Run gives a row at the Unix epoch. It is for tools that examine an update.
 func (u *Update) Apply(r Row) ([]byte, Fault) {
 	const maxValue = 32 << 20
@@ -92,6 +97,8 @@ func (a *action) work(r *Row) (work int) {
 		work += nodeWork
 		if t.readsPath() {
 			passes += t.path.passes()
+		} else if t.tag == tagIf {
+			passes += t.condition.patternPasses()
 		}
 	}
 	return work + passes*(len(r.HashKey)+len(r.SortKey)+len(r.Value)+len(a.operand))
@@ -138,7 +145,11 @@ func (r *updateRun) perform(a *action) (fault Fault) {
 	if a.path.wildcards() > 0 {
 		r.out.Value, fault = r.changeElements(a)
 	} else {
+		r.work = 0
 		r.out.Value, fault = r.change(a, a.path.steps, r.out.Value)
+		if a.needsLevel16() && !r.env.Spend(r.work) {
+			return TooMuch
+		}
 	}
 	if fault == NoFault && len(r.out.Value) > r.maxSize() {
 		return TooLarge
@@ -221,15 +232,21 @@ func (r *updateRun) mayKeepTarget(a *action, computed *result, hasTarget bool) b
 	switch {
 	case computed.never:
 		return a.path.isExpiry()
-	case t.isPath(&a.path):
+	case t.tag == tagMin || t.tag == tagMax:
+		return t.operands[0].isPath(&a.path) || t.operands[1].isPath(&a.path)
+	case t.hasChosen(computed.field) && computed.field.equal(&a.path):
 		return true
-	case t.tag.chooses():
-		return t.operands[1].isPath(&a.path) || (t.tag != tagDefault && t.operands[0].isPath(&a.path))
 	case len(t.path.steps) == 0 || t.path.function != noFunction:
 		return false
 	}
 	isRename := slices.ContainsFunc(r.update.actions, func(b action) bool { return b.verb == verbRemove && b.path.contains(&t.path) })
 	return isRename || (t.tag == tagPath && hasTarget)
+}
+
+// hasChosen reports whether the path, which is a part of t, is t itself or one of its branches.
+func (t *term) hasChosen(p *path) bool {
+	branches := t.branches()
+	return p == &t.path || (branches != nil && (branches[0].hasChosen(p) || branches[1].hasChosen(p)))
 }
 
 func hasField(doc []byte, steps []step) bool {
