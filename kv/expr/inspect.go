@@ -161,15 +161,15 @@ func (n *node) describe() Test {
 
 func zeroTerm() term { return jsonTerm([]byte("0")) }
 
-// appendFields appends the fields that t reads, and again those that are operands of coalesce, min or max.
+// appendFields appends the fields that t reads, and again those that are operands of case, coalesce, min or max.
 func (t *term) appendFields(all, optional []Field) (_, _ []Field) {
 	for n := range t.nodes() {
 		if n.readsPath() {
 			all = append(all, fieldOf(n.path))
 		}
 		for i := range n.operands {
-			if o := &n.operands[i]; n.tag.chooses() && o.readsPath() {
-				optional = append(optional, fieldOf(o.path))
+			if o := &n.operands[i]; n.tag == tagIf || (n.tag.chooses() && o.readsPath()) {
+				optional, _ = o.appendFields(optional, nil)
 			}
 		}
 	}

@@ -65,6 +65,7 @@ func TestMayFailMatchesEveryRecordForWhichAnUpdateFails(t *testing.T) {
 		`a = 1`, `a.n = 1`, `a[0] = 1`, `a += 1`, `a.n += 1`, `c = a * b`, `c = 1 / a`, `a = a + b`, `c = $value.a`,
 		`c = coalesce(a * 2, 0)`, `c = coalesce(time(a), b)`, `a = max(a, b)`, `c = lower(a)`, `rename a to c`,
 		`append 1 to a`, `remove 1 from a`, `remove a`, `a = 1, a.n = 2`, `a[*].m = a[*].n + 1`, `$expires = time(a)`,
+		`c = case when a > 0 then b * 2 else 0 end`,
 	} {
 		u, err := ParseUpdate(text)
 		require.NoError(t, err, text)

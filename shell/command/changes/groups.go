@@ -106,7 +106,7 @@ var adviceByState = map[string]string{
 }
 
 func startFlag(c *cli.Run, flag string) (client.GroupStart, error) {
-	if _, lacksZone := cli.ParseTime(c.FlagText(flag) + "Z"); lacksZone {
+	if _, lacksZone := expr.ParseTime(c.FlagText(flag) + "Z"); lacksZone {
 		return "", cli.Usagef("--" + flag + " " + cli.Quoted(c.FlagText(flag)) +
 			" has no time zone; add Z for UTC, or an offset such as +09:00")
 	}
