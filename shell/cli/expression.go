@@ -108,7 +108,6 @@ func (p *Parameters) Take(place, text string) (args []any, _ error) {
 func parseExpression[T any](
 	p *Parameters, place string, written writtenExpression, parser func(string, ...any) (*T, error),
 ) (*T, error) {
-	p.run.expressions = append(p.run.expressions, written)
 	args, err := p.Take(place, written.text)
 	if err != nil {
 		return nil, err
@@ -116,6 +115,9 @@ func parseExpression[T any](
 	parsed, err := parser(written.text, args...)
 	if err != nil {
 		return nil, &UsageError{Text: place + ": " + err.Error(), Try: SyntaxAdvice}
+	}
+	if sql, ok := any(parsed).(interface{ QuotedNames() []expr.QuotedName }); ok {
+		p.run.quoted = append(p.run.quoted, sql.QuotedNames()...)
 	}
 	return parsed, nil
 }
@@ -130,7 +132,7 @@ func (p *Parameters) Done() error {
 	if asWritten, err := p.run.isAsWritten(); asWritten || err != nil {
 		return err
 	}
-	return p.run.refuse(p.mistakes...)
+	return p.run.Refuse(p.mistakes...)
 }
 
 // Where parses the flags added by WhereFlags. It returns nil if --where was not given. The filter's String

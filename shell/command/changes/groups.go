@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/feed/group"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/shell/cli"
@@ -105,14 +106,14 @@ var adviceByState = map[string]string{
 }
 
 func startFlag(c *cli.Run, flag string) (client.GroupStart, error) {
-	if _, lacksZone := cli.ParseTime(c.FlagText(flag) + "Z"); lacksZone {
+	if _, lacksZone := expr.ParseTime(c.FlagText(flag) + "Z"); lacksZone {
 		return "", cli.Usagef("--" + flag + " " + cli.Quoted(c.FlagText(flag)) +
 			" has no time zone; add Z for UTC, or an offset such as +09:00")
 	}
 	start := client.GroupStart(c.FlagText(flag))
 	if at, err := c.Moment(flag); err == nil {
 		start = client.StartAt(at)
-	} else if at, ok := cli.ParseTime(c.FlagText(flag)); ok && at.Unix() >= 0 {
+	} else if at, ok := expr.ParseTime(c.FlagText(flag)); ok && at.Unix() >= 0 {
 		start = client.StartAt(at)
 	}
 	if start.Check() != nil {
