@@ -32,6 +32,8 @@ func infinityOf(v value) []byte {
 	return nil
 }
 
+func (c constant) isInfinity() bool { return infinityOf(c.value) != nil }
+
 // isTimeLike reports whether text can be compared with a time. It must be an infinity, or begin like an ISO date, as 2031,
 // 2031-03 and 2031-03-02/17 do.
 func isTimeLike(text []byte) bool {
@@ -192,6 +194,9 @@ func (t *term) converted(c constant) constant {
 	if c.kind == kindText && t.outermost() == functionNoCase {
 		return textConstant(appendFolded(nil, c.data))
 	}
+	if word := infinityOf(c.value); word != nil && t.isTime() {
+		return textConstant(word)
+	}
 	time, isTime := parseTime(c.data)
 	if !isTime || c.kind != kindText || !t.isTime() {
 		return c
@@ -217,7 +222,7 @@ func (n *node) checkTimeSubject() error {
 	}
 	for _, c := range n.constants {
 		_, isTime := parseTime(c.data)
-		if c.kind != kindNull && (c.kind != kindText || !isTime) {
+		if c.kind != kindNull && (c.kind != kindText || !isTime) && !c.isInfinity() {
 			return errNoTime
 		}
 	}

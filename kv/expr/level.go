@@ -31,6 +31,9 @@ func (n *node) isGeneral() bool {
 	if n.computes() || n.op == opLike {
 		return !n.comparesPaths()
 	}
+	if n.subject.path.isTime() && slices.ContainsFunc(n.constants, constant.isInfinity) {
+		return true
+	}
 	return n.op == opBetween && !n.flagged() && compareConstants(n.constants[0], n.constants[1]) > 0
 }
 

@@ -202,6 +202,7 @@ func TestARangeOfTimesSelectsOnlyTimes(t *testing.T) {
 				requireMatch(t, want == later, filterOf(t, path+` between ? and "z"`, bound), r)
 			}
 		}
+		requireMatch(t, stored == "never" || stored == "Infinity", filterOf(t, `time(a) = "never"`), r)
 		requireMatch(t, stored < "3", filterOf(t, `a < "3"`), r)
 		requireMatch(t, stored < "2031-03", filterOf(t, `a < "2031-03"`), r)
 		r.Former = true

@@ -118,7 +118,10 @@ func (r *Run) compileResult(q *Query) (err error) {
 		if len(hashKeys) == 1 {
 			s.HashKey = hashKeys[0]
 		}
-		r.order, err = parseOrder(q.OrderBy, s)
+		if r.order, err = parseOrder(q.OrderBy, s); err == nil && r.order != nil {
+			r.readsClock = r.readsClock || expr.ReadsClock(r.order.paths)
+			r.order.paths = r.order.paths.At(r.now)
+		}
 	}
 	return err
 }

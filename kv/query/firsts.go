@@ -2,6 +2,7 @@ package query
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
@@ -29,5 +30,11 @@ func AfterHashKey(stored []byte, reverse bool) expr.Span {
 	return expr.Span{From: expr.WithPrefix(prefix).To}
 }
 
-// SortKeyRange returns a range that contains the sort key of every matching record.
-func (p *Plan) SortKeyRange() expr.Span { return expr.Span(p.sortKeys) }
+// SortKeyRanges returns ascending, disjoint ranges that contain the sort key of every matching record.
+func (p *Plan) SortKeyRanges() []expr.Span {
+	ranges := p.Where.SortKeySpans()
+	for i := range ranges {
+		ranges[i] = ranges[i].And(expr.Span(p.sortKeys))
+	}
+	return slices.DeleteFunc(ranges, expr.Span.Empty)
+}

@@ -93,6 +93,7 @@ type Plan struct {
 	rankings []*expr.Ranking // of all parts, if the plan resumes a sort
 	scratch  []byte
 	position []byte               // of the record at hand; see FoundAt
+	shown    *expr.Document       // computes the fields
 	compiled *expr.CompiledFilter // nil unless Compile was called
 
 	ofHashKey bool // see candidate.ofHashKey
@@ -114,6 +115,7 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 		p.Answer.Obstacle, p.Answer.Reason = kv.Unanswerable, err.Error()
 		return p
 	}
+	p.continueAfterKey(shard)
 	c := p.choose(declared, shard)
 	switch {
 	case c == nil && q.Index != "":
@@ -135,6 +137,21 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 		p.adopt(c, declared, shard)
 	}
 	return p
+}
+
+// continueAfterKey lets a caller page through one hash key by its sort keys; see expr.Filter.Continuing.
+func (p *Plan) continueAfterKey(shard Shard) {
+	if len(p.hashKeys) != 1 || p.Mode != kv.SelectRecords || p.order != nil {
+		return
+	}
+	where := p.Where.Continuing(p.Reverse, func(sortKey []byte) bool {
+		stored := key.AppendStored(nil, p.hashKeys[0], sortKey)
+		return shard.Probe(0, []expr.Span{{From: stored, To: above(stored)}}, 1) > 0
+	})
+	if where != p.Where {
+		p.Select = new(*p.Select)
+		p.Where = where
+	}
 }
 
 // isPlain reports whether the query lists or counts records without a sort order. Clients from earlier releases
@@ -253,14 +270,16 @@ func (p *Plan) storedSpans() (spans []expr.Span) {
 	if p.hashKeys == nil {
 		return []expr.Span{all}
 	}
-	sortKeys := expr.Span(p.sortKeys)
-	if len(p.hashKeys) > 1 && len(p.hashKeys)*SizeOfSpan(sortKeys) > maxNarrowingBytes {
-		sortKeys = expr.Span{}
+	ranges := p.SortKeyRanges()
+	if len(p.hashKeys) > 1 && len(p.hashKeys)*len(ranges)*SizeOfSpan(expr.Span(p.sortKeys)) > maxNarrowingBytes {
+		ranges = []expr.Span{{}}
 	}
 	for _, hashKey := range p.hashKeys {
-		s := sortKeys.Prefixed(key.AppendStored(nil, hashKey, nil)).And(all)
-		if !s.Empty() {
-			spans = append(spans, s)
+		prefix := slices.Clip(key.AppendStored(nil, hashKey, nil))
+		for _, sortKeys := range ranges {
+			if s := sortKeys.Prefixed(prefix).And(all); !s.Empty() {
+				spans = append(spans, s)
+			}
 		}
 	}
 	slices.SortFunc(spans, func(a, b expr.Span) int { return bytes.Compare(a.From, b.From) })
@@ -361,14 +380,21 @@ func (p *Plan) withinSpans(position []byte) bool {
 	return atStart || i > 0 && p.wide.Spans[i-1].Has(position)
 }
 
-// Shown returns the part of a value that the query returns. The result is valid until the next call.
-func (p *Plan) Shown(value []byte) []byte {
+// Shown returns the part of a record's value that the query returns. The result is valid until the next call.
+func (p *Plan) Shown(stored []byte, r *kv.Record) []byte {
 	switch {
 	case p.NoValues:
 		return nil
 	case p.Fields == nil:
-		return value
+		return r.Value
+	case !expr.Computes(p.Fields):
+		p.scratch = p.Fields.Project(p.scratch[:0], r.Value)
+		return p.scratch
+	case p.shown == nil:
+		p.shown = new(expr.Document)
+		expr.CompilePaths(p.shown, p.Fields)
 	}
-	p.scratch = p.Fields.Project(p.scratch[:0], value)
+	p.shown.Reset(rowOf(stored, r.Value, r.Expire))
+	p.scratch = p.shown.Select(p.scratch[:0], p.Fields)
 	return p.scratch
 }

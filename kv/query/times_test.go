@@ -172,7 +172,7 @@ func checkTimeOrders(tb *table, records []modelRecord, test timemodel.Test, limi
 
 func checkTimeFunction(tb *table, records []modelRecord, bound string) {
 	least, isTime := timemodel.Bucket(bound, "")
-	if !isTime || bound == "never" { // the filter does not accept that word as a bound
+	if !isTime {
 		return
 	}
 	want := sortKeysOf(records, func(m modelRecord) bool { return m.time() >= least })

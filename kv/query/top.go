@@ -90,7 +90,7 @@ func (t *topReducer) Add(stored []byte, r *kv.Record) {
 	t.rank = t.plan.order.rank(t.rank, stored, &t.document)
 	if t.list.ranks.Has(t.rank) {
 		row := kv.Row{Key: t.rank, Record: *r}
-		row.Value = t.plan.Shown(r.Value)
+		row.Value = t.plan.Shown(stored, r)
 		t.list.add(row)
 		t.added++
 	}

@@ -23,7 +23,7 @@ type firsts struct {
 	stream
 	// judge sets the state of a candidate. It reports whether the remaining rows of the hash key are to be skipped.
 	judge    func(c *candidate) (done bool, err error)
-	sortKeys expr.Span // rows with other sort keys are skipped
+	sortKeys []expr.Span // ascending; rows with other sort keys are skipped
 
 	rows int // row limit of the next page
 	// The rows that are being skipped have the stored key prefix of one hash key, and a sort key in the span skips.
@@ -36,7 +36,7 @@ type firsts struct {
 }
 
 func newFirsts(records stream, judge func(*candidate) (bool, error)) *firsts {
-	return &firsts{stream: records, judge: judge, rows: firstPageRows, seekAt: seekAfter}
+	return &firsts{stream: records, judge: judge, rows: firstPageRows, seekAt: seekAfter, sortKeys: []expr.Span{{}}}
 }
 
 // planFirsts changes the plan of a range so that it returns only the first record of each hash key.
@@ -69,7 +69,7 @@ func (s *selection) planFirsts(o engine.IterOptions, spans []kv.Span) error {
 	w := s.walk
 	o.Bulk = false // reading ahead would be wasted by the seeks
 	f := newFirsts(stream{shard: &w.home, options: o, rest: spans}, s.judgeRecord)
-	f.sortKeys = s.query.SortKeyRange()
+	f.sortKeys = s.query.SortKeyRanges()
 	w.source = f
 	if w.conceals && !w.reverse {
 		w.accepts = func(c *candidate, rec *kv.Record) (bool, error) {
@@ -123,19 +123,30 @@ func (f *firsts) fetch(batch []candidate, _, size int) ([]candidate, error) {
 func (f *firsts) examine(c *candidate) error {
 	f.prefix, f.skipped = f.prefix[:0], 0
 	_, _, sortKey, malformed := key.DecodeStored(c.stored)
-	switch {
-	case malformed != nil, f.sortKeys.Has(sortKey):
+	if gap, inGap := gapAround(sortKey, f.sortKeys); malformed == nil && inGap {
+		c.state, f.skips = rejected, gap
+	} else {
 		if done, err := f.judge(c); !done {
 			return err
 		}
 		f.skips = expr.Span{}
-	case bytes.Compare(sortKey, f.sortKeys.From) < 0:
-		c.state, f.skips = rejected, expr.Span{To: f.sortKeys.From}
-	default:
-		c.state, f.skips = rejected, expr.Span{From: f.sortKeys.To}
 	}
 	f.prefix = append(f.prefix, c.stored[:len(c.stored)-len(sortKey)]...)
 	return nil
+}
+
+// gapAround returns the keys between two of the ascending ranges, if sortKey is among those keys.
+func gapAround(sortKey []byte, ranges []expr.Span) (gap expr.Span, inGap bool) {
+	for _, r := range ranges {
+		if bytes.Compare(sortKey, r.From) < 0 {
+			return expr.Span{From: gap.From, To: r.From}, true
+		}
+		if r.Has(sortKey) {
+			return expr.Span{}, false
+		}
+		gap.From = r.To
+	}
+	return gap, true
 }
 
 // seek moves the iterator past the rows that are being skipped.

@@ -349,7 +349,7 @@ func (s *selection) accepts(c *candidate, rec *kv.Record) (bool, error) {
 		}
 	}
 	if s.query.Reducer == nil {
-		rec.Value = s.query.Shown(rec.Value)
+		rec.Value = s.query.Shown(c.stored, rec)
 	}
 	return true, nil
 }

@@ -66,17 +66,17 @@ func (c *Run) Parameters() (*Parameters, error) {
 
 // Filter parses a filter. place identifies the filter in error messages, for example "--where".
 func (p *Parameters) Filter(place, text string) (*expr.Filter, error) {
-	return parseExpression(p, place, writtenExpression{text: text, isFilter: true}, expr.ParseFilter)
+	return parseExpression(p, place, text, expr.ParseFilter)
 }
 
 // SQLFilter is like Filter, but for select statements, where a name in double quotes refers to a field.
 func (p *Parameters) SQLFilter(place, text string) (*expr.Filter, error) {
-	return parseExpression(p, place, writtenExpression{text: text, isFilter: true, isSQL: true}, expr.ParseSQLFilter)
+	return parseExpression(p, place, text, expr.ParseSQLFilter)
 }
 
 // Update parses the actions of an update.
 func (p *Parameters) Update(place, text string) (*expr.Update, error) {
-	return p.checkShifts(parseExpression(p, place, writtenExpression{text: text}, expr.ParseUpdate))
+	return p.checkShifts(parseExpression(p, place, text, expr.ParseUpdate))
 }
 
 // checkShifts records a mistake if u uses an array position that an earlier removal has shifted.
@@ -106,13 +106,13 @@ func (p *Parameters) Take(place, text string) (args []any, _ error) {
 }
 
 func parseExpression[T any](
-	p *Parameters, place string, written writtenExpression, parser func(string, ...any) (*T, error),
+	p *Parameters, place, text string, parser func(string, ...any) (*T, error),
 ) (*T, error) {
-	args, err := p.Take(place, written.text)
+	args, err := p.Take(place, text)
 	if err != nil {
 		return nil, err
 	}
-	parsed, err := parser(written.text, args...)
+	parsed, err := parser(text, args...)
 	if err != nil {
 		return nil, &UsageError{Text: place + ": " + err.Error(), Try: SyntaxAdvice}
 	}

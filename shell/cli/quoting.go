@@ -7,13 +7,6 @@ import (
 	"github.com/arionkv/arion/shell/warn"
 )
 
-// writtenExpression is the original text of a filter or of an update's actions.
-type writtenExpression struct {
-	text     string
-	isFilter bool
-	isSQL    bool // part of an SQL-style statement, where double quotes can also enclose a field name
-}
-
 var (
 	escape      = regexp.MustCompile(`\\.`)
 	variableUse = regexp.MustCompile(`\$\{([^}]*)\}`)

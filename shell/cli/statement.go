@@ -76,7 +76,7 @@ func (c *Run) RefuseStrayWords() error {
 
 // SQLUpdate is like Update, but for SQL-style statements, where a name in double quotes refers to a field.
 func (p *Parameters) SQLUpdate(place, text string) (*expr.Update, error) {
-	return p.checkShifts(parseExpression(p, place, writtenExpression{text: text, isSQL: true}, expr.ParseSQLUpdate))
+	return p.checkShifts(parseExpression(p, place, text, expr.ParseSQLUpdate))
 }
 
 var quotedText = regexp.MustCompile(`"(\\.|[^"\\])*"|'(\\.|[^'\\])*'`)
