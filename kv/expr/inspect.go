@@ -280,7 +280,7 @@ func (u *Update) MayFail(isObject *Filter) *Filter {
 		} else if a.verb == verbAppend || a.verb.searches() {
 			suitable = target.elements().Exists()
 		}
-		if a.path.steps[0].index == byName {
+		if !a.path.hasIndex() {
 			suitable = Any(suitable, All(isObject, Not(Field{path{steps: a.path.steps[:1]}}.Exists())))
 		}
 		safe = append(safe, suitable)

@@ -77,6 +77,7 @@ func TestEmptyPatternIsRefusedOnlyForDeletion(t *testing.T) {
 
 func TestValuesAreFetchedOnlyIfNeeded(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
+		s.fill("k", 20, `{"a":1}`) // a --where without matches would also read a sample
 		selects := capture(s, frame.RPCArionSelect, func() *base.Blob { return new(base.Blob) }, nil)
 		for line, fetched := range map[string]bool{
 			"scan --value_prefix v": true, "scan -i --value_prefix v": false, "scan -i --value_suffix v": false,

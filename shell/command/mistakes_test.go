@@ -1,6 +1,7 @@
 package command
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"strings"
@@ -25,7 +26,10 @@ func (s *testShell) documents(values ...string) {
 func (s *testShell) matches(changes map[string]int) {
 	s.t.Helper()
 	for line, want := range changes {
-		assert.InDelta(s.t, want, s.object(line + " --dry-run --strict")["matched"], 0, line)
+		var plan map[string]any
+		s.ok(line + " --dry-run --strict -o json") // an accepted mistake is still printed to standard error
+		require.NoError(s.t, json.Unmarshal(s.out.Bytes(), &plan), line)
+		assert.InDelta(s.t, want, plan["matched"], 0, line)
 	}
 }
 
@@ -206,7 +210,7 @@ func TestTimestampsBoundSortKeysAsTimes(t *testing.T) {
 					assert.Empty(t, s.errs.String())
 				}
 				for _, verb := range []string{"count h", "count_data --hash_key h", "scan h --count"} {
-					assert.InDelta(t, len(want), s.object(verb + bounds)["count"], 0, verb+bounds)
+					assert.Contains(t, strings.Fields(s.ok(verb+bounds)), fmt.Sprint(len(want)), verb+bounds)
 				}
 				s.ok("export out.jsonl --hash_key h" + bounds)
 				assert.Equal(t, len(want), strings.Count(s.read("out.jsonl"), day), bounds)

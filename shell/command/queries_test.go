@@ -97,7 +97,7 @@ func TestMistakesInExpressionsAreLocatedAndSendNothing(t *testing.T) {
 		s.rejects(map[string]string{
 			"query --where 'status = open'":                      "--where: at position 10 of the expression, near `open`",
 			"scan --where 'a = 1 and'":                           "at the end of the expression",
-			"changes --where 'a'":                                "--where: at the end",
+			"changes --where 'a ='":                              "--where: at the end",
 			"update k s --set 'a = 1' --if 'b ~ 2'":              "--if: at position 3",
 			"transaction set k s v if k s where 'a = b'":         "step 2: at position 5",
 			"transaction update k s a":                           "step 1: at the end",

@@ -75,7 +75,10 @@ func TestOneRecordWithoutTheFieldStopsAChange(t *testing.T) {
 			`update temp set home.city = 'a' where not exists(home)`:                         302,
 			`update temp set zip = "1" where zip != "1"`:                                     302,
 		} {
-			assert.InDelta(t, matched, s.object(line + " --dry-run --strict --accept update-fails")["matched"], 0, line)
+			if strings.HasPrefix(line, "update") {
+				line += " --accept update-fails"
+			}
+			s.matches(map[string]int{line: matched})
 		}
 		s.ok(`clear_data --yes --hash_prefix order --where 'status != "paid"'`)
 		require.Equal(t, 2, s.kv.Len("temp"))
