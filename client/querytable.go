@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // This file sends the requests of a query.Run to the servers.
@@ -34,7 +35,10 @@ func (t *Table) describeForQuery(ctx context.Context) (query.Description, error)
 	if err != nil {
 		return query.Description{}, err
 	}
-	return query.Description{Number: snap.Number}, nil
+	if snap.Simulated {
+		return query.Description{Number: snap.Number, Level: release.Latest}, nil
+	}
+	return query.Description{Number: snap.Number, Level: snap.Level}, nil
 }
 
 // refreshRouting fetches the table's routing from the meta servers again. If that fails, the cached routing
@@ -78,6 +82,7 @@ func (t *Table) selectPage(spec *opSpec, s *kv.Select) prepared[query.Answer] {
 	if len(s.HashKey) == 0 && s.Mode != kv.SelectProgress {
 		o.decode = decodeSelectedAcross
 	}
+	o.c.level = query.LevelOf(s)
 	o.c.frame = wire.AppendBlobRequest(o.into(), frame.RPCArionSelect, request)
 	return prepared[query.Answer]{op: o}
 }
@@ -89,7 +94,7 @@ func decodeSelectedAcross(c *pendingCall, body []byte) (query.Answer, error) {
 	if err != nil {
 		return a, err
 	}
-	return a, c.checkExtent(acl.Extent(wire.ExtentBehindBlob(body)))
+	return a, c.checkExtent(acl.Extent(wire.BehindBlob(body).Extent))
 }
 
 func decodeSelected(c *pendingCall, body []byte) (a query.Answer, _ error) {

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 )
 
 const (
@@ -41,6 +42,9 @@ type Table struct {
 	// SealKey, if not nil, returns the secret with which tokens are encrypted, or nil if there is none.
 	// If fresh is true, it must bypass its cache.
 	SealKey func(ctx context.Context, fresh bool) []byte
+	// Reserve, if not nil, is called before a query with many groups uses more memory. If it returns false, the query
+	// makes more passes over the records instead, or fails.
+	Reserve func(bytes int) bool
 	// Note, if not nil, is stored in the cursors, and can be read back with NoteOf.
 	Note *string
 }
@@ -49,6 +53,8 @@ type Table struct {
 type Description struct {
 	// Number is the table's random number, or 0 if it is unknown.
 	Number int64
+	// Level is the cluster's release level, or 0 if it is unknown.
+	Level int32
 }
 
 // Answer is one page of results from a shard.
@@ -98,7 +104,7 @@ type Record struct {
 //
 //   - Every slot that may still contain a match belongs to exactly one stream.
 //   - A stream's rows are in the query's order, and precede its unread positions. Its earlier matches have
-//     been delivered, or added to count, top or grouping.
+//     been delivered, or added to count, top or merger.
 //   - While planned is true, all processed replies used the index request.Chosen. Switching to another index
 //     restarts the query and discards those replies. A switch requires mayChoose, which is cleared when the
 //     first record is delivered.
@@ -124,8 +130,7 @@ type Run struct {
 	order      *order
 	firsts     bool // see Query.FirstPerHashKey
 	fold       *fold
-	aggregates int // how many of the fold's aggregates are returned
-	groupOrder []groupTerm
+	groups     *groupList
 	limit      int
 	timeout    time.Duration
 
@@ -160,7 +165,7 @@ type Run struct {
 	sortsAll bool // some shard reads all its matches for every pass of a sort
 	keep     int  // the most rows that the shards were last asked to keep in a sorted reply
 	maxReply int  // the size at which a shard must end a reply for the external sort
-	grouping *grouping
+	merger   *groupMerger
 	count    int64
 	built    uint32             // number of slots for which the index is built
 	shards   map[key.Slots]bool // shards that have replied, for Explain
@@ -187,6 +192,9 @@ func (r *Run) start(ctx context.Context, mode kv.SelectMode) error {
 	}
 	if err := r.resumeProgress(ctx); err != nil {
 		return err
+	}
+	if r.order != nil && r.turn != kv.TurnResumed { // a cursor keeps the rule of its first page
+		r.order.exact = release.Ranks.In(r.description.Level)
 	}
 	unordered := r.order == nil && r.fold == nil && mode != kv.SelectCount
 	if len(q.HashKey) > 0 && q.Where != nil && r.mayChoose && unordered {

@@ -22,8 +22,6 @@ type shardStream struct {
 	oversized     bool
 	requests      int
 	unmatchedRows int // number of records that were examined and did not match
-	// reached is the rank of the last row that the stream has sent with the flag bySeconds, if any.
-	reached []byte
 }
 
 func (s *shardStream) needsFetch() bool { return len(s.rows) == 0 && !s.ended }
@@ -56,8 +54,8 @@ func (r *Run) restart() {
 			r.maxReply = reducedPageBytes
 		}
 	}
-	if r.fold != nil {
-		r.grouping = newGrouping(r.fold)
+	if r.merger != nil {
+		r.merger.restartPass()
 	}
 	var resumed []key.Slots
 	for _, s := range r.progress {

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/engine"
@@ -37,11 +38,12 @@ type table struct {
 	mu       sync.Mutex
 	requests []kv.Select
 	bytes    int // of all answers
+	rowsRead int // from the engines, since the table was created
 }
 
 // newTable returns an empty table. An index is given by its paths with spaces between them, which are also its name.
 func newTable(t testing.TB, shards int, indexes ...string) *table {
-	tb := &table{t: t, description: query.Description{Number: 0x1234_5678_9abc}}
+	tb := &table{t: t, description: query.Description{Number: 0x1234_5678_9abc, Level: release.Latest}}
 	tb.Table = query.Table{Name: "tickets", Ask: tb.ask, Describe: func(context.Context) (query.Description, error) {
 		return tb.description, nil
 	}}
@@ -50,19 +52,26 @@ func newTable(t testing.TB, shards int, indexes ...string) *table {
 		require.NoError(t, err)
 		x.Name = paths
 		tb.declared = append(tb.declared, x)
-		tb.indexes.All = append(tb.indexes.All, kv.IndexState{Fields: x.Fields, Ready: true})
+		revised := fieldindex.Former(x.Fields) != nil
+		tb.indexes.All = append(tb.indexes.All, kv.IndexState{Fields: x.Fields, Ready: true, Revised: revised})
 	}
 	for range shards {
 		e, err := mem.Opener{}.Open(t.TempDir(), engine.Options{})
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, e.Close()) })
-		var b engine.Batch
-		b.PutHeader(slices.Concat(engine.InternalPrefix, []byte("indexes")), record.Header{}, tb.indexes.AppendTo(nil))
-		require.NoError(t, e.Apply(&b))
 		tb.engines = append(tb.engines, e)
 	}
+	tb.storeIndexes()
 	tb.undoSplits()
 	return tb
+}
+
+func (tb *table) storeIndexes() {
+	var b engine.Batch
+	b.PutHeader(slices.Concat(engine.InternalPrefix, []byte("indexes")), record.Header{}, tb.indexes.AppendTo(nil))
+	for _, e := range tb.engines {
+		require.NoError(tb.t, e.Apply(&b))
+	}
 }
 
 func (tb *table) undoSplits() {
@@ -92,8 +101,8 @@ func (tb *table) fill(n int, nth func(i int) (hashKey, sortKey, value string)) {
 		slot, _ := kv.SlotOfKey(stored)
 		b := batches[tb.engineOf(slot)]
 		b.PutHeader(stored, record.Header{}, []byte(value))
-		for _, x := range tb.declared {
-			for position := range fieldindex.Positions(x.Fields, stored, []byte(value)) {
+		for _, x := range tb.indexes.All {
+			for position := range fieldindex.Positions(x.FieldsFor(stored), stored, []byte(value)) {
 				b.PutHeader(apply.AppendFieldEntry(nil, x.ID(), position), record.Header{}, nil)
 			}
 		}
@@ -128,6 +137,7 @@ func (tb *table) ask(_ context.Context, q *kv.Select) (a query.Answer, err error
 	rows, err := reader.Query(v, q)
 	defer rows.Release()
 	tb.bytes += rows.Bytes
+	tb.rowsRead += rows.Work.Rows
 	if err == nil {
 		a.Selected, _, err = kv.CutSelected(rows.Selected.AppendTo(nil))
 	}

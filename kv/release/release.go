@@ -107,8 +107,10 @@ const (
 	Terms Feature = 16
 	// UnchangedExpiry makes an update that sets $expires to its current value leave the stored expiries alone.
 	UnchangedExpiry Feature = 16
-	// InstantKeys makes a new index order timestamps by their instants.
-	InstantKeys Feature = 16
+	// Ranks makes every order sort timestamps by their instants, and long strings by all their bytes.
+	Ranks Feature = 16
+	// RevisedTimeKeys gives an index on time(a) the keys of the values that only Terms makes times.
+	RevisedTimeKeys Feature = 16
 	// WholeLimits makes a Redis transaction change nothing if a value becomes too large or a field has no name.
 	WholeLimits Feature = 16
 	// NamingTimes makes the catalog record when a swap, a rename or a recall gave a table its name.

@@ -36,7 +36,13 @@ const (
 type memory struct {
 	mu        sync.Mutex
 	manifests map[saved]*backup.Manifest // without their file lists
-	sound     map[saved]time.Time
+	archives  map[saved]checkedArchive
+}
+
+// A checkedArchive is the result of a complete scan.
+type checkedArchive struct {
+	datedReach
+	at time.Time // when the result was collected
 }
 
 // saved identifies a backup, or one table in a backup.
@@ -207,13 +213,7 @@ func (k *Scheduler) protects(ctx context.Context, p listedPlace, table int64, ma
 // archive's pages. It returns nil immediately if the same check has succeeded within maxAge.
 func (k *Scheduler) checkContinuity(ctx context.Context, at store.Store, s saved, t *backup.Table,
 	maxAge time.Duration) error {
-	k.memory.mu.Lock()
-	checked := k.memory.sound[s]
-	k.memory.mu.Unlock()
-	if k.o.Now().Sub(checked) < maxAge {
-		return nil
-	}
-	switch reach, err := k.ScanArchive(ctx, at, s.url, s.id, t, 0); {
+	switch reach, err := k.checkedReach(ctx, at, s, t, maxAge); {
 	case err != nil:
 		return fmt.Errorf("backup %s: %w", s.id, unread(err))
 	case reach.Unscanned:
@@ -221,8 +221,32 @@ func (k *Scheduler) checkContinuity(ctx context.Context, at store.Store, s saved
 	case reach.Gap != "":
 		return fmt.Errorf("backup %s: %s", s.id, reach.Gap)
 	}
+	return nil
+}
+
+// checkedReach is ScanArchive, but repeats a result that is younger than maxAge. A gap is repeated only for
+// recheckAfter, because a missing page may be put back.
+func (k *Scheduler) checkedReach(
+	ctx context.Context, at store.Store, s saved, t *backup.Table, maxAge time.Duration,
+) (datedReach, error) {
+	k.memory.mu.Lock()
+	checked := k.memory.archives[s]
+	k.memory.mu.Unlock()
+	if checked.Gap != "" {
+		maxAge = recheckAfter
+	}
+	if k.o.Now().Sub(checked.at) < maxAge {
+		return checked.datedReach, nil
+	}
+	reach, err := k.awaitScan(ctx, at, s, t, 0)
 	k.memory.mu.Lock()
 	defer k.memory.mu.Unlock()
-	k.memory.sound = remember(k.memory.sound, s, k.o.Now())
-	return nil
+	switch {
+	case reach.Unscanned:
+	case err != nil:
+		delete(k.memory.archives, s)
+	default:
+		k.memory.archives = remember(k.memory.archives, s, checkedArchive{reach, k.o.Now()})
+	}
+	return reach, err
 }

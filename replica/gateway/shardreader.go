@@ -94,6 +94,7 @@ func (r *ShardReader) run(use func(*query.Run, *ShardReader) error) error {
 // QueryTable returns the query.Table through which a run accesses the table.
 func (r *ShardReader) QueryTable() query.Table {
 	t := query.Table{Name: r.Table, Describe: r.describeTable, SealKey: r.sealKey}
+	t.Reserve = func(bytes int) bool { return r.Memory.Reserve(bytes) }
 	t.Note = r.cursorNote()
 	if r.byRanges() {
 		t.Ask, t.Layout = r.askRange, new(query.Layout)
@@ -110,7 +111,7 @@ func (r *ShardReader) describeTable(ctx context.Context) (query.Description, err
 	if err != nil {
 		return query.Description{}, FromGate(err)
 	}
-	return query.Description{Number: number}, nil
+	return query.Description{Number: number, Level: r.gate.ReleaseLevel()}, nil
 }
 
 func (r *ShardReader) sealKey(ctx context.Context, fresh bool) []byte {
@@ -135,6 +136,10 @@ func (r *ShardReader) newCall(q *kv.Select) *route.Call {
 func (r *ShardReader) ask(ctx context.Context, q *kv.Select) (a query.Answer, err error) {
 	c := r.newCall(q)
 	if err := r.fetch(ctx, c); err != nil {
+		if level := r.gate.ReleaseLevel(); errors.Is(c.Err, kv.ErrInvalid) && level < query.LevelOf(q) {
+			err = NotSupported.Because("this query needs release level %d, but the cluster is at level %d: "+
+				"upgrade all servers, then run cluster finalize", query.LevelOf(q), level)
+		}
 		return a, err
 	}
 	return query.Answer{Selected: *c.Selected, Rows: c.Rows}, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
@@ -27,6 +28,7 @@ type fakeShard struct {
 	steps    []kv.Index
 	leadsFor int // steps
 	hangs    bool
+	level    int32
 	mu       sync.Mutex // of indexes, which a Tick reads beside a job
 }
 
@@ -72,7 +74,7 @@ func (s *fakeShard) Write(w kv.Write, done shard.Done) {
 func (s *fakeShard) run(want ...setting.Index) {
 	r := newRunner()
 	defer r.Close()
-	r.Tick([]Target{{Shard: s, Want: want}})
+	r.Tick([]Target{{Shard: s, Want: want, Level: s.level}})
 	r.jobs.Wait()
 }
 
@@ -91,6 +93,30 @@ func TestNextLeaderGoesOn(t *testing.T) {
 	require.Len(t, s.steps, 4, "added, two pages, the end")
 	s.run(on("a"))
 	require.Len(t, s.steps, 4)
+}
+
+func TestIndexOnTimesIsRevisedFromItsLevel(t *testing.T) {
+	var want []setting.Index
+	for _, path := range []string{"time(at)", "at"} {
+		x, err := setting.ParseRecordIndex(setting.RecordIndex{Name: "x", Paths: []string{path}})
+		require.NoError(t, err)
+		want = append(want, x)
+	}
+	s := newShard(t, fieldStepRows+1)
+	s.level = release.RevisedTimeKeys.Level() - 1
+	s.run(want...)
+	require.True(t, s.indexes.All[0].Ready && s.indexes.All[0].NeedsRevision())
+
+	s.level, s.steps, s.leadsFor = release.RevisedTimeKeys.Level(), nil, 1
+	s.run(want...)
+	require.Equal(t, append(keyIn(fieldStepRows-1), 0), s.indexes.All[0].RevisedTo)
+	s.leadsFor = 100
+	s.run(want...)
+	require.True(t, s.indexes.All[0].Revised)
+	for _, step := range s.steps {
+		require.Equal(t, kv.IndexRevise, step.Do)
+		require.Equal(t, want[0].ID(), step.ID())
+	}
 }
 
 // Drops make room for new indexes, and all are kept right by writes before the first is built.

@@ -126,6 +126,7 @@ type machine struct {
 	counts    counts
 	// dropsSequence lets readers notice that the engine is ahead of drops; see Shard.DropsSequence.
 	dropsSequence atomic.Uint64
+	keysExpireMS  atomic.Uint64 // see apply.State.KeysExpireMS
 	// splits and changed are told before and after a split is applied. They must not block.
 	splits, changed func()
 	loaded          chan struct{} // see Shard.truncateLoad
@@ -415,10 +416,7 @@ func (m *machine) endRun(h *Handle) error {
 	owned, changed := m.applier.State().Slots, m.applier.TakeChangedSlots()
 	written := m.applier.TakeWritten(m.recent.asked.Load())
 	m.recent.note(owned, changed, written, storing)
-	if m.applier.State().Indexes.OfFields() {
-		h.timeForms.Note(m.batch)
-	}
-	if err := m.storeCounted(h); err != nil {
+	if err := m.storeNoted(h); err != nil {
 		return err
 	}
 	m.recent.note(owned, changed, written, m.recent.now())
