@@ -156,7 +156,7 @@ func TestSpellingsOfSQLAreRefused(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.Variables = map[string]string{"w": "paid"}
 		s.ok(`set h 1 '{"id":1,"Age":3,"ship":"a","bill":"a","dir":"C:\\temp","email":"x","First name":"a",` +
-			`"Home":{"zip":1},"_rev":1,"paid":true,"status":"paid"}'`)
+			`"Home":{"zip":1},"_rev":1,"l":[1,2,3],"paid":true,"status":"paid"}'`)
 		for line, code := range map[string]string{
 			`update temp set age = 30 where id = 1`:                  "misspelt-field",
 			`update temp set first_name = 'b' where id = 1`:          "misspelt-field",

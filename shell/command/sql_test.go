@@ -67,7 +67,7 @@ func TestStatementsWithoutWhereAskAsAWipeDoes(t *testing.T) {
 			require.Equal(t, before, s.records("temp"))
 			answer = "temp"
 			require.Regexp(t, "3 records (updated|deleted)", s.ok(line))
-			require.Equal(t, "n 0", s.csv("select count(*) as n where id in (1, 2, 3)"))
+			require.Equal(t, "n 0", s.csv("select count(*) as n where id in (1, 2, 3, '1')"))
 		})
 	}
 }
