@@ -75,7 +75,10 @@ func TestOneRecordWithoutTheFieldStopsAChange(t *testing.T) {
 			`update temp set home.city = 'a' where not exists(home)`:                         302,
 			`update temp set zip = "1" where zip != "1"`:                                     302,
 		} {
-			assert.InDelta(t, matched, s.object(line + " --dry-run --strict --accept update-fails")["matched"], 0, line)
+			if strings.HasPrefix(line, "update") {
+				line += " --accept update-fails"
+			}
+			s.matches(map[string]int{line: matched})
 		}
 		s.ok(`clear_data --yes --hash_prefix order --where 'status != "paid"'`)
 		require.Equal(t, 2, s.kv.Len("temp"))
@@ -153,7 +156,7 @@ func TestSpellingsOfSQLAreRefused(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.Variables = map[string]string{"w": "paid"}
 		s.ok(`set h 1 '{"id":1,"Age":3,"ship":"a","bill":"a","dir":"C:\\temp","email":"x","First name":"a",` +
-			`"Home":{"zip":1},"_rev":1,"paid":true,"status":"paid"}'`)
+			`"Home":{"zip":1},"_rev":1,"l":[1,2,3],"paid":true,"status":"paid"}'`)
 		for line, code := range map[string]string{
 			`update temp set age = 30 where id = 1`:                  "misspelt-field",
 			`update temp set first_name = 'b' where id = 1`:          "misspelt-field",
