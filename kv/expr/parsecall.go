@@ -294,7 +294,7 @@ func (p *termParser) aggregate(start int, name string) term {
 		p.pos, t.column.Function = next.pos, CountRecords
 		return t
 	}
-	if next = *p.parser; next.keyword("distinct") && !strings.ContainsRune(").[+-*/", rune(next.peek())) {
+	if next = *p.parser; next.keyword("distinct") && !strings.ContainsRune(").[+*/", rune(next.peek())) {
 		if p.pos, t.column.Function = next.pos, CountDistinct; name != "count" {
 			p.failAt(start, "only count takes distinct")
 		}

@@ -177,7 +177,10 @@ func (p *termParser) combine(g tag, left written, operand func() written) writte
 		p.failAt(right.start, "%v", ZeroDivisor)
 	}
 	out.term = p.checked(left.start, operation(g, left.term, right.term))
-	out.duration, out.difference = left.duration || right.duration, left.difference || right.difference
+	isSpan := func(w written) bool { return w.duration || w.difference }
+	if g != tagDivide || !isSpan(left) || !isSpan(right) { // the ratio of two durations is a plain number
+		out.duration, out.difference = left.duration || right.duration, left.difference || right.difference
+	}
 	return out
 }
 

@@ -96,6 +96,10 @@ func (p *parser) is(subject term) node {
 func (p *parser) nullTest(offset int, subject term, negated bool) node {
 	isPath := subject.tag == tagPath
 	switch {
+	case isPath && subject.depth == 0 && subject.path.function == functionSize: // a size is never null
+		n := p.test(offset, opExists, subject)
+		n.negated = !negated
+		return n
 	case isPath && subject.depth == 0:
 	case negated && subject.depth > 0:
 		return p.test(offset, opNotNull, subject)

@@ -156,7 +156,7 @@ func (c *Change) newRun(ctx context.Context, t Table, q Query) (*changeRun, erro
 	if err != nil {
 		return nil, &Refusal{ErrInvalid, err}
 	}
-	q.NoValue, q.Now = true, q.now()
+	q.NoValue, q.Now = true, NowOf(q)
 	r := &changeRun{Change: c, table: t, query: q, filter: filter.At(q.Now), began: time.Now()}
 	err = r.restore(ctx)
 	r.start = r.rest.position

@@ -84,7 +84,7 @@ func (r *Run) compile(q *Query) (err error) {
 			return err
 		}
 	}
-	r.now = q.now()
+	r.now = NowOf(*q)
 	if s.Where, err = o.withKeyTests(where.At(r.now)); err != nil {
 		return err
 	}

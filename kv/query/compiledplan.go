@@ -8,6 +8,9 @@ func (p *Plan) Compile() {
 	if p.Where != nil {
 		p.compiled = expr.CompileFilter(p.Where)
 	}
+	if p.shown != nil {
+		expr.CompilePaths(p.shown, p.Fields)
+	}
 	switch r := p.Reducer.(type) {
 	case *grouping:
 		r.ignoresKeys = !expr.CompilePaths(&r.document, r.arguments, r.groupBy)

@@ -115,6 +115,9 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 		p.Answer.Obstacle, p.Answer.Reason = kv.Unanswerable, err.Error()
 		return p
 	}
+	if expr.Computes(q.Fields) {
+		p.shown = new(expr.Document)
+	}
 	p.continueAfterKey(shard)
 	c := p.choose(declared, shard)
 	switch {
@@ -141,7 +144,7 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 
 // continueAfterKey lets a caller page through one hash key by its sort keys; see expr.Filter.Continuing.
 func (p *Plan) continueAfterKey(shard Shard) {
-	if len(p.hashKeys) != 1 || p.Mode != kv.SelectRecords || p.order != nil {
+	if len(p.hashKeys) != 1 || p.Mode != kv.SelectRecords || (p.order != nil && p.order.paths != nil) {
 		return
 	}
 	where := p.Where.Continuing(p.Reverse, func(sortKey []byte) bool {
@@ -387,12 +390,9 @@ func (p *Plan) Shown(stored []byte, r *kv.Record) []byte {
 		return nil
 	case p.Fields == nil:
 		return r.Value
-	case !expr.Computes(p.Fields):
+	case p.shown == nil:
 		p.scratch = p.Fields.Project(p.scratch[:0], r.Value)
 		return p.scratch
-	case p.shown == nil:
-		p.shown = new(expr.Document)
-		expr.CompilePaths(p.shown, p.Fields)
 	}
 	p.shown.Reset(rowOf(stored, r.Value, r.Expire))
 	p.scratch = p.shown.Select(p.scratch[:0], p.Fields)

@@ -62,8 +62,8 @@ type Query struct {
 	HavingArgs []any
 }
 
-// now returns the time of now().
-func (q *Query) now() time.Time {
+// NowOf returns the time of now() for a query that starts immediately.
+func NowOf(q Query) time.Time {
 	switch first := peekToken(q.Cursor).Now; {
 	case first != 0:
 		return time.Unix(0, first)

@@ -98,6 +98,7 @@ func readChangeQuery(c *cli.Run, where string) (client.Query, error) {
 		Where: where, Scan: true, Index: c.FlagText("index"), HashKey: hashKey, SortKeyPrefix: prefix,
 		Limit: c.FlagInt("limit"), Cursor: string(cursor),
 	}
+	q.Now = query.NowOf(q) // the checks, the confirmation and the change must select the same records
 	if q.Cursor != "" && c.FlagOn("dry_run") {
 		return q, cli.Usagef("--dry-run counts all matches, so it cannot be combined with --cursor")
 	}

@@ -196,7 +196,7 @@ func listOf(c *cli.Run, flag string) (items []string) {
 func readFields(c *cli.Run) ([]string, error) {
 	paths := listOf(c, "fields")
 	for _, path := range paths {
-		if _, err := expr.ParsePaths(path); err != nil {
+		if _, err := expr.ParseFields(path); err != nil {
 			return nil, &cli.UsageError{Text: "--fields " + cli.Quoted(path) + ": " + err.Error()}
 		}
 	}

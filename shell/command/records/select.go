@@ -6,25 +6,25 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/warn"
 )
 
 const selectHelp = selectForm + `
-  TERMS is *, or a list of terms, each with an optional "as NAME". A term consists of paths, values, ?, + - * / and
-  abs, coalesce, epoch, lower, max, min, nocase, now, round, size, time and to_timestamp.
+  TERMS is *, or a list of terms, each with an optional "as NAME". A term consists of paths, values, ?, operators,
+  case, and functions such as round, coalesce, lower, size, now and time; docs/reference/expressions.md lists them all.
   The aggregates are count(*), count(distinct TERM), and count, sum, min, max or avg of a term.
   group by, having and order by accept a column's name; select distinct groups by all columns.
   Like query with --scan, it uses an index if possible, and otherwise scans the whole table.
-  Joins, subqueries, unions, case and offset are not supported. See help query for filters.
+  Joins, subqueries, unions and offset are not supported. See help query for filters.
   Double quotes enclose a field name, such as "unit price", but on the right of an operator they enclose a string.
   At Arion's prompt, type the statement as it is. In bash, put the text after the word select in single quotes.`
 
@@ -70,6 +70,7 @@ func readSelect(c *cli.Run) (*request, error) {
 	}
 	r := &request{table: c.TableInUse()}
 	r.Query = client.Query{Scan: true, Index: c.FlagText("index"), Cursor: cursor}
+	r.Now = query.NowOf(r.Query)
 	if err := r.readStatement(c, text); err != nil {
 		return nil, explainUnsupportedSQL(unsupportedInSelect, text, err)
 	}
@@ -109,7 +110,7 @@ func pathsOf(terms ...string) (paths []string) {
 }
 
 // parseColumns returns terms without aggregates as a list, from which the shell computes cells.
-func parseColumns(terms ...string) (*expr.Paths, error) {
+func (r *request) parseColumns(terms ...string) (*expr.Paths, error) {
 	var fields []string
 	for i, term := range terms {
 		fields = append(fields, fmt.Sprintf("%s as column%d", term, i+1))
@@ -118,7 +119,7 @@ func parseColumns(terms ...string) (*expr.Paths, error) {
 	if err != nil {
 		return nil, cli.Usagef(err.Error())
 	}
-	return list.At(time.Now()), nil
+	return list.At(r.Now), nil
 }
 
 func (r *request) openColumns(c *cli.Run) render.Result {
@@ -134,7 +135,7 @@ func (r *request) openRows(ctx context.Context, c *cli.Run) (*recordResult, erro
 	if len(r.columns) == 0 {
 		return scanRows(ctx, c, r.NoValue)
 	}
-	paths, err := parseColumns(r.columnTerms()...)
+	paths, err := r.parseColumns(r.columnTerms()...)
 	if err != nil {
 		return nil, err
 	}
@@ -172,7 +173,7 @@ func (r *request) constantCells(sources []string) (map[string][]byte, error) {
 		if slices.Contains(sources, term) {
 			continue
 		}
-		list, err := parseColumns(term)
+		list, err := r.parseColumns(term)
 		if err != nil {
 			return nil, err
 		}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cli"
@@ -124,12 +123,23 @@ func (s *selectReader) readHaving(text string) error {
 	return nil
 }
 
+// opposite holds the direction that puts the missing values last (true) or first (false).
+var opposite = map[bool]string{true: " desc", false: " asc"}
+
+func endsWithFold(text, word string) bool { return strings.HasSuffix(strings.ToLower(text), word) }
+
 func (s *selectReader) readOrder(list string) error {
 	for _, item := range splitList(list) {
+		nulls := nullsPlace.FindString(item)
+		item = strings.TrimSuffix(item, nulls)
 		suffix := direction.FindString(item)
 		term, err := s.resolve("ORDER BY", strings.TrimSuffix(item, suffix))
 		if err != nil {
 			return err
+		}
+		// Missing values sort lowest, so only the other place needs a term.
+		if last := endsWithFold(nulls, "last"); nulls != "" && last != endsWithFold(suffix, "desc") {
+			s.OrderBy = append(s.OrderBy, fmt.Sprintf("case when %s is null then 0 else 1 end%s", term, opposite[last]))
 		}
 		s.OrderBy = append(s.OrderBy, term+suffix)
 	}
@@ -173,7 +183,7 @@ func (s *selectReader) completeGroups(distinct bool) error {
 	case !s.grouped():
 		return nil
 	}
-	report, err := expr.NewReport(s.GroupBy, time.Now())
+	report, err := expr.NewReport(s.GroupBy, s.Now)
 	if err != nil {
 		return cli.Usagef("group by: " + err.Error())
 	}

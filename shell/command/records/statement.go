@@ -21,6 +21,7 @@ var (
 		`(?:\sorder\s+by\s(?P<order>.+?))?(?:\slimit\s+(?P<limit>[-\w?]+))?[\s;]*$`)
 	aliased    = regexp.MustCompile(`(?is)^(.+?)\s+as\s+([\pL\w]+|"[^"]+")$`)
 	direction  = regexp.MustCompile(`(?i)\s+(asc|desc)$`)
+	nullsPlace = regexp.MustCompile(`(?i)\s+nulls\s+(first|last)$`)
 	quotedName = regexp.MustCompile(`^"([^"]+)"$`)
 	// havingAsField matches the word "having" where it is an operand, and not the start of a clause.
 	havingAsField = regexp.MustCompile(`(?i)([-+/,(=<>]|\b(and|or|not|as|distinct|(group|order)\s+by))\s+having\b`)
@@ -46,7 +47,6 @@ var unsupportedInSelect = []sqlFeature{
 		"a select reads only one table; store related records under one hash key"},
 	{`\boffset\b|\blimit\s+\d+\s*,`, "offset", "use --cursor to continue after a limit"},
 	{`\bover\s*\(`, "window functions", "use GROUP BY, which returns one row per group"},
-	{`\b(case|cast)\b|\|\|`, "case, cast or ||", "help select lists the operators and functions"},
 	{`\binto\b`, "into", "add -o csv, or use export or copy_data"},
 	{`^\s*\d+\s*$`, "numbered databases", "switch tables with use <table>"},
 }
@@ -67,7 +67,7 @@ func explainUnsupportedSQL(features []sqlFeature, text string, err error) error 
 // each clause. It returns a map from group name to clause text. The "form" parameter is the statement's syntax,
 // which is shown in error messages.
 func splitClauses(clauses *regexp.Regexp, form, text string) (map[string]string, error) {
-	masked := havingAsField.ReplaceAllStringFunc(cli.MaskQuoted(text), func(field string) string {
+	masked := havingAsField.ReplaceAllStringFunc(maskParentheses(cli.MaskQuoted(text)), func(field string) string {
 		return field[:len(field)-1] + "_"
 	})
 	at := clauses.FindStringSubmatchIndex(masked)
@@ -85,6 +85,22 @@ func splitClauses(clauses *regexp.Regexp, form, text string) (map[string]string,
 		}
 	}
 	return found, nil
+}
+
+// maskParentheses hides the spaces within parentheses, so that no clause starts in "extract(year from at)".
+func maskParentheses(text string) string {
+	masked, depth := []byte(text), 0
+	for i, c := range masked {
+		switch {
+		case c == '(':
+			depth++
+		case c == ')':
+			depth--
+		case depth > 0 && c <= ' ':
+			masked[i] = '_'
+		}
+	}
+	return string(masked)
 }
 
 // readStatement parses the select statement text into r.
