@@ -30,6 +30,9 @@ type Select struct {
 
 	// Order and Fold are the sort order and the aggregates, encoded by package query.
 	Order, Fold []byte
+	// ForChange marks the read of an update or delete by filter, to which expr.Filter.Continuing does not apply. It needs
+	// release.Terms.
+	ForChange bool
 	Hints
 }
 
@@ -141,7 +144,7 @@ const (
 // Extended reports whether q needs the extended wire format.
 func (q *Select) Extended() bool {
 	hinted := q.Turn != TurnUnknown || len(q.Also) > 0 || q.Strict || q.Scan || q.ParameterSteps != 0
-	return hinted || q.Mode >= SelectPlan || len(q.Order)+len(q.Fold) > 0
+	return hinted || q.ForChange || q.Mode >= SelectPlan || len(q.Order)+len(q.Fold) > 0
 }
 
 // HideParameters records in q.ParameterSteps which path steps of the filter may have come from parameters, so

@@ -27,8 +27,11 @@ func (q *Select) appendTo(dst []byte) []byte {
 	dst = appendBool(dst, q.Scan)
 	dst = appendShards(dst, q.Also)
 	dst = appendText(appendText(dst, q.Order), q.Fold)
-	if q.ParameterSteps != 0 {
+	if q.ParameterSteps != 0 || q.ForChange {
 		dst = binary.AppendUvarint(dst, uint64(q.ParameterSteps))
+	}
+	if q.ForChange {
+		dst = appendBool(dst, true)
 	}
 	return dst
 }
@@ -64,7 +67,8 @@ func (f *fields) selection() *Select {
 	}
 	if f.Len() > 0 {
 		q.ParameterSteps = expr.StepSet(f.UpTo(math.MaxUint32))
-		f.failIf(q.ParameterSteps == 0)
+		q.ForChange = f.Len() > 0 && f.flag()
+		f.failIf(q.ParameterSteps == 0 && !q.ForChange)
 	}
 	f.failIf(badFilter != nil || badPaths != nil || extended != q.Extended() || !q.valid())
 	return q

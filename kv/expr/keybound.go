@@ -63,7 +63,7 @@ func (b *keyBound) spans(o op) (spans []Span) {
 
 // startsAfterKey reports whether the test is an exclusive timestamp bound at which a read of sort keys starts.
 func (n *node) startsAfterKey(reverse bool) bool {
-	return n.keyBound != nil && !n.negated && ((n.op == opGreater && !reverse) || (n.op == opLess && reverse))
+	return n.keyBound != nil && ((n.op == opGreater && !reverse) || (n.op == opLess && reverse))
 }
 
 // Continuing returns the filter for a read of one hash key in sort key order. If the read starts at an exclusive timestamp

@@ -142,6 +142,8 @@ func (c *Change) Run(ctx context.Context, t Table, q Query) (Tally, error) {
 }
 
 func (c *Change) newRun(ctx context.Context, t Table, q Query) (*changeRun, error) {
+	c = new(*c)
+	c.Options.forChange = true
 	switch {
 	case q.Where == "":
 		return nil,

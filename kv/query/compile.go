@@ -26,6 +26,8 @@ type Options struct {
 	MaxBytes int
 	// ExternalSort, if not nil, holds the rest of a sorted result between the calls to Run.Page.
 	ExternalSort *ExternalSort
+
+	forChange bool // see kv.Select.ForChange
 }
 
 // New validates a query and returns a Run for it. It does not retain any memory of q. Any error is a Refusal.

@@ -29,6 +29,8 @@ type Shard interface {
 	// Probe counts the entries of an index within spans, and stops counting at most. ID 0 means the stored
 	// keys.
 	Probe(id uint64, spans []expr.Span, most int) int
+	// Has reports whether a record that the caller may see has the stored key. The record may have expired.
+	Has(stored []byte) bool
 	// TimeForms returns the forms of the strings in an index, or nil if they are not known.
 	TimeForms(index *fieldindex.Index) *expr.TimeForms
 }
@@ -144,12 +146,11 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 
 // continueAfterKey lets a caller page through one hash key by its sort keys; see expr.Filter.Continuing.
 func (p *Plan) continueAfterKey(shard Shard) {
-	if len(p.hashKeys) != 1 || p.Mode != kv.SelectRecords || (p.order != nil && p.order.paths != nil) {
+	if len(p.hashKeys) != 1 || p.Mode != kv.SelectRecords || p.ForChange || (p.order != nil && p.order.paths != nil) {
 		return
 	}
 	where := p.Where.Continuing(p.Reverse, func(sortKey []byte) bool {
-		stored := key.AppendStored(nil, p.hashKeys[0], sortKey)
-		return shard.Probe(0, []expr.Span{{From: stored, To: above(stored)}}, 1) > 0
+		return shard.Has(key.AppendStored(nil, p.hashKeys[0], sortKey))
 	})
 	if where != p.Where {
 		p.Select = new(*p.Select)

@@ -20,6 +20,8 @@ func (emptyShard) Ready(uint64) bool { return true }
 
 func (emptyShard) Probe(uint64, []expr.Span, int) int { return 0 }
 
+func (emptyShard) Has([]byte) bool { return false }
+
 func (emptyShard) TimeForms(*fieldindex.Index) *expr.TimeForms { return nil }
 
 // longestList returns the texts "0", "1" and so on, as many as a filter can have.

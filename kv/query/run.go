@@ -196,6 +196,7 @@ func (r *Run) start(ctx context.Context, mode kv.SelectMode) error {
 	if r.order != nil && r.turn != kv.TurnResumed { // a cursor keeps the rule of its first page
 		r.order.exact = release.Ranks.In(r.description.Level)
 	}
+	q.ForChange = r.options.forChange && release.Terms.In(r.description.Level)
 	unordered := r.order == nil && r.fold == nil && mode != kv.SelectCount
 	if len(q.HashKey) > 0 && q.Where != nil && r.mayChoose && unordered {
 		r.order = new(order) // lets the shard find a few records through an index, and sort them by key

@@ -123,10 +123,20 @@ func (v *View) builtTo(id uint64) uint32 {
 func (s *selection) Ready(id uint64) bool { return s.view.builtTo(id) == key.SlotCount }
 
 // Probe implements query.Shard.
-func (s *selection) Probe(id uint64, spans []expr.Span, most int) (count int) {
+func (s *selection) Probe(id uint64, spans []expr.Span, most int) int {
 	if s.view.Shows != nil { // otherwise the choice of index and its explanation would reveal hidden records
 		return most
 	}
+	return s.countKeys(id, spans, most)
+}
+
+// Has implements query.Shard.
+func (s *selection) Has(stored []byte) bool {
+	only := []expr.Span{{From: stored, To: slices.Concat(stored, []byte{0})}}
+	return (s.view.Shows == nil || s.view.Shows(stored, new(kv.Record))) && s.countKeys(0, only, 1) > 0
+}
+
+func (s *selection) countKeys(id uint64, spans []expr.Span, most int) (count int) {
 	home := &s.walk.home
 	s.probeErr = cmp.Or(s.probeErr, s.freeze(home, &s.view))
 	if s.probeErr != nil {
