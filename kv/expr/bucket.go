@@ -2,8 +2,10 @@ package expr
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -43,6 +45,18 @@ func (b *bucket) of(t instant, isDate bool, buf []byte) (value, Fault) {
 	}
 	return start.textIn(b.zone.offsetAt(start.seconds), buf)
 }
+
+func (t *term) isZoned() bool { return t.tag == tagBucket && t.bucket.zone.name != "" }
+
+// onLocalClock drops the offset of a bucket with a zone, so that its date and its parts are those in the zone.
+func (t *term) onLocalClock() term {
+	if !t.isZoned() {
+		return *t
+	}
+	return operation(tagSubstring, *t, jsonTerm([]byte("1")), jsonTerm(strconv.AppendInt(nil, int64(secondLen), 10)))
+}
+
+var errMonthsInZone = errors.New("months are counted in UTC; add them to the time before it is rounded in a zone")
 
 // textIn is like appendText, but writes the local time and its offset, if that is a whole number of minutes.
 func (t instant) textIn(offset int64, buf []byte) (value, Fault) {

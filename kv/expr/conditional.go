@@ -54,8 +54,16 @@ func (e *evaluator) holds(n *node, at *int32) bool {
 	if !n.op.joins() {
 		first := *at
 		*at += n.slots()
-		var m matcher
-		return m.holdsIn(n, e, first) != n.negated
+		depth := n.subject.depth
+		for i := range n.others {
+			depth = max(depth, n.others[i].depth)
+		}
+		s, stamp := &e.slots[first], e.frames[depth].stamp
+		if s.tested != stamp { // a test outside the innermost array is made once for all its elements
+			var m matcher
+			s.holds, s.tested = m.holdsIn(n, e, first), stamp
+		}
+		return s.holds != n.negated
 	}
 	held := 0
 	for i := range n.parts {

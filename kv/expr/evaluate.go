@@ -76,6 +76,9 @@ type slot struct {
 	start   int
 	located uint64
 	buf     []byte
+	// holds is the result of the test of a case term whose subject the node is, in the frame with the stamp tested.
+	holds  bool
+	tested uint64
 }
 
 // reset moves e to another record. See path.read for the meaning of doc.

@@ -98,7 +98,8 @@ type Test struct {
 	// Comparable matches if the test has values of suitable types. Empty matches if an array that it searches is empty.
 	Comparable, Empty *Filter
 	// Computes is true if the test applies an operator or a function. Timed is true if it takes only times.
-	Computes, Timed bool
+	// Ranges is true if it compares by order.
+	Computes, Timed, Ranges bool
 	// Comparisons lists the comparisons of a plain field with strings.
 	Comparisons []Comparison
 	// AsTime is the same test of time(key), if the test compares a key with a date or timestamp by order.
@@ -119,6 +120,7 @@ func (f *Filter) Tests() (tests []Test) {
 
 func (n *node) describe() Test {
 	t := Test{Holds: inspected(*n), Timed: n.subject.isTime() || (n.op.ranges() && (n.timed() || n.dated()))}
+	t.Ranges = n.op.ranges()
 	t.IfMissing = t.Holds.Match(Row{Value: []byte("{}")}) || (n.op == opNull && !n.negated)
 	var empty []*Filter
 	for operand := range n.terms() {
@@ -161,16 +163,24 @@ func (n *node) describe() Test {
 
 func zeroTerm() term { return jsonTerm([]byte("0")) }
 
-// appendFields appends the fields that t reads, and again those that are operands of case, coalesce, min or max.
+// appendFields appends the fields that t reads, and again those for whose absence it provides.
 func (t *term) appendFields(all, optional []Field) (_, _ []Field) {
 	for n := range t.nodes() {
 		if n.readsPath() {
 			all = append(all, fieldOf(n.path))
 		}
-		for i := range n.operands {
-			if o := &n.operands[i]; n.tag == tagIf || (n.tag.chooses() && o.readsPath()) {
+		for _, o := range n.branches() {
+			if n.tag == tagIf || o.readsPath() {
 				optional, _ = o.appendFields(optional, nil)
 			}
+		}
+		if n.tag == tagIf {
+			n.condition.hasTest(func(test *node) bool {
+				if test.op == opExists || test.op.testsNull() {
+					optional, _ = test.subject.appendFields(optional, nil)
+				}
+				return false
+			})
 		}
 	}
 	return all, optional
@@ -231,6 +241,8 @@ type Action struct {
 	Removes bool
 	// Sources lists what the action reads. Optional lists those for whose absence it provides.
 	Sources, Optional []Field
+	// Tests lists the tests of the action's case terms.
+	Tests []Test
 }
 
 // Actions returns the actions of the update in their order. A nil update has none.
@@ -238,7 +250,16 @@ func (u *Update) Actions() (all []Action) {
 	for i := 0; u != nil && i < len(u.actions); i++ {
 		a := &u.actions[i]
 		sources, optional := a.term.appendFields(nil, nil)
-		all = append(all, Action{fieldOf(a.path), a.verb == verbRemove, sources, optional})
+		if first := slices.IndexFunc(a.path.steps, func(s step) bool { return s.index == anyIndex }); first > 0 {
+			sources = append(sources, Field{path{steps: a.path.steps[:first]}})
+		}
+		var tests []Test
+		for t := range a.term.nodes() {
+			if t.tag == tagIf {
+				tests = append(tests, inspected(*t.condition).Tests()...)
+			}
+		}
+		all = append(all, Action{fieldOf(a.path), a.verb == verbRemove, sources, optional, tests})
 	}
 	return all
 }

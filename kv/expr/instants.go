@@ -60,10 +60,17 @@ type moment struct {
 
 func momentOf(text []byte) moment {
 	if s, ok := leadingTimestamp(text); ok {
+		if rest := bytes.TrimPrefix(text[s.end:], []byte(" ")); 'a' <= at(rest, 0)|0x20 && at(rest, 0)|0x20 <= 'z' &&
+			!hasZone(text[:s.end]) {
+			return moment{instant: noInstant} // a word such as PM or PST changes the time
+		}
 		return moment{text, s.instant, min(len(text)-s.end, 1)}
 	}
 	if t, ok := parseTime(text); ok {
 		return moment{text: text, instant: t}
+	}
+	if separator := at(text, dateLen); (separator == ' ' || separator == 'T') && at(text, dateLen+2) == ':' {
+		return moment{instant: noInstant} // an hour of one digit does not sort as text
 	}
 	return moment{text: text, instant: noInstant}
 }

@@ -151,6 +151,9 @@ func pathTerm(p path) term {
 }
 
 func operation(g tag, operands ...term) term {
+	if g == tagDate || g == tagPart {
+		operands[0] = operands[0].onLocalClock()
+	}
 	t := leaf(g)
 	return t.with(operands)
 }
@@ -314,6 +317,8 @@ func (t *term) check() error {
 			return errNotUTF8
 		case t.tag == tagPart && i == 1 && (o.tag != tagConstant || !slices.Contains(timeParts, string(o.literal.data))):
 			return errMalformed
+		case t.tag == tagMonthsLater && o.isZoned():
+			return errMonthsInZone
 		}
 	}
 	return t.path.check()

@@ -59,12 +59,14 @@ func TestATermHasOneValueEverywhere(t *testing.T) {
 		`date(at) - 2 + interval '1 year'`:                    `"2032-02-28T00:00:00.000000000Z"`,
 		`time(at) - 2d + 3d - interval '13 months' + 1d * 28`: `"2030-03-03T23:40:10.000000000Z"`,
 		`time(at, 15m)`: `"2031-03-02T23:30:00.000000000Z"`, `time(at, "5 minutes")`: `"2031-03-02T23:40:00.000000000Z"`,
-		`time(at, "day", "Europe/Berlin")`:     `"2031-03-03T00:00:00.000000000+01:00"`,
-		`time(at, "hour", "Asia/Kathmandu")`:   `"2031-03-03T05:00:00.000000000+05:45"`,
-		`time(day, "day", "America/New_York")`: `"2031-03-02T00:00:00.000000000-05:00"`,
-		`to_timestamp(unix)`:                   `"2031-03-02T10:00:00.000000000Z"`,
-		`time(to_timestamp(unix), "month")`:    `"2031-03-01T00:00:00.000000000Z"`,
-		`epoch(at) - unix`:                     `49210`, `time(at) - time(day)`: `85210`, `(now() - time(day)) / 1h > 0`: ``,
+		`time(at, "day", "Europe/Berlin")`:                  `"2031-03-03T00:00:00.000000000+01:00"`,
+		`time(at, "hour", "Asia/Kathmandu")`:                `"2031-03-03T05:00:00.000000000+05:45"`,
+		`time(day, "day", "America/New_York")`:              `"2031-03-02T00:00:00.000000000-05:00"`,
+		`date(time(at, "day", "Europe/Berlin"))`:            `"2031-03-03"`,
+		`extract(hour from time(at, "hour", "Asia/Tokyo"))`: `8`,
+		`to_timestamp(unix)`:                                `"2031-03-02T10:00:00.000000000Z"`,
+		`time(to_timestamp(unix), "month")`:                 `"2031-03-01T00:00:00.000000000Z"`,
+		`epoch(at) - unix`:                                  `49210`, `time(at) - time(day)`: `85210`, `(now() - time(day)) / 1h > 0`: ``,
 		`at - interval '1 day 2 hours'`: `"2031-03-01T21:40:10.000000000Z"`, `now() - time(day)`: `36000.25`,
 	} {
 		if want == "" {
@@ -136,7 +138,7 @@ func TestMistakesInTermsNameTheirPlace(t *testing.T) {
 		`a > now() - ^interval '1 month' * 2`: "no fixed length", `time(^"soon") > now()`: "expected a time",
 		`^a[*] * b[*] > 1`: "same arrays", `coalesce(a[*], b) = ^1`: "same element", `round(a, ^0.5) = 1`: "whole number",
 		`substr(a, ^0) = ""`: "start at 1", `case when a then 1 ^= 1`: `"end"`,
-		`^$sort_key * 2 = 4`: "need a number",
+		`^$sort_key * 2 = 4`: "need a number", `^time(a, "month", "Asia/Tokyo") + interval '1 month' > now()`: "in UTC",
 	} {
 		_, err := ParseFilter(strings.Replace(text, "^", "", 1))
 		var syntax *SyntaxError
@@ -208,6 +210,11 @@ func TestARangeOfTimesSelectsOnlyTimes(t *testing.T) {
 		r.Former = true
 		require.Equal(t, stored < "2031-03-02", filterOf(t, `a < "2031-03-02"`).Match(r), stored)
 	}
+	for _, stored := range []string{"2031-03-02 04:00:00 PM", "2031-03-02 04:00pm", "2031-03-02 08:00:00 PST", "2031-03-02 9:00:00"} {
+		r := Row{Value: fmt.Appendf(nil, `{"a":%q}`, stored)}
+		requireMatch(t, false, filterOf(t, `a < "2031-03-02T12:00:00Z" or a >= "2031-03-02T12:00:00Z"`), r)
+		requireMatch(t, true, filterOf(t, `a >= "2031-03-02" and a < "2031-03-03"`), r)
+	}
 	day := Row{Value: []byte(`{"a":"2031-03-02"}`)}
 	requireMatch(t, true, filterOf(t, `a >= "2031-03-02 00:00:00" and a = "2031-03-02T01:00+01" and a = "2031-03-02"`), day)
 }
@@ -248,6 +255,7 @@ func TestTimestampBoundsSelectTheRightSortKeys(t *testing.T) {
 		if o == opLess || o == opGreater {
 			paging := f.Continuing(o == opLess, func([]byte) bool { return true })
 			require.Equal(t, o.admits(strings.Compare(key, bound)), paging.Match(r), "%s for %s", f, key)
+			require.NotEqual(t, paging.Match(r), Not(f).Continuing(o == opLess, func([]byte) bool { return true }).Match(r))
 		}
 	}
 	requireMatch(t, false, filterOf(t, `$sort_key = "2031-03-02T10:00:00Z"`), Row{SortKey: []byte("2031-03-02T10:00:00.0Z")})
@@ -296,6 +304,22 @@ func TestPatternsAgreeWithRegularExpressions(t *testing.T) {
 		want := regexp.MustCompile("^" + translate.Replace(pattern) + "$").MatchString(text)
 		require.Equal(t, want, filterOf(t, "$sort_key like ?", pattern).Match(Row{SortKey: []byte(text)}), "%q %q", pattern, text)
 	}
+}
+
+func TestCaseTestsAFieldOnceForAllElements(t *testing.T) {
+	terms, err := ParseTerms(`case when s like '%a_b%' then 0 when l[*] > 1 then l[*] else 0 end`)
+	require.NoError(t, err)
+	term, e := &terms.list[0], new(evaluator)
+	doc := []byte(`{"s":"aaa","l":[1,2,3]}`)
+	e.reset(Row{Value: doc}, doc)
+	e.reserve(term.size)
+	var got []byte
+	e.each(term.array, func() bool {
+		got = e.value(term, 0).appendJSON(got)
+		e.slots[1].value = textOf([]byte("axb")) // would pass the test
+		return true
+	}, nil)
+	require.Equal(t, "023", string(got))
 }
 
 func TestComputedStringsAreBounded(t *testing.T) {

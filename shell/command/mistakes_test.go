@@ -55,6 +55,17 @@ func TestTimeBoundsAndStringsThatAreNoTimes(t *testing.T) {
 			`delete from temp where no < '2026-01-01'`:           0,
 		})
 	})
+	scenario(t, "partial bounds", func(t *testing.T, s *testShell) {
+		s.documents(`{"at":"2019-05-01","n":"9"}`, `{"at":"","n":"10"}`, `{"at":"NA"}`, `{"at":"2031-03"}`)
+		s.refuses(`delete from temp where at < '2025-01' --yes`, "time-format")
+		s.refuses(`delete from temp where at >= '2025' --yes`, "time-format")
+		assert.Contains(t, s.refuses(`delete from temp where n < 10 --yes`, "type-mismatch"), "to_number(n)")
+		assert.Contains(t, s.refuses(`delete from temp where at < 1893456000 --yes`, "type-mismatch"), "epoch(at)")
+		s.matches(map[string]int{
+			`delete from temp where at >= '2019' and at < '2032'`: 2, `delete from temp where n < '2025'`: 1,
+			`delete from temp where to_number(n) < 10`: 1,
+		})
+	})
 	scenario(t, "local dates", func(t *testing.T, s *testShell) {
 		s.documents(`{"de":"10.07.2023","us":"03/25/2031","v":"10.11.12","zip":"20095","name":"Ada"}`,
 			`{"de":"25.03.2020","us":"01/15/2019 10:00","v":"9.1.0","zip":"80331","name":"Eve"}`, `{"de":""}`)
@@ -95,6 +106,21 @@ func TestFieldThatIsStoredOnlyWithAnotherType(t *testing.T) {
 			`delete from temp where id = 7 or id = '7'`: 1, `delete from temp where on`: 1,
 			`delete from temp where to_timestamp(ts) > '2026-12-11'`: 1, `delete from temp where tags[*] = 'a'`: 1,
 			`update temp set id = 7 where id = '7'`: 0, `delete from temp where coalesce(qty, 0) * id != 14`: 1,
+		})
+	})
+}
+
+func TestCaseTermsAndArraysOfAnUpdateAreChecked(t *testing.T) {
+	scenario(t, "orders", func(t *testing.T, s *testShell) {
+		s.documents(`{"total":120,"zip":"20095","lines":[{"qty":1}]}`, `{"total":7,"zip":"80331"}`)
+		const all = " where total > 0"
+		s.refuses(`update temp set tier = case when amount > 100 then 1 else 2 end`+all+" --yes", "misspelt-field")
+		s.refuses(`update temp set area = case when zip = 20095 then 1 else 2 end`+all+" --yes", "type-mismatch")
+		s.refuses(`update temp set items[*].qty = 0`+all+" --yes", "misspelt-field")
+		s.matches(map[string]int{
+			`update temp set tier = case when total > 100 then 1 else 2 end` + all:  2,
+			`update temp set tier = case when rank is null then 1 else 2 end` + all: 2,
+			`update temp set lines[*].qty = 0` + all:                                2,
 		})
 	})
 }
@@ -230,6 +256,11 @@ func TestTimestampsBoundSortKeysAsTimes(t *testing.T) {
 }
 
 func TestRangeDeleteByTime(t *testing.T) {
+	scenario(t, "a bound that is also a key", func(t *testing.T, s *testShell) {
+		s.sortKeys("h", "2031-03-02T10:00:00.5Z", "2031-03-02T10:00:00Z", "2031-03-02T10:00:01Z")
+		s.ok(`delete from temp where $hash_key = 'h' and $sort_key > '2031-03-02T10:00:00Z' --yes`)
+		require.Equal(t, "2031-03-02T10:00:00Z", s.cells("sort_key", "scan h"))
+	})
 	scenario(t, "keys that are not adjacent", func(t *testing.T, s *testShell) {
 		s.sortKeys("h", "2031-03-02T10:00:00.25Z", "2031-03-02T10:00:00.75Z", "2031-03-02T10:00:00Z")
 		require.InDelta(t, 2, s.object("multi_del_range h --below 2031-03-02T10:00:00.5Z")["deleted"], 0)

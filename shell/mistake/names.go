@@ -58,7 +58,7 @@ func (c *check) selects(f expr.Field) bool {
 func (c *check) spellings() {
 	var named []expr.Field
 	for _, a := range c.actions {
-		named = append(append(named, a.Target), a.Sources...)
+		named = append(append(named, a.Target), slices.DeleteFunc(slices.Clone(a.Sources), a.Target.Overlaps)...)
 	}
 	fresh := slices.DeleteFunc(slices.Clone(named), func(f expr.Field) bool { return !f.InDocument() || c.selects(f) })
 	if len(fresh) == 0 {

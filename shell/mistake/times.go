@@ -29,6 +29,7 @@ func (c *check) bounds() {
 				}
 			case !isTime && !t.Timed && bound.Operator != "=" && bound.Text != "":
 				c.textBound(i, bound.Text)
+				c.partialTime(i, bound.Text)
 			}
 		}
 	}
@@ -102,6 +103,26 @@ func (c *check) textBound(i int, bound string) {
 			case !c.exists(f.Is("=", bound)): // a field may hold words beside its times
 				c.report(warn.TimeFormat.Newf("%q is not a time like the stored %q; write it in that format",
 					bound, stored), f)
+			}
+			return
+		}
+	}
+}
+
+// partialTime finds a blank or a word among times that is selected by a bound such as "2025" or "2025-01".
+func (c *check) partialTime(i int, bound string) {
+	f := c.tests[i].Fields[0]
+	if !f.InDocument() || !expr.IsTimeLike(bound) {
+		return
+	}
+	for r := range c.selectedBy(i, expr.Not(f.IsTime())) {
+		for _, stored := range f.Texts(r) {
+			if expr.IsTimeLike(stored) {
+				continue
+			}
+			if c.exists(f.IsTime()) {
+				c.report(warn.TimeFormat.Newf("%q is compared as text, and selects %s, whose %s is %.60q; "+
+					"write a whole date or timestamp, which selects only times", bound, nameOf(r), f, stored), f)
 			}
 			return
 		}

@@ -139,6 +139,10 @@ func typeAdvice(t expr.Test, f expr.Field, stored string) string {
 		return "write to_timestamp(" + f.String() + ") if it counts seconds since 1970"
 	case t.Timed || t.Computes:
 		return "convert the stored values first"
+	case stored[0] == '"' && expr.IsTimeLike(strings.Trim(stored, `"`)) && strings.Contains(stored, "-"):
+		return "compare it with a time in quotes, or write epoch(" + f.String() + ") for its seconds since 1970"
+	case stored[0] == '"' && t.Ranges:
+		return "write to_number(" + f.String() + "), because strings do not sort as numbers"
 	case stored[0] == '"':
 		return "put the value in the filter in quotes"
 	}
@@ -147,14 +151,18 @@ func typeAdvice(t expr.Test, f expr.Field, stored string) string {
 
 // types finds the tests that cannot hold, because their field is stored only with another type, or as local dates.
 func (c *check) types() {
-	for _, t := range c.tests {
+	tests := slices.Clone(c.tests)
+	for _, a := range c.actions {
+		tests = append(tests, a.Tests...)
+	}
+	for _, t := range tests {
 		// A conversion that has finished has left only the new type.
 		if t.IfMissing || t.Comparable == nil || !slices.ContainsFunc(t.Fields, expr.Field.InDocument) ||
 			(!c.brief && slices.ContainsFunc(t.Fields, c.writes) && c.converts(t)) {
 			continue
 		}
 		suitable := []*expr.Filter{t.Comparable}
-		for _, other := range c.tests { // zip = 1 or zip = "1" provides for both types
+		for _, other := range tests { // zip = 1 or zip = "1" provides for both types
 			if other.Holds != t.Holds && other.Comparable != nil && !other.IfMissing && !t.Timed &&
 				slices.EqualFunc(other.Fields, t.Fields, expr.Field.Equal) {
 				suitable = append(suitable, other.Comparable)
@@ -202,6 +210,8 @@ func (c *check) noMatch() {
 			if meant, ok := c.similar(f, c.sample()); ok {
 				c.report(warn.FieldWithoutValues.Newf("found no record with the field %s; did you mean %s?",
 					f, meant), f)
+			} else if len(c.sample()) < sampleSize { // a rare field may be missing from a full sample
+				c.report(warn.FieldWithoutValues.Newf("found no record with the field %s", f), f)
 			}
 		}
 	}
