@@ -122,6 +122,8 @@ def members_of(options: Selection, **fixed: Any) -> Object:
             raise TypeError("hash_key is None; pass a key, or omit the argument to select all hash keys")
         if name.startswith(("hash_key", "sort_key")) and value is not None:
             put_member(members, name, value)
+        elif name == "args":
+            members[name] = deepcopy(action_args(value))
         else:
             members[name] = deepcopy(_as_list(value) if name in ("order_by", "fields") else value)
     limit = options.get("limit")

@@ -133,14 +133,14 @@ def _as_put(hash_key: Key, sort_key: Key, value: bytes, ttls: Object) -> Object:
 
 
 def action_args(args: Sequence[Any]) -> list[Any]:
-    """Convert each timedelta to seconds, which an update can add to a time."""
+    """Convert each timedelta to seconds, which an expression can add to a time."""
     return [arg.total_seconds() if isinstance(arg, timedelta) else arg for arg in args]
 
 
 def update_members(actions: str, args: Sequence[Any], where: str | None, where_args: Sequence[Any]) -> Object:
     members: Object = {"set": actions, "args": action_args(args)}
     if where is not None or where_args:
-        members |= {"if": where or "", "if_args": where_args}
+        members |= {"if": where or "", "if_args": action_args(where_args)}
     return members
 
 

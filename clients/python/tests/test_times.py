@@ -27,6 +27,11 @@ def test_datetime_bound_compares_instants(readings: Table) -> None:
     assert found == ["4", "3", "2"]
 
 
+def test_timedelta_is_a_duration_in_a_filter(readings: Table) -> None:
+    found = readings.query("time(at) + ? >= ?", timedelta(hours=1), "2031-03-02T11:00:00Z", hash_key="a")
+    assert [record.sort_key for record in found] == ["2", "3", "4"]
+
+
 def test_hourly_buckets_and_newest_records(readings: Table) -> None:
     newest = readings.scan(first_per_hash_key=True, reverse=True)
     assert sorted((record.hash_key, record.sort_key) for record in newest) == [("a", "4"), ("b", "1")]
