@@ -90,7 +90,7 @@ func (s *store) register(ctx context.Context, id, email string) (c customer, err
 			return err
 		}
 		c.Email = email
-		tx.UpdateFields(customerPrefix+id, profileKey, `email = ?`, email)
+		tx.UpsertFields(customerPrefix+id, profileKey, `email = ?`, email)
 		return s.emails.Claim(ctx, tx.Raw(), email, id)
 	})
 	return c, err
