@@ -90,7 +90,7 @@ func TestEveryExportImportsByteForByte(t *testing.T) {
 			if i%2 == 0 || c.format == transfer.Binary {
 				model = setting.ModelRecords
 				create = func(f transfer.Format, w io.Writer) (transfer.Writer, error) {
-					return transfer.NewWriter(f, w, false)
+					return transfer.NewWriter(f, w, transfer.Marks{}, false)
 				}
 			}
 			w, err := create(c.format, &file)

@@ -44,7 +44,7 @@ var settingsWithoutLevel = strings.Fields(`
 	replica.rocksdb_block_cache_enabled replica.rocksdb_iteration_threshold_time_ms replica.slow_query_threshold
 	replica.split.validate_partition_hash replica.write_throttling replica.write_throttling_by_size
 	rocksdb.usage_scenario rocksdb.write_buffer_size storage.bulk_load storage.compression storage.key_order
-	storage.model storage.python_shards storage.restored_from storage.shards user_specified_compaction
+	storage.model storage.named_at storage.python_shards storage.restored_from storage.shards user_specified_compaction
 	changes.expiries changes.old_values redis.database placement.leader_zones replica.charge_work`)
 
 // If this test fails for a new setting or member, decide which level it needs in setting.ReleaseLevel.

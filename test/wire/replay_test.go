@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/cluster"
 )
 
@@ -274,6 +275,7 @@ func (p *player) blankAdmin(m frame.Message, recorded bool) {
 		if r.Info != nil {
 			p.blankTable(&r.Info.AppID, recorded)
 			r.Info.ExpireSecond, r.Info.CreateSecond, r.Info.DropSecond = 0, 0, 0
+			delete(r.Info.Envs, setting.NamedAt) // another time
 		}
 	}
 }
