@@ -47,6 +47,7 @@ var reviewedImports = []string{
 	// Apply does not call these. It treats the values of settings as bytes.
 	"internal/identity/identity.go encoding/json",
 	"kv/bins/json.go encoding/json",
+	"kv/expr/parseduration.go regexp",
 	"kv/expr/parseterm.go regexp",
 	"kv/expr/document.go encoding/json",
 	"kv/expr/parameter.go encoding/json",

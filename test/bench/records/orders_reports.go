@@ -3,15 +3,11 @@
 package records
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -143,15 +139,13 @@ func (o ordersContest) reportInPython(ctx context.Context, s *ordersStore, r ord
 		return o.reportInGo(ctx, s, r)
 	}
 	if s.python == nil { // it stays, so that the interpreter's start is not measured
-		cmd := exec.Command(o.python, "-c", pythonReports, s.server.Addrs[0], tableName)
-		cmd.Env, cmd.Stderr = append(os.Environ(), "PYTHONPATH=clients/python"), os.Stderr
-		in, inErr := cmd.StdinPipe()
-		out, outErr := cmd.StdoutPipe()
-		if err := cmp.Or(inErr, outErr, cmd.Start()); err != nil {
+		python, end, err := rig.Converse([]string{"PYTHONPATH=clients/python"},
+			o.python, "-c", pythonReports, s.server.Addrs[0], tableName)
+		if err != nil {
 			return "", err
 		}
-		s.server.onClose(func() error { return errors.Join(in.Close(), cmd.Wait()) })
-		s.python = bufio.NewReadWriter(bufio.NewReader(out), bufio.NewWriter(in))
+		s.server.onClose(end)
+		s.python = python
 	}
 	if err := cmp.Or(json.NewEncoder(s.python).Encode(r), s.python.Flush()); err != nil {
 		return "", err

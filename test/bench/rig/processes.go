@@ -3,8 +3,11 @@
 package rig
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -144,6 +147,20 @@ func RunTo(ctx context.Context, out io.Writer, program string, args ...any) (*sy
 		return nil, fmt.Errorf("%s: %w: %s", cmd, err, bytes.TrimSpace(stderr.Bytes()))
 	}
 	return cmd.ProcessState.SysUsage().(*syscall.Rusage), nil
+}
+
+// Converse starts a program that answers on standard output what it reads from standard input. env is added to ours.
+// end closes its input, and waits for it.
+func Converse(env []string, program string, args ...any) (_ *bufio.ReadWriter, end func() error, _ error) {
+	cmd := exec.Command(program, words(args)...)
+	cmd.Env, cmd.Stderr = append(os.Environ(), env...), os.Stderr
+	in, inErr := cmd.StdinPipe()
+	out, outErr := cmd.StdoutPipe()
+	if err := cmp.Or(inErr, outErr, cmd.Start()); err != nil {
+		return nil, nil, err
+	}
+	end = func() error { return errors.Join(in.Close(), cmd.Wait()) }
+	return bufio.NewReadWriter(bufio.NewReader(out), bufio.NewWriter(in)), end, nil
 }
 
 // Find returns an error unless the program is installed.
