@@ -23,7 +23,9 @@ func requireRoundTrip(t *testing.T, model setting.Model, records ...transfer.Rec
 	}
 	create := transfer.NewOrderedWriter
 	if model == setting.ModelRecords {
-		create = func(f transfer.Format, w io.Writer) (transfer.Writer, error) { return transfer.NewWriter(f, w, transfer.Marks{}, false) }
+		create = func(f transfer.Format, w io.Writer) (transfer.Writer, error) {
+			return transfer.NewWriter(f, w, transfer.Marks{}, false)
+		}
 	}
 	for _, format := range []transfer.Format{transfer.XLSX, transfer.Parquet} {
 		var file bytes.Buffer

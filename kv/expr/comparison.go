@@ -35,7 +35,11 @@ func newTest(o op, subject term, operands []term) node {
 }
 
 var mirrored = [endOfOps]op{
-	opEqual: opEqual, opLess: opGreater, opLessOrEqual: opGreaterOrEqual, opGreater: opLess, opGreaterOrEqual: opLessOrEqual,
+	opEqual:          opEqual,
+	opLess:           opGreater,
+	opLessOrEqual:    opGreaterOrEqual,
+	opGreater:        opLess,
+	opGreaterOrEqual: opLessOrEqual,
 }
 
 func compareConstants(a, b constant) int { return compare(a.value, b.value) }
@@ -107,7 +111,8 @@ func (n *node) comparesPaths() bool {
 		return false
 	}
 	other := &n.others[0]
-	return other.tag == tagPath && n.subject.depth+other.depth == 0 && other.path.function == n.subject.path.impliedFunction()
+	return other.tag == tagPath && n.subject.depth+other.depth == 0 &&
+		other.path.function == n.subject.path.impliedFunction()
 }
 
 // array returns the innermost array of the terms. The test is true if it is true for one element.

@@ -14,9 +14,11 @@ import (
 
 // In these shapes, T stands for a term and F for a filter. They ignore types, so most results are invalid.
 var (
-	termLeaves = strings.Fields(`qty price fee name at day none $value.qty $value $sort_key $expires lines[*].qty lines[*] ` +
-		`lines[0].price 0 2 -1.5 1e400 'a' "name" "2031-03-02" '2031-03-02T10:00Z' '\xff' null true [1] 7d now() ` +
-		`current_date case`)
+	termLeaves = strings.Fields(
+		`qty price fee name at day none $value.qty $value $sort_key $expires lines[*].qty lines[*] ` +
+			`lines[0].price 0 2 -1.5 1e400 'a' "name" "2031-03-02" '2031-03-02T10:00Z' '\xff' null true [1] 7d now() ` +
+			`current_date case`,
+	)
 	termShapes = strings.Split(`T + T;T - T;T * T;T / T;T % T;-T;(T);T || T;T::date;cast(T as decimal(9, 1));round(T, T);`+
 		`abs(T);floor(T);min(T, T);coalesce(T, T);nullif(T, T);concat(T, T);size(T);nocase(T);upper(T);time(T);`+
 		`time(T, 'day');time(T, 1h, 'Asia/Seoul');epoch(T);to_timestamp(T);year(T);extract(epoch from T);`+
@@ -73,7 +75,11 @@ func TestWhateverParsesCanBeSentPrintedAndEvaluated(t *testing.T) {
 			}
 		}
 
-		text = []string{"x", "qty", "lines[*].qty", "$expires"}[random.IntN(4)] + " = " + expand(random, "T", 1+random.IntN(3))
+		text = []string{"x", "qty", "lines[*].qty", "$expires"}[random.IntN(4)] + " = " + expand(
+			random,
+			"T",
+			1+random.IntN(3),
+		)
 		if u, err := ParseSQLUpdate(text); err == nil {
 			accepted++
 			want, fault := u.Apply(sale)

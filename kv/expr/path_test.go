@@ -12,7 +12,11 @@ func TestSearchStaysWithinAMalformedElement(t *testing.T) {
 	doc := []byte(`[` + strings.Repeat(`{"x"},"y",`, 100) + `{"x"},"last",1]`)
 	paths, err := ParsePaths("$value[*].last", "size($value[*])")
 	require.NoError(t, err)
-	require.True(t, paths.list[0].path.each(false, doc, nil, func(value) bool { return false }), "no element has the member")
+	require.True(
+		t,
+		paths.list[0].path.each(false, doc, nil, func(value) bool { return false }),
+		"no element has the member",
+	)
 	small := func(v value) bool { return compare(v, Integer(5).v) < 0 }
 	require.True(t, paths.list[1].path.each(false, doc, nil, small))
 }

@@ -239,7 +239,10 @@ func (r *updateRun) mayKeepTarget(a *action, computed *result, hasTarget bool) b
 	case len(t.path.steps) == 0 || t.path.function != noFunction:
 		return false
 	}
-	isRename := slices.ContainsFunc(r.update.actions, func(b action) bool { return b.verb == verbRemove && b.path.contains(&t.path) })
+	isRename := slices.ContainsFunc(
+		r.update.actions,
+		func(b action) bool { return b.verb == verbRemove && b.path.contains(&t.path) },
+	)
 	return isRename || (t.tag == tagPath && hasTarget)
 }
 

@@ -216,7 +216,12 @@ func TestARangeOfTimesSelectsOnlyTimes(t *testing.T) {
 		requireMatch(t, true, filterOf(t, `a >= "2031-03-02" and a < "2031-03-03"`), r)
 	}
 	day := Row{Value: []byte(`{"a":"2031-03-02"}`)}
-	requireMatch(t, true, filterOf(t, `a >= "2031-03-02 00:00:00" and a = "2031-03-02T01:00+01" and a = "2031-03-02"`), day)
+	requireMatch(
+		t,
+		true,
+		filterOf(t, `a >= "2031-03-02 00:00:00" and a = "2031-03-02T01:00+01" and a = "2031-03-02"`),
+		day,
+	)
 }
 
 func TestTimestampBoundsSelectTheRightSortKeys(t *testing.T) {
@@ -258,7 +263,12 @@ func TestTimestampBoundsSelectTheRightSortKeys(t *testing.T) {
 			require.NotEqual(t, paging.Match(r), Not(f).Continuing(o == opLess, func([]byte) bool { return true }).Match(r))
 		}
 	}
-	requireMatch(t, false, filterOf(t, `$sort_key = "2031-03-02T10:00:00Z"`), Row{SortKey: []byte("2031-03-02T10:00:00.0Z")})
+	requireMatch(
+		t,
+		false,
+		filterOf(t, `$sort_key = "2031-03-02T10:00:00Z"`),
+		Row{SortKey: []byte("2031-03-02T10:00:00.0Z")},
+	)
 	requireMatch(t, true, filterOf(t, `$sort_key > "2031-03-02T10:00:00Z"`), Row{SortKey: []byte("profile")})
 }
 
@@ -302,7 +312,14 @@ func TestPatternsAgreeWithRegularExpressions(t *testing.T) {
 	for range 3000 {
 		pattern, text := join("a", "é", "%", "_", `\%`, `\_`), join("a", "é", "%", "_")
 		want := regexp.MustCompile("^" + translate.Replace(pattern) + "$").MatchString(text)
-		require.Equal(t, want, filterOf(t, "$sort_key like ?", pattern).Match(Row{SortKey: []byte(text)}), "%q %q", pattern, text)
+		require.Equal(
+			t,
+			want,
+			filterOf(t, "$sort_key like ?", pattern).Match(Row{SortKey: []byte(text)}),
+			"%q %q",
+			pattern,
+			text,
+		)
 	}
 }
 
@@ -341,7 +358,14 @@ func TestRoundAgreesWithRationalNumbers(t *testing.T) {
 		exact, _ := new(big.Rat).SetString(text)
 		got, fault := rounded(numberOf([]byte(text)), Integer(int64(decimals)).v, nil)
 		require.Equal(t, NoFault, fault)
-		require.Equal(t, Value{numberOf([]byte(exact.FloatString(decimals)))}.JSON(), Value{got}.JSON(), "%s, %d", text, decimals)
+		require.Equal(
+			t,
+			Value{numberOf([]byte(exact.FloatString(decimals)))}.JSON(),
+			Value{got}.JSON(),
+			"%s, %d",
+			text,
+			decimals,
+		)
 	}
 }
 

@@ -31,7 +31,10 @@ func TestPagingBySortKeyVisitsEachTimestampOnce(t *testing.T) {
 		}
 		require.Equal(t, keys, seen)
 	}
-	q := query.Query{HashKey: []byte("h"), Where: `$sort_key > "2031-03-02T10:00:00.3Z" and $sort_key < "2031-03-02T10:00:01Z"`}
+	q := query.Query{
+		HashKey: []byte("h"),
+		Where:   `$sort_key > "2031-03-02T10:00:00.3Z" and $sort_key < "2031-03-02T10:00:01Z"`,
+	}
 	require.Equal(t, keys[2:4], tb.page(q).keys)
 }
 

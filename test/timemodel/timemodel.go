@@ -161,8 +161,8 @@ type Rules int
 
 // The rules.
 const (
-	AsText  Rules = iota // below release.Times
-	Former               // below release.Terms: only two timestamps are compared as instants
+	AsText Rules = iota // below release.Times
+	Former              // below release.Terms: only two timestamps are compared as instants
 	Current
 )
 
