@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/test/cluster"
 )
 
@@ -147,6 +148,23 @@ func TestFeedCannotStartBeforeItsTableGotItsName(t *testing.T) {
 		shell(t, c, "table drop inbox --yes")
 		shell(t, c, "table recall inbox")
 		delivers(before, map[string]int{"last": 10})
+
+		// Another table has the name between the drop and the recall.
+		for _, release := range []string{"table rename inbox gone", "table drop inbox --yes"} {
+			first, err := admin.New(c.Connect()).GetTable(t.Context(), "inbox")
+			require.NoError(t, err)
+			shell(t, c, "table drop inbox --yes")
+			shell(t, c, "table create inbox -e changes.keep=3600")
+			before = now()
+			fill(t, table("inbox"), 10, "omitted")
+			shell(t, c, release)
+			shell(t, c, fmt.Sprint("table recall ", first.ID))
+			_, err = table("inbox").Changes(t.Context(), client.ChangesOptions{Start: before})
+			require.ErrorIs(t, err, client.ErrChangesLost, release)
+			after := now()
+			fill(t, table("inbox"), 10, "recalled")
+			delivers(after, map[string]int{"recalled": 10})
+		}
 	})
 }
 
