@@ -85,6 +85,9 @@ type HashExpiry = hashexpiry.Times
 // readMarks adds the marks of a row to its record. The marks only explain the record's expiry. They have no effect if
 // someone has changed that expiry, in the file or with a flag.
 func (m *mapper) readMarks(r *row, record *Record) error {
+	if !m.format.isJSON() && !m.wholeExport { // other tables may have columns with these names
+		return nil
+	}
 	permanent, permanentErr := m.readPermanent(r)
 	key, keyErr := m.readMarkTime(r, m.hashExpires)
 	field, fieldErr := m.readMarkTime(r, m.fieldExpires)

@@ -38,7 +38,7 @@ func TestMarksComeBackFromEveryFormat(t *testing.T) {
 
 func TestMarksApplyOnlyToTheExpiryThatTheyExplain(t *testing.T) {
 	const (
-		header = "hash_key,sort_key,value,expires,permanent,hash_expires,field_expires\n"
+		header = "hash_key,sort_key,value,expires,permanent,hash_expires,field_expires,base64_columns\n"
 		at     = "2033-05-18T03:33:21Z"
 		hashAt = "2033-05-18T03:33:20.123Z"
 	)
@@ -60,16 +60,30 @@ func TestMarksApplyOnlyToTheExpiryThatTheyExplain(t *testing.T) {
 		"the expiry was removed":    {row: "h,s,v,,false," + hashAt + ","},
 		"the record is not a field": {row: "h,,v," + at + ",false," + hashAt + ","},
 	} {
-		r, err := NewReader(CSV, strings.NewReader(header+c.row+"\n"), c.options)
+		r, err := NewReader(CSV, strings.NewReader(header+c.row+",\n"), c.options)
 		require.NoError(t, err, name)
 		got, err := r.Next()
 		require.NoError(t, err, name)
 		require.Equal(t, []bool{c.permanent, c.hash}, []bool{got.Permanent, got.Hash != nil}, name)
 	}
 	for row, cause := range map[string]string{"h,s,v,,maybe,,": "true nor false", "h,s,v,,,soon,": "hash_expires"} {
-		r, err := NewReader(CSV, strings.NewReader(header+row+"\n"), Options{})
+		r, err := NewReader(CSV, strings.NewReader(header+row+",\n"), Options{})
 		require.NoError(t, err)
 		_, err = r.Next()
 		require.ErrorContains(t, err, cause)
 	}
+}
+
+func TestColumnsOfOtherTablesAreNoMarks(t *testing.T) {
+	const at = "2033-05-18T03:33:20Z"
+	file := "hash_key,sort_key,value,expires,permanent,hash_expires\nh,a,v,,yes,soon\nh,b,v,,1,\nh,c,v," + at + ",," + at
+	r, err := NewReader(CSV, strings.NewReader(file+"\n"), Options{})
+	require.NoError(t, err)
+	for range 3 {
+		got, err := r.Next()
+		require.NoError(t, err)
+		require.False(t, got.Permanent)
+		require.Nil(t, got.Hash)
+	}
+	require.Contains(t, r.Warnings(), remark(`the column "permanent" is not imported`))
 }
