@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/internal/toolapi"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // Row has the fields of client.Row, which this package may not import.
@@ -29,6 +30,9 @@ type Row = struct {
 
 // Times holds the expiry of a hash, and the own expiry of one of its fields. A zero time means no expiry.
 type Times struct{ Key, Field time.Time }
+
+// Calls is the release level from which all servers have the calls that this package makes.
+const Calls release.Feature = 16
 
 // Latest is the latest expiry time that a row can have.
 var Latest = time.Unix(key.EpochUnix+math.MaxUint32, 0).UTC()
@@ -102,11 +106,12 @@ func Read[R ~Row](ctx context.Context, t toolapi.Table, scanned []R) ([]*Times, 
 	})
 }
 
-// Writer writes rows together with the expiries of their hashes. R is client.Row.
+// Writer writes rows together with the expiries of their hashes. Such an expiry applies to all stored records
+// under the hash key, so the caller must know that the table has no others. R is client.Row.
 type Writer[R ~Row] struct {
 	Table toolapi.Table
-	// KeepsStored leaves the expiry of a hash unchanged if the table already has that hash.
-	KeepsStored bool
+	// Stored has the results of HashExpiry that the caller has just obtained, by hash key. Write looks up the others.
+	Stored map[string]toolapi.HashExpiry
 }
 
 // UnsetError means that fields may have been written without the expiry of their hash.
@@ -177,11 +182,14 @@ func (w Writer[R]) Write(ctx context.Context, rows []R, times []*Times, write fu
 // plan compares h with the stored hash. The lookup also shows, before the fields are written, that the table and the
 // user's rights allow setting the expiry.
 func (w Writer[R]) plan(ctx context.Context, h *hash) error {
-	stored, err := w.Table.HashExpiry(ctx, h.key, nil)
-	if err != nil {
-		return fmt.Errorf("read the expiry of the hash %.60q: %w", h.key, err)
+	stored, known := w.Stored[string(h.key)]
+	if !known {
+		var err error
+		if stored, err = w.Table.HashExpiry(ctx, h.key, nil); err != nil {
+			return fmt.Errorf("read the expiry of the hash %.60q: %w", h.key, err)
+		}
 	}
-	if stored.Unsupported || (w.KeepsStored && stored.Exists) {
+	if stored.Unsupported {
 		h.at = stored.Key
 	}
 	h.inherited = stored.Key.Equal(h.at)

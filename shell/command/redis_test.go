@@ -1,6 +1,7 @@
 package command
 
 import (
+	"fmt"
 	"net"
 	"os/exec"
 	"strings"
@@ -64,7 +65,7 @@ func TestCopyOfRedis(t *testing.T) {
 
 	result := s.object(run + " --cursor_file cursor")
 	require.Equal(t, []any{1504.0, 4.0}, []any{result["copied"], result["verified"]})
-	require.Empty(t, result["warnings"])
+	require.Contains(t, fmt.Sprint(result["warnings"]), "the expiry of a hash became the TTL of each of its records")
 	require.Contains(t, s.ok(run+" --compare_only"), `4 keys verified in "temp"`)
 	require.Equal(t, `"\xFF\x00"`, s.ok("get text ''"))
 	require.InDelta(t, 3600, s.object("ttl text ''")["ttl_seconds"], 600)

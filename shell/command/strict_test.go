@@ -28,7 +28,8 @@ func (s *testShell) stopsStrictly(line, cause string) (flags string) {
 func TestEveryImportAndChangeByFilterCanBeStrict(t *testing.T) {
 	eachForm(func(v *cli.Verb, flags *pflag.FlagSet) {
 		changesByFilter := flags.Lookup("where") != nil && (v.Writes || v.Deletes)
-		assert.Equal(t, changesByFilter || strings.HasSuffix(v.Name(), "import"), flags.Lookup("strict") != nil, v.Name())
+		loads := strings.HasSuffix(v.Name(), "import") || v.Name() == "copy_data"
+		assert.Equal(t, changesByFilter || loads, flags.Lookup("strict") != nil, v.Name())
 	})
 }
 

@@ -60,6 +60,7 @@ func copyFlags(f *pflag.FlagSet) {
 	f.IntP("max_batch_count", "b", 500, "records per batch")
 	f.BoolP("no_overwrite", "n", false, "do not overwrite records that already exist in the target")
 	f.BoolP("no_ttl", "e", false, "copy the records without their TTLs")
+	f.Bool("strict", false, "stop before a Redis hash whose expiry would change; default: ARION_STRICT, or the profile")
 }
 
 // copyState is the state that copy_data saves in the resume file.
@@ -104,6 +105,12 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 			return err
 		}
 	}
+	// The target of a copy may get its redis.database later, from a swap.
+	hashes, err := newHashWriter(ctx, c, target, false)
+	if err != nil {
+		return err
+	}
+	hashes.keepsStored, hashes.strict = expiry.onlyNew, c.IsStrict()
 	occupied, _ := hasRecords(ctx, target) // a write-only user cannot scan, and gets no warning
 	if err := c.KeepTable(ctx, target, &state.Target); err != nil {
 		return err
@@ -128,7 +135,7 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 			kept, err = copyPage(ctx, c, target, rowsOf(batch))
 			return nil, err
 		}
-		_, err = withHashExpiries(c, target, expiry.onlyNew, write)(ctx, records)
+		_, err = hashes.around(write)(ctx, records)
 		if err != nil {
 			return err
 		}
@@ -138,7 +145,7 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 		state.Expired += int64(expired)
 		return nil
 	})
-	if err != nil {
+	if warnings = append(warnings, hashes.warnings()...); err != nil {
 		c.PrintWarnings(warnings...)
 		return err
 	}

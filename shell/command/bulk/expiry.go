@@ -87,16 +87,16 @@ func optionalSettings(ctx context.Context, c *cli.Run, t *client.Table) (_ setti
 	return values, err == nil
 }
 
-// allowsPermanent reports whether t's cluster accepts writes that bypass a default TTL.
-func allowsPermanent(ctx context.Context, c *cli.Run, t *client.Table) (allows bool, err error) {
+// levelOf returns the release level of t's cluster, or 0 for Apache Pegasus.
+func levelOf(ctx context.Context, c *cli.Run, t *client.Table) (level int32, err error) {
 	err = c.Brief(ctx, func(ctx context.Context) error {
 		routing, err := toolapi.Of(t.Client()).QueryRouting(ctx, t.Name())
-		// Only Arion reports its time, and it may omit the latest level.
-		allows = err == nil && routing.NowUnixMs != nil &&
-			release.Retention.In(*cmp.Or(routing.ReleaseLevel, new(int32(release.Latest))))
+		if err == nil && routing.NowUnixMs != nil { // only Arion reports its time, and it may omit the latest level
+			level = *cmp.Or(routing.ReleaseLevel, new(int32(release.Latest)))
+		}
 		return err
 	})
-	return allows, err
+	return level, err
 }
 
 // fitTo completes the rules for writing to t, a table with the records model. On entry, e.permanent says whether the
@@ -106,7 +106,9 @@ func (e *expiryRules) fitTo(ctx context.Context, c *cli.Run, t *client.Table) (e
 	e.table, e.defaultTTL = t.Name(), time.Duration(settings.DefaultTTL)*time.Second
 	// Otherwise an ordinary write is permanent too, and is cheaper.
 	if e.permanent || e.impliesExpiry() || !known {
-		e.keepsMarks, err = allowsPermanent(ctx, c, t)
+		var level int32
+		level, err = levelOf(ctx, c, t)
+		e.keepsMarks = release.Retention.In(level)
 		e.permanent = e.permanent && e.keepsMarks
 	}
 	return err

@@ -34,6 +34,7 @@ type importer struct {
 	options     transfer.Options
 	format      transfer.Format // if empty, detected for each file
 	expiry      expiryRules
+	hashes      *hashWriter   // nil unless the model is records
 	clockAhead  time.Duration // see clusterAhead
 	rejects     *os.File
 	newRejects  []byte // lines for the rejects file, from the current batch
@@ -109,6 +110,9 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	defer m.close()
 	if model == setting.ModelRecords {
 		m.clockAhead = clusterAhead(ctx, t)
+		if m.hashes, err = newHashWriter(ctx, c, t, true); err != nil {
+			return err
+		}
 	}
 	if err := m.open(ctx); err != nil {
 		return err
@@ -137,7 +141,10 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	case m.options.NoOverwrite:
 		m.target = m.addMissing
 	}
-	m.target = withHashExpiries(c, t, !m.options.Replaces(), m.target)
+	if m.hashes != nil {
+		m.hashes.keepsStored, m.hashes.strict = !m.options.Replaces(), c.IsStrict()
+		m.target = m.hashes.around(m.target)
+	}
 	m.setOldRejectsAside()
 	err = m.run(ctx, m.writeInOrder)
 	if lost := m.commitRejects(); lost != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/shell/cli"
@@ -25,7 +26,7 @@ type importPlan struct {
 	TypeFlags []string `json:"type_flags,omitempty"`
 	// ChangeLog is true if the files are incremental exports, of which only the newest changes are imported.
 	ChangeLog bool `json:"change_log,omitempty"`
-	// ReplacesKeys is true if the table may already have the keys of a Redis snapshot, which must then be cleared.
+	// ReplacesKeys is true if the table may already have the keys of a Redis snapshot, which it then replaces.
 	ReplacesKeys bool `json:"replaces_keys,omitempty"`
 }
 
@@ -85,6 +86,12 @@ func (m *importer) check(ctx context.Context) error {
 
 // confirm returns an error if a refusal, or in strict mode a warning or a rejected row, stops the import.
 func (m *importer) confirm(pass *checkedRows) error {
+	if pass.losesExpiry {
+		pass.ofFiles.add(perRecord(m.hashes.obstacle))
+		if m.dry { // otherwise the writes report it
+			m.findings.add(perRecord(m.hashes.obstacle))
+		}
+	}
 	pass.ofFiles.add(m.findings.warnings...)
 	if pass.rejected > 0 {
 		pass.ofFiles.add(warn.RejectedRows.Newf("%s would be rejected, first %s",
@@ -100,6 +107,7 @@ type checkedRows struct {
 	rejected    int64
 	firstReject string
 	lacksKey    string // describes the first row without a key
+	losesExpiry bool   // some hash cannot get its expiry
 	snapshot    bool   // some file is a snapshot of Redis
 }
 
@@ -118,6 +126,10 @@ func (m *importer) checkRows(ctx context.Context) (*checkedRows, error) {
 			if report == nil {
 				report, pass.snapshot = new(transfer.ReportOf(in)), pass.snapshot || transfer.IsRDB(in)
 				keys.BeginFile(i, report.OwnKeys)
+			}
+			if r.Hash != nil && !o.NoTTL && m.hashes != nil && m.hashes.obstacle != "" &&
+				!hasExpired(r.Expires, time.Now().Add(m.clockAhead)) {
+				pass.losesExpiry = true
 			}
 			switch {
 			case report.Whole && trustsExports:

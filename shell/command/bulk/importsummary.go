@@ -66,6 +66,9 @@ func (m *importer) allWarnings() []warn.Warning {
 	for _, w := range m.expiry.warnings() { // these are the table's own rules, so they stop no import
 		m.findings.add(warn.Warning{Text: w.Text})
 	}
+	if m.hashes != nil {
+		m.findings.add(m.hashes.warnings()...)
+	}
 	for _, cause := range m.causes {
 		m.findings.add(warn.RejectedRows.New("rejected " + cause))
 	}

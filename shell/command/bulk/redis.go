@@ -78,14 +78,18 @@ func runCopyRedis(ctx context.Context, c *cli.Run) error {
 	write := func(ctx context.Context, batch []transfer.Record) (map[int]error, error) {
 		return writeRows(ctx, c, r.table, batch)
 	}
-	r.write = withHashExpiries(c, r.table, false, write)
+	hashes, err := newHashWriter(ctx, c, r.table, true)
+	if err != nil {
+		return err
+	}
+	r.write = hashes.around(write)
 	if copies {
 		err = r.copyAll(ctx)
 	}
 	if err == nil {
 		err = r.compareAll(ctx)
 	}
-	r.warnings = append(r.warnings, r.expiry.warnings()...)
+	r.warnings = slices.Concat(r.warnings, hashes.warnings(), r.expiry.warnings())
 	if err == nil {
 		r.warnings = append(r.warnings, r.surplusWarnings()...)
 		err = r.conclude()
