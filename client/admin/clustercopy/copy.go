@@ -16,6 +16,8 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/hashexpiry"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 // Copy is a job that copies a cluster. Set From, To and any optional fields, then call Plan and Run.
@@ -100,14 +102,22 @@ func (c *Copy) Run(ctx context.Context, t Table) (Result, error) {
 	if err := c.To.WaitReady(ctx, t.Name); err != nil {
 		return Result{}, err
 	}
+	keepsHashes, err := c.keepsHashes(ctx, t.Name)
+	if err != nil {
+		return Result{}, err
+	}
 	c.announce("copying table %q", t.Name)
-	if err := c.copyRecords(ctx, t.Name, p); err != nil {
+	if err := c.copyRecords(ctx, t.Name, p, keepsHashes); err != nil {
 		return Result{}, errors.Join(err, c.save())
 	}
 	c.announce("comparing table %q", t.Name)
 	result, err := c.verify(ctx, t)
 	if p.Differs = errors.Is(err, ErrDiffers); err == nil {
 		result.Notes, err = c.finishSettings(ctx, t, p.Largest)
+	}
+	if settings, _ := setting.Parse(t.Source.Envs); !keepsHashes && settings.Redis.Database != "" {
+		result.Notes = append(result.Notes, fmt.Sprintf("the expiry of a Redis hash became the TTL of each of its "+
+			"records, because a cluster is below release level %d", hashexpiry.Calls))
 	}
 	p.Done = err == nil
 	return result, errors.Join(err, c.save())

@@ -29,7 +29,7 @@ const (
 
 // copyRecords runs the scans that have not finished yet. A cursor advances only after its page has been
 // written, so an interrupted page is written again, which is harmless.
-func (c *Copy) copyRecords(ctx context.Context, table string, p *Progress) error {
+func (c *Copy) copyRecords(ctx context.Context, table string, p *Progress, keepsHashes bool) error {
 	from, err := pin(ctx, c.From, table, p.Source)
 	if err != nil {
 		return fmt.Errorf("source cluster: %w", err)
@@ -42,6 +42,7 @@ func (c *Copy) copyRecords(ctx context.Context, table string, p *Progress) error
 	if err != nil {
 		return fmt.Errorf("source cluster: %w", err)
 	}
+	rules.HashKeys = rules.HashKeys && keepsHashes
 	lanes, ctx := errgroup.WithContext(ctx)
 	lanes.SetLimit(cmp.Or(c.Lanes, 8))
 	for i, cursor := range slices.Clone(p.Cursors) {
@@ -72,6 +73,17 @@ func (c *Copy) copyRecords(ctx context.Context, table string, p *Progress) error
 		})
 	}
 	return lanes.Wait()
+}
+
+// keepsHashes reports whether the release levels of both clusters allow copying the expiries of Redis hashes.
+func (c *Copy) keepsHashes(ctx context.Context, table string) (bool, error) {
+	for _, cluster := range []*admin.Admin{c.From, c.To} {
+		routing, err := toolapi.Of(cluster.Client()).QueryRouting(ctx, table)
+		if err != nil || (routing.ReleaseLevel != nil && !hashexpiry.Calls.In(*routing.ReleaseLevel)) {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 // pin returns a handle that is pinned to the table with the given identity.
