@@ -142,7 +142,7 @@ func (r *rdbReader) Next() (record Record, err error) {
 		return record, err
 	}
 	record, r.ahead = r.ahead[0], r.ahead[1:]
-	record.BeginsKey, r.begun = !r.begun, true
+	record.BeginsKey, record.KeyGoesOn, r.begun = !r.begun, len(r.ahead) > 0, true
 	return record, nil
 }
 

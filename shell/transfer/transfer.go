@@ -38,6 +38,8 @@ type Record struct {
 	Permanent bool
 	// BeginsKey marks the first record of a key of a Redis snapshot, which replaces the stored key as a whole.
 	BeginsKey bool
+	// KeyGoesOn means that the reader already holds the next record of that key, which belongs in the same batch.
+	KeyGoesOn bool
 }
 
 // SetHashExpiry makes r a field of a Redis hash that expires. Times that no record can store are reduced to

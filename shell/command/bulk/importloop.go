@@ -70,7 +70,7 @@ func (m *importer) step(ctx context.Context, batch *inputBatch, write batchWrite
 		return batch.err
 	}
 	if m.state.Plan.ReplacesKeys && !m.dry {
-		if err := clearHashKeys(ctx, m.table, batch.wholeKeys); err != nil {
+		if err := m.removeRemains(ctx, batch); err != nil {
 			return err
 		}
 	}
@@ -92,7 +92,7 @@ func (m *importer) read(ctx context.Context) *inputBatch {
 	// sleep before reading, because TTLs start when a record is read
 	batch.err = cli.Sleep(ctx, m.pace.Wait(0))
 	now := time.Now().Add(m.clockAhead) // take the time before reading, or a one-second TTL could appear expired
-	for ; batch.read < m.batchSize && batch.bytes < importBatchBytes; batch.read++ {
+	for inKey := false; inKey || (batch.read < m.batchSize && batch.bytes < importBatchBytes); batch.read++ {
 		batch.err = cmp.Or(batch.err, ctx.Err())
 		if batch.err != nil {
 			return batch
@@ -105,7 +105,7 @@ func (m *importer) read(ctx context.Context) *inputBatch {
 		if m.options.NoTTL {
 			r.Expires, r.Hash, r.Permanent = time.Time{}, nil, false
 		}
-		if r.BeginsKey {
+		if inKey = r.KeyGoesOn; r.BeginsKey {
 			batch.wholeKeys = append(batch.wholeKeys, r.HashKey)
 			batch.bytes += len(r.HashKey)
 		}

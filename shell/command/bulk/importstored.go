@@ -141,8 +141,10 @@ func (m *importer) checkStoredRecords(ctx context.Context, pass *checkedRows) er
 		return nil
 	}
 	stored, err := m.sample(ctx, 1, func([]byte) {})
-	m.state.Plan.ReplacesKeys = pass.snapshot && (stored > 0 || err != nil || len(m.files) > 1)
+	m.state.Plan.ReplacesKeys = pass.snapshot && !mayNotRead(err) && (stored > 0 || err != nil || len(m.files) > 1)
 	switch {
+	case pass.snapshot && mayNotRead(err):
+		m.findings.add(mergesKeys)
 	case stored > 0 && appends:
 		m.findings.add(warn.Warning{Text: "the table was not empty, and rows without a key are added to its records; " +
 			m.keyFlag() + " names a key by which rows replace records"})
