@@ -1,6 +1,7 @@
 package docs
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"os"
@@ -26,12 +27,18 @@ type operator struct {
 
 func (o operator) arion(format string, args ...any) string {
 	o.t.Helper()
+	return o.exits(0, format, args...)
+}
+
+// exits runs the program, and requires the given exit status.
+func (o operator) exits(status int, format string, args ...any) string {
+	o.t.Helper()
 	line := fmt.Sprintf(format, args...)
 	cmd := exec.CommandContext(o.t.Context(), "sh", "-c", `"$0" `+line, cluster.Binary(o.t))
 	cmd.Dir = o.dir
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + o.dir, "ARION_META=" + o.c.MetaList(), "ARION_TIMEOUT=1m"}
 	out, err := cmd.CombinedOutput()
-	require.NoError(o.t, err, "%s: %s", line, out)
+	require.Equal(o.t, status, cmd.ProcessState.ExitCode(), "%s: %v: %s", line, err, out)
 	return string(out)
 }
 
@@ -103,6 +110,7 @@ func TestExportsAndCopiesKeepEveryExpiry(t *testing.T) {
 		database++
 		table := fmt.Sprint("copy", database)
 		do := o.newTable(table, database, flags)
+		do("PING")
 		copyTo(table)
 		ownMS := func(key, fields string) (seconds []int64) { // fields are stored to the second
 			for field := range strings.FieldsSeq(fields) {
@@ -178,6 +186,7 @@ func TestSnapshotsReplaceKeysAndKeepTheirExpiries(t *testing.T) {
 	skip.IfShort(t)
 	o := operator{t, cluster.Start(t, cluster.Options{Replicas: 3}), t.TempDir()}
 	do := o.newTable("sessions", 1, withDefaultTTL)
+	do("PING")
 	load := func(atMS uint64, fields, flags string) {
 		require.NoError(t, os.WriteFile(filepath.Join(o.dir, "dump.rdb"), snapshotOf(atMS, fields), 0o600))
 		o.arion("--table sessions import dump.rdb -b 2 " + flags)
@@ -194,5 +203,68 @@ func TestSnapshotsReplaceKeysAndKeepTheirExpiries(t *testing.T) {
 	load(deadlineMS, "a", "--dry-run")
 	require.Equal(t, "4", do("HLEN h"))
 	load(uint64(time.Now().Add(-time.Hour).UnixMilli()), "a", "")
-	require.Equal(t, "0 1", do("EXISTS h")+" "+do("EXISTS other"))
+	require.Equal(t, "4 1", do("HLEN h")+" "+do("EXISTS other"), "a key that has expired in the file deletes nothing")
+
+	for _, atMS := range []uint64{laterMS, deadlineMS} {
+		load(atMS, "ab", "")
+		require.Equal(t, fmt.Sprint(atMS, " [-1 -1 -2]"), do("PEXPIRETIME h")+" "+do("HTTL h FIELDS 3 a b c"))
+	}
+	do("DEL h s")
+	do("SET h text")
+	do("HSET s f 1")
+	do("PEXPIREAT s %d", deadlineMS)
+	load(deadlineMS, "ab", "")
+	require.Equal(t, fmt.Sprint("hash ", deadlineMS), do("TYPE h")+" "+do("PEXPIRETIME h"))
+	require.Equal(t, "string -1", do("TYPE s")+" "+do("TTL s"))
+
+	// The last field has a value of 2,000 bytes, which the table rejects.
+	do = o.newTable("limited", 2, "--envs replica.max_value_size=1024")
+	do("HSET h a 1 b 2")
+	file := bytes.Replace(snapshotOf(0, "xyz"), []byte("z\x01v"), []byte("z\x47\xd0"+strings.Repeat("v", 2000)), 1)
+	require.NoError(t, os.WriteFile(filepath.Join(o.dir, "dump.rdb"), file, 0o600))
+	o.exits(1, "--table limited import dump.rdb -b 2")
+	require.Equal(t, "1 1", do("HEXISTS h a")+" "+do("HEXISTS h b"), "a rejected key deletes nothing")
+}
+
+func TestHashesGetAnExpiryOnlyWhereItHarmsNothing(t *testing.T) {
+	skip.IfShort(t)
+	const refused, perRecord = 5, "became the TTL of each of its records"
+	o := operator{t, cluster.Start(t, cluster.Options{Replicas: 3}), t.TempDir()}
+	source, target := o.newTable("source", 1, ""), o.newTable("target", 2, "")
+	source("HSET h a 1 b 2 c 3")
+	o.arion("--table source export permanent.jsonl")
+	source("PEXPIREAT h %d", deadlineMS)
+	o.arion("--table source export expiring.jsonl")
+	require.NoError(t, os.WriteFile(filepath.Join(o.dir, "dump.rdb"), snapshotOf(deadlineMS, "abc"), 0o600))
+
+	for _, load := range []string{"--table source copy_data -a target", "--table target import expiring.jsonl"} {
+		target("DEL h")
+		target("HSET h other 1")
+		require.Contains(t, o.exits(refused, "%s --strict", load), "expiry-changed")
+		require.Equal(t, "1", target("HLEN h"))
+		require.Contains(t, o.arion("%s -b 2", load), perRecord)
+		require.Equal(t, "-1 [-1]", target("TTL h")+" "+target("HTTL h FIELDS 1 other"))
+		require.NotEqual(t, "[-1]", target("HTTL h FIELDS 1 c"))
+
+		// An interrupted run has written its first batch, but not the expiry.
+		target("DEL h")
+		target("HSET h a 1 b 2")
+		require.NotContains(t, o.arion("%s -b 2 --strict", load), "expiry-changed")
+		require.Equal(t, fmt.Sprint(deadlineMS, " [-1 -1]"), target("PEXPIRETIME h")+" "+target("HTTL h FIELDS 2 a c"))
+	}
+	require.Contains(t, o.exits(refused, "--table target import permanent.jsonl --strict"), "expire with it")
+	require.Contains(t, o.arion("--table target import permanent.jsonl"), "expire with it")
+
+	for i, file := range []string{"dump.rdb", "expiring.jsonl"} {
+		table := fmt.Sprint("plain", i)
+		o.arion("table create %s -p 4", table)
+		require.Contains(t, o.exits(refused, "--table %s import %s --strict", table, file), "nothing was changed")
+		require.Contains(t, o.arion("--table %s import %s", table, file), perRecord)
+		o.arion("--table %s set h later 1", table)
+		require.Contains(t, o.arion("--table %s ttl h later", table), "Infinite")
+
+		table = fmt.Sprint("unreadable", i)
+		o.arion("table create %s -p 4 --envs 'redis.database=%d,replica.deny_client_request=standby*read'", table, 3+i)
+		require.Contains(t, o.arion("--table %s import %s", table, file), perRecord)
+	}
 }
