@@ -54,7 +54,8 @@ func init() { agreementCases = append(agreementCases, timeSeriesCases...) }
 
 var timeSeriesCases = []agreementCase{
 	updateCase("b = $value.a", `{"a":1.50}`, `{"a":1.50,"b":1.50}`),
-	updateCase("b = (a + 1 - 2) * 2 / 3, c = missing + 1", `{"a":2}`, `{"a":2,"b":0.6666666666666667}`),
+	updateCase("b = (a + 1 - 2) * 2 / 3", `{"a":2}`, `{"a":2,"b":0.6666666666666667}`),
+	updateCase("b = 1, c = missing + 1", `{"a":2}`, `{"a":2}`),
 	updateCase("a = max(a, b), b = min(b, missing)", `{"a":1,"b":2}`, `{"a":2,"b":2}`),
 	updateCase(`day = time(at, "day")`, `{"at":"2031-03-02T00:30+01:00"}`,
 		`{"at":"2031-03-02T00:30+01:00","day":"2031-03-01T00:00:00.000000000Z"}`),

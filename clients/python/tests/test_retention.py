@@ -40,7 +40,7 @@ def test_permanent_writes(arion_table: Table, write: Callable[[Table], object]) 
 @pytest.mark.parametrize("options", [{}, {"limit": 5}])
 def test_updates_by_filter_compute_fields_and_expiries(arion_table: Table, options: dict[str, Any]) -> None:
     arion_table.set("h", "1", {"a": 3, "at": datetime(2101, 1, 1, tzinfo=UTC)})
-    arion_table.set("h", "2", {"a": 4})
+    arion_table.set("h", "2", {"a": 4, "at": "never"})
     query = arion_table.query("exists(a)", hash_key="h", **options)
     assert query.update("half = a / 2, $expires = time(at) + ? rename a to b", timedelta(days=1)).changed == 2
     assert [record.value for record in arion_table.range("h", fields=["b", "half", "$expires"])] == [
