@@ -33,7 +33,7 @@ func (p Protection) Restorable() (plan string, ageSeconds int64, archived bool) 
 	return "", 0, false
 }
 
-// ProtectionState summarizes a Protection.
+// ProtectionState summarises a Protection.
 type ProtectionState string
 
 // The states.

@@ -109,7 +109,7 @@ func (vs views) compose(s *session, c *command, args [][]byte, w *resp.Writer) e
 	if reply, own := errors.AsType[replyError](err); own && reply != errKeyTooLarge {
 		restore()
 		w.Error(string(reply))
-		return nil
+		return nil //nolint:nilerr // the error is the command's reply
 	}
 	return err
 }

@@ -18,7 +18,7 @@ func newTest(o op, subject term, operands []term) node {
 	n := node{op: o, subject: subject}
 	if slices.ContainsFunc(operands, func(t term) bool { return t.tag != tagConstant }) {
 		n.others = operands
-		n.harmonize()
+		n.harmonise()
 		return n
 	}
 	for i := range operands {
@@ -44,9 +44,9 @@ var mirrored = [endOfOps]op{
 
 func compareConstants(a, b constant) int { return compare(a.value, b.value) }
 
-// harmonize applies nocase to both sides of a test if one has it, and the time function of a path to the paths that it is
+// harmonise applies nocase to both sides of a test if one has it, and the time function of a path to the paths that it is
 // compared with.
-func (n *node) harmonize() {
+func (n *node) harmonise() {
 	s := &n.subject
 	if s.tag == tagPath && s.path.function == noFunction &&
 		(s.isExpiry() || slices.ContainsFunc(n.others, func(t term) bool { return t.isExpiry() })) {

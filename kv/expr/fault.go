@@ -66,10 +66,10 @@ func (f Fault) String() string {
 
 // A fault of an operand can also say which of the update's operands it concerns, so that the outcome of a write still needs
 // only one byte. Such a fault is firstNamingFault + namedOperands*(position in operandFaults) + position of the operand.
-const (
-	firstNamingFault Fault = 32
-	namedOperands          = 30
-)
+const firstNamingFault Fault = 32
+
+// namedOperands is the number of operands that a fault can name.
+const namedOperands = 30
 
 // operandFaults lists the faults that an operand can cause, and what each says about the field.
 var operandFaults = []struct {

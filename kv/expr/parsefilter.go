@@ -89,9 +89,10 @@ func (p *parser) condition(depth int) (n node) {
 func (p *parser) enclosesTerm() bool {
 	depth := 0
 	for i, c := range unquoted(p.text[p.pos:]) {
-		if c == '(' {
+		switch c {
+		case '(':
 			depth++
-		} else if c == ')' {
+		case ')':
 			depth--
 		}
 		if depth == 0 {

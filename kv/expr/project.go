@@ -29,10 +29,9 @@ func (d *Document) Select(dst []byte, p *Paths) []byte {
 	start := len(dst)
 	dst = append(dst, "{}"...)
 	if d.json() != nil {
-		if out, found := p.chosen.project(dst[:start], d.doc, skipSpace(d.doc, 0)); found {
-			dst = out
-		} else {
-			dst = append(out, "{}"...)
+		var found bool
+		if dst, found = p.chosen.project(dst[:start], d.doc, skipSpace(d.doc, 0)); !found {
+			dst = append(dst, "{}"...)
 		}
 	}
 	for i, name := range p.names {

@@ -101,8 +101,8 @@ func newGrouping(f *fold) *grouping {
 	return g
 }
 
-// initialize prepares zeroed accumulators for the fold's aggregates, and returns them.
-func (f *fold) initialize(group []accumulator) []accumulator {
+// initialise prepares zeroed accumulators for the fold's aggregates, and returns them.
+func (f *fold) initialise(group []accumulator) []accumulator {
 	for i, function := range f.functions {
 		group[i].function = function
 	}
@@ -113,7 +113,7 @@ func (f *fold) initialize(group []accumulator) []accumulator {
 func (g *grouping) groupOf(key []byte) []accumulator {
 	group, created := g.groups.find(key, len(g.functions))
 	if created {
-		g.initialize(group)
+		g.initialise(group)
 		g.bytes += len(key)
 	}
 	return group

@@ -66,7 +66,7 @@ func (g *grouping) addToElements() {
 		grouping: g, before: g.appendKey(nil, 0, g.spread), after: g.appendKey(nil, g.spread+1, g.groupBy.Len()),
 		byValue: map[string]*recordGroup{},
 	}
-	own := g.initialize(make([]accumulator, len(g.functions)))
+	own := g.initialise(make([]accumulator, len(g.functions)))
 	for _, s := range g.scopes {
 		g.document.Elements(g.groupBy, g.spread, s.depth, func() bool {
 			g.accumulateIn(s, own)

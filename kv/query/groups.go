@@ -74,7 +74,7 @@ func (r *Run) Groups(ctx context.Context) ([]Group, error) {
 	if f == nil {
 		return nil, refuse(ErrInvalid, `the query has neither aggregates nor "group by" terms`)
 	}
-	whole := f.initialize(make([]accumulator, len(f.functions)))
+	whole := f.initialise(make([]accumulator, len(f.functions)))
 	var err error
 	if f.groupBy == nil && slices.Equal(f.functions, []expr.AggregateFunction{expr.CountRecords}) {
 		r.fold, r.limit = nil, 0 // a plain count may be answered from an index alone

@@ -123,7 +123,7 @@ func (c *check) lostSources() {
 			case !isNear && (fault != expr.NoFault || c.only != nil): // see failures; one record is worth no scan
 			case c.inUse(source):
 			// A rename that has finished leaves its target and no source.
-			case isMoved && !isOptional && c.inUse(a.Target) && !(isNear && c.isTested(meant)):
+			case isMoved && !isOptional && c.inUse(a.Target) && (!isNear || !c.isTested(meant)):
 			case isNear:
 				c.report(warn.MisspeltField.Newf("no record has the field %s, from which %s is set; did you mean %s?",
 					source, a.Target, meant), source)

@@ -65,7 +65,7 @@ func (c *check) mayLack(f expr.Field) bool {
 func (c *check) blame(t expr.Test, r expr.Row) (_ expr.Field, alike *expr.Filter) {
 	for _, f := range t.Fields {
 		for _, gap := range []*expr.Filter{expr.Not(f.Exists()), f.IsNull()} {
-			if (f.InDocument() || f.IsExpiry()) && gap.Match(r) && !(contains(t.Optional, f) && c.mayLack(f)) {
+			if (f.InDocument() || f.IsExpiry()) && gap.Match(r) && (!contains(t.Optional, f) || !c.mayLack(f)) {
 				return f, gap
 			}
 		}
@@ -135,7 +135,7 @@ func typeAdvice(t expr.Test, f expr.Field, stored string) string {
 	switch {
 	case stored[0] == '[' && !f.IsMultivalued():
 		return "write " + f.String() + "[*] to test the elements"
-	case t.Timed && strings.Contains("-0123456789", stored[:1]):
+	case t.Timed && strings.ContainsAny(stored[:1], "-0123456789"):
 		return "write to_timestamp(" + f.String() + ") if it counts seconds since 1970"
 	case t.Timed || t.Computes:
 		return "convert the stored values first"

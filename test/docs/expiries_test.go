@@ -189,7 +189,7 @@ func TestSnapshotsReplaceKeysAndKeepTheirExpiries(t *testing.T) {
 	do("PING")
 	load := func(atMS uint64, fields, flags string) {
 		require.NoError(t, os.WriteFile(filepath.Join(o.dir, "dump.rdb"), snapshotOf(atMS, fields), 0o600))
-		o.arion("--table sessions import dump.rdb -b 2 " + flags)
+		o.arion("--table sessions import dump.rdb -b 2 %s", flags)
 	}
 	load(deadlineMS, "abc", "--strict")
 	require.Equal(t, "-1", do("TTL s"))
