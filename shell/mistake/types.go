@@ -210,8 +210,6 @@ func (c *check) noMatch() {
 			if meant, ok := c.similar(f, c.sample()); ok {
 				c.report(warn.FieldWithoutValues.Newf("found no record with the field %s; did you mean %s?",
 					f, meant), f)
-			} else if len(c.sample()) < sampleSize { // a rare field may be missing from a full sample
-				c.report(warn.FieldWithoutValues.Newf("found no record with the field %s", f), f)
 			}
 		}
 	}
