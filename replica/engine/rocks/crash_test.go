@@ -101,6 +101,9 @@ func manifest(t *testing.T, dir string) []byte {
 	current, err := os.ReadFile(filepath.Join(dir, "CURRENT"))
 	require.NoError(t, err)
 	data, err := os.ReadFile(filepath.Join(dir, strings.TrimSpace(string(current))))
+	if again, _ := os.ReadFile(filepath.Join(dir, "CURRENT")); !bytes.Equal(again, current) {
+		return manifest(t, dir) // a flush or compaction has replaced it
+	}
 	require.NoError(t, err)
 	return data
 }
